@@ -369,7 +369,8 @@ if !coreOnly {
         .target(
             name: "Arbiters",
             dependencies: [
-                "CCurl", "EdgeReconciler", "EdgeStores", "EdgeTypes", "HTTPCalls",
+                "CCurl", "EdgeCluster", "EdgeMemory", "EdgeReconciler", "EdgeStores", "EdgeTypes",
+                "HTTPCalls",
                 .product(name: "GRDB", package: "GRDB.swift"),
             ], swiftSettings: strict),
         .target(
@@ -539,6 +540,7 @@ if !coreOnly {
                 "Admission", "HTTPCalls", "Authentication", "Backups", "Checkpoints", "EdgeBus",
                 "EventQueues", "NodeBasics", "NodeRuntime", "OutboundHTTP", "PersonalData",
                 "Procedures", "RedisStore", "RedisSync", "Sinks", "StoreQueries", "UserRequests",
+                "StrictYAML", "TopologyFiles",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
@@ -622,7 +624,8 @@ if !coreOnly {
             swiftSettings: strict),
         .testTarget(
             name: "TopologyFileTests",
-            dependencies: ["TopologyFiles", "StrictYAML", "EdgeCluster"], swiftSettings: strict),
+            dependencies: ["TopologyFiles", "StrictYAML", "EdgeCluster", "EdgeTypes"],
+            swiftSettings: strict),
         .testTarget(
             name: "CapacityTests",
             dependencies: [
@@ -687,7 +690,7 @@ if !coreOnly {
                 "EdgeWire", "EdgeMemory", "EdgeTypes", "Simulator", "StoresTestSupport",
                 "StoresTestChild", "Wallets", "MySQLClient", "Arbiters", "Audit", "Checkpoints",
                 "EventQueues", "PersonalData", "RedisStore", "RedisSync", "StoreQueries",
-                "StoreRetention", "TestRun",
+                "StoreRetention", "TestRun", "EdgeCluster",
                 .product(name: "GRDB", package: "GRDB.swift"),
             ],
             swiftSettings: strict),

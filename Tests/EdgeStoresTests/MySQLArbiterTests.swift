@@ -241,7 +241,7 @@ struct MySQLArbiterTests {
         let news = try y.read(after: revision)
         #expect(news.configurations == [lost.next, heard])
         #expect(news.nodes.count == 2)
-        #expect(news.revision > revision + UInt64(MySQLArbiter.revisionJump) / 2)
+        #expect(news.revision > revision + (1 << 19))
         // The old one comes back, and is nobody's arbiter to those who know better.
         relay.turn(to: old.port)
         #expect(throws: StoreError.self) { try x.read(after: 0) }
@@ -254,8 +254,7 @@ struct MySQLArbiterTests {
         let address = try server.address(database)
         let x = try MySQLArbiter(address)
         try x.insert(first(1))
-        // What `x` would find on another machine with the same files: an earlier revision.
-        try x.use { $0.server = "the previous machine" }
+        // What `x` would find after a restore: an earlier revision.
         try maria(server, database, "UPDATE arbiter_state SET revision = revision - 1")
         _ = try MySQLArbiter(address)
         #expect(throws: StoreError.self) { try x.read(after: 0) }

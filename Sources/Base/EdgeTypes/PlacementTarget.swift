@@ -16,6 +16,7 @@ public struct PlacementTarget: Hashable, Sendable {
     public var retired: [UInt16] = []
     /// Shards move towards this target even while many nodes are failing.
     public var ignoresFreeze = false
+    public var topology = AppliedTopology()
 
     public init(members: [[UInt16]], previous: [[UInt16]]) {
         self.members = members
@@ -26,10 +27,18 @@ public struct PlacementTarget: Hashable, Sendable {
     /// hold some are wanted again; who had gone before stays away.
     public mutating func abort() {
         members = previous
+        topology.file = topology.previousFile
         let holders = Set(previous.joined())
         retired.removeAll { holders.contains($0) }
         isPaused = false
         ignoresFreeze = false
+    }
+
+    /// This target as the arbiter holds it once it has decided on it.
+    public var decided: PlacementTarget {
+        var held = self
+        held.version += 1
+        return held
     }
 
     public mutating func pause() {

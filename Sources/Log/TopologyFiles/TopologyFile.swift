@@ -46,6 +46,7 @@ public struct TopologyFile: Sendable {
     public let topology: Topology
     /// In the order of the nodes' names.
     public let addresses: [NodeAddress]
+    let text: String
 
     /// - Parameter file: what errors call the file.
     /// - Throws: the first problem, at its line.
@@ -58,11 +59,13 @@ public struct TopologyFile: Sendable {
             guard try version.count(in: 1...1_000) == Self.version else {
                 throw version.unexpected("must be \(Self.version)")
             }
-            return try read(&map)
+            return try read(&map, text: text)
         }
     }
 
-    private static func read(_ map: inout StrictMap) throws(StrictYAMLError) -> TopologyFile {
+    private static func read(_ map: inout StrictMap, text: String) throws(StrictYAMLError)
+        -> TopologyFile
+    {
         let cluster = try map.required("cluster")
         let shards = try map.required("shards")
         let replicas = try map.required("replicas")
@@ -95,7 +98,7 @@ public struct TopologyFile: Sendable {
                 cluster: name, shards: shardCount, replicas: replicaCount, arbiter: arbiterChoice,
                 arbiterRegion: arbiterName, globalRegion: globalName, regions: parts.map(\.region))
             return TopologyFile(
-                topology: topology, addresses: addresses.sorted { $0.node < $1.node })
+                topology: topology, addresses: addresses.sorted { $0.node < $1.node }, text: text)
         } catch {
             let place =
                 switch error.place {

@@ -180,9 +180,17 @@ enum AdminContract {
                         shardsAtOnce: {type: integer}
                         bytesPerSecond: {type: integer}
                         ignoreFreeze: {type: boolean}
+                        nodes: {type: array, items: {type: string}}
+                        file: {type: string}
               responses:
                 "200": {$ref: "#/components/responses/done"}
                 "409": {$ref: "#/components/responses/problem"}
+          /v1/topology/document:
+            get:
+              summary: The applied topology file, its history, and what each node runs with.
+              responses:
+                "200": {$ref: "#/components/responses/done"}
+                "404": {$ref: "#/components/responses/problem"}
           /v1/topology/{action}:
             post:
               summary: pause, resume or abort the moves.

@@ -9,8 +9,8 @@ import Pools
 
 /// `/v1/topology`: who holds each shard, who should, and operators' decisions about that.
 enum AdminTopology {
-    /// 16,384 shards with three names each.
-    private static let bodyBytes = 2 << 20
+    /// 16,384 shards with three names each, and a topology file.
+    private static let bodyBytes = 3 << 20
 
     /// An operator's decision.
     private struct Decision: Decodable {
@@ -23,9 +23,15 @@ enum AdminTopology {
         var shardsAtOnce: Int?
         var bytesPerSecond: Int64?
         var ignoreFreeze: Bool?
+        /// The text of the topology file that it carries out.
+        var file: String?
     }
 
     static func addReading(to guarded: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
+        guarded.get("v1/topology/document") { _, _ in
+            let (cluster, replicas) = try parts(runner)
+            return try await documentResponse(runner, cluster, replicas)
+        }
         guarded.get("v1/topology") { request, _ in
             let (cluster, replicas) = try parts(runner)
             let pools = request.uri.queryParameters["pools"]
@@ -45,7 +51,7 @@ enum AdminTopology {
                 buffer = try await AdminDeadline.body(of: request, upTo: bodyBytes)
             } catch {
                 throw AdminProblem(
-                    status: .contentTooLarge, code: "too-large", detail: "the body exceeds 2 MiB")
+                    status: .contentTooLarge, code: "too-large", detail: "the body exceeds 3 MiB")
             }
             let decision: Decision
             do {
@@ -54,10 +60,13 @@ enum AdminTopology {
             } catch {
                 throw AdminProblem.badRequest("the body needs the fields version and members")
             }
-            var next = try await replicas.target()
+            let held = try await replicas.target()
+            var next = held
             let wanted = try members(decision, cluster.plan)
             // Asked again, where the answer got lost: `abort` still goes back to what was before.
-            if wanted != next.members { next.previous = next.members }
+            if wanted != next.members {
+                (next.previous, next.topology.previousFile) = (held.members, held.topology.file)
+            }
             next.members = wanted
             next.retired = try retired(decision, cluster.plan)
             next.version = decision.version
@@ -68,6 +77,10 @@ enum AdminTopology {
                 throw AdminProblem.badRequest(
                     "shardsAtOnce must be 1 to 1024, and bytesPerSecond 0 or more")
             }
+            if let file = decision.file {
+                next.topology.file = try storedText(file, for: next, cluster.plan)
+            }
+            noteChange("apply", from: held, to: &next, cluster.plan)
             let absent = try await NodeForgetting.absent(from: next, cluster, replicas)
             guard absent.isEmpty else {
                 throw AdminProblem(
@@ -80,8 +93,10 @@ enum AdminTopology {
         for (action, change) in actions {
             router.post("v1/topology/\(action)") { _, _ in
                 let (cluster, replicas) = try parts(runner)
-                var next = try await replicas.target()
+                let held = try await replicas.target()
+                var next = held
                 change(&next)
+                noteChange(action, from: held, to: &next, cluster.plan)
                 return try await decide(next, runner, cluster, replicas)
             }
         }

@@ -8,7 +8,9 @@ import NodeRuntime
 extension MetricsText {
     static func addCluster(_ cluster: ClusterService, _ page: inout Page) async throws {
         let numbers = try await cluster.numbers()
-        for (number, node) in cluster.plan.nodes.enumerated() where number != cluster.plan.own {
+        let gone = cluster.view.goneNodes
+        for (number, node) in cluster.plan.nodes.enumerated()
+        where number != cluster.plan.own && !gone.contains(number) {
             let label = "node=\"\(node.name)\""
             page.add(
                 "downpour_member_alive", "gauge", "1 where gossip holds the node for alive.",

@@ -19,6 +19,10 @@ public final class BusLink: @unchecked Sendable {
     public private(set) var connection: BusConnection?
     private var current: BusConnection?
     private var isStopped = true
+    /// While true, the link keeps its connection but makes no new one.
+    package var isSuspended = false {
+        didSet { if oldValue, !isSuspended, timer == nil { connect() } }
+    }
     private var failures = 0
     private var timer: Scheduled<Void>?
     private var draws: UInt64 = 0
@@ -66,7 +70,7 @@ public final class BusLink: @unchecked Sendable {
 
     private func connect() {
         timer = nil
-        guard !isStopped, current == nil else { return }
+        guard !isStopped, !isSuspended, current == nil else { return }
         let made = BusConnection(node: node, owner: owner, link: self)
         current = made
         ClientBootstrap(group: eventLoop)

@@ -33,7 +33,7 @@ public final class GossipSocket: @unchecked Sendable {
     public let eventLoop: any EventLoop
     /// Where datagrams come, with the real port.
     public let address: SocketAddress
-    let settings: GossipSettings
+    private(set) var settings: GossipSettings
     private let node: BusNode
     private let owner: any GossipOwner
     private let udp: DatagramSocket
@@ -180,6 +180,13 @@ public final class GossipSocket: @unchecked Sendable {
 
     // MARK: Seeds
 
+    /// Replaces the seeds. On the event loop.
+    package func setSeeds(_ seeds: [GossipSeed]) {
+        guard !seeds.isEmpty, seeds != settings.seeds else { return }
+        settings.seeds = seeds
+        if hasStarted { resolve(sinceMs: 0) }
+    }
+
     /// Looks the seeds' names up in a thread of NIO's pool, and joins by what they mean.
     private func resolve(sinceMs: Int64) {
         guard !hasStopped else { return }
@@ -216,6 +223,7 @@ public final class GossipSocket: @unchecked Sendable {
     }
 
     private func resolveAgain(in ms: Int64, sinceMs: Int64) {
+        resolver?.cancel()
         resolver = eventLoop.scheduleTask(in: .milliseconds(ms)) { [weak self] in
             self?.resolve(sinceMs: sinceMs)
         }

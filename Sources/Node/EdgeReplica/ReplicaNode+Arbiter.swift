@@ -37,6 +37,17 @@ extension ReplicaNode {
     /// An operator wants a recent proof that failover works.
     package func requestProof() { probe.request(nowNs: nowNs) }
 
+    /// Builds the record that the data directory should keep, in O(shards) on any thread. Nil until
+    /// the disk has been checked against the arbiter.
+    package var keptRecord: (@Sendable () -> ArbiterRecord)? {
+        guard arbiter.hasBegun else { return nil }
+        return { [nodes, target, rows = agent.rows, forgotten = arbiter.known.forgotten] in
+            ArbiterRecord(
+                nodes: nodes, target: target, configurations: rows.compactMap(\.self),
+                forgotten: forgotten)
+        }
+    }
+
     func probeIfDue() {
         let now = host.machineTime
         let isDue = probe.startsProbe(nowNs: now.monotonicNs, wallMs: now.wallMs) { [host] in

@@ -1,3 +1,4 @@
+public import EdgeCluster
 public import EdgeReconciler
 public import EdgeTypes
 
@@ -16,10 +17,11 @@ public protocol Arbiter: AnyObject, Sendable {
     /// other: a node goes by the configurations that it reads next.
     ///
     /// - Parameter founding: who the cluster's nodes are where nobody has said so yet.
+    /// - Parameter kept: the copy in the node's data directory; see `ArbiterContent.register`.
     /// - Returns: all nodes, by number.
-    /// - Throws: where the engine serves another cluster, or there are too many nodes.
+    /// - Throws: where the engine serves another cluster, or for an `ArbiterRejection`.
     func register(
-        _ own: ClusterNode, founding: ClusterFounding
+        _ own: ClusterNode, founding: ClusterFounding, kept: ArbiterRecord?
     ) throws(StoreError) -> [ClusterNode]
 
     /// A node begins where another server answers than the accepted one: it learns from that
@@ -27,7 +29,7 @@ public protocol Arbiter: AnyObject, Sendable {
     /// others it is awaited once an operator has accepted the server, and registers then.
     ///
     /// - Returns: nil where the copy does not know this node.
-    func attend(_ own: ClusterNode) throws(StoreError) -> ArbiterCopy?
+    func attend(_ own: ClusterNode, kept: ArbiterRecord?) throws(StoreError) -> ArbiterCopy?
 
     /// Makes first configurations, of shards that have none. What is held stays.
     func insert(_ configurations: [ShardConfiguration]) throws(StoreError)
@@ -82,6 +84,16 @@ public protocol Arbiter: AnyObject, Sendable {
 }
 
 extension Arbiter {
+    /// Registers a node whose data directory is new.
+    public func register(_ own: ClusterNode, founding: ClusterFounding) throws(StoreError)
+        -> [ClusterNode]
+    {
+        try register(own, founding: founding, kept: nil)
+    }
+
+    /// True if etcd decides now, and not the store.
+    public var isInEtcd: Bool { (self as? MovingArbiter)?.hasMoved ?? (self is EtcdArbiter) }
+
     public func poll(
         after revision: UInt64, version: Int64
     ) throws(StoreError) -> (ArbiterNews, PlacementTarget?) {
@@ -98,6 +110,13 @@ public struct ArbiterCopy: Sendable {
     public init(nodes: [ClusterNode], target: PlacementTarget) {
         self.nodes = nodes
         self.target = target
+    }
+
+    /// Nil if the record does not know the node.
+    init?(_ record: ArbiterRecord, for own: ClusterNode, kept: ArbiterRecord?) throws {
+        if let kept { try record.requireCurrent(for: own.name, kept: kept) }
+        guard let target = record.target, record.number(of: own.name) != nil else { return nil }
+        self.init(nodes: record.nodes, target: target)
     }
 }
 

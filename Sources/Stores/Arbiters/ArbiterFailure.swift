@@ -1,3 +1,4 @@
+import EdgeCluster
 public import EdgeReconciler
 import EdgeStores
 public import EdgeTypes
@@ -32,6 +33,7 @@ private enum Phrase: String, CaseIterable {
     case unidentified = "cannot be told from a copy"
     case awaitsReports = "waits for these nodes to report"
     case missing = "etcd has no arbiter"
+    case olderThanDisk = "is older than this disk"
 
     var reason: ArbiterFailure.Reason {
         switch self {
@@ -39,6 +41,7 @@ private enum Phrase: String, CaseIterable {
         case .unidentified: .unidentified
         case .awaitsReports: .awaitsReports
         case .missing: .missing
+        case .olderThanDisk: .otherServer
         }
     }
 }
@@ -56,10 +59,15 @@ extension StoreError {
                 + "it \(Phrase.unidentified.rawValue); use another server, or `arbiter: etcd`")
     }
 
-    static func arbiterAwaits(_ nodes: [String]) -> StoreError {
-        .notForThis(
-            "the arbiter was accepted and \(Phrase.awaitsReports.rawValue); start them, or accept "
-                + "again with --without: " + nodes.joined(separator: ", "))
+    /// Any error of an arbiter's engine or rules.
+    static func ofArbiter(_ error: any Error) -> StoreError {
+        (error as? ArbiterRejection).map { .notForThis($0.text) } ?? .of(error)
+    }
+
+    /// True if an acceptance and the nodes' reports will end the error.
+    public var endsWithAcceptance: Bool {
+        guard case .notForThis(let text) = self else { return false }
+        return [Phrase.awaitsReports, .olderThanDisk].contains { text.contains($0.rawValue) }
     }
 
     static func arbiterMissing(_ address: EtcdAddress) -> StoreError {
@@ -72,5 +80,27 @@ extension StoreError {
     var isEtcdWithoutLeader: Bool {
         guard case .unreachable(let text) = self else { return false }
         return text.hasPrefix("etcd ") && text.hasSuffix("no leader")
+    }
+}
+
+extension ArbiterRejection {
+    fileprivate var text: String {
+        switch self {
+        case .awaitsReports(let nodes):
+            "the arbiter was accepted and \(Phrase.awaitsReports.rawValue); start them, or accept "
+                + "again with --without: " + nodes.joined(separator: ", ")
+        case .unknownNode(let name):
+            "--without \(name): the cluster has no node of that name. If it joined after this copy "
+                + "was made, first accept without naming it"
+        case .tooManyNodes: "the cluster already has \(Limits.nodes) nodes, which is the limit"
+        case .olderThanDisk:
+            "the arbiter \(Phrase.olderThanDisk.rawValue): it lacks a change of the topology. After "
+                + "`downpour restore`, start this node with an empty data directory. If only the "
+                + "database or etcd was restored, run: downpour cluster arbiter accept"
+        case .renumbered(let name, let number):
+            "\(name) has had number \(number), but the arbiter numbers the nodes otherwise. Check "
+                + "that it is this cluster's arbiter. If the cluster went on without \(name) after "
+                + "a restore, start this node with an empty data directory"
+        }
     }
 }

@@ -1,5 +1,6 @@
 import EdgeReconciler
 import EdgeTypes
+import Foundation
 
 /// Configurations as arbiters' tables hold them: replicas as an operator reads them, node and boot
 /// in hexadecimal.
@@ -10,6 +11,16 @@ enum ArbiterText {
             throw .badRow("the cluster's facts: \(text.prefix(200))")
         }
         return facts
+    }
+
+    /// A damaged text counts as none, because failover does not depend on it.
+    static func topology(_ json: String) -> AppliedTopology {
+        (try? JSONDecoder().decode(AppliedTopology.self, from: Data(json.utf8)))
+            ?? AppliedTopology()
+    }
+
+    static func text(_ topology: AppliedTopology) throws -> String {
+        try EtcdRecords.json(topology)
     }
 
     static func text(_ replica: ReplicaID) -> String {

@@ -1,3 +1,4 @@
+import EdgeCluster
 public import EdgeReconciler
 import EdgeStores
 import EdgeTypes
@@ -10,9 +11,6 @@ import EdgeTypes
 /// changed, and nothing is until all have, or were named as absent. A decision that only lost
 /// processes knew is lost: the shards it was about stay with whoever the copy names.
 extension MySQLArbiter {
-    /// How far an acceptance moves the revision: farther than a copy can be behind.
-    static let revisionJump: Int64 = 1 << 20
-
     public func accept(without absent: [String]) throws(StoreError) -> ArbiterAcceptance {
         try use { session in try session.accept(without: absent) }
     }
@@ -24,7 +22,7 @@ extension MySQLArbiter {
                 let state = try session.state("")
                 return ArbiterStanding(
                     accepted: state.accepted, found: state.found, place: state.place,
-                    revision: state.revision, awaited: try session.awaited(state))
+                    revision: state.revision, awaited: try session.content(state).content.awaited)
             }
         }
     }
@@ -48,9 +46,8 @@ extension MySQLArbiter.Session {
         let engine = engine
         let result = try engine.transaction(.write) { () throws -> ArbiterAcceptance in
             let state = try self.state(engine.forUpdate)
-            let generation = state.generation + 1
-            // So that every node reads everything again.
-            let revision = state.revision + MySQLArbiter.revisionJump
+            let generation = ArbiterContent.generation(after: state.generation)
+            let revision = ArbiterContent.revision(after: state.revision, generation: generation)
             try engine.run(
                 """
                 UPDATE arbiter_state SET accepted = ?, place = ?, revision = ?, generation = ?
@@ -63,24 +60,18 @@ extension MySQLArbiter.Session {
             var pin = state.current
             pin.generation = generation
             try store(pin)
-            for table in ["arbiter_configurations", "arbiter_nodes"] {
-                try engine.run("UPDATE \(table) SET revision = ?", [.integer(revision)])
-            }
-            for name in absent {
-                let isKnown = try engine.run(
-                    "UPDATE arbiter_nodes SET generation = ? WHERE name = ?",
-                    [.integer(generation), .text(name)])
-                guard isKnown == 1 else {
-                    throw StoreError.notForThis(
-                        "--without \(name): the cluster has no node of that name")
-                }
+            for (table, key) in [("arbiter_configurations", "shard"), ("arbiter_nodes", "number")] {
+                try engine.run(
+                    "UPDATE \(table) SET revision = ? WHERE \(key) >= 0 LIMIT \(Limits.shards)",
+                    [.integer(revision)])
             }
             var now = state
-            now.generation = generation
+            (now.generation, now.revision) = (generation, revision)
+            let accepted = try update(&now) { try $0.accept(without: absent) }
             return ArbiterAcceptance(
                 before: ArbiterIdentity(text: "\(state.identity) on \(state.accepted)"),
                 now: ArbiterIdentity(text: "\(state.identity) on \(state.current.server)"),
-                awaited: try awaited(now))
+                awaited: accepted.awaited)
         }
         // This connection's memory is of whoever it was.
         generation = nil
@@ -88,47 +79,61 @@ extension MySQLArbiter.Session {
         return result
     }
 
-    /// Nodes, apart from those that the cluster does without, that have yet to tell what they know.
-    func awaited(_ state: ArbiterState) throws -> [String] {
-        var names: [String] = []
-        var numbers: [Int64] = []
+    /// Throws while reports are awaited. It takes no lock once all have come.
+    mutating func requireReports(_ state: ArbiterState) throws {
+        var isOpen = false
         try engine.read(
-            "SELECT name, number FROM arbiter_nodes WHERE generation < ? ORDER BY number",
-            [.integer(state.generation)]
-        ) { row in
-            names.append(row.text(0))
-            numbers.append(row.integer(1))
-        }
-        guard !names.isEmpty else { return [] }
-        let retired = try target(after: -1)?.retired ?? []
-        return zip(names, numbers).filter { !retired.map(Int64.init).contains($0.1) }.map(\.0)
+            "SELECT 1 FROM arbiter_nodes WHERE generation < ? LIMIT 1", [.integer(state.generation)]
+        ) { _ in isOpen = true }
+        if isOpen { try change(needsAll: true) { _, _ in } }
     }
 
-    /// After an acceptance: tells what this process knows, before anything else.
+    /// After an acceptance: reports what this process knows, before anything else.
     func tell(_ state: inout ArbiterState) throws {
         guard let generation, generation < state.generation else { return }
-        try raise(Array(known.values), &state)
-        if let own {
-            try engine.run(
-                "UPDATE arbiter_nodes SET generation = ? WHERE name = ?",
-                [.integer(state.generation), .text(own)])
-        }
+        try update(&state) { try $0.report(known, from: own) }
     }
 
-    mutating func remember(_ configurations: [ShardConfiguration]) {
-        for row in configurations where known[row.shard]?.epoch ?? 0 < row.epoch {
-            known[row.shard] = row
-        }
+    func content(_ state: ArbiterState, withConfigurations: Bool = true) throws -> (
+        content: ArbiterContent, facts: ClusterFacts
+    ) {
+        var (record, nodes) = (ArbiterRecord(), [UInt16: ClusterNode]())
+        var (unreported, text) = (Set<UInt16>(), "")
+        try Self.queueNodes(after: -1, engine) { nodes[$0] = $1 }
+        try Self.queueTarget(after: 0, engine) { record.target = $0 }
+        try Self.queueFacts(engine) { text += $0 }
+        if withConfigurations { try queueAllConfigurations { record.remember([$0]) } }
+        try engine.queueRead(
+            "SELECT number FROM arbiter_nodes WHERE generation < ?", [.integer(state.generation)]
+        ) { unreported.insert(UInt16(clamping: $0.integer(0))) }
+        try engine.flush()
+        let facts = try ArbiterText.facts(text)
+        record.nodes = try nodes.inOrder()
+        record.forgotten = facts.forgotten
+        return (ArbiterContent(record, unreported: unreported), facts)
     }
 
-    func raise(_ rows: [ShardConfiguration], _ state: inout ArbiterState) throws {
-        let held = try configurations(of: rows.map(\.shard))
-        let news = rows.filter { row in
-            guard let there = held[row.shard] else { return true }
-            // A damaged row is nobody's knowledge.
-            return there.map { $0.epoch < row.epoch } ?? true
+    /// Applies a rule to the locked tables, and writes what it has changed.
+    @discardableResult
+    func update(
+        _ state: inout ArbiterState, withConfigurations: Bool = true,
+        _ rule: (inout ArbiterContent) throws -> Void
+    ) throws -> ArbiterContent {
+        var (after, facts) = try content(state, withConfigurations: withConfigurations)
+        let before = after
+        try rule(&after)
+        guard after != before else { return after }
+        let (old, new, revision) = (before.record, after.record, try nextRevision(&state))
+        let heard = before.unreported.subtracting(after.unreported).map { Int($0) }
+        for number in Set(new.nodes(since: old) + heard).sorted() {
+            let generation = after.unreported.contains(UInt16(number)) ? 0 : state.generation
+            try write([(number, new.nodes[number])], revision, generation)
         }
-        guard !news.isEmpty else { return }
-        try write(news, try nextRevision(&state))
+        if let target = new.target(since: old) { try write(target, version: target.version) }
+        try write(new.configurations(since: old), revision)
+        facts.forgotten = new.forgotten
+        if new.forgotten != old.forgotten { try write(facts) }
+        state.hasUnreportedNodes = !after.unreported.isEmpty
+        return after
     }
 }

@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
@@ -33,11 +34,12 @@ extension MySQLArbiter.Session {
         found?.connection = engine.connections
         summary = state.pinned == state.current ? found : nil
         rows.sort { $0.shard < $1.shard }
-        remember(rows)
         let news = ArbiterNews(
             configurations: rows, nodes: nodes,
             facts: state.revision == revision ? nil : try ArbiterText.facts(facts),
             revision: UInt64(state.revision))
+        known.remember(news)
+        known.remember(target)
         return (news, target)
     }
 
@@ -76,8 +78,8 @@ extension MySQLArbiter.Session {
         }
         for (change, outcome) in zip(changes, outcomes) {
             switch outcome {
-            case .applied: remember([change.next])
-            case .refused(let held): remember([held])
+            case .applied: known.remember([change.next])
+            case .refused(let held): known.remember([held])
             case .unknown: break
             }
         }
@@ -93,9 +95,8 @@ extension MySQLArbiter.Session {
         let outcomes = changes.map { change -> ConfigurationOutcome in
             // A damaged row is that shard's trouble alone; so is one that is not there.
             guard case .some(.some(let now)) = held[change.next.shard] else { return .unknown }
-            // Asked again after an answer that was lost.
-            if now == change.next { return .applied }
-            guard now == change.expected else { return .refused(now) }
+            let outcome = change.outcome(against: now)
+            guard outcome == .applied, now != change.next else { return outcome }
             held[change.next.shard] = change.next
             written[change.next.shard] = change.next
             return .applied
@@ -118,11 +119,11 @@ extension MySQLArbiter.Session {
 
     // MARK: Rows
 
-    func configurations(of shards: [ShardID]) throws -> Held {
-        var found = Held()
-        try queueConfigurations(of: shards) { found[$0] = .some($1) }
-        try engine.flush()
-        return found
+    /// Without damaged rows, so that a report replaces them.
+    func queueAllConfigurations(_ take: @escaping (ShardConfiguration) -> Void) throws {
+        try engine.queueRead("SELECT \(Self.columns) FROM arbiter_configurations", []) { row in
+            if let held = try? Self.configuration(row) { take(held) }
+        }
     }
 
     private func queueConfigurations(

@@ -32,15 +32,19 @@ extension MySQLArbiter.Session {
             facts.apply(change)
             guard facts != held else { return facts }
             _ = try session.nextRevision(&state)
-            try session.engine.queue("DELETE FROM arbiter_cluster WHERE id < 0", [])
-            let bytes = Array(facts.text.utf8)
-            for start in stride(from: 0, to: bytes.count, by: Self.pieceBytes) {
-                let piece = String(decoding: bytes[start...].prefix(Self.pieceBytes), as: UTF8.self)
-                try session.engine.queue(
-                    "INSERT INTO arbiter_cluster (id, name, shards) VALUES (?, ?, 0)",
-                    [.integer(Int64(-1 - start / Self.pieceBytes)), .text(piece)])
-            }
+            try session.write(facts)
             return facts
+        }
+    }
+
+    func write(_ facts: ClusterFacts) throws {
+        try engine.queue("DELETE FROM arbiter_cluster WHERE id < 0", [])
+        let bytes = Array(facts.text.utf8)
+        for start in stride(from: 0, to: bytes.count, by: Self.pieceBytes) {
+            let piece = String(decoding: bytes[start...].prefix(Self.pieceBytes), as: UTF8.self)
+            try engine.queue(
+                "INSERT INTO arbiter_cluster (id, name, shards) VALUES (?, ?, 0)",
+                [.integer(Int64(-1 - start / Self.pieceBytes)), .text(piece)])
         }
     }
 }

@@ -1,3 +1,4 @@
+public import EdgeCluster
 public import EdgeReconciler
 import EdgeStores
 import EdgeTypes
@@ -5,13 +6,14 @@ import EdgeTypes
 /// Who the cluster's nodes are, and who should hold what.
 extension MySQLArbiter {
     public func register(
-        _ own: ClusterNode, founding: ClusterFounding
+        _ own: ClusterNode, founding: ClusterFounding, kept: ArbiterRecord?
     ) throws(StoreError) -> [ClusterNode] {
-        try use { session in try session.register(own, founding) }
+        try use { session in try session.register(own, founding, kept) }
     }
 
-    public func attend(_ own: ClusterNode) throws(StoreError) -> ArbiterCopy? {
-        try use { session in try session.attend(own) }
+    public func attend(_ own: ClusterNode, kept: ArbiterRecord?) throws(StoreError) -> ArbiterCopy?
+    {
+        try use { session in try session.attend(own, kept: kept) }
     }
 
     public func target(after version: Int64) throws(StoreError) -> PlacementTarget? {
@@ -22,65 +24,55 @@ extension MySQLArbiter {
                 target = nil
                 try Session.queueTarget(after: version, engine) { target = $0 }
             }
+            session.known.remember(target)
             return target
         }
     }
 
     public func decide(_ next: PlacementTarget) throws(StoreError) -> Bool {
         try use { session in
-            try session.change(needsAll: true) { _, session in
+            let isHeld = try session.change(needsAll: true) { _, session in
                 guard try session.target(after: -1)?.version ?? 0 == next.version else {
                     return false
                 }
-                try session.write(next)
+                try session.write(next, version: next.version + 1)
                 return true
             }
+            if isHeld { session.known.remember(next.decided) }
+            return isHeld
         }
     }
 }
 
 extension MySQLArbiter.Session {
     mutating func register(
-        _ own: ClusterNode, _ founding: ClusterFounding
+        _ own: ClusterNode, _ founding: ClusterFounding, _ kept: ArbiterRecord?
     ) throws -> [ClusterNode] {
-        let nodes = try change(needsAll: false) { state, session in
+        let held = try change(needsAll: false) { state, session in
             let revision = try session.nextRevision(&state)
             try session.found(founding, revision, state.generation)
-            var nodes = try Self.nodes(after: -1, session.engine).inOrder()
-            let number = nodes.firstIndex { $0.name == own.name } ?? nodes.count
-            guard number < Limits.nodes else {
-                throw StoreError.notForThis(
-                    "the cluster already has \(Limits.nodes) nodes, which is the limit")
-            }
-            let isKnown = number < nodes.count && nodes[number] == own
-            if isKnown {
-                // A process that begins knows nothing that it could tell.
-                try session.engine.queue(
-                    "UPDATE arbiter_nodes SET generation = ? WHERE number = ?",
-                    [.integer(state.generation), .integer(Int64(number))])
-            } else {
-                try session.write([(number, own)], revision, state.generation)
-            }
-            if number < nodes.count { nodes[number] = own } else { nodes.append(own) }
-            return nodes
+            return try session.update(&state, withConfigurations: state.hasUnreportedNodes) {
+                try $0.register(own, kept: kept)
+            }.record
         }
-        self.own = own.name
-        return nodes
+        self.own = own
+        known.nodes = held.nodes
+        known.remember(held.target)
+        return held.nodes
     }
 
-    mutating func attend(_ own: ClusterNode) throws -> ArbiterCopy? {
+    mutating func attend(_ own: ClusterNode, kept: ArbiterRecord?) throws -> ArbiterCopy? {
         let engine = engine
-        let (state, nodes, target) = try engine.transaction(.snapshot) {
-            (
-                try self.state(""), try Self.nodes(after: -1, engine).inOrder(),
-                try Self.target(after: -1, engine)
-            )
+        let (state, held) = try engine.transaction(.snapshot) {
+            let state = try self.state("")
+            return (state, try content(state, withConfigurations: false).content.record)
         }
-        guard let target, nodes.contains(where: { $0.name == own.name }) else { return nil }
+        guard let copy = try ArbiterCopy(held, for: own, kept: kept) else { return nil }
+        if let kept { known = kept }
         // What is accepted next is later than this: then the node tells that it is there.
         generation = state.generation
-        self.own = own.name
-        return ArbiterCopy(nodes: nodes, target: target)
+        self.own = own
+        return copy
     }
 
     /// Whoever comes first says what the cluster is.
@@ -104,10 +96,12 @@ extension MySQLArbiter.Session {
             "INSERT INTO arbiter_cluster (id, name, shards) VALUES (1, ?, ?)",
             [.text(founding.cluster), .integer(Int64(founding.shards))])
         try write(Array(founding.nodes.enumerated()), revision, generation)
-        if try target(after: -1) == nil { try write(founding.target) }
+        if try target(after: -1) == nil {
+            try write(founding.target, version: founding.target.version + 1)
+        }
     }
 
-    private func write(
+    func write(
         _ nodes: [(offset: Int, element: ClusterNode)], _ revision: Int64, _ generation: Int64
     ) throws {
         try engine.write(MySQLArbiterTables.nodes, rows: nodes.count) { index, sink in
@@ -118,15 +112,6 @@ extension MySQLArbiter.Session {
             sink.put(revision)
             sink.put(generation)
         }
-    }
-
-    static func nodes(
-        after revision: Int64, _ engine: MySQLEngine
-    ) throws -> [UInt16: ClusterNode] {
-        var nodes: [UInt16: ClusterNode] = [:]
-        try queueNodes(after: revision, engine) { nodes[$0] = $1 }
-        try engine.flush()
-        return nodes
     }
 
     static func queueNodes(
@@ -168,7 +153,8 @@ extension MySQLArbiter.Session {
     ) throws {
         try engine.queueRead(
             """
-            SELECT version, paused, shards_at_once, bytes_per_second, members, previous, retired
+            SELECT version, paused, shards_at_once, bytes_per_second, members, previous, retired,
+                (SELECT t.members FROM arbiter_targets t WHERE t.version = \(topologyRow))
             FROM arbiter_targets WHERE version > ?
             """, [.integer(version)]
         ) { row in
@@ -182,15 +168,23 @@ extension MySQLArbiter.Session {
             held.shardsAtOnce = Int(row.integer(2))
             held.bytesPerSecond = row.integer(3)
             held.storedRetired = retired
+            held.topology = ArbiterText.topology(row.textOrNil(7) ?? "")
             take(held)
         }
     }
 
-    /// A decision is held as a version later than the one that it was made for.
-    func write(_ next: PlacementTarget) throws {
-        try engine.queue("DELETE FROM arbiter_targets", [])
+    /// The row of this version has the `AppliedTopology`. Earlier releases overlook it, and delete
+    /// it when they decide. With a new column they could not back the arbiter up.
+    private static let topologyRow = -1
+
+    func write(_ next: PlacementTarget, version: Int64) throws {
+        try engine.queue(
+            "DELETE FROM arbiter_targets WHERE version >= \(Self.topologyRow) LIMIT 2", [])
+        try engine.queue(
+            "INSERT INTO arbiter_targets VALUES (\(Self.topologyRow), 0, 0, 0, ?, '', '')",
+            [.text(try ArbiterText.text(next.topology))])
         try engine.write(MySQLArbiterTables.targets, rows: 1) { _, sink in
-            sink.put(next.version + 1)
+            sink.put(version)
             sink.put(next.isPaused ? 1 : 0)
             sink.put(Int64(next.shardsAtOnce))
             sink.put(next.bytesPerSecond)

@@ -8,8 +8,7 @@ extension MySQLArbiter {
         try use(attempts: 1) { session in
             let state = try session.ask {}
             if state.generation > 0 {
-                let awaited = try session.awaited(state)
-                guard awaited.isEmpty else { throw StoreError.arbiterAwaits(awaited) }
+                try session.requireReports(state)
             }
             // No release reads `place`. It must change, or the server would write nothing.
             let mark = String(UInt32.random(in: 0 ... .max), radix: 16)

@@ -1,3 +1,4 @@
+import EdgeCluster
 public import EdgeReconciler
 import EdgeStores
 public import EdgeTypes
@@ -33,15 +34,13 @@ public final class MySQLArbiter: Arbiter, Sendable {
         // SAFETY: `engine` never leaves the lock.
         nonisolated(unsafe) let engine: MySQLEngine
         /// The node that asks through this, once it has said so.
-        var own: String?
+        var own: ClusterNode?
         /// The acceptance that this process goes by; nil: it has asked nothing yet.
         var generation: Int64?
         /// The latest revision that was read or made.
         var revision: Int64 = 0
-        /// The server's own name at that time.
-        var server = ""
-        /// What was read, decided or told, of each shard the latest.
-        var known: [ShardID: ShardConfiguration] = [:]
+        /// What was read, decided or told.
+        var known = ArbiterRecord()
         /// Of the last read, unless a call has failed since.
         var summary: ArbiterSummary?
     }
@@ -102,9 +101,9 @@ public final class MySQLArbiter: Arbiter, Sendable {
 
     public func raise(_ configurations: [ShardConfiguration]) throws(StoreError) {
         try use { session in
-            session.remember(configurations)
+            session.known.remember(configurations)
             try session.change(needsAll: false) { state, session in
-                try session.raise(configurations, &state)
+                _ = try session.update(&state) { $0.record.remember(configurations) }
             }
         }
     }
@@ -126,7 +125,7 @@ public final class MySQLArbiter: Arbiter, Sendable {
                 // Tried again at the next call if it fails.
                 session.withLock { session in _ = try? session.revokeIfRolledBack() }
             }
-            throw StoreError.of(error)
+            throw StoreError.ofArbiter(error)
         }
     }
 }
@@ -196,10 +195,7 @@ extension MySQLArbiter.Session {
                 try reads(self)
                 try engine.flush()
             }
-            if needsAll, state.hasUnreportedNodes {
-                let awaited = try awaited(state)
-                guard awaited.isEmpty else { throw StoreError.arbiterAwaits(awaited) }
-            }
+            if needsAll, state.hasUnreportedNodes { try update(&state) { try $0.beginDeciding() } }
             let answer = try body(&state, &self)
             return (state, answer)
         }
@@ -210,7 +206,6 @@ extension MySQLArbiter.Session {
     private mutating func noted(_ state: ArbiterState) {
         generation = state.generation
         revision = max(revision, state.revision)
-        server = state.current.server
     }
 
     /// Another transaction's row waits; with `lock` others wait for this one.

@@ -1,3 +1,4 @@
+public import EdgeCluster
 public import EdgeReconciler
 import EdgeTypes
 import GRDB
@@ -5,29 +6,14 @@ import GRDB
 /// Who the cluster's nodes are.
 extension SQLiteArbiter {
     public func register(
-        _ own: ClusterNode, founding: ClusterFounding
+        _ own: ClusterNode, founding: ClusterFounding, kept: ArbiterRecord?
     ) throws(StoreError) -> [ClusterNode] {
-        try run { database in
-            var nodes: [ClusterNode] = []
-            try database.inTransaction(.immediate) {
-                let revision = try Self.raiseRevision(database)
-                try Self.found(founding, revision, database)
-                nodes = try Self.all(database)
-                if let number = nodes.firstIndex(where: { $0.name == own.name }) {
-                    if nodes[number] != own { try Self.write(own, number, revision, database) }
-                    nodes[number] = own
-                } else {
-                    guard nodes.count < Limits.nodes else {
-                        throw StoreError.notForThis(
-                            "the cluster already has \(Limits.nodes) nodes, which is the limit")
-                    }
-                    try Self.write(own, nodes.count, revision, database)
-                    nodes.append(own)
-                }
-                return .commit
-            }
-            return nodes
+        let held = try change(needsAll: false) { database in
+            try Self.found(founding, Self.raiseRevision(database), database)
+            return try Self.update(database) { try $0.register(own, kept: kept) }.record
         }
+        try run { _ in (memory.own, memory.known) = (own, held) }
+        return held.nodes
     }
 
     /// Whoever comes first says what the cluster is.
@@ -50,11 +36,11 @@ extension SQLiteArbiter {
             try write(node, number, revision, database)
         }
         if try Row.fetchOne(database, sql: "SELECT 1 FROM targets") == nil {
-            try write(founding.target, database)
+            try write(founding.target.decided, database)
         }
     }
 
-    private static func write(
+    static func write(
         _ node: ClusterNode, _ number: Int, _ revision: Int64, _ database: Database
     ) throws {
         try database.execute(
@@ -65,7 +51,7 @@ extension SQLiteArbiter {
             ])
     }
 
-    private static func all(_ database: Database) throws -> [ClusterNode] {
+    static func all(_ database: Database) throws -> [ClusterNode] {
         let numbered = try nodes(after: -1, database)
         return try numbered.inOrder()
     }

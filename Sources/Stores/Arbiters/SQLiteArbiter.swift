@@ -1,3 +1,4 @@
+public import EdgeCluster
 public import EdgeReconciler
 import EdgeStores
 public import EdgeTypes
@@ -10,6 +11,8 @@ import GRDB
 public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
     // SAFETY: `DatabaseQueue` serialises every access.
     private let queue: DatabaseQueue
+    /// Used only within the queue.
+    var memory = Memory()
 
     /// Longest wait for another process's transaction, ms.
     static let lockWaitMs = 2_000
@@ -36,38 +39,30 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
     }
 
     public func insert(_ configurations: [ShardConfiguration]) throws(StoreError) {
-        try run { database in
-            try database.inTransaction(.immediate) {
-                let revision = try Self.raiseRevision(database)
-                for configuration in configurations {
-                    let held = try Row.fetchOne(
-                        database, sql: "SELECT 1 FROM configurations WHERE shard = ?",
-                        arguments: [Int64(configuration.shard)])
-                    if held == nil { try Self.write(configuration, revision, database) }
-                }
-                return .commit
+        try change(needsAll: true) { database in
+            let revision = try Self.raiseRevision(database)
+            for configuration in configurations {
+                let held = try Row.fetchOne(
+                    database, sql: "SELECT 1 FROM configurations WHERE shard = ?",
+                    arguments: [Int64(configuration.shard)])
+                if held == nil { try Self.write(configuration, revision, database) }
             }
         }
     }
 
     public func compareAndSet(_ changes: [ConfigurationChange]) -> [ConfigurationOutcome] {
-        var outcomes: [ConfigurationOutcome] = []
         do {
-            try queue.inDatabase { database in
-                try database.inTransaction(.immediate) {
-                    outcomes = []
-                    let revision = try Self.raiseRevision(database)
-                    for change in changes {
-                        // A damaged row is that shard's trouble alone.
-                        do {
-                            outcomes.append(try Self.decide(change, revision, database))
-                        } catch StoreError.badRow {
-                            outcomes.append(.unknown)
-                        }
-                    }
-                    return .commit
+            let outcomes = try change(needsAll: true) { database in
+                let revision = try Self.raiseRevision(database)
+                return try changes.map { change -> ConfigurationOutcome in
+                    // A damaged row is that shard's trouble alone.
+                    do { return try Self.decide(change, revision, database) } catch StoreError
+                        .badRow
+                    { return .unknown }
                 }
             }
+            let applied = zip(changes, outcomes).filter { $1 == .applied }.map(\.0.next)
+            try run { _ in memory.known.remember(applied) }
             return outcomes
         } catch {
             // It may have been written or not: only asking again tells.
@@ -77,6 +72,7 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
 
     public func read(after revision: UInt64) throws(StoreError) -> ArbiterNews {
         try run { database in
+            try catchUp(database)
             try database.beginTransaction(.deferred)
             defer { try? database.commit() }
             let latest = try Int64.fetchOne(database, sql: "SELECT revision FROM arbiter") ?? 0
@@ -84,103 +80,119 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
                 database,
                 sql: "SELECT \(Self.columns) FROM configurations WHERE revision > ? ORDER BY shard",
                 arguments: [Int64(bitPattern: revision)])
-            return ArbiterNews(
+            let news = ArbiterNews(
                 configurations: try rows.map(Self.configuration),
                 nodes: try Self.nodes(after: Int64(bitPattern: revision), database),
                 facts: UInt64(latest) == revision ? nil : try Self.facts(database),
                 revision: UInt64(latest))
+            memory.known.remember(news)
+            return news
         }
     }
 
     public func record(_ change: ClusterFacts.Change) throws(StoreError) -> ClusterFacts {
-        try run { database in
-            var facts = ClusterFacts()
-            try database.inTransaction(.immediate) {
-                let held = try Self.facts(database)
-                facts = held
-                facts.apply(change)
-                guard facts != held else { return .rollback }
-                _ = try Self.raiseRevision(database)
-                try database.execute(
-                    sql: """
-                        DELETE FROM arbiter WHERE \(Self.isFactsRow);
-                        INSERT INTO arbiter SELECT 'facts ' || ?, revision FROM arbiter
-                        """, arguments: [facts.text])
-                return .commit
-            }
+        try self.change(needsAll: false) { database in
+            let held = try Self.facts(database)
+            var facts = held
+            facts.apply(change)
+            guard facts != held else { return facts }
+            _ = try Self.raiseRevision(database)
+            try Self.write(note: "facts", facts.text, database)
             return facts
         }
     }
 
-    /// The facts are a second row of `arbiter`, of which earlier releases read only the first. With a
-    /// new column they could not back the arbiter up.
-    private static let isFactsRow = "identity LIKE 'facts %'"
+    static func facts(_ database: Database) throws -> ClusterFacts {
+        try ArbiterText.facts(note("facts", database))
+    }
 
-    private static func facts(_ database: Database) throws -> ClusterFacts {
-        let query = "SELECT substr(identity, 7) FROM arbiter WHERE \(isFactsRow)"
-        return try ArbiterText.facts(try String.fetchOne(database, sql: query) ?? "")
+    /// Notes are further rows of `arbiter`, of which earlier releases read only the first. With a
+    /// new column they could not back the arbiter up.
+    ///
+    /// - Returns: an empty text if there is no such note.
+    static func note(_ name: String, _ database: Database) throws -> String {
+        try String.fetchOne(
+            database, sql: "SELECT substr(identity, ?) FROM arbiter WHERE identity LIKE ?",
+            arguments: [name.count + 2, name + " %"]) ?? ""
+    }
+
+    static func write(note name: String, _ text: String, _ database: Database) throws {
+        try database.execute(
+            sql: "DELETE FROM arbiter WHERE identity LIKE ?", arguments: [name + " %"])
+        try database.execute(
+            sql: "INSERT INTO arbiter SELECT ?, revision FROM arbiter LIMIT 1",
+            arguments: ["\(name) \(text)"])
     }
 
     /// It takes the write lock, writes, and rolls back. A commit would hold the lock until the disk has
     /// synced, and a node that froze meanwhile would block its own failover.
     public func probe() throws(StoreError) {
         try run { database in
+            try catchUp(database)
             try database.inTransaction(.immediate) {
+                try Self.beginDeciding(database)
                 _ = try Self.raiseRevision(database)
                 return .rollback
             }
         }
     }
 
-    /// A file is the arbiter that it always was.
-    public func attend(_ own: ClusterNode) throws(StoreError) -> ArbiterCopy? { nil }
+    /// A process that starts takes the file as accepted.
+    public func attend(_ own: ClusterNode, kept: ArbiterRecord?) throws(StoreError) -> ArbiterCopy?
+    { nil }
 
     public func target(after version: Int64) throws(StoreError) -> PlacementTarget? {
         try run { database in
-            let row = try Row.fetchOne(
-                database,
-                sql: """
-                    SELECT version, paused, shards_at_once, bytes_per_second, members, previous,
-                        retired
-                    FROM targets WHERE version > ?
-                    """, arguments: [version])
-            guard let row else { return nil }
-            guard let members = PlacementTarget.members(row[4]),
-                let previous = PlacementTarget.members(row[5]),
-                let retired = PlacementTarget.numbers(row[6])
-            else { throw StoreError.badRow("a target: \(row)") }
-            var target = PlacementTarget(members: members, previous: previous)
-            target.version = row[0]
-            target.isPaused = row[1]
-            target.shardsAtOnce = row[2]
-            target.bytesPerSecond = row[3]
-            target.storedRetired = retired
+            try catchUp(database)
+            try database.beginTransaction(.deferred)
+            defer { try? database.commit() }
+            let target = try Self.target(after: version, database)
+            memory.known.remember(target)
             return target
         }
     }
 
-    public func decide(_ next: PlacementTarget) throws(StoreError) -> Bool {
-        try run { database in
-            var isHeld = false
-            try database.inTransaction(.immediate) {
-                let held =
-                    try Int64.fetchOne(database, sql: "SELECT version FROM targets") ?? 0
-                isHeld = held == next.version
-                guard isHeld else { return .commit }
-                try Self.write(next, database)
-                return .commit
-            }
-            return isHeld
-        }
+    static func target(after version: Int64, _ database: Database) throws -> PlacementTarget? {
+        let row = try Row.fetchOne(
+            database,
+            sql: """
+                SELECT version, paused, shards_at_once, bytes_per_second, members, previous,
+                    retired
+                FROM targets WHERE version > ?
+                """, arguments: [version])
+        guard let row else { return nil }
+        guard let members = PlacementTarget.members(row[4]),
+            let previous = PlacementTarget.members(row[5]),
+            let retired = PlacementTarget.numbers(row[6])
+        else { throw StoreError.badRow("a target: \(row)") }
+        var target = PlacementTarget(members: members, previous: previous)
+        target.version = row[0]
+        target.isPaused = row[1]
+        target.shardsAtOnce = row[2]
+        target.bytesPerSecond = row[3]
+        target.storedRetired = retired
+        // An earlier release leaves the note of an older version behind.
+        target.topology = ArbiterText.topology(try note("topology \(target.version)", database))
+        return target
     }
 
-    /// A decision is held as a version later than the one that it was made for.
+    public func decide(_ next: PlacementTarget) throws(StoreError) -> Bool {
+        let isHeld = try change(needsAll: true) { database in
+            let held = try Int64.fetchOne(database, sql: "SELECT version FROM targets") ?? 0
+            if held == next.version { try Self.write(next.decided, database) }
+            return held == next.version
+        }
+        if isHeld { try run { _ in memory.known.remember(next.decided) } }
+        return isHeld
+    }
+
     static func write(_ next: PlacementTarget, _ database: Database) throws {
+        try write(note: "topology", "\(next.version) " + ArbiterText.text(next.topology), database)
         try database.execute(sql: "DELETE FROM targets")
         try database.execute(
             sql: "INSERT INTO targets VALUES (?, ?, ?, ?, ?, ?, ?)",
             arguments: [
-                next.version + 1, next.isPaused, next.shardsAtOnce, next.bytesPerSecond,
+                next.version, next.isPaused, next.shardsAtOnce, next.bytesPerSecond,
                 PlacementTarget.text(next.members), PlacementTarget.text(next.previous),
                 PlacementTarget.text(next.storedRetired),
             ])
@@ -197,11 +209,9 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
                 arguments: [Int64(change.expected.shard)])
         else { throw StoreError.badRow("shard \(change.expected.shard) has no configuration") }
         let held = try configuration(row)
-        // Asked again after an answer that was lost.
-        if held == change.next { return .applied }
-        guard held == change.expected else { return .refused(held) }
-        try write(change.next, revision, database)
-        return .applied
+        let outcome = change.outcome(against: held)
+        if outcome == .applied, held != change.next { try write(change.next, revision, database) }
+        return outcome
     }
 
     static func raiseRevision(_ database: Database) throws -> Int64 {
@@ -226,9 +236,9 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
             ])
     }
 
-    private static let columns = "shard, epoch, primary_member, members, sealed"
+    static let columns = "shard, epoch, primary_member, members, sealed"
 
-    private static func configuration(_ row: Row) throws -> ShardConfiguration {
+    static func configuration(_ row: Row) throws -> ShardConfiguration {
         try ArbiterText.configuration(
             shard: row[0], epoch: row[1], primary: row[2], members: row[3], isSealed: row[4])
     }
@@ -237,7 +247,7 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
         do {
             return try queue.inDatabase(body)
         } catch {
-            throw StoreError.of(error)
+            throw StoreError.ofArbiter(error)
         }
     }
 

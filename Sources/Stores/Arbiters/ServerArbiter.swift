@@ -1,6 +1,8 @@
+import EdgeCluster
 import EdgeReconciler
+import Foundation
 
-/// An arbiter on a server, which a copy can replace. Operators inspect and accept it.
+/// An arbiter whose server or file a copy can replace. Operators inspect and accept it.
 public protocol ServerArbiter: Arbiter {
     /// Describes the server that replies, whether or not it was accepted.
     func standing() throws(StoreError) -> ArbiterStanding
@@ -8,3 +10,11 @@ public protocol ServerArbiter: Arbiter {
 
 extension MySQLArbiter: ServerArbiter {}
 extension EtcdArbiter: ServerArbiter {}
+extension SQLiteArbiter: ServerArbiter {}
+
+extension ArbiterContent {
+    /// The number of an acceptance at this moment.
+    static func generation(after held: Int64) -> Int64 {
+        generation(after: held, nowMs: Int64(Date().timeIntervalSince1970 * 1_000))
+    }
+}

@@ -78,15 +78,19 @@ extension MySQLArbiter.Session {
         try engine.queue("UPDATE arbiter_state SET pin = ? WHERE id = 1", [.text(pin.text)])
     }
 
-    /// Freezes the arbiter for all nodes if another server has the accepted files in an older state.
+    /// Freezes the arbiter for all nodes if the accepted server has older tables than before.
     ///
-    /// A disk snapshot looks like a restart. Only a process that has read a later revision can tell.
+    /// A disk snapshot or a loaded dump looks like a restart. Only a process that has read a later
+    /// revision can tell. It leaves its numbers, which the next acceptance must exceed.
     func revokeIfRolledBack() throws {
         try engine.transaction(.write) {
             let state = try self.state(engine.forUpdate)
-            guard state.found == state.accepted, isOlder(state), state.current.server != server
-            else { return }
-            try store(.revoked(generation: state.generation))
+            guard state.found == state.accepted, isOlder(state) else { return }
+            let latest = max(state.generation, generation ?? 0)
+            try engine.queue(
+                "UPDATE arbiter_state SET generation = ?, revision = ? WHERE id = 1",
+                [.integer(latest), .integer(max(state.revision, revision))])
+            try store(.revoked(generation: latest))
         }
     }
 }

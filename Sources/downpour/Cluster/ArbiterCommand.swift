@@ -45,7 +45,7 @@ struct ArbiterCommand: AsyncParsableCommand {
             discussion: """
                 Run this after promoting a replica or restoring a backup. Such a copy may lack the \
                 latest failovers. First make sure that the previous server will not return with its \
-                tables, and that this is the most recent copy. Each node then reports the shard \
+                tables, and that this is the most recent copy. Each node then reports the topology and the shard \
                 assignments that it knows, and failover resumes when all have. Name nodes that are \
                 gone for good with --without; assignments that only they knew are lost.
                 """)
@@ -103,10 +103,18 @@ struct ArbiterCommand: AsyncParsableCommand {
     private static func askStore<T>(_ question: (any ServerArbiter) throws -> T) throws -> T {
         let url = try url()
         guard MySQLAddress.isMeant(by: url) else {
-            Console.note(
-                "downpour cluster arbiter: DOWNPOUR_STORE_URL is not a mysql: URL; only MariaDB, MySQL and etcd need to be accepted"
-            )
-            throw Exit.configuration
+            guard case .sqlite(let store)? = try? StoreURL(url),
+                case let path = StorePart.arbiter.sqlitePath(ofStore: store),
+                FileManager.default.fileExists(atPath: path)
+            else {
+                Console.note(
+                    "downpour cluster arbiter: DOWNPOUR_STORE_URL is neither a mysql: URL nor the SQLite file of a cluster"
+                )
+                throw Exit.configuration
+            }
+            let arbiter = try SQLiteArbiter(path: path)
+            defer { arbiter.close() }
+            return try question(arbiter)
         }
         let arbiter = try MySQLArbiter(MySQLAddress(url), mustBeAccepted: false)
         defer { arbiter.close() }

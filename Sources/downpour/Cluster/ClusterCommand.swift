@@ -135,7 +135,7 @@ struct ClusterStatus: AsyncParsableCommand {
     // MARK: Lags
 
     /// What the store lacks of a node; nil: the node has no store.
-    private struct Lag {
+    struct Lag {
         var ms: Int64?
         var entries: Int64?
         var storeWarning: String?
@@ -152,7 +152,7 @@ struct ClusterStatus: AsyncParsableCommand {
     }
 
     /// By a member's place. Who does not answer soon is missing.
-    private static func lags(
+    static func lags(
         _ members: [[String: Any]], _ client: AdminClient, own: String?
     ) async -> [Int: Lag] {
         // An operator who comes over TLS does not send the token to the others without it.

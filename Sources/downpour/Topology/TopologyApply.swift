@@ -30,6 +30,7 @@ extension TopologyCommand {
         @Flag(help: "Move shards even while so many nodes are failing that moves are frozen.")
         var ignoreFreeze = false
         @Flag(help: "Do not wait for the end.") var noWait = false
+        @Flag(help: "At a terminal, do not ask before removing nodes.") var yes = false
         @OptionGroup var options: AdminOptions
 
         func validate() throws {
@@ -43,7 +44,8 @@ extension TopologyCommand {
         }
 
         func run() async throws {
-            let topology = try TopologyCommand.read(file).topology
+            let source = try TopologyCommand.read(file)
+            let topology = source.topology
             let cluster = try await joinedCluster(topology)
             let plan = try cluster.plan(to: topology)
             if let expect, expect != "\(plan.hash)" {
@@ -56,6 +58,9 @@ extension TopologyCommand {
             for note in TopologyReport(plan: plan, cost: nil, pools: cluster.pools).unusedNotes {
                 Console.note("! " + note)
             }
+            let difference = try await TopologyDifference(from: cluster, to: source)
+            Console.note(difference.text)
+            try confirm(difference.removals)
             let names = plan.target.nodes
             let isHeaded = try cluster.isHeaded(to: topology)
             let members =
@@ -66,15 +71,24 @@ extension TopologyCommand {
                 }
             var body: [String: Any] = [
                 "version": cluster.version, "members": members, "shardsAtOnce": shardsAtOnce,
-                "nodes": topology.regions.flatMap(\.nodes).map(\.name),
+                "nodes": topology.regions.flatMap(\.nodes).map(\.name), "file": source.storedText,
             ]
             if let rate { body["bytesPerSecond"] = Int64(clamping: rate.bytes) }
             if ignoreFreeze { body["ignoreFreeze"] = true }
             let answer = try await options.client.require("POST", "/v1/topology", body)
             let decided = try RunningCluster(options.client, answer)
             try await requireMovable(Set(topology.regions.flatMap(\.nodes).map(\.name)))
-            if noWait { return tell(decided, options) }
-            try await follow(decided)
+            if noWait { return tell(decided, options, difference) }
+            tell(try await follow(decided), options, difference)
+        }
+
+        private func confirm(_ removals: [String]) throws {
+            guard !removals.isEmpty, !yes, isatty(0) == 1, Console.isTerminal else { return }
+            if Console.confirms("Type yes to remove \(removals.joined(separator: ", ")):") {
+                return
+            }
+            Console.note("downpour topology: nothing was changed")
+            throw Exit.failed
         }
 
         /// The cluster once it knows every node of the topology, or as it is after `joinTimeout`.
@@ -105,20 +119,28 @@ extension TopologyCommand {
         }
 
         /// Shows progress until all shards are where they should be.
-        private func follow(_ decided: RunningCluster) async throws {
+        private func follow(_ decided: RunningCluster) async throws -> RunningCluster {
             var shown = ""
+            var explainAt = ContinuousClock.now
             while true {
                 let now = try await RunningCluster(options.client)
-                if now.progress != shown { Console.note(now.progress) }
+                if now.progress != shown {
+                    Console.note(now.progress)
+                    explainAt = .now + .seconds(5)
+                }
                 shown = now.progress
                 guard now.version == decided.version else {
                     Console.note("downpour topology: it was paused, resumed or replaced meanwhile")
                     throw Exit.failed
                 }
-                if now.state == "settled" { return tell(now, options) }
+                if now.state == "settled" { return now }
                 if now.isPaused {
                     Console.note("downpour topology: `topology resume` lets them move")
                     throw Exit.failed
+                }
+                if ContinuousClock.now >= explainAt {
+                    for line in (try? await MoveObstacles.lines(now)) ?? [] { Console.note(line) }
+                    explainAt = .now + .seconds(30)
                 }
                 try await Task.sleep(for: .milliseconds(200))
             }
@@ -130,16 +152,23 @@ extension TopologyCommand {
             abstract: "How far the moves have come.",
             discussion: "Exit code 0: all shards are where they should be; 1: not yet.")
 
-        @Argument(help: "A topology file: is it what the shards are on the way to?")
+        @Argument(help: "A topology file to compare with the applied one.")
         var file: String?
         @OptionGroup var options: AdminOptions
 
         func run() async throws {
             let cluster = try await RunningCluster(options.client)
-            tell(cluster, options)
-            if let file {
-                let plan = try cluster.plan(to: TopologyCommand.read(file).topology)
+            let source = try file.map(TopologyCommand.read)
+            var difference: TopologyDifference?
+            if let source { difference = try await TopologyDifference(from: cluster, to: source) }
+            tell(cluster, options, difference)
+            if let file, let source, let difference {
+                Console.note(difference.text)
+                let plan = try cluster.plan(to: source.topology)
                 Console.note("to \(file): \(plan.copies) copies, \(plan.handOvers) hand-overs")
+            }
+            if cluster.state == "moving", !options.json {
+                for line in (try? await MoveObstacles.lines(cluster)) ?? [] { Console.note(line) }
             }
             if cluster.state != "settled" { throw Exit.failed }
         }
@@ -185,13 +214,16 @@ private func act(_ action: String, _ options: AdminOptions) async throws {
     tell(try RunningCluster(options.client, answer), options)
 }
 
-private func tell(_ cluster: RunningCluster, _ options: AdminOptions) {
+private func tell(
+    _ cluster: RunningCluster, _ options: AdminOptions, _ difference: TopologyDifference? = nil
+) {
     guard options.json else { return Console.say(cluster.progress) }
-    let document: [String: Any] = [
+    var document: [String: Any] = [
         "cluster": cluster.name, "version": cluster.version, "state": cluster.state,
         "settled": cluster.settled, "shards": cluster.map.owners.count,
         "paused": cluster.isPaused,
     ]
+    document.merge(difference?.fields ?? [:]) { own, _ in own }
     let data = try? JSONSerialization.data(withJSONObject: document, options: [.sortedKeys])
     Console.say(String(decoding: data ?? Data(), as: UTF8.self))
 }

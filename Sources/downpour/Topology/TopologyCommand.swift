@@ -11,7 +11,8 @@ struct TopologyCommand: AsyncParsableCommand {
         commandName: "topology",
         abstract: "Check a topology file, plan the moves of shards, and carry them out.",
         subcommands: [
-            Check.self, Plan.self, Apply.self, Status.self, Pause.self, Resume.self, Abort.self,
+            Check.self, Show.self, Plan.self, Apply.self, Status.self, Pause.self, Resume.self,
+            Abort.self,
             Export.self,
         ])
 
@@ -109,15 +110,21 @@ struct TopologyCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
-            let target = try TopologyCommand.read(file).topology
-            var map = try from.map { path in
-                try TopologyCommand.plan(from: nil, to: TopologyCommand.read(path).topology).target
+            let source = try TopologyCommand.read(file)
+            let target = source.topology
+            var map: ShardMap?
+            var difference: TopologyDifference?
+            if let from {
+                let old = try TopologyCommand.read(from)
+                map = try TopologyCommand.plan(from: nil, to: old.topology).target
+                difference = TopologyDifference(from: old, at: from, to: source)
             }
             var bytes = shardBytes?.bytes
             var pools: [RunningCluster.Pool] = []
             if let admin {
                 let cluster = try await RunningCluster(AdminClient(base: admin), withPools: true)
                 try cluster.compare(with: target, isStrict: false)
+                difference = try await TopologyDifference(from: cluster, to: source)
                 map = cluster.map
                 pools = cluster.pools
                 bytes = bytes ?? cluster.shardBytes
@@ -126,11 +133,15 @@ struct TopologyCommand: AsyncParsableCommand {
             let cost = bytes.map { TopologyReport.Cost(shard: $0, rate: rate?.bytes) }
             let report = TopologyReport(plan: plan, cost: cost, pools: pools)
             if json {
-                Console.say(try CapacityInput.json(report.document(withMoves: true)))
+                var document = report.document(withMoves: true)
+                (document.changes, document.removals) = (difference?.changes, difference?.removals)
+                document.followUps = difference?.followUps
+                Console.say(try CapacityInput.json(document))
                 return
             }
             var text = report.text(allNodes: nodes)
             if moves { text += "\n\n" + report.moves }
+            if let difference { text += "\n\n" + difference.text }
             Console.say(text)
         }
     }

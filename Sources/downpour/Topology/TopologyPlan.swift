@@ -16,6 +16,7 @@ enum TopologyPlan {
     static func of(_ path: String, own: String) throws -> ClusterPlan {
         let file = try TopologyFile.read(TextFile.read(path), file: path)
         var plan = try of(file, at: path, own: own)
+        plan.fileText = file.storedText
         plan.publicURL = file.addresses.first { $0.node == own }?.publicURL
         plan.plannedCores = file.topology.regions.flatMap(\.nodes).first { $0.name == own }?.cores
         return plan

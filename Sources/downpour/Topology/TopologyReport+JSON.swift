@@ -61,6 +61,8 @@ extension TopologyReport {
         let notes: [String]
         let unservedPools: [UnservedPool]
         let moves: [Move]?
+        /// Of the `TopologyDifference`, if the plan starts from a file or a cluster.
+        var changes, removals, followUps: [String]?
     }
 
     func document(withMoves: Bool) -> Document {

@@ -26,6 +26,8 @@ public struct ClusterPlan: Sendable, Hashable {
     public var plannedCores: Int?
     /// The `homes` of all regions in this node's topology file.
     public var homes: [HomeRegion]
+    /// This node's topology file.
+    public var fileText = ""
 
     public var shards: Int { replicas?.shards ?? owners.count }
 
@@ -84,11 +86,21 @@ public struct ClusterPlan: Sendable, Hashable {
     }
 
     /// What the cluster begins with, where its arbiter knows of nothing yet.
-    package func founding(_ replicas: ReplicaPlan) -> ClusterFounding {
+    ///
+    /// - Parameter kept: the data directory's record, whose numbers must stay.
+    package func founding(_ replicas: ReplicaPlan, kept: ArbiterRecord?, nowMs: UnixMs)
+        -> ClusterFounding
+    {
+        if let kept, var target = kept.target {
+            target.version -= 1
+            return ClusterFounding(cluster: name, shards: shards, nodes: kept.nodes, target: target)
+        }
         let first = (0..<replicas.shards).map { Array(replicas.wanted(ShardID($0))) }
-        return ClusterFounding(
-            cluster: name, shards: shards, nodes: nodes,
-            target: PlacementTarget(members: first, previous: first))
+        var target = PlacementTarget(members: first, previous: first)
+        target.topology.file = fileText
+        target.topology.previousFile = target.topology.file
+        target.noteChange("found", nodes.map { "+ node \($0.name)" }, nowMs: nowMs)
+        return ClusterFounding(cluster: name, shards: shards, nodes: nodes, target: target)
     }
 }
 

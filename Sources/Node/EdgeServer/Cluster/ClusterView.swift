@@ -20,6 +20,8 @@ package final class ClusterView: GossipOwner {
         var states: [String: State] = [:]
         /// Numbers of nodes that the cluster is to do without.
         var retired: [UInt16] = []
+        /// By node: true if some shard's configuration names it.
+        var isMember: [Bool] = []
         var wantedCopies = 1
         /// By shard: who holds it, whoever serves it first.
         var holders: [[Int]]
@@ -186,6 +188,33 @@ package final class ClusterView: GossipOwner {
 
     package func isRetired(_ number: Int) -> Bool {
         known.withLock { $0.retired.contains(UInt16(number)) }
+    }
+
+    /// The nodes that were removed, hold no shard, and do not run.
+    package var goneNodes: Set<Int> {
+        known.withLock { known in
+            Set(known.retired.map { Int($0) }).filter { number in
+                number < known.plan.nodes.count && known.isMember.dropFirst(number).first != true
+                    && known.states[known.plan.nodes[number].name] != .alive
+            }
+        }
+    }
+
+    func note(isMember: [Bool]) { known.withLock { $0.isMember = isMember } }
+
+    /// The addresses of the nodes that were not removed.
+    package var seeds: [GossipSeed] {
+        plan.nodes.enumerated().filter { !isRetired($0.offset) }.map {
+            GossipSeed(host: $1.host, port: UInt16($1.bus))
+        }
+    }
+
+    /// A peer's event loops; nil if it has not been heard.
+    package func loops(of number: Int) -> Int? { known.withLock { $0.loops[number] } }
+
+    /// Empty if the node has none; nil if it has not been heard lately.
+    package func publicURL(of number: Int) -> String? {
+        directory.withLock { $0.card(of: number) }.map { $0.publicURL ?? "" }
     }
 
     package func name(_ number: Int) -> String {

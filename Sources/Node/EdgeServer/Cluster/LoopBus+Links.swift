@@ -14,6 +14,7 @@ extension LoopBus {
     func checkLinks() {
         linkTicks += 1
         for connection in connections { connection.sweep() }
+        suspendRemovedLinks()
         if dialsOnDemand { fitDataLinks() }
         let data = connections.compactMap { connection -> (node: Int, link: BusConnection)? in
             let node = connection.peerNumber
@@ -58,6 +59,15 @@ extension LoopBus {
         // All loops' links take the same path, so large probes on the first loop's are enough.
         for item in data where isDue || !isCalm[item.node] {
             item.link.probe(padding: loop.index == 0 ? LinkHealth.probeBytes : 0)
+        }
+    }
+
+    /// A removed node is dialed again only when it shows that it runs.
+    func suspendRemovedLinks() {
+        var gone = view.goneNodes
+        if !gone.isEmpty { gone.subtract(connections.lazy.map(\.peerNumber)) }
+        for list in [links, beaconLinks] {
+            for (node, link) in list.enumerated() { link?.isSuspended = gone.contains(node) }
         }
     }
 

@@ -110,6 +110,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
 
     /// Dials the links that are needed, from now on. On the loop.
     package func start() {
+        suspendRemovedLinks()
         for node in links.indices {
             if !dialsOnDemand { stopWaiting(for: node) }
             if !demand.isClosed(node) { links[node]?.start() }

@@ -1,3 +1,4 @@
+import EdgeBus
 import EdgeCluster
 import EdgeReplica
 import EdgeTypes
@@ -29,6 +30,7 @@ extension ReplicaService {
         case .storeIncomplete(false): log.info("the store has what it lacked")
         case .targetChanged(let target):
             view.want(target)
+            if choosesSeeds { gossip?.setSeeds(view.seeds) }
             loop.bus?.renewLayout()
             log.info(
                 "shards have another target",
@@ -50,11 +52,25 @@ extension ReplicaService {
                 metadata: ["shard": "\(shard)", "error": "\(error)"])
         case .surveyed:
             publishShards()
+            saveCopy()
             failover.logChanges()
         }
     }
 
+    /// A change of the topology is saved at once, and the shards' configurations within 2 s.
+    private func saveCopy() {
+        let now = (
+            version: node.target.version, nodes: view.plan.nodes.count,
+            atNs: machineTime.monotonicNs
+        )
+        let isDue =
+            now.version != copied.version || now.nodes != copied.nodes
+            || now.atNs >= copied.atNs + 2_000_000_000
+        if isDue, let record = node.keptRecord, copyFile.offer(record) { copied = now }
+    }
+
     private func publishShards() {
+        view.note(isMember: node.agent.members)
         let nowNs = machineTime.monotonicNs
         let source = (node.agent.holdersStamp(nowNs: nowNs), view.stateChanges)
         if let published, published == source { return }
@@ -88,9 +104,9 @@ extension ReplicaEvent.Reason {
         case .onlyCopyUnreadable:
             "the only copy of a shard cannot be read: bring its files back, or start once with --accept-loss"
         case .arbiterLacksShard:
-            "the arbiter knows nothing of a shard that this disk holds: it was lost or replaced"
+            "the arbiter knows nothing of a shard that this disk holds: it was lost or replaced. Check its URL; if only the database or etcd was restored, run `downpour cluster arbiter accept` and start again"
         case .arbiterOlder:
-            "the arbiter is older than this disk: it has lost configurations of a shard"
+            "the arbiter is older than this disk: it has lost configurations of a shard. If only the database or etcd was restored, run `downpour cluster arbiter accept` and start again"
         }
     }
 

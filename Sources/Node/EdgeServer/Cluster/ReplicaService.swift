@@ -33,6 +33,11 @@ package final class ReplicaService: @unchecked Sendable {
     private var timer: GridTimer?
     /// What the holders in `view` were derived from.
     var published: (stamp: ReplicaAgent.HoldersStamp, stateChanges: Int)?
+    let copyFile: ArbiterCopyFile
+    /// What `copyFile` was last given, and when.
+    var copied: (version: Int64, nodes: Int, atNs: UInt64) = (0, 0, 0)
+    /// False if the operator has named gossip's seeds.
+    package var choosesSeeds = true
 
     package init(
         _ parts: ReplicaParts, loops: [NodeLoop], saved: SavedSnapshots, reconciler: Reconciler?,
@@ -49,6 +54,7 @@ package final class ReplicaService: @unchecked Sendable {
         self.onReady = onReady
         (me, loop, shipping) = (parts.start.me, loops[0], parts.shipping)
         failover = FailoverMonitor(log)
+        copyFile = ArbiterCopyFile(parts.disk.directory, log)
         view.want(parts.start.target)
         arbiterThread.start()
     }
@@ -96,6 +102,7 @@ package final class ReplicaService: @unchecked Sendable {
     // MARK: From any thread
 
     package func end() async throws {
+        if let record = try await withNode({ $0.keptRecord }) { await copyFile.finish(record()) }
         try await losses.end()
         try await arbiterThread.shutdownGracefully()
     }
@@ -157,14 +164,12 @@ package final class ReplicaService: @unchecked Sendable {
         return try await withNode { $0.target }
     }
 
+    package func isArbiterInEtcd() async throws -> Bool { try await withArbiter { $0.isInEtcd } }
+
     /// Has the arbiter hold a decision, if it was made for the target that is held now.
     package func decide(_ next: PlacementTarget) async throws -> Bool {
         guard try await withArbiter({ try $0.decide(next) }) else { return false }
-        try await withNode { node in
-            var held = next
-            held.version += 1
-            node.follow(held)
-        }
+        try await withNode { $0.follow(next.decided) }
         return true
     }
 }

@@ -93,7 +93,7 @@ public final class ClusterService: Sendable {
         var settings = GossipSettings()
         settings.seeds =
             seeds.isEmpty
-            ? plan.nodes.map { GossipSeed(host: $0.host, port: UInt16($0.bus)) } : seeds
+            ? view.seeds : seeds
         let gossip = try await GossipSocket.start(
             on: loops[0].eventLoop, host: bind.host, port: Int(port), record: record, node: node,
             settings: settings, owner: view)
@@ -103,7 +103,10 @@ public final class ClusterService: Sendable {
         }
         if let replicas {
             view.replicas.withLock { $0 = replicas }
-            try await loops[0].eventLoop.submit { replicas.start(gossip) }.get()
+            try await loops[0].eventLoop.submit {
+                replicas.choosesSeeds = seeds.isEmpty
+                replicas.start(gossip)
+            }.get()
         }
         return ClusterService(node, listener, gossip, loops, view, links, replicas)
     }
@@ -241,6 +244,9 @@ public final class ClusterService: Sendable {
         let told = plan.nodes.indices.filter { number in
             !view.isRetired(number) || copies[number] > 0 || view.state(number) == .alive
         }
+        let removed = plan.nodes.enumerated().filter { view.isRetired($0.offset) }.map {
+            Value.map([.init("name", .text($1.name)), .init("host", .text($1.host))])
+        }
         let sidelined = links.verdict.sidelined
         let members = told.map { number in
             Value.map(
@@ -263,6 +269,7 @@ public final class ClusterService: Sendable {
             .init("protocol", .integer(Int64(view.spoken))),
             .init("protocolKnown", .boolean(view.agreedProtocol != nil)),
             .init("nodes", .array(members)),
+            .init("removed", .array(removed)),
             .init("globalShard", Self.place(of: held[Topology.globalShard].map { plan.nodes[$0] })),
             .init("brokenLinks", links.brokenLinks),
             .init("failover", replicas?.failover.status ?? .null),

@@ -122,7 +122,11 @@ package struct NodeForgetting {
             try requireSilent(names(replied), "the arbiter hears")
             throw Rejection.conflict("another `node forget` of these nodes is under way")
         }
-        guard try await replicas.decide(after.plan.target) else {
+        var next = after.plan.target
+        next.topology.previousFile = next.topology.file
+        next.noteChange(
+            "forget", after.names.map { "- node \($0)" }, nowMs: SystemClock.now().wallMs)
+        guard try await replicas.decide(next) else {
             throw Rejection.conflict("the topology has changed meanwhile; run the command again")
         }
         return after

@@ -22,8 +22,10 @@ extension ReplicaParts {
         }
         let (sole, lives) = try Self.identity(of: directory, log)
         let own = cluster.nodes[cluster.own]
-        let founding = cluster.founding(plan)
-        let (asked, known, isCopy) = try await Self.reach(store, own, founding, options, log)
+        let kept = ArbiterCopyFile.read(in: directory, log)
+        let founding = cluster.founding(plan, kept: kept, nowMs: SystemClock.now().wallMs)
+        let (asked, known, isCopy) = try await Self.reach(
+            store, own, founding, kept, options, directory, log)
         cluster.nodes = known.nodes
         let target = known.target
         guard let number = cluster.nodes.firstIndex(where: { $0.name == own.name }) else {
@@ -58,7 +60,7 @@ extension ReplicaParts {
 
     private static func reach(
         _ store: StoreURL, _ own: ClusterNode, _ founding: ClusterFounding,
-        _ options: NodeOptions, _ log: Logger
+        _ kept: ArbiterRecord?, _ options: NodeOptions, _ directory: JournalDirectory, _ log: Logger
     ) async throws -> (arbiter: any Arbiter, known: ArbiterCopy, isCopy: Bool) {
         var told: StoreError?
         while true {
@@ -72,10 +74,12 @@ extension ReplicaParts {
                 {
                     try await NameCheck.run(options, at: last)
                 }
-                return try join(arbiter, own, founding, log)
+                return try join(arbiter, own, founding, kept, log)
             } catch let error as StoreError {
                 if error.isArbiterMoved { throw StoreError.arbiterMoved }
-                guard store.isTransient(error) else { throw error }
+                guard store.isTransient(error) || error.endsWithAcceptance else { throw error }
+                // Such a directory must not report to an arbiter from `downpour restore`.
+                if error.endsWithAcceptance { try RestoreFile.rejectUnrestored(options, directory) }
                 if error != told {
                     log.warning(
                         "this node waits for the arbiter, and serves nothing until it replies",
@@ -101,17 +105,18 @@ extension ReplicaParts {
 
     /// Registers with the arbiter; where that is a server that nobody has accepted, only reads.
     private static func join(
-        _ arbiter: any Arbiter, _ own: ClusterNode, _ founding: ClusterFounding, _ log: Logger
+        _ arbiter: any Arbiter, _ own: ClusterNode, _ founding: ClusterFounding,
+        _ kept: ArbiterRecord?, _ log: Logger
     ) throws(StoreError) -> (arbiter: any Arbiter, known: ArbiterCopy, isCopy: Bool) {
         do throws(StoreError) {
-            let nodes = try arbiter.register(own, founding: founding)
+            let nodes = try arbiter.register(own, founding: founding, kept: kept)
             guard let target = try arbiter.target(after: 0) else {
                 preconditionFailure("an arbiter that forgets")
             }
             return (arbiter, ArbiterCopy(nodes: nodes, target: target), false)
         } catch {
             guard case .otherIdentity = error else { throw error }
-            guard let copy = try arbiter.attend(own) else { throw error }
+            guard let copy = try arbiter.attend(own, kept: kept) else { throw error }
             log.warning(
                 "this node serves nothing until an operator has accepted the arbiter's server",
                 metadata: ["error": "\(error)"])

@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
@@ -67,22 +68,16 @@ public struct ArbiterMove: Sendable {
             guard let cluster, let target = try old.target(after: 0) else {
                 throw StoreError.notForThis("the store has no cluster; check DOWNPOUR_STORE_URL")
             }
-            guard try (old as? MySQLArbiter)?.standing().awaited.isEmpty ?? true else {
+            guard try (old as? any ServerArbiter)?.standing().awaited.isEmpty ?? true else {
                 throw StoreError.notForThis(
                     "the arbiter waits for nodes to report; see `downpour cluster arbiter status`")
             }
             let news = try old.read(after: 0)
             try requireReady(news.nodes, retired: target.retired, absent: absent)
-            var content = EtcdContent()
+            var record = ArbiterRecord(target: target)
+            record.remember(news)
+            var content = EtcdContent(keys: try EtcdRecords.keys(of: record, news.facts))
             content.keys[EtcdKey.cluster] = cluster
-            content.keys[EtcdKey.target] = try EtcdRecords.text(target, version: target.version)
-            content.keys[EtcdKey.facts] = news.facts?.text
-            for (number, node) in news.nodes {
-                content.keys[EtcdKey.node(Int(number))] = try EtcdRecords.text(node)
-            }
-            for row in news.configurations {
-                content.keys[EtcdKey.shard(row.shard)] = EtcdRecords.text(row)
-            }
             return content
         }
     }

@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
@@ -24,7 +25,9 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
     func use<T>(_ body: (EtcdSession) throws -> T) throws(StoreError) -> T {
         lock.lock()
         defer { lock.unlock() }
-        do { return try session.run { try body(session) } } catch { throw StoreError.of(error) }
+        do { return try session.run { try body(session) } } catch {
+            throw StoreError.ofArbiter(error)
+        }
     }
 
     /// Runs `body` on a current mirror of the accepted etcd.
@@ -55,7 +58,7 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
             let isComparable = (plain >> Self.revisionBits) == 0
             var news = try session.mirror.news(after: isComparable ? Int64(plain) : 0)
             news.revision |= tag
-            session.memory.remember(news.configurations)
+            session.memory.known.remember(news)
             return (news, session.mirror.target(after: version))
         }
     }
@@ -83,7 +86,7 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
                 change, text -> ConfigurationOutcome in
                 guard let text, let held = try? EtcdRecords.configuration(change.next.shard, text)
                 else { return .unknown }
-                session.memory.remember([held])
+                session.memory.known.remember([held])
                 return held == change.next ? .applied : .refused(held)
             }
         }
@@ -104,34 +107,32 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
     }
 
     public func raise(_ configurations: [ShardConfiguration]) throws(StoreError) {
-        lock.withLock { session.memory.remember(configurations) }
-        try useCurrent { try $0.raise(configurations) }
+        lock.withLock { session.memory.known.remember(configurations) }
+        try useCurrent { try $0.update { $0.record.remember(configurations) } }
     }
 
     // MARK: Nodes and targets
 
     public func register(
-        _ own: ClusterNode, founding: ClusterFounding
+        _ own: ClusterNode, founding: ClusterFounding, kept: ArbiterRecord?
     ) throws(StoreError) -> [ClusterNode] {
         try useCurrent { session in
             try Self.found(founding, session)
-            let nodes = try session.mirror.nodes.inOrder()
-            let number = nodes.firstIndex { $0.name == own.name } ?? nodes.count
-            guard number < Limits.nodes else {
-                throw StoreError.notForThis(
-                    "the cluster already has \(Limits.nodes) nodes, which is the limit")
+            var content = try session.mirror.content()
+            let (nodes, isReporting) = (content.record.nodes, !content.unreported.isEmpty)
+            let key = EtcdKey.node(Int(try content.register(own, kept: kept)))
+            if isReporting {
+                try session.update { $0 = content }
+                try session.refresh()
+                try session.check()
             }
-            // A node that has not reported may know the owner of the next number.
-            guard number < nodes.count || session.mirror.awaited.isEmpty else {
-                throw StoreError.locked("etcd admits no new node until all nodes have reported")
-            }
-            let key = EtcdKey.node(number)
+            // One transaction, so that a new node is never awaited.
             var puts: [EtcdTransaction.Operation] = [
                 .put(EtcdKey.report(own.name), "\(try session.activeState().generation)")
             ]
             if !nodes.contains(own) { puts.append(.put(key, try EtcdRecords.text(own))) }
             try session.commit(puts, if: [session.mirror.unchanged(key)])
-            session.own = own.name
+            session.own = own
             try session.refresh()
             try session.check()
             return try session.mirror.nodes.inOrder()
@@ -162,15 +163,18 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
         try session.check()
     }
 
-    public func attend(_ own: ClusterNode) throws(StoreError) -> ArbiterCopy? {
+    public func attend(_ own: ClusterNode, kept: ArbiterRecord?) throws(StoreError) -> ArbiterCopy?
+    {
         try use { session in
             try session.refresh()
-            let (state, nodes) = (try session.activeState(), try session.mirror.nodes.inOrder())
-            guard let target = session.mirror.target, nodes.contains(where: { $0.name == own.name })
-            else { return nil }
+            let state = try session.activeState()
+            guard let copy = try ArbiterCopy(session.mirror.record(), for: own, kept: kept) else {
+                return nil
+            }
+            if let kept { session.memory.known = kept }
             session.memory.generation = session.memory.generation ?? state.generation
-            session.own = own.name
-            return ArbiterCopy(nodes: nodes, target: target)
+            session.own = own
+            return copy
         }
     }
 
@@ -190,7 +194,7 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
             wasSent = true
             try session.commit(
                 [.put(EtcdKey.target, text)], if: [session.mirror.unchanged(EtcdKey.target)])
-            session.memory.target = try EtcdRecords.target(text)
+            session.memory.known.target = try EtcdRecords.target(text)
             return true
         }
     }
@@ -220,7 +224,7 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
             return ArbiterStanding(
                 accepted: try session.activeState().accepted, found: session.foundName,
                 place: session.member, revision: session.mirror.head,
-                awaited: session.mirror.awaited)
+                awaited: try session.mirror.content().awaited)
         }
     }
 }

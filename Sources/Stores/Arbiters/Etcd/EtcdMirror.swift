@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeTypes
 
 /// A process's copy of the arbiter's keys, as of one revision of etcd.
@@ -10,13 +11,23 @@ struct EtcdMirror {
     /// The revision of the last change.
     var head: Int64 { entries[EtcdKey.head]?.revision ?? 0 }
 
-    /// The nodes that have not reported since the last acceptance, apart from retired ones.
-    var awaited: [String] {
+    /// The nodes that have not reported since the last acceptance.
+    var unreported: Set<UInt16> {
         guard let state, state.generation > 0 else { return [] }
-        let retired = Set(target?.retired ?? [])
-        return nodes.filter { !retired.contains($0.key) && !hasReported($0.value.name) }
-            .sorted { $0.key < $1.key }.map(\.value.name)
+        return Set(nodes.filter { !hasReported($0.value.name) }.keys)
     }
+
+    /// Without damaged configurations, so that a report replaces them. Complexity: O(keys).
+    func record() throws -> ArbiterRecord {
+        let rows = entries.compactMap { key, entry in
+            EtcdKey.shard(in: key).flatMap { try? EtcdRecords.configuration($0, entry.value) }
+        }
+        return ArbiterRecord(
+            nodes: try nodes.inOrder(), target: target, configurations: rows,
+            forgotten: try facts().forgotten)
+    }
+
+    func content() throws -> ArbiterContent { ArbiterContent(try record(), unreported: unreported) }
 
     func target(after version: Int64) -> PlacementTarget? {
         target.flatMap { $0.version > version ? $0 : nil }

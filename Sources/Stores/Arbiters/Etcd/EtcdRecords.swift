@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeReconciler
 import EdgeTypes
 import Foundation
@@ -77,6 +78,7 @@ enum EtcdRecords {
         let bytesPerSecond: Int64
         let members, previous: String
         let retired: [UInt16]
+        let topology: AppliedTopology?
     }
 
     static func text(cluster: String, shards: Int) -> String { "\(cluster) of \(shards) shards" }
@@ -116,7 +118,8 @@ enum EtcdRecords {
                 version: version, isPaused: target.isPaused, shardsAtOnce: target.shardsAtOnce,
                 bytesPerSecond: target.bytesPerSecond,
                 members: PlacementTarget.text(target.members),
-                previous: PlacementTarget.text(target.previous), retired: target.storedRetired))
+                previous: PlacementTarget.text(target.previous), retired: target.storedRetired,
+                topology: target.topology))
     }
 
     static func target(_ text: String) throws -> PlacementTarget {
@@ -130,7 +133,20 @@ enum EtcdRecords {
         target.shardsAtOnce = record.shardsAtOnce
         target.bytesPerSecond = record.bytesPerSecond
         target.storedRetired = record.retired
+        target.topology = record.topology ?? AppliedTopology()
         return target
+    }
+
+    /// The keys that hold a record.
+    static func keys(of record: ArbiterRecord, _ facts: ClusterFacts?) throws -> [String: String] {
+        var keys: [String: String] = [:]
+        keys[EtcdKey.target] = try record.target.map { try text($0, version: $0.version) }
+        keys[EtcdKey.facts] = facts?.text
+        for (number, node) in record.nodes.enumerated() {
+            keys[EtcdKey.node(number)] = try text(node)
+        }
+        for (shard, row) in record.configurations { keys[EtcdKey.shard(shard)] = text(row) }
+        return keys
     }
 
     static func state(_ text: String) throws -> EtcdState {

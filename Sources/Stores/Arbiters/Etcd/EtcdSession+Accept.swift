@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeReconciler
 import EdgeTypes
 import Foundation
@@ -9,15 +10,7 @@ struct EtcdMemory {
     var generation: Int64?
     /// The last change that the process has read or made in that generation.
     var revision: Int64 = 0
-    var nodes: [UInt16: ClusterNode] = [:]
-    var target: PlacementTarget?
-    private(set) var configurations: [ShardID: ShardConfiguration] = [:]
-
-    mutating func remember(_ rows: [ShardConfiguration]) {
-        for row in rows where configurations[row.shard]?.epoch ?? 0 < row.epoch {
-            configurations[row.shard] = row
-        }
-    }
+    var known = ArbiterRecord()
 
     /// True if a mirror that was just refreshed lacks changes that the process has seen.
     func isAhead(of mirror: EtcdMirror) -> Bool {
@@ -56,8 +49,9 @@ extension EtcdSession {
             throw StoreError.otherIdentity(accepted: state.accepted, found: "\(foundName) (etcd)")
         }
         if let known = memory.generation, known != state.generation {
-            try report(to: state.generation)
-            // The report has refreshed the mirror.
+            let (record, own) = (memory.known, own)
+            try update { try $0.report(record, from: own) }
+            try refresh()
             guard isAccepted, mirror.state?.generation == state.generation else { throw Conflict() }
             memory.revision = 0
         }
@@ -65,15 +59,15 @@ extension EtcdSession {
         // After a change of this process, the mirror is behind until its next refresh.
         guard mirror.head >= memory.revision else { return }
         memory.revision = mirror.head
-        (memory.nodes, memory.target) = (mirror.nodes, mirror.target)
+        memory.known.nodes = try mirror.nodes.inOrder()
+        memory.known.remember(mirror.target)
     }
 
     /// Requires that etcd may decide. Usually this needs no request, since `commit` verifies it.
     func checkDecides() throws {
-        if !isAccepted || !mirror.awaited.isEmpty { try refresh() }
+        if !isAccepted || !mirror.unreported.isEmpty { try refresh() }
         try check()
-        let awaited = mirror.awaited
-        guard awaited.isEmpty else { throw StoreError.arbiterAwaits(awaited) }
+        if !mirror.unreported.isEmpty { try update { try $0.beginDeciding() } }
     }
 
     /// Suspends decisions for all processes, including those that cannot notice the restore.
@@ -99,31 +93,19 @@ extension EtcdSession {
         memory = EtcdMemory()
         try refresh()
         let before = try activeState()
-        if let name = Set(absent).subtracting(mirror.nodes.values.map(\.name)).min() {
-            throw StoreError.notForThis("--without \(name): the cluster has no node of that name")
-        }
+        var content = try mirror.content()
+        try content.accept(without: absent)
         var state = before
         try pin(&state)
         state.isRestored = false
-        // A counter would repeat if the same snapshot were restored and accepted twice.
-        state.generation = max(before.generation + 1, Int64(Date().timeIntervalSince1970 * 1_000))
+        state.generation = ArbiterContent.generation(after: before.generation)
         try commit([.put(EtcdKey.state, try EtcdRecords.json(state))])
         try refresh()
-        try overwrite(Set(absent).map { (EtcdKey.report($0), "\(state.generation)") })
+        try update { try $0.accept(without: absent) }
         try refresh()
         return ArbiterAcceptance(
-            before: ArbiterIdentity(before), now: ArbiterIdentity(state), awaited: mirror.awaited)
-    }
-
-    /// Writes the configurations that have a greater epoch than etcd's, or replace a damaged one.
-    func raise(_ rows: [ShardConfiguration]) throws {
-        let later = rows.filter { row in
-            guard let text = mirror.entries[EtcdKey.shard(row.shard)]?.value,
-                let held = try? EtcdRecords.configuration(row.shard, text)
-            else { return true }
-            return held.epoch < row.epoch
-        }
-        try overwrite(later.map { (EtcdKey.shard($0.shard), EtcdRecords.text($0)) })
+            before: ArbiterIdentity(before), now: ArbiterIdentity(state),
+            awaited: try mirror.content().awaited)
     }
 
     /// - Throws: `Conflict` if one of the keys is not as in the mirror.
@@ -134,21 +116,31 @@ extension EtcdSession {
         guard try swap(swaps) == swaps.map(\.value) else { throw Conflict() }
     }
 
-    /// Nodes come first, because the target and the configurations name them by number.
-    private func report(to generation: Int64) throws {
-        let nodes = memory.nodes.filter { mirror.nodes[$0.key] == nil || $0.value.name == own }
-        try overwrite(
-            nodes.sorted { $0.key < $1.key }.map {
-                (EtcdKey.node(Int($0.key)), try EtcdRecords.text($0.value))
-            })
-        if let target = memory.target, target.version > mirror.target?.version ?? 0 {
+    /// Applies a rule to the mirror's content, and writes what it has changed. Nodes come first,
+    /// because the rest names them by number, and reports come last.
+    func update(_ rule: (inout ArbiterContent) throws -> Void) throws {
+        let before = try mirror.content()
+        var after = before
+        try rule(&after)
+        let (old, new) = (before.record, after.record)
+        let generation = "\(try activeState().generation)"
+        let changed = new.nodes(since: old)
+        let reports = before.unreported.union(changed.map { UInt16($0) })
+            .subtracting(after.unreported).map { EtcdKey.report(new.nodes[Int($0)].name) }
+        try overwrite(changed.map { (EtcdKey.node($0), try EtcdRecords.text(new.nodes[$0])) })
+        if let target = new.target(since: old) {
             try commit(
                 [.put(EtcdKey.target, try EtcdRecords.text(target, version: target.version))],
                 if: [mirror.unchanged(EtcdKey.target)])
         }
-        try raise(Array(memory.configurations.values))
-        if let own { try commit([.put(EtcdKey.report(own), "\(generation)")]) }
-        try refresh()
+        try overwrite(
+            new.configurations(since: old).map { (EtcdKey.shard($0.shard), EtcdRecords.text($0)) })
+        if new.forgotten != old.forgotten {
+            var facts = try mirror.facts()
+            facts.forgotten = new.forgotten
+            try overwrite([(EtcdKey.facts, facts.text)])
+        }
+        try overwrite(reports.sorted().map { ($0, generation) })
     }
 }
 

@@ -19,7 +19,7 @@ final class EtcdSession {
     private(set) var mirror = EtcdMirror()
     var memory = EtcdMemory()
     /// The node that this process is, once it has said so.
-    var own: String?
+    var own: ClusterNode?
     /// How often the mirror was discarded. Revisions from before and after cannot be compared.
     private(set) var reloads: UInt64 = 0
     /// The id of the etcd cluster that replied last.
@@ -183,7 +183,7 @@ final class EtcdSession {
             .value(EtcdKey.state, mirror.entries[EtcdKey.state]?.value),
             .writtenSince(EtcdKey.head, isCurrent ? memory.revision : 0),
         ]
-        if let own { guards.append(mirror.unchanged(EtcdKey.report(own))) }
+        if let own { guards.append(mirror.unchanged(EtcdKey.report(own.name))) }
         let reply = try send(
             EtcdTransaction(
                 conditions: guards + conditions, then: operations + [.put(EtcdKey.head, "")]))

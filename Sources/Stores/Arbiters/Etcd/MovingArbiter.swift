@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
@@ -22,6 +23,8 @@ final class MovingArbiter: Arbiter, @unchecked Sendable {
         self.move = move
     }
 
+    var hasMoved: Bool { lock.withLock { old == nil } }
+
     private func use<T>(_ body: (any Arbiter) throws -> T) throws(StoreError) -> T {
         lock.lock()
         defer { lock.unlock() }
@@ -30,7 +33,7 @@ final class MovingArbiter: Arbiter, @unchecked Sendable {
                 do { return try body(old) } catch {
                     guard hasMoved(after: StoreError.of(error)) else { throw error }
                 }
-                if let own { _ = try move.etcd.attend(own) }
+                if let own { _ = try move.etcd.attend(own, kept: nil) }
                 self.old = nil
             }
             return try body(move.etcd)
@@ -45,10 +48,10 @@ final class MovingArbiter: Arbiter, @unchecked Sendable {
     }
 
     func register(
-        _ own: ClusterNode, founding: ClusterFounding
+        _ own: ClusterNode, founding: ClusterFounding, kept: ArbiterRecord?
     ) throws(StoreError) -> [ClusterNode] {
         lock.withLock { self.own = own }
-        let nodes = try use { try $0.register(own, founding: founding) }
+        let nodes = try use { try $0.register(own, founding: founding, kept: kept) }
         _ = try move.etcd.use { try $0.commit([.put(EtcdKey.ready(own.name), "")]) }
         return nodes
     }
@@ -84,8 +87,8 @@ final class MovingArbiter: Arbiter, @unchecked Sendable {
 
     func probe() throws(StoreError) { try use { try $0.probe() } }
 
-    func attend(_ own: ClusterNode) throws(StoreError) -> ArbiterCopy? {
-        try use { try $0.attend(own) }
+    func attend(_ own: ClusterNode, kept: ArbiterRecord?) throws(StoreError) -> ArbiterCopy? {
+        try use { try $0.attend(own, kept: kept) }
     }
 
     func insert(_ configurations: [ShardConfiguration]) throws(StoreError) {

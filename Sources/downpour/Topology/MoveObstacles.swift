@@ -1,0 +1,54 @@
+import EdgeCluster
+import Foundation
+
+/// Finds out what the moves of a cluster wait for.
+enum MoveObstacles {
+    static func lines(_ cluster: RunningCluster) async throws -> [String] {
+        let status = try await cluster.client.require("GET", "/v1/cluster")
+        var reasons = cluster.missing.map {
+            "\($0), which does not run: start it, or apply a file without it"
+        }
+        if cluster.isFrozen { reasons.append("the freeze to end; see --ignore-freeze") }
+        if let stranded = StrandedShards(status) {
+            reasons.append("stopped nodes: " + stranded.advice)
+        }
+        if let failover = status["failover"] as? [String: Any],
+            let remedy = failover["remedy"] as? String
+        {
+            reasons.append("the arbiter (\(failover["reason"] as? String ?? "")): \(remedy)")
+        }
+        for link in status["brokenLinks"] as? [[String]] ?? [] {
+            reasons.append("the broken link between " + link.joined(separator: " and "))
+        }
+        reasons += await ofNodes(status, cluster.client)
+        return (reasons + pendingMoves(cluster)).map { "waiting for " + $0 }
+    }
+
+    private static func ofNodes(_ status: AdminClient.Answer, _ client: AdminClient) async
+        -> [String]
+    {
+        let members = status["nodes"] as? [[String: Any]] ?? []
+        let lags = await ClusterStatus.lags(members, client, own: status.string("node"))
+        return lags.sorted { $0.key < $1.key }.flatMap { index, lag -> [String] in
+            let name = members[index]["name"] as? String ?? ""
+            let counts = [
+                (lag.awaitingStore, "the store, which lacks entries of", "cluster status"),
+                (lag.waiting, "a complete log of", "loss show"),
+            ]
+            return counts.filter { $0.0 > 0 }.map {
+                "\($1) \($0) shards on \(name); see `downpour \($2)`"
+            }
+        }
+    }
+
+    /// The first few shards that are not where they should be.
+    private static func pendingMoves(_ cluster: RunningCluster) -> [String] {
+        let moves = cluster.map.owners.enumerated().lazy.compactMap { shard, owner -> String? in
+            let held = ([owner.primary] + owner.backups).map { cluster.map.nodes[$0] }
+            let wanted = cluster.wanted[shard]
+            guard held.first != wanted.first || Set(held) != Set(wanted) else { return nil }
+            return "shard \(shard) to move: " + (held + ["→"] + wanted).joined(separator: " ")
+        }
+        return Array(moves.prefix(3))
+    }
+}
