@@ -8,8 +8,7 @@ extension MySQLArbiter {
         try use(attempts: 1) { session in
             let state = try session.ask {}
             if state.generation > 0 {
-                let awaited = try session.awaited(state)
-                guard awaited.isEmpty else { throw StoreError.arbiterAwaits(awaited) }
+                try session.requireReports(state)
             }
             // These two change no row.
             try session.engine.run(
