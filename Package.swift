@@ -100,7 +100,7 @@ var targets: [Target] = [
         name: "EdgeCore",
         dependencies: [
             "Pools", "Locks", "Timers", "RateLimits", "Rooms", "Inboxes", "Wallets", "EdgeMachine",
-            "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
     .target(

@@ -437,6 +437,43 @@ struct ReconcilerTests {
         #expect(reconciler.stop())
     }
 
+    @Test("A node that is never idle reports what the store lacks of a quiet shard")
+    func missingWhileBusy() throws {
+        let scratch = try Scratch()
+        let entries = History(seed: 9).lanes[0]
+        let lane = MemoryLane(name: "lane-0", entries: entries, committed: 0)
+        var status = ReconcilerStatus()
+        var cycle = ReconcilerCycle(
+            configuration: ReconcilerConfiguration(), openSources: { [MemorySource(lane)] },
+            openStore: { try SQLStore(path: scratch.file()) }, publish: { $0(&status) },
+            committed: { [(shard: 999, sequence: 7)] })
+        defer { cycle.close() }
+        for index in 0..<5 {
+            lane.commit(upTo: index + 1)
+            _ = cycle.step(nowMs: Int64(index) * 5_000)
+        }
+        #expect(status.appliedBatches == 5)
+        #expect(status.incompleteShards == [999])
+    }
+
+    @Test(
+        "Only a repeated failure that needs an operator is lasting",
+        arguments: [
+            (StoreError.denied("x"), true), (.engine(code: 1062, "x"), true), (.full("x"), true),
+            (.unreachable("x"), false), (.readOnly("x"), false), (.locked("x"), false),
+        ])
+    func lastingErrors(error: StoreError, isLasting: Bool) {
+        var status = ReconcilerStatus()
+        var cycle = ReconcilerCycle(
+            configuration: ReconcilerConfiguration(), openSources: { [] },
+            openStore: { throw error }, publish: { $0(&status) })
+        for _ in 0..<3 {
+            #expect(status.lastingError == nil)
+            _ = cycle.step(nowMs: 0)
+        }
+        #expect(status.lastingError == (isLasting ? "\(error)" : nil))
+    }
+
     @Test("A gap in the journal stops the shipping before it, with its place")
     func gap() throws {
         let scratch = try Scratch()

@@ -80,7 +80,7 @@ struct GiftLedger: Sendable {
                 .walletStatement(
                     host.wallet, from: String(first.prefix(10)), zone: "UTC", cursor: cursor,
                     count: 1_000))
-            for posting in page.items where posting.kind != "opening" {
+            for posting in page.items where !["opening", "gap"].contains(posting.kind) {
                 days[posting.timeMs / MarketClock.dayMs, default: Day()].add(posting, host.wallet)
             }
             cursor = page.next

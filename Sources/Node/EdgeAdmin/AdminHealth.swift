@@ -83,6 +83,19 @@ enum AdminHealth {
         ])
     }
 
+    /// What keeps this node's rows from the store until an operator acts; null if nothing does.
+    private static func blockage(_ store: ReconcilerStatus, _ runner: NodeRunner) -> Value {
+        guard store.lastingError != nil || !store.incompleteShards.isEmpty else { return .null }
+        let removed = runner.cluster.map { cluster in
+            cluster.plan.nodes.indices.filter(cluster.view.isRetired).map(cluster.view.name)
+        }
+        return .map([
+            .init("error", store.lastingError.map(Value.text) ?? .null),
+            .init("shards", .array(store.incompleteShards.sorted().map { .integer(Int64($0)) })),
+            .init("removed_nodes", .array((removed ?? []).map(Value.text))),
+        ])
+    }
+
     static func status(_ runner: NodeRunner) async throws -> [Value.Field] {
         var grants: UInt64 = 0
         var entries: UInt64 = 0
@@ -119,6 +132,7 @@ enum AdminHealth {
                 .init("lag_ms", .integer(store.lagMs)),
                 .init("applied", .integer(Int64(store.appliedEntries))),
                 .init("store_error", store.currentError.map { .text($0) } ?? .null),
+                .init("store_blocked", blockage(store, runner)),
             ]
         }
         if let connections = runner.reconciler?.status.connections {

@@ -20,7 +20,7 @@ enum AdminHistory {
             let (rows, exported) = try await readNotingExports(request, runner) { history in
                 try history.claims(of: user.storedNumber, text: user.text, pool: pool, limit: limit)
             }
-            return AdminJSON.response(.map([.init("claims", .array(rows.map(value))), exported]))
+            return AdminJSON.response(.map([.init("claims", .array(rows.map(value)))] + exported))
         }
         router.get("v1/users/:user/orders") { request, context in
             let user = try AdminUser.inPath(context)
@@ -29,7 +29,8 @@ enum AdminHistory {
                 try history.orders(of: user.storedNumber, text: user.text, limit: limit)
             }
             return AdminJSON.response(
-                .map([.init("orders", .array(rows.map { value($0, namesUser: false) })), exported]))
+                .map([.init("orders", .array(rows.map { value($0, namesUser: false) }))] + exported)
+            )
         }
     }
 
@@ -48,21 +49,24 @@ enum AdminHistory {
             ])
         }
         return AdminJSON.response(
-            .map([
-                .init("cursor", rows.last.map { .integer($0.grantID) } ?? .null),
-                .init("claims", .array(values)), exported,
-            ]))
+            .map(
+                [
+                    .init("cursor", rows.last.map { .integer($0.grantID) } ?? .null),
+                    .init("claims", .array(values)),
+                ] + exported))
     }
 
-    /// As `read`, with the field that says before which time rows may be in export files.
+    /// As `read`, with the fields that say which rows may be in export files, or lost in gaps.
     static func readNotingExports<T: Sendable>(
         _ request: Request, _ runner: NodeRunner,
         _ body: @escaping @Sendable (StoreHistory) throws -> T
-    ) async throws -> (T, Value.Field) {
-        let (found, beforeMs) = try await read(request, runner) {
-            (try body($0), try $0.exportedBeforeMs())
+    ) async throws -> (T, [Value.Field]) {
+        let (found, beforeMs, gaps) = try await read(request, runner) {
+            (try body($0), try $0.exportedBeforeMs(), try $0.gaps())
         }
-        return (found, .init("exported_before", beforeMs.map(Value.integer) ?? .null))
+        var notes = [Value.Field("exported_before", beforeMs.map(Value.integer) ?? .null)]
+        if !gaps.isEmpty { notes.append(.init("gaps", .array(gaps.map { .text($0.description) }))) }
+        return (found, notes)
     }
 
     /// Asks the store, in a thread that may block.

@@ -71,7 +71,9 @@ enum AdminJournal {
     ) throws -> Value {
         let segments = try FileManager.default.contentsOfDirectory(
             atPath: folder.appendingPathComponent("journal").path)
-        let files = (smallFiles + segments.sorted()).compactMap { name -> Value? in
+        let saved = try FileManager.default.contentsOfDirectory(
+            atPath: folder.appendingPathComponent("snapshots").path)
+        func file(_ name: String) -> Value? {
             guard let place = place(of: name, in: folder),
                 let size = try? FileManager.default.attributesOfItem(atPath: place.path)[.size]
                     as? NSNumber
@@ -81,7 +83,9 @@ enum AdminJournal {
             ])
         }
         return .map([
-            .init("files", .array(files)), .init("committed", value(committed)),
+            .init("files", .array((smallFiles + segments.sorted()).compactMap(file))),
+            .init("snapshot_files", .array(saved.sorted().compactMap(file))),
+            .init("committed", value(committed)),
             .init("snapshots", value(snapshots)), .init("now", .integer(nowMs)),
         ])
     }
@@ -94,6 +98,9 @@ enum AdminJournal {
     /// nil: it is none of the journal's files.
     private static func place(of name: String, in folder: URL) -> URL? {
         if smallFiles.contains(name) { return folder.appendingPathComponent(name) }
+        if name.hasSuffix(".snap.zst"), name.dropLast(9).allSatisfy("0123456789-copy".contains) {
+            return folder.appendingPathComponent("snapshots").appendingPathComponent(name)
+        }
         let stem = name.hasSuffix(".zst") ? name.dropLast(4) : name[...]
         guard stem.hasSuffix(".log"), name.utf8.count <= 64,
             stem.dropLast(4).utf8.allSatisfy({ (48...57).contains($0) || $0 == 45 })

@@ -74,6 +74,7 @@ public enum AuditJSON {
             .init("pools_beyond_journal", .integer(report.poolsBeyondJournal)),
             .init("closing", report.closingMs.map(Value.integer) ?? .null),
             .init("exported_before", report.exportedBeforeMs.map(Value.integer) ?? .null),
+            .init("gaps", .array(report.gaps.map { .text($0.description) })),
             .init("summary", .text(report.description)),
             .init("findings", .array(report.findings.map { .text($0.description) })),
         ])

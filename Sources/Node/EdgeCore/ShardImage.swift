@@ -32,21 +32,7 @@ public final class ShardImage: ShardContent, @unchecked Sendable {
     private init(
         _ shard: ShardID, _ configuration: NodeConfiguration, _ reader: inout SnapshotReader
     ) throws {
-        let version: UInt32 = try reader.integer()
-        guard (SnapshotVersion.plain...SnapshotVersion.newest).contains(version) else {
-            throw SnapshotError(
-                shard: shard, reason: "written by another release", isOfOtherRelease: true)
-        }
-        let shardCount: UInt32 = try reader.integer()
-        guard shardCount == UInt32(configuration.shards) else {
-            throw SnapshotError(shard: shard, reason: "of a cluster with \(shardCount) shards")
-        }
-        let header = try EntryHeader(
-            shard: shard, epoch: reader.integer(), sequence: reader.integer(),
-            timeMs: reader.integer())
-        guard header.hasSoundTime, header.sequence < 1 << 62 else {
-            throw SnapshotError(shard: shard, reason: "an impossible time or sequence")
-        }
+        let (version, header) = try Self.readHead(shard, shards: configuration.shards, &reader)
         self.header = header
         if version >= SnapshotVersion.domains {
             domains = try DomainImage(
@@ -55,5 +41,26 @@ public final class ShardImage: ShardContent, @unchecked Sendable {
         }
         pools = try PoolImage(
             reading: &reader, version: version, header, touchedOrders: configuration.touchedOrders)
+    }
+
+    static func readHead(_ shard: ShardID, shards: Int, _ reader: inout SnapshotReader) throws
+        -> (version: UInt32, header: EntryHeader)
+    {
+        let version: UInt32 = try reader.integer()
+        guard (SnapshotVersion.plain...SnapshotVersion.newest).contains(version) else {
+            throw SnapshotError(
+                shard: shard, reason: "written by another release", isOfOtherRelease: true)
+        }
+        let shardCount: UInt32 = try reader.integer()
+        guard shardCount == UInt32(shards) else {
+            throw SnapshotError(shard: shard, reason: "of a cluster with \(shardCount) shards")
+        }
+        let header = try EntryHeader(
+            shard: shard, epoch: reader.integer(), sequence: reader.integer(),
+            timeMs: reader.integer())
+        guard header.hasSoundTime, header.sequence < 1 << 62 else {
+            throw SnapshotError(shard: shard, reason: "an impossible time or sequence")
+        }
+        return (version, header)
     }
 }

@@ -51,6 +51,8 @@ public struct LogCutter {
         let due = try StoredCheckpoint.all(engine).values
             .filter { $0.header.sequence > cuts[$0.header.shard].sequence }
         guard !due.isEmpty else { return .done }
+        // `GapRepair.balance` is about to replace the summary.
+        guard try StoredGaps.read(engine).allSatisfy(\.isBalanced) else { return .awaitsCredits }
 
         let marks = try LedgerReader(engine: engine).watermarks()
         let transit = StoredTransit(engine: engine, marks: marks, options: AuditOptions())

@@ -9,7 +9,8 @@ extension AuditPass {
         // These findings explain a hole better.
         let isExplained = [FindingKind.claimMissing, .claimDiffers].contains { report[$0] != nil }
         for shard in marks.shards where log.mustBeComplete(shard) {
-            let cut = log.start(of: shard)
+            let gap = report.gaps.last { $0.shard == shard }
+            let cut = max(log.start(of: shard), gap?.sequences.upperBound ?? 0)
             let checkpoint = try StoredCheckpoint.of(shard, engine)
             if try checkpoint?.header.sequence ?? 0 < cut || checkpoint?.isIntact(engine) == false {
                 report.add(

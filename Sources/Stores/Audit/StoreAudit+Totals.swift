@@ -92,6 +92,7 @@ extension AuditPass {
             // Only some rows of other pools were read.
             if isScoped, !touched.contains(key) { continue }
             if try mayBeExported(family, pool) { continue }
+            if try StoredGaps.hideRows(report.gaps, of: key, family, engine) { continue }
             report.add(
                 .totalDiffers, "pool \(pool)", names[index], expected: "\(expected[index])",
                 found: "\(found[index])")

@@ -11,6 +11,11 @@ import Wallets
 extension AuditPass {
     func checkWallets(evidence: (ShardID) -> ShardEvidence) throws {
         try checkSum()
+        guard report.gaps.allSatisfy(\.isBalanced) else {
+            return report.add(
+                .walletsUnchecked, "all wallets", "postings for the store's gaps", expected: "some",
+                found: "none; run `downpour store feed` again")
+        }
         var checksTransfers = true
         let transit = StoredTransit(engine: engine, marks: marks, options: options)
         var (awaited, absent): (Set<ShardID>, Set<ShardID>) = ([], [])
@@ -191,6 +196,12 @@ extension AuditPass {
         ) { posted[$0.text(0)] = $0.integer(1) }
         // Its first postings are in an export file.
         guard posted["opening"] == nil else { return }
+        if let endMs = StoreGap.period(of: report.gaps)?.upperBound {
+            let createdMs = try engine.integers(
+                "SELECT created_at FROM rains WHERE pool = ?", [.text(rain)])
+            // Some of its postings may have been in a gap.
+            guard createdMs.first ?? 0 > endMs else { return }
+        }
         let fundedFen = (posted["rain_funding"] ?? 0) &+ (posted["rain_cancelled"] ?? 0)
         // A creation that failed has left the name to a rain without money.
         guard fundedFen != 0 else { return }

@@ -188,6 +188,11 @@ final class AuditPass {
         starts = try findStarts(progress)
         begunBefore = Set(starts.shards.filter { starts[$0].sequence > 0 })
         report.startsAtClosedPeriod = !begunBefore.isEmpty && !options.isFull
+        report.gaps = try StoredGaps.read(engine)
+        for gap in report.gaps {
+            starts[gap.shard].sequence = max(starts[gap.shard].sequence, gap.sequences.upperBound)
+            begunBefore.insert(gap.shard)
+        }
         (report.closingMs, report.exportedBeforeMs) = (closing?.beforeMs, exportedBeforeMs)
         let parts = try orderParts()
         fold.startOrderPart(parts[0])

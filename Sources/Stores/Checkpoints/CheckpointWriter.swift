@@ -73,19 +73,35 @@ public final class CheckpointWriter {
     package func publish(
         _ draft: StoredCheckpoint, mayReplace: (StoredCheckpoint?) throws -> Bool
     ) throws -> Bool {
-        let isPublished = try locked {
-            let current = try StoredCheckpoint.of(draft.header.shard, engine)
-            let count = try engine.integers(
-                "SELECT count(*) FROM checkpoint_pieces WHERE id >= ? AND id < ?",
-                [.integer(draft.pieceIDs.lowerBound), .integer(draft.pieceIDs.upperBound)])
-            guard current?.attempt ?? 0 < draft.attempt, count == [Int64(draft.pieceIDs.count)],
-                try mayReplace(current)
-            else { return false }
-            try engine.write(Self.checkpoints, rows: 1) { draft.put(into: $1) }
-            return true
-        }
+        let isPublished = try locked { try replace(by: draft, if: mayReplace) }
         if isPublished { try deletePieces(before: draft) }
         return isPublished
+    }
+
+    /// Publishes a draft together with another change, or does neither. The change comes first, so
+    /// that it takes its locks before InnoDB fixes the transaction's snapshot.
+    package func commit(_ draft: StoredCheckpoint, with change: () throws -> Void) throws {
+        try locked {
+            try change()
+            guard try replace(by: draft, if: { _ in true }) else {
+                throw StoreError.locked("a node is writing the same checkpoint; try again")
+            }
+        }
+        try deletePieces(before: draft)
+    }
+
+    private func replace(
+        by draft: StoredCheckpoint, if mayReplace: (StoredCheckpoint?) throws -> Bool
+    ) throws -> Bool {
+        let current = try StoredCheckpoint.of(draft.header.shard, engine)
+        let count = try engine.integers(
+            "SELECT count(*) FROM checkpoint_pieces WHERE id >= ? AND id < ?",
+            [.integer(draft.pieceIDs.lowerBound), .integer(draft.pieceIDs.upperBound)])
+        guard current?.attempt ?? 0 < draft.attempt, count == [Int64(draft.pieceIDs.count)],
+            try mayReplace(current)
+        else { return false }
+        try engine.write(Self.checkpoints, rows: 1) { draft.put(into: $1) }
+        return true
     }
 
     /// Deletes the shard's earlier attempts, except for the checkpoint that is in force.

@@ -145,6 +145,25 @@ public final class BatchBooks {
         for index in projected.indices { projected[index].merge(in: rows) }
     }
 
+    /// In place of `fold`: makes the rows of pools and slices those of a snapshot.
+    public func adopt(_ checkpoint: PoolCheckpoint, at header: EntryHeader) throws(HistoryFault) {
+        for home in checkpoint.homes {
+            let index = try open(header, home.definition, home.control)
+            var row = pools[index].row
+            (row.created, row.treasury) = (true, home.books(after: row.treasury))
+            row.standing.createdMs = home.createdMs
+            if home.isClosed, !row.standing.closed {
+                (row.standing.closed, row.standing.closedMs) = (true, header.timeMs)
+            }
+            pools[index].row = row
+        }
+        for slice in checkpoint.slices {
+            _ = try open(header, slice.definition, slice.control)
+            openSlice(header, slice.key.pool, slice.key.slice)
+            slices[try sliceAt(header, slice.key.pool, slice.key.slice)].row.books = slice.books
+        }
+    }
+
     /// What followers of the store are told once the batch is committed.
     public func changes(of batch: EntryBatch) -> StoreChanges {
         var changes = StoreChanges()
@@ -226,7 +245,7 @@ public final class BatchBooks {
             }
         case .stockWithdrawn(let withdrawal): try withdraw(header, withdrawal)
         case .orderRefunded(let refund)
-        where refund.archived != nil && orderIndex[refund.order] == nil:
+        where refund.archived != nil && lacksOrder(of: refund):
             giveBackExported(header, refund)
         case .paymentRefused(let refused)
         where refused.archived != nil && orderIndex[refused.order] == nil:
@@ -254,8 +273,12 @@ public final class BatchBooks {
             pools[try poolAt(header, transfer.pool)].row.treasury.lease(transfer)
         case .poolTookBack(let transfer):
             pools[try poolAt(header, transfer.pool)].row.treasury.takeBack(transfer)
-        case .poolSoldOut(let key, _), .poolResolved(let key, _, _, _, _):
-            _ = try poolAt(header, key)
+        case .poolSoldOut(let key, _): _ = try poolAt(header, key)
+        // A retired SKU can be resolved, and all its earlier entries may have been in a `StoreGap`.
+        case .poolResolved: break
+        case .sliceResolved(let key, let slice, _, _)
+        where sliceIndex[SliceKey(pool: key, slice: slice)] == nil:
+            break
         case .poolMoved(let move): _ = try poolAt(header, move.pool)
         case .poolClosed(let key): try close(header, key)
         case .sliceOpened(let definition, let slice, let control):
@@ -456,6 +479,12 @@ public final class BatchBooks {
     }
 
     // MARK: Exported orders
+
+    /// True if the order's row is gone, or its payment was in a `StoreGap`.
+    private func lacksOrder(of refund: OrderRefunded) -> Bool {
+        guard let index = orderIndex[refund.order] else { return true }
+        return refund.settles == nil && orders[index].record.paidMs == 0
+    }
 
     /// A node can decide about an archived order just before the ledger's retention deletes it. The
     /// money is then recorded without its order, because rejecting the entry would stall the shard.

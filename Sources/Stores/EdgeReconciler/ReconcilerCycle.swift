@@ -158,6 +158,7 @@ public struct ReconcilerCycle {
         for index in moved { savedCursors[index] = sources[index].cursor }
         applied()
         follow(changes)
+        if !wasFull { try compareWhileBusy(store) }
         return wasFull
     }
 
@@ -264,8 +265,26 @@ public struct ReconcilerCycle {
         return incomplete.contains { found[$0.key] != $0.value }
     }
 
+    /// A busy node is never idle, but must also notice what the store lacks of its quiet shards. It
+    /// reads the store only if one seems to be behind.
+    private mutating func compareWhileBusy(_ store: any LedgerStore) throws {
+        guard (nowMs - verifiedMs) / 2 >= Int64(configuration.verifyMs) else { return }
+        verifiedMs = nowMs
+        var marks = batch.marks
+        let doubted = verified.filter { marks[$0.shard].sequence < $0.sequence }.map(\.shard)
+        if !doubted.isEmpty {
+            let found = try store.watermarks(of: doubted)
+            for shard in doubted { marks[shard] = found[shard] }
+        }
+        compare(marks)
+    }
+
     /// All that was committed when the store was looked at last has been read since.
     private mutating func compare(_ found: WatermarkTable) {
+        // Another writer has brought what was missing. New copies wait for those watermarks.
+        if behind.contains(where: { found[$0] != batch.marks[$0] }) {
+            (isSynchronised, ignoresCursors) = (false, true)
+        }
         let now = committed()
         let shipped = Set(now.map(\.shard))
         behind = Set(
@@ -379,8 +398,21 @@ public struct ReconcilerCycle {
             status.consecutiveFailures = breaker.failures
             status.breaker = breaker.state
             status.isUnreachable = isUnreachable
+            status.needsOperator = Self.needsOperator(error)
         }
         publishLag()
+    }
+
+    /// False for an outage, a failover of the database, and a race with another writer.
+    private static func needsOperator(_ error: any Error) -> Bool {
+        switch error {
+        case StoreError.readOnly, StoreError.behind, StoreError.refused(.startsElsewhere),
+            SourceError.refused(.gap):
+            false
+        case let error as StoreError: !error.isOutage
+        case SourceError.refused, SourceError.damaged: true
+        default: false
+        }
     }
 
     private var backoffMs: Int {

@@ -32,6 +32,10 @@ public struct ReconcilerStatus: Sendable {
     public var isWriterForgotten = false
     /// What is wrong now; nil: nothing.
     public var currentError: String? { consecutiveFailures > 0 ? lastError : nil }
+    /// True if the last failure will not pass without an operator.
+    public var needsOperator = false
+    /// That failure, once it has been repeated; nil otherwise.
+    public var lastingError: String? { needsOperator && consecutiveFailures > 2 ? lastError : nil }
     public var failures: UInt64 = 0
     public var appliedEntries: UInt64 = 0
     public var appliedBatches: UInt64 = 0

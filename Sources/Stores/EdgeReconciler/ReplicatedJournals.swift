@@ -1,6 +1,6 @@
 public import EdgeJournal
 public import EdgeLedger
-import EdgeTypes
+public import EdgeTypes
 import EdgeWire
 
 /// The journals of a cluster's nodes as one, where shards have several replicas: each entry that the
@@ -108,6 +108,18 @@ public final class ReplicatedJournals: EntrySource {
     }
 
     public func backlog() -> UInt64 { 0 }
+
+    /// The watermark for a store that goes on from a snapshot; nil if the journals lack some of the
+    /// entries after it. A snapshot has its shard's epoch, which may be above its last entry's.
+    public func watermark(at snapshot: EntryHeader, committed: UInt64) -> Watermark? {
+        var mark = Watermark(
+            epoch: snapshot.epoch, sequence: snapshot.sequence, timeMs: snapshot.timeMs)
+        let run = chosen.runs[snapshot.shard]?.first { $0.last >= snapshot.sequence }
+        guard let run else { return snapshot.sequence == committed ? mark : nil }
+        mark.epoch = min(mark.epoch, run.epoch)
+        let followsLoss = run.first == EntryHeader.afterLoss(epoch: run.epoch)
+        return run.first <= snapshot.sequence + 1 || followsLoss ? mark : nil
+    }
 }
 
 /// Which sequences of which epoch the lanes hold, by shard.
@@ -140,7 +152,7 @@ struct EpochRuns {
 /// The entries that were committed, and how far they were offered.
 final class ChosenEntries {
     /// By shard, ascending: each sequence has one epoch.
-    private let runs: [ShardID: [EpochRuns.Run]]
+    let runs: [ShardID: [EpochRuns.Run]]
     private var offered: [ShardID: UInt64] = [:]
     /// Entries offered since the restart.
     private(set) var count: UInt64 = 0

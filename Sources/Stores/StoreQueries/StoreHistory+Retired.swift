@@ -28,9 +28,11 @@ extension StoreHistory: RetiredRows {
     }
 
     public func claims(_ question: ArchivedQuestion) throws -> [ArchivedClaim] {
-        try claims(
+        let found = try claims(
             of: question.user, text: question.userText, pool: question.pool, from: question.first,
             through: question.last)
+        try checkGaps(question, found: found)
+        return found
     }
 
     public func sequence(of shard: ShardID) throws -> UInt64 {

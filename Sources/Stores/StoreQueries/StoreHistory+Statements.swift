@@ -41,7 +41,14 @@ extension StoreHistory {
             try read(after: "", before: TransferID.bound(atMs: 1), isCounted: false)
             rows.removeAll { $0[5].number ?? 0 < PostingScan.timeMs(ofID: after.utf8) }
         }
+        let firstFen = balanceFen
         try read(after: after, before: before, isCounted: true)
+        guard openingFen == nil else { return rows }
+        let opening = rows.prefix { $0[3] == .text("opening") }
+        let fen = opening.last?[8].number ?? firstFen
+        if let row = try gapRow(after: after, before: before, balanceFen: fen) {
+            rows.insert(row, at: opening.count)
+        }
         return rows
     }
 

@@ -38,7 +38,9 @@ public final class StoreHistory {
 
     /// Rows of a projection's table.
     public func rows(_ query: RowQuery) throws -> [[Projection.Cell]] {
-        try ProjectedTables.read(query, from: engine)
+        let found = try ProjectedTables.read(query, from: engine)
+        try checkGaps(query, found: found)
+        return found
     }
 
     /// A rain and what it gave so far.
@@ -319,7 +321,13 @@ public final class StoreHistory {
     /// What a question about archived orders finds: see `ArchivedOrders.answer`.
     ///
     /// O(log n + the user's orders, or payments or refunds of the order with that id).
-    public func orders(_ question: ArchivedOrders) throws(StoreError) -> [StoredOrder] {
+    public func orders(_ question: ArchivedOrders) throws -> [StoredOrder] {
+        let found = try stored(question)
+        try checkGaps(question, found: found)
+        return found
+    }
+
+    private func stored(_ question: ArchivedOrders) throws(StoreError) -> [StoredOrder] {
         let user = Self.rows(of: question.user, question.userText)
         let condition = "WHERE \(user.condition) AND sku = ? AND slice = ?"
         let values =

@@ -9,6 +9,7 @@ import Wallets
 public struct StoredBooks: RepairStore {
     let engine: any SQLEngine
     let log: StoredLog
+    var gaps: [StoreGap] = []
 
     /// Makes the plan for a cut, in one transaction that changes nothing. Blocks.
     ///
@@ -21,11 +22,18 @@ public struct StoredBooks: RepairStore {
         return try engine.transaction(.snapshot) {
             let opened = try StoredLog(owning: engine)
             log = opened
-            return try RepairPlan(cut, StoredBooks(engine: engine, log: opened), spoken: spoken)
+            let gaps = try StoredGaps.read(engine)
+            guard gaps.allSatisfy(\.isBalanced) else {
+                throw RepairError("a gap lacks its postings; run `downpour store feed` again")
+            }
+            return try RepairPlan(
+                cut, StoredBooks(engine: engine, log: opened, gaps: gaps), spoken: spoken)
         }
     }
 
-    public func start(of shard: ShardID) -> UInt64 { log.start(of: shard) }
+    public func start(of shard: ShardID) -> UInt64 {
+        max(log.start(of: shard), gaps.last { $0.shard == shard }?.sequences.upperBound ?? 0)
+    }
 
     public func end(of shard: ShardID) -> UInt64 { log.ends[shard].sequence }
 

@@ -21,8 +21,9 @@ struct ClusterStatus: AsyncParsableCommand {
 
             Exit code 0: every member is alive and linked to all others, every shard has its \
             copies, none waits or may have lost entries, no clock is wrong, and no node finds that \
-            the arbiter cannot decide a failover; 1: otherwise. An open breaker does not change \
-            it. A single node is no cluster, and gives 1.
+            the arbiter cannot decide a failover; 1: otherwise. It is also 1 while rows cannot \
+            reach the store until an operator acts; an outage of the store or of a sink does not \
+            change it. A single node is no cluster, and gives 1.
             """)
 
     @OptionGroup var options: AdminOptions
@@ -44,6 +45,7 @@ struct ClusterStatus: AsyncParsableCommand {
             members[index]["shardsAwaitingStore"] = lag.awaitingStore
             members[index]["breakers"] = try JSONSerialization.jsonObject(with: lag.breakers)
             members[index]["clock"] = lag.clock?.object
+            members[index]["storeBlocked"] = lag.blockage?.object
             members[index]["storeWarning"] = lag.storeWarning
             members[index]["failover"] = lag.failover?.object
         }
@@ -67,6 +69,7 @@ struct ClusterStatus: AsyncParsableCommand {
                 for line in try await LossSurvey(options.client).shardLines { Console.say(line) }
             }
         }
+        if lags.values.contains(where: { $0.blockage != nil }) { throw Exit.failed }
         let isWhole = answer.integer("short") ?? 0 == 0 && Self.brokenLinks(answer).isEmpty
         if !members.allSatisfy(Self.isWell) || !isWhole || hasShortLogs { throw Exit.failed }
         if !clocks.isEmpty || failover.values.contains(where: \.isSuspended) { throw Exit.failed }
@@ -83,6 +86,7 @@ struct ClusterStatus: AsyncParsableCommand {
         let hasShortLogs = ["shardsWaiting", "shardsPossiblyLost"].contains {
             (status.integer($0) ?? 0) > 0
         }
+        member["storeBlocked"] = status["storeBlocked"]
         member["clock"] = status["clock"]
         member["storeWarning"] = status.string("storeWarning")
         let clocks = ClockReading(status["clock"]).map { ClockReading.findings([$0]) } ?? []
@@ -111,6 +115,7 @@ struct ClusterStatus: AsyncParsableCommand {
         if let warning = members.compactMap({ $0["storeWarning"] as? String }).first {
             Console.say("warning: \(warning)")
         }
+        for line in StoreBlockage.lines(members) { Console.say(line) }
         let lines = BreakerTable.lines(members)
         if !lines.isEmpty { Console.say("\n" + lines.joined(separator: "\n")) }
     }
@@ -149,6 +154,7 @@ struct ClusterStatus: AsyncParsableCommand {
         /// Nil if the node's release does not report it.
         var clock: ClockReading?
         var failover: FailoverReading?
+        var blockage: StoreBlockage?
     }
 
     /// By a member's place. Who does not answer soon is missing.
@@ -178,7 +184,8 @@ struct ClusterStatus: AsyncParsableCommand {
                         possiblyLost: told.integer("shardsPossiblyLost") ?? 0,
                         awaitingStore: told.integer("shardsAwaitingStore") ?? 0,
                         breakers: breakers ?? Data("[]".utf8), clock: ClockReading(told["clock"]),
-                        failover: FailoverReading(told["failover"]))
+                        failover: FailoverReading(told["failover"]),
+                        blockage: StoreBlockage(told["storeBlocked"]))
                     return (index, lag)
                 }
             }

@@ -16,6 +16,7 @@ final class RemoteJournal {
     private(set) var snapshots = ShardSequences()
     /// The node's time when the last copy began; nil for a release that does not tell it.
     private(set) var nowMs: UnixMs?
+    private var snapshotFiles: [[String: Any]] = []
     private let base: String
 
     /// Whether `--data` names a node's admin API: a URL, or `HOST:PORT` where no directory is.
@@ -54,6 +55,19 @@ final class RemoteJournal {
         _ = try copyAll()
     }
 
+    /// Copies the snapshots that a shard had at the last `copy`, unless they were replaced since.
+    func copySnapshots(of shard: ShardID) throws {
+        for file in snapshotFiles {
+            guard let name = file["name"] as? String, name.hasPrefix("\(shard)-"),
+                !name.contains("/"), let bytes = (file["bytes"] as? NSNumber)?.uint64Value
+            else { continue }
+            let place = path + "/snapshots/" + name
+            if try !copy(name, to: place, bytes: bytes) {
+                try FileManager.default.removeItem(atPath: place)
+            }
+        }
+    }
+
     /// - Returns: false where a file was compressed or removed meanwhile.
     private func copyAll() throws -> Bool {
         let (_, listed) = try get(base)
@@ -62,6 +76,7 @@ final class RemoteJournal {
             Console.note("downpour: \(base) is no journal")
             throw Exit.unreachable
         }
+        snapshotFiles = document?["snapshotFiles"] as? [[String: Any]] ?? []
         nowMs = (document?["now"] as? NSNumber)?.int64Value
         for told in document?["committed"] as? [[NSNumber]] ?? [] where told.count == 2 {
             committed[ShardID(truncating: told[0])] = told[1].uint64Value

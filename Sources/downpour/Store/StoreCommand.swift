@@ -23,7 +23,8 @@ struct StoreCommand: AsyncParsableCommand {
                 (DOWNPOUR_ADMIN_TOKEN) while the nodes keep serving. Set DOWNPOUR_EXTRA_EVENTS as \
                 on the nodes.
 
-                Exit code 0: the database is complete; 1: some entries are in no journal.
+                Exit code 0: every shard writes to the database; 1: some entries are in no \
+                journal; 75: run it again.
                 """)
 
         @OptionGroup var options: AdminOptions
@@ -31,6 +32,16 @@ struct StoreCommand: AsyncParsableCommand {
             String?
         @Option(help: "A node whose journal is lost. May be repeated.")
         var without: [String] = []
+        @Option(
+            help:
+                "The data directory of a node that was removed since the backup, or a copy of it. May be repeated."
+        )
+        var data: [String] = []
+        @Flag(
+            help:
+                "Give up the entries that no journal has, and go on from a snapshot of each such shard. Their claims, postings and events are lost for good."
+        )
+        var acceptGaps = false
 
         func run() async throws {
             guard let text = try store ?? Secret.read("STORE_URL") else {
@@ -42,9 +53,20 @@ struct StoreCommand: AsyncParsableCommand {
             let journals = try members(of: cluster).map { try RemoteJournal($0) }
             do {
                 let committed = try Self.copy(journals, of: cluster)
-                let status = try Self.feed(try StoreURL(text), journals, committed, events)
-                report(status)
+                let (store, directories) = (try StoreURL(text), try directories(journals))
+                let source = try ReplicatedJournals(directories, committed: committed)
+                var status = try Self.feed(store, source, committed, events)
+                var gaps = GapAcceptance(store, shards: committed.count, isQuiet: options.json)
+                if acceptGaps, !status.incompleteShards.isEmpty {
+                    try GapAcceptance.checkProtocol(of: cluster)
+                    try gaps.accept(status.incompleteShards, journals, source, committed)
+                    let earlier = status.appliedEntries
+                    status = try Self.feed(store, source, committed, events)
+                    status.appliedEntries += earlier
+                }
+                report(status, gaps)
                 if !status.incompleteShards.isEmpty { throw Exit.failed }
+                try gaps.balance()
             } catch let error as StoreError {
                 Console.note("downpour store: \(error)")
                 throw error.exit
@@ -54,20 +76,44 @@ struct StoreCommand: AsyncParsableCommand {
             }
         }
 
-        private func report(_ status: ReconcilerStatus) {
+        /// The copies of the members' journals, and the directories of `--data`.
+        private func directories(_ journals: [RemoteJournal]) throws -> [JournalDirectory] {
+            var found = try journals.map { try JournalDirectory(reading: $0.path) }
+            for path in data {
+                guard FileManager.default.fileExists(atPath: path + "/boot"),
+                    case let directory = try JournalDirectory(reading: path),
+                    directory.identity.cluster == found.first?.identity.cluster
+                else {
+                    Console.note(
+                        "downpour store: --data \(path) is not a readable data directory of this cluster"
+                    )
+                    throw Exit.configuration
+                }
+                found.append(directory)
+            }
+            return found
+        }
+
+        private func report(_ status: ReconcilerStatus, _ gaps: GapAcceptance) {
             if options.json {
                 let fields: [Value.Field] = [
                     .init("entries", .integer(Int64(status.appliedEntries))),
                     .init(
                         "incomplete",
                         .array(status.incompleteShards.sorted().map { .integer(Int64($0)) })),
+                    .init("gaps", .array(gaps.accepted.map { .text($0.description) })),
+                    .init("gap_orders", .integer(Int64(gaps.orders))),
                 ]
                 return Console.say(JSONText.of(.map(fields)))
             }
             Console.say("\(status.appliedEntries) entries were missing")
             for shard in status.incompleteShards.sorted() {
-                Console.say("shard \(shard): no journal has its next entry; restore a newer backup")
+                Console.say("shard \(shard): no journal has its next entry")
             }
+            guard !status.incompleteShards.isEmpty else { return }
+            Console.say(
+                "add --data with the data directory of each node that was removed since the backup, "
+                    + "or restore a newer backup. If neither exists, use --accept-gaps")
         }
 
         /// The admin APIs of all members: what one of them has alone must not be left out.
@@ -128,16 +174,13 @@ struct StoreCommand: AsyncParsableCommand {
         }
 
         private static func feed(
-            _ store: StoreURL, _ journals: [RemoteJournal], _ committed: [ShardID: UInt64],
+            _ store: StoreURL, _ source: ReplicatedJournals, _ committed: [ShardID: UInt64],
             _ events: ExtraEvents
         ) throws -> ReconcilerStatus {
-            let directories = try journals.map { journal throws(JournalError) in
-                try JournalDirectory(reading: journal.path)
-            }
             var status = ReconcilerStatus()
             var cycle = ReconcilerCycle(
                 configuration: ReconcilerConfiguration(),
-                openSources: { [try ReplicatedJournals(directories, committed: committed)] },
+                openSources: { [source] },
                 openStore: { try store.open(extraEvents: events) },
                 publish: { $0(&status) })
             defer { cycle.close() }

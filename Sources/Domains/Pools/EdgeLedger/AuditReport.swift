@@ -200,6 +200,8 @@ public struct AuditReport: Hashable, Sendable {
     public var resumedFromMs: UnixMs?
     /// Rows from before this time may be in export files, which an audit does not read.
     public var exportedBeforeMs: UnixMs?
+    /// The accepted gaps. Each shard is compared from the end of its last one.
+    public var gaps: [StoreGap] = []
     /// Entries of the journal that the store has not taken yet, and the fen of the claims among them.
     public var unstored: Int64 = 0
     public var unstoredFen: Fen = 0
@@ -328,6 +330,11 @@ extension AuditReport: CustomStringConvertible {
                 "rows before \(ChinaTime.text(exportedBeforeMs)) (UTC+8) may be in export files, "
                     + "which were not read: check them with `downpour ledger verify`")
         }
+        if let period = StoreGap.period(of: gaps) {
+            lines.append(
+                "shards \(Self.list(Set(gaps.map(\.shard)).sorted())) have accepted gaps "
+                    + "\(StoreGap.text(of: period)), and were compared from there on")
+        }
         if let missing { lines.append(missing) }
         if mirroredPools > 0 {
             lines.append("in Redis: \(mirroredPools) pools, \(mirroredSlices) slices")
@@ -337,7 +344,9 @@ extension AuditReport: CustomStringConvertible {
         } else if isClean, unchecked != nil {
             lines.append("clean: no difference in what could be checked")
         } else if isClean {
-            lines.append("clean: no difference" + (unstored > 0 ? " in what the store has" : ""))
+            lines.append(
+                "clean: no difference"
+                    + (unstored > 0 || !gaps.isEmpty ? " in what the store has" : ""))
         }
         lines += findings.map(\.description)
         lines += walletFaults.map { "  \($0)" }

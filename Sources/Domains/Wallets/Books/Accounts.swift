@@ -28,6 +28,10 @@ struct Accounts: Books {
     var loadedDebts: [WalletName] = []
 
     var count: Int { balances.count + holds.count }
+    /// The wallets that have a balance or held money; one that has both comes twice.
+    var wallets: [WalletName] {
+        balances.slots.map { balances[$0].name } + holds.slots.map { holds[$0].name }
+    }
 
     func balance(of wallet: WalletName) -> Fen {
         balances.find(wallet).map { balances[$0].fen } ?? 0

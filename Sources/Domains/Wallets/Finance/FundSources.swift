@@ -81,7 +81,9 @@ public struct FundSources: Sendable {
             let isReturn = kind == .providerRefund || kind == .reversal
             return spend(-fen, key: key, returningTo: isReturn ? peer : nil)
         }
-        if name == "opening" { return receive(Lot(source: .unknown, fen: fen)) }
+        if name == "opening" || name == WalletCheckpoint.postingKind {
+            return receive(Lot(source: .unknown, fen: fen))
+        }
         if kind == .topUp { return receive(Lot(source: .provider(peer), fen: fen)) }
         var restFen = fen
         let back: [PostingKind?] = [

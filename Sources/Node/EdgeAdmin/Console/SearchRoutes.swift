@@ -105,7 +105,7 @@ struct SearchRoutes: Sendable {
                 )
             }
         }
-        return page("orders", found, count, adding: [exported])
+        return page("orders", found, count, adding: exported)
     }
 
     private func payments(_ request: Request) async throws -> Response {
@@ -119,17 +119,18 @@ struct SearchRoutes: Sendable {
             default: break
             }
         }
-        var (rows, exported) = ([Value](), Value.Field("exported_before", .null))
+        var (rows, exported) = ([Value](), [Value.Field("exported_before", .null)])
         if runner.history != nil {
             (rows, exported) = try await AdminHistory.readNotingExports(request, runner) {
                 try $0.payments(withID: id)
             }
         }
         return AdminJSON.response(
-            .map([
-                .init("payments", .array(rows)), .init("trades", .array(trades)), exported,
-                .init("providers", .array(runner.cashierProviders.map { .text($0) })),
-            ]))
+            .map(
+                [
+                    .init("payments", .array(rows)), .init("trades", .array(trades)),
+                    .init("providers", .array(runner.cashierProviders.map { .text($0) })),
+                ] + exported))
     }
 
     private func actions(_ request: Request) async throws -> Response {

@@ -126,6 +126,9 @@ public final class ArchiveReader: Sendable {
             let found = try history.read(seen: seen, query)
             told.withLock { $0.answered += 1 }
             return found
+        } catch let gap as StoreGap {
+            told.withLock { $0.failed += 1 }
+            return .nothing(gap.description)
         } catch StoreError.behind {
             told.withLock { $0.failed += 1 }
             return .nothing(Self.behind)

@@ -22,6 +22,7 @@ extension ServerLoop {
             return finish(ticket, .error(.tryAgain, Self.noStore))
         }
         archive.read(seen: [question.last] + (question.marks ?? [])) { history in
+            try history.checkGaps(ofRetired: question.pool, on: EntryID.shard(of: question.last))
             let visits = try question.survey(ticket, history)
             guard visits.isEmpty else { return .survey(visits) }
             let answer = try question.answer(ticket, from: history)

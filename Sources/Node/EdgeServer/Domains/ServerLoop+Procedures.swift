@@ -133,6 +133,9 @@ extension ServerLoop {
         let found = eventLoop.makePromise(of: ArchiveReader.Found.self)
         found.futureResult.assumeIsolated().whenSuccess { [self] found in
             if case .rows(let rows) = found { return then(reply(rows)) }
+            if case .nothing(let text) = found, text.hasPrefix(StoreGap.prefix) {
+                return then(.error(.tryAgain, text))
+            }
             guard case .nothing(ArchiveReader.behind) = found, pauseMs < 1_000, !isHalted else {
                 return then(.storeIsDown)
             }

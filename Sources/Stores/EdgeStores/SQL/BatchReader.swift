@@ -36,8 +36,8 @@ final class BatchReader {
     func read(_ batch: EntryBatch, from writer: StoreFence.Writer?) throws {
         let orders = books.begin(batch)
         let needs = books.needs(of: batch).sorted()
-        try lockWatermarks(batch)
-        try lockPools(needs.pools, batch)
+        try lockWatermarks(batch.ranges)
+        try lockPools(needs.pools, opening: Self.definitions(in: batch))
         var isFenced = false
         if let writer { try StoreFence.check(writer, engine) { isFenced = true } }
         try readCorrections(needs.pools)
@@ -57,9 +57,31 @@ final class BatchReader {
         try engine.flush()
     }
 
-    private func lockWatermarks(_ batch: EntryBatch) throws {
-        let shards = batch.ranges.map { Int64($0.shard) }.sorted()
-        if engine.locksRows, batch.ranges.contains(where: { $0.from == .origin }) {
+    /// The same for the pools and slices of a snapshot that stands for a range of entries.
+    func read(_ checkpoint: PoolCheckpoint, for range: ShardRange) throws {
+        let definitions = checkpoint.homes.map(\.definition) + checkpoint.slices.map(\.definition)
+        let keys = Array(Set(definitions.map { PoolKey.of($0.kind.family, $0.name) }))
+        try lockWatermarks([range])
+        try lockPools(keys, opening: definitions)
+        try readCorrections(keys)
+        try readSlices(checkpoint.slices.map(\.key).sorted { $0.pool.rawValue < $1.pool.rawValue })
+        try engine.flush()
+        try WatermarkRule.check(range, store: marks[range.shard])
+        for row in pools.values { books.take(row) }
+    }
+
+    private static func definitions(in batch: EntryBatch) -> [PoolDefinition] {
+        batch.rare.compactMap { other in
+            switch other.entry {
+            case .poolCreated(let definition, _), .sliceOpened(let definition, _, _): definition
+            default: nil
+            }
+        }
+    }
+
+    private func lockWatermarks(_ ranges: [ShardRange]) throws {
+        let shards = ranges.map { Int64($0.shard) }.sorted()
+        if engine.locksRows, ranges.contains(where: { $0.from == .origin }) {
             try engine.queueLockOfNewShards()
             try engine.write(Self.watermarkPlaceholders, rows: shards.count) { index, sink in
                 sink.put(shards[index])
@@ -77,10 +99,12 @@ final class BatchReader {
         }
     }
 
-    private func lockPools(_ keys: [PoolKey], _ batch: EntryBatch) throws {
+    private func lockPools(
+        _ keys: [PoolKey], opening definitions: @autoclosure () -> [PoolDefinition]
+    ) throws {
         // The index orders keys as signed numbers.
         let keys = keys.sorted { Int64(bitPattern: $0.rawValue) < Int64(bitPattern: $1.rawValue) }
-        if engine.locksRows, !keys.isEmpty { try insertPlaceholders(keys, batch) }
+        if engine.locksRows, !keys.isEmpty { try insertPlaceholders(keys, definitions()) }
         try engine.queueRead(
             LedgerTables.selectPools + engine.byKey + " WHERE \(Self.isRealPool) AND `key`",
             in: keys.map(SQLValue.key), " ORDER BY `key`" + engine.forUpdate
@@ -91,16 +115,12 @@ final class BatchReader {
     }
 
     /// The insert also locks the rows that exist, so it names all pools to keep the order of locks.
-    private func insertPlaceholders(_ keys: [PoolKey], _ batch: EntryBatch) throws {
+    private func insertPlaceholders(_ keys: [PoolKey], _ definitions: [PoolDefinition]) throws {
         var opened: [PoolKey: (family: String, name: String)] = [:]
-        for other in batch.rare {
-            switch other.entry {
-            case .poolCreated(let definition, _), .sliceOpened(let definition, _, _):
-                let family = definition.kind.family
-                opened[PoolKey.of(family, definition.name)] =
-                    (PoolWords.word(family), definition.name.description)
-            default: break
-            }
+        for definition in definitions {
+            let family = definition.kind.family
+            opened[PoolKey.of(family, definition.name)] =
+                (PoolWords.word(family), definition.name.description)
         }
         guard !opened.isEmpty else { return }
         expected = keys.filter { opened[$0] == nil }

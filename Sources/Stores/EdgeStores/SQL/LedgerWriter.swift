@@ -43,8 +43,26 @@ final class LedgerWriter {
         try LogRows.write(batch, compressor: compressor, to: engine)
         try StoredTimes.write(batch, to: engine)
         try Closing.void(by: batch, engine)
-        try move(batch)
+        try move(batch.ranges)
         return books.changes(of: batch)
+    }
+
+    /// Moves a shard past a range of entries, and writes its pools and slices as they are after it.
+    func skip(_ range: ShardRange, to checkpoint: PoolCheckpoint) throws {
+        let header = EntryHeader(
+            shard: range.shard, epoch: range.to.epoch, sequence: range.to.sequence,
+            timeMs: range.to.timeMs)
+        do {
+            try BatchReader(engine, into: books).read(checkpoint, for: range)
+            try books.adopt(checkpoint, at: header)
+        } catch let refusal as WatermarkRefusal {
+            throw StoreError.refused(refusal)
+        } catch let fault as HistoryFault {
+            throw StoreError.history(fault)
+        }
+        try writePools()
+        try writeSlices()
+        try move([range])
     }
 
     func keep(_ cursors: [(lane: String, cursor: SourceCursor)]) throws {
@@ -55,8 +73,7 @@ final class LedgerWriter {
         }
     }
 
-    private func move(_ batch: EntryBatch) throws {
-        let ranges = batch.ranges
+    private func move(_ ranges: [ShardRange]) throws {
         try engine.write(LedgerTables.watermarks, rows: ranges.count) { index, sink in
             sink.put(Int64(ranges[index].shard))
             sink.put(Int64(ranges[index].to.epoch))

@@ -2,7 +2,7 @@ import EdgeLedger
 
 /// The tables of the store's copy of the log. Nodes write them from cluster protocol 18 on.
 package enum LogTables {
-    static let all = [batches, checkpoints, pieces, cuts, requests]
+    static let all = [batches, checkpoints, pieces, cuts, requests] + StoredGaps.tables
 
     /// Consecutive entries of one shard other than claims, compressed, under the id of the last.
     static let batches = StoreTable(

@@ -34,6 +34,24 @@ package enum ProjectedTables {
         }
     }
 
+    /// Writes complete rows that no record has made.
+    package static func write(
+        _ rows: [[Projection.Cell]], into name: String, _ engine: any SQLEngine
+    ) throws {
+        guard let table = writers.first(where: { $0.name == name }) else {
+            preconditionFailure("there is no table \(name)")
+        }
+        try engine.write(table, rows: rows.count) { index, sink in
+            for cell in rows[index] {
+                if let number = cell.number {
+                    sink.put(number)
+                } else {
+                    sink.put(orNull: cell.text)
+                }
+            }
+        }
+    }
+
     private static func delete(
         _ starts: [UInt32], _ rows: FlatRows, _ table: SQLTable, _ engine: any SQLEngine
     ) throws {
