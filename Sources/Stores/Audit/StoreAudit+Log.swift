@@ -10,8 +10,9 @@ extension AuditPass {
         let isExplained = [FindingKind.claimMissing, .claimDiffers].contains { report[$0] != nil }
         let checkpoints = try StoredCheckpoint.all(engine)
         for shard in marks.shards where log.mustBeComplete(shard) {
-            let cut = log.start(of: shard)
             let checkpoint = checkpoints[shard]
+            let gap = report.gaps.last { $0.shard == shard }
+            let cut = max(log.start(of: shard), gap?.sequences.upperBound ?? 0)
             if try checkpoint?.header.sequence ?? 0 < cut || checkpoint?.isIntact(engine) == false {
                 report.add(
                     .logMissing, "shard \(shard)", "checkpoint", expected: "all its rows",

@@ -1,6 +1,6 @@
 public import EdgeJournal
 public import EdgeLedger
-import EdgeTypes
+public import EdgeTypes
 import EdgeWire
 
 /// The journals of a cluster's nodes as one, where shards have several replicas: each entry that the
@@ -117,6 +117,18 @@ public final class ReplicatedJournals: EntrySource {
                 .filter { $0.1.first == EntryHeader.afterLoss(epoch: $0.1.epoch) }
                 .map { (shard: shard, last: $0.0, next: $0.1.first) }
         }
+    }
+
+    /// The watermark for a store that goes on from a snapshot; nil if the journals lack some of the
+    /// entries after it. A snapshot has its shard's epoch, which may be above its last entry's.
+    public func watermark(at snapshot: EntryHeader, committed: UInt64) -> Watermark? {
+        var mark = Watermark(
+            epoch: snapshot.epoch, sequence: snapshot.sequence, timeMs: snapshot.timeMs)
+        let run = chosen.runs[snapshot.shard]?.first { $0.last >= snapshot.sequence }
+        guard let run else { return snapshot.sequence == committed ? mark : nil }
+        mark.epoch = min(mark.epoch, run.epoch)
+        let followsLoss = run.first == EntryHeader.afterLoss(epoch: run.epoch)
+        return run.first <= snapshot.sequence + 1 || followsLoss ? mark : nil
     }
 }
 
