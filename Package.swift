@@ -507,7 +507,7 @@ if !coreOnly {
                 "EdgeReconciler", "EdgeRecovery", "EdgeReplica", "EdgeServer", "EdgeStores",
                 "EdgeTypes", "EdgeWire", "JSON", "NodeBasics", "Pools", "Procedures", "Providers",
                 "RedisStore", "RedisSync", "Rooms", "Sinks", "StoreDumps", "StoreQueries",
-                "StoreRetention", "Wallets", "WordFilter",
+                "StoreRetention", "Wallets", "WordFilter", "RoomTypes",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

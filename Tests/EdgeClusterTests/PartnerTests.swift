@@ -252,6 +252,35 @@ struct PartnerTests {
         #expect(!node.agent.hasHeirs(nowNs: node.nowNs))
     }
 
+    @Test(
+        "while the cluster stops, a leaving node keeps its shards and takes none",
+        arguments: [false, true])
+    func clusterStop(isStopping: Bool) {
+        var node = Node()
+        node.answering = [1]
+        node.read([row(0, 2, [0, 1]), row(19, 2, [19, 0])])
+        node.agent.isClusterStopping = isStopping
+        node.agent.setLeaving(0, true)
+        node.run(3)
+        #expect(node.agent.hasHeirs(nowNs: node.nowNs) != isStopping)
+        #expect(node.outputs.contains(.handOver(0, to: id(1))) != isStopping)
+        #expect(node.outputs.contains(.graceIsOver(id(19))) != isStopping)
+    }
+
+    @Test("before the cluster stops, only a crashed node is replaced", arguments: [false, true])
+    func crashBeforeClusterStop(hasCrashed: Bool) {
+        var node = Node()
+        node.read([row(0, 2, [0, 19]), row(19, 2, [19, 0])])
+        node.agent.isClusterStopping = true
+        node.agent.setLeaving(19, !hasCrashed)
+        node.run(3)
+        #expect(node.outputs.contains(.graceIsOver(id(19))) == hasCrashed)
+        #expect(node.outputs.contains(.lost(id(19))) == hasCrashed)
+        node.agent.isClusterStopping = false
+        node.run(0.1)
+        #expect(node.outputs.contains(.graceIsOver(id(19))))
+    }
+
     @Test("whoever goes asks everybody, and waits for their answers and no longer")
     func leaving() {
         var node = Node()

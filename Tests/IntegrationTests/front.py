@@ -1,7 +1,7 @@
 """What stands in front of a cluster: the files of topology/deploy, started with other addresses.
 
 Nodes get loopback addresses of their own, 127.X.Y.11 to .13 for 10.0.0.11 to .13, so that ports
-stay what the files say. One that joins has .14.
+stay what the files say. Those that join have .14 and .15.
 """
 
 import collections
@@ -20,7 +20,7 @@ import time
 import tokens
 from node import ROOT, Response, downpour, eventually
 from resp import Closed, Connection, Failure
-from cluster import KEY
+from cluster import KEY, free_ports
 from test_proxies_tls import certificate
 
 DEPLOY = ROOT / "topology/deploy"
@@ -34,7 +34,7 @@ def own_network():
     while True:
         network = f"127.{draw.randrange(20, 250)}.{draw.randrange(250)}"
         try:
-            for host in (11, 12, 13, 14):
+            for host in range(11, 16):
                 for port in (7600, 7601, 7602, 7603):
                     socket.create_server((f"{network}.{host}", port)).close()
             return network
@@ -55,16 +55,17 @@ def substituted(name, network, replacements):
 class Cluster:
     """Three nodes of deploy/topology.yaml, which share a store."""
 
-    def __init__(self, directory, make_node, network=None, replicas=1):
+    def __init__(self, directory, make_node, network=None, replicas=1, env=None):
         self.make_node, self.network = make_node, network or own_network()
         self.file = directory / "topology.yaml"
         self.file.write_text(substituted("topology.yaml", self.network, {} if replicas == 2 else {
             "replicas: 2": f"replicas: {replicas}", "arbiter: store": "arbiter: none",
             "arbiter-region": "global-region"}))
         self.store = directory / "store.sqlite"
+        self.env = {"DOWNPOUR_STORE_URL": f"sqlite:{self.store}", **(env or {})}
         # Those that are there.
         self.names = list(NAMES)
-        self.host = {f"n{number}": f"{self.network}.{10 + number}" for number in range(1, 5)}
+        self.host = {f"n{number}": f"{self.network}.{10 + number}" for number in range(1, 6)}
         self.nodes = {name: self.make(name) for name in NAMES}
 
     def make(self, name):
@@ -73,8 +74,7 @@ class Cluster:
             "--topology", self.file, "--name", name, "--cores", 1, "--drain", "2s",
             "--http", f"{host}:7600", "--resp", f"{host}:7601", "--bus", f"{host}:7602",
             "--admin", f"{host}:7603", name=name, insecure=False,
-            env={"DOWNPOUR_CLUSTER_KEY": KEY, "DOWNPOUR_TOKEN_KEY": tokens.KEY,
-                 "DOWNPOUR_STORE_URL": f"sqlite:{self.store}"})
+            env={"DOWNPOUR_CLUSTER_KEY": KEY, "DOWNPOUR_TOKEN_KEY": tokens.KEY, **self.env})
 
     def start(self):
         for node in self.nodes.values():
@@ -101,12 +101,20 @@ class Cluster:
         eventually(lambda: all(linked(name) for name in self.names), 60, "all links")
 
     def get(self, name, path, port=7600, headers=None, method="GET"):
+        if port == 7603 and (token := self.env.get("DOWNPOUR_ADMIN_TOKEN")):
+            headers = headers or tokens.bearer(token)
         connection = http.client.HTTPConnection(self.host[name], port, timeout=10)
         try:
             connection.request(method, path, headers=headers or {})
             return Response(connection.getresponse())
         finally:
             connection.close()
+
+    def run(self, *words, code=0):
+        """Runs a subcommand against n1, and checks its exit code."""
+        result = downpour(*words, "--admin", f"{self.host['n1']}:7603", env=self.env, timeout=300)
+        assert result.returncode == code, (words, result.stdout, result.stderr)
+        return result
 
     def resp(self, name):
         return Connection(7601, host=self.host[name])
@@ -157,6 +165,27 @@ class Proxy:
         result = downpour("topology", "export", self.PROGRAM, topology, "--to", self.directory,
                           *options)
         assert result.returncode == 0, result.stderr
+
+    def follow(self, cluster):
+        """Exports the running cluster's lists, reloads, and waits for the new workers."""
+        def workers():
+            listed = subprocess.run(["ps", "-o", "pid=", "--ppid", str(self.process.pid)],
+                                    capture_output=True, check=True)
+            return set(listed.stdout.split())
+        cluster.run("topology", "export", self.PROGRAM, cluster.file, "--to", self.directory)
+        old = workers()
+        self.reload()
+        eventually(lambda: workers() - old, what="new workers")
+        # nginx lets the old ones accept for another 100 ms.
+        time.sleep(0.5)
+
+    def edit(self, replacements):
+        """Changes the configuration; every replacement has to find something."""
+        text = self.configuration.read_text()
+        for old, new in replacements.items():
+            assert old in text, old
+            text = text.replace(old, new)
+        self.configuration.write_text(text)
 
     def reload(self):
         self.process.send_signal(self.RELOAD)
@@ -267,11 +296,19 @@ class HAProxy(Proxy):
         return {name: int(value) for name, value in re.findall(pattern, text)}
 
 
+def make_proxy(program, directory, network):
+    """nginx or HAProxy, not started yet."""
+    directory.chmod(0o755)
+    kind, ports = {"nginx": (Nginx, 1), "haproxy": (HAProxy, 3)}[program]
+    return kind(directory / program, network, *free_ports(ports))
+
+
 class Load(threading.Thread):
     """Users who come one after another, try again until they are answered, and write it down."""
 
     WAITING = 100
     AGAIN_SECONDS = 0.2
+    PAUSE_SECONDS = 0.002
 
     def __init__(self, number):
         super().__init__(daemon=True)
@@ -304,7 +341,7 @@ class Load(threading.Thread):
         else:
             self.next_user += 1
             self.grab(self.next_user)
-        threading.Event().wait(0.002)
+        threading.Event().wait(self.PAUSE_SECONDS)
 
     def grab(self, user):
         """Asks once; the same user hears the same always."""

@@ -509,6 +509,23 @@ def test_the_page_starts_on_its_users_node(demo, open_tab):
     expect(tab.locator("#status")).to_have_text(primary)
 
 
+@pytest.mark.long
+def test_the_page_stays_in_a_quiet_room_and_leaves_a_frozen_node(open_tab):
+    with serve("--viewers", 0, "--rain-every", 600) as demo:
+        tab = open_tab(demo)
+        tab.evaluate("window.firstSocket = lastSocket")
+        tab.wait_for_timeout(15_000)
+        assert tab.evaluate("firstSocket.readyState === WebSocket.OPEN")
+        node = demo.nodes[tab.locator("#status").text_content()]
+        os.kill(node["pid"], signal.SIGSTOP)
+        try:
+            # The node's own ping would be missed only after 33 s.
+            expect(tab.locator("#status")).not_to_have_text(node["name"], timeout=15_000)
+        finally:
+            os.kill(node["pid"], signal.SIGCONT)
+        expect_status(tab, "live")
+
+
 def test_events_missed_while_offline_are_recovered_once_on_another_node(demo, open_tab):
     tab, witness = open_tab(demo), open_tab(demo)
     node = tab.locator("#status").text_content()

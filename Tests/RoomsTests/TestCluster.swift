@@ -41,6 +41,7 @@ final class TestCluster {
     var cutOff: UInt16?
     /// The state of every pool.
     var poolState = PoolAnnouncement.State.open
+    var poolOpensAtMs: UnixMs = 0
     /// The amounts of rains, by id.
     var amounts: [String: Fen] = [:]
     /// Whether the review service refuses a message with this key; nil while the service is silent.
@@ -80,6 +81,8 @@ final class TestCluster {
         let now = now
         Array(json.utf8).withUnsafeBytes { nodes[node].core.receive($0, slot: 0, now: now) }
     }
+
+    func isRushing(_ node: Int) -> Bool { nodes[node].core.rushingRooms(now: now) == [Self.room] }
 
     /// Moves every shard to a node.
     func move(to node: UInt16) {
@@ -133,7 +136,8 @@ final class TestCluster {
         for pool in effects.poolQueries {
             var terms = PoolAnnouncement.Terms()
             terms.fen = amounts[pool.id] ?? 1
-            nodes[number].core.poolReported(pool, .found(poolState, opensAtMs: 0, terms), now: now)
+            nodes[number].core.poolReported(
+                pool, .found(poolState, opensAtMs: poolOpensAtMs, terms), now: now)
         }
         skippedRules.formUnion(effects.skippedRules)
         reviews += effects.reviews.map { (number, $0.id, $0.body) }

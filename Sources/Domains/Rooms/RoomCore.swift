@@ -12,7 +12,7 @@ public import WordFilter
 public struct RoomCore: ~Copyable {
     var context: RoomContext
     var hub: RoomHub
-    private var relays: RoomRelays
+    private(set) var relays: RoomRelays
     var homes: RoomHomes
     private var users = LocalUsers()
     var directory: UserDirectory

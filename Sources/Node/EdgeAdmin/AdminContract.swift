@@ -136,6 +136,8 @@ enum AdminContract {
                 "404": {$ref: "#/components/responses/problem"}
         \(AdminBackup.contract)
         \(AdminClock.contract)
+        \(AdminClusterStop.contract)
+        \(AdminBalance.contract)
         \(AdminRepair.contract)
         \(AdminForget.contract)
         \(AdminUserData.contract)

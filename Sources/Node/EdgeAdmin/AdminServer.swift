@@ -44,6 +44,8 @@ package final class AdminServer: AdminListener {
         AdminSinks.add(to: guarded, runner)
         AdminLosses.add(to: guarded, runner)
         AdminClock.add(to: guarded, runner)
+        AdminClusterStop.add(to: guarded, runner)
+        AdminBalance.add(to: guarded, runner)
         AdminHistory.add(to: guarded, runner)
         AdminTopology.add(to: guarded, runner)
         ConsoleRoutes.add(to: guarded, runner)

@@ -46,7 +46,7 @@ actor ClusterAuditor {
 
     /// Blocks, and returns the report as JSON.
     private static func run(_ runner: NodeRunner, _ isFull: Bool) throws -> [UInt8] {
-        guard let plan = runner.cluster?.plan, let ticket = AuditTicket.make(runner) else {
+        guard let plan = runner.cluster?.plan, let ticket = PeerTicket.audit.make(runner) else {
             throw failure("this node has not joined its cluster yet")
         }
         let own = plan.nodes[plan.own]
@@ -74,7 +74,7 @@ actor ClusterAuditor {
         } catch {
             throw failure("cannot start the audit: \(error.localizedDescription)")
         }
-        let end = ContinuousClock.now + .milliseconds(AuditTicket.lifetimeMs)
+        let end = ContinuousClock.now + .milliseconds(PeerTicket.audit.lifetimeMs)
         // The folder may be in memory or on the journal's disk, which the node needs more.
         let reserveBytes = (freeBytes(at: folder) ?? 0) / 2
         var lacksSpace = false

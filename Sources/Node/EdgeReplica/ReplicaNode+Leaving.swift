@@ -8,6 +8,8 @@ struct Departure {
     /// When this node began to stop.
     var sinceNs: UInt64?
     var isGiving = false
+    /// Until when all nodes are expected to stop.
+    var clusterStopUntilNs: UInt64 = 0
 
     var isStopping: Bool { sinceNs != nil }
 }
@@ -32,6 +34,14 @@ extension ReplicaNode {
         followDepartures()
     }
 
+    /// All nodes are going to stop within this time, and keep their shards. 0 calls that off.
+    package func expectClusterStop(withinNs: UInt64) {
+        // A node that is already stopping ends as it began.
+        guard !departure.isStopping else { return }
+        departure.clusterStopUntilNs = nowNs + withinNs
+        agent.isClusterStopping = withinNs > 0
+    }
+
     /// True once this node has listened, and holds nothing that another node could take.
     package var hasGivenAll: Bool {
         departure.isGiving && (agent.heldShards == 0 || !agent.hasHeirs(nowNs: nowNs))
@@ -49,6 +59,9 @@ extension ReplicaNode {
 
     func followDepartures() {
         let nowNs = nowNs
+        if !departure.isStopping, nowNs >= departure.clusterStopUntilNs {
+            agent.isClusterStopping = false
+        }
         for (node, sinceNs) in departure.goodbyes
         where departure.isStopping || nowNs >= sinceNs + Self.goodbyeNs {
             departure.goodbyes[node] = nil

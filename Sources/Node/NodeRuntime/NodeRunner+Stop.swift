@@ -30,6 +30,17 @@ extension NodeRunner {
         if left > .zero { try? await Task.sleep(for: left) }
     }
 
+    /// Keeps the shards of nodes that stop within this time where they are. 0 calls that off.
+    package func expectClusterStop(withinMs: Int64) async throws {
+        try await cluster?.replicas?.withNode {
+            $0.expectClusterStop(withinNs: UInt64(withinMs) * 1_000_000)
+        }
+        guard withinMs > 0 else { return log.notice("the cluster's stop is called off") }
+        log.notice(
+            "the cluster is about to stop, so no shard moves",
+            metadata: ["milliseconds": "\(withinMs)"])
+    }
+
     private func sayGoodbye() async {
         do { try await cluster?.leave() } catch {
             log.warning(

@@ -260,6 +260,7 @@ public final class NodeRunner: Sendable {
         settings.rooms.bannedWords = try options.readBannedWords()
         settings.corsOrigins = options.corsOrigins
         settings.trustedProxies = options.trustedProxies
+        settings.proxyProtocolSenders = options.proxyProtocolSenders
         if let users = options.respUsers { settings.respUsers = try RESPUser.parse(users) }
         settings.payments = options.payments
         if let text = options.payments.providers { settings.providers = try .init(text) }

@@ -4,8 +4,12 @@ import Foundation
 /// What a node knows of its cluster.
 struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cluster", abstract: "The cluster as one of its nodes sees it.",
-        subcommands: [ClusterStatus.self, ArbiterCommand.self])
+        commandName: "cluster",
+        abstract: "Check, balance or stop the cluster, through one of its nodes.",
+        subcommands: [
+            ClusterStatus.self, ClusterBalanceCommand.self, ClusterStopCommand.self,
+            ArbiterCommand.self,
+        ])
 }
 
 /// The members at a glance.

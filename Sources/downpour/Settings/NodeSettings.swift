@@ -144,14 +144,8 @@ struct NodeSettings {
         try take("open-red-packets") {
             options.openRedPackets = $0 == "off" ? nil : try Self.integer($0, 1...Limits.pools)
         }
-        try take("trusted-proxies") { text in
-            options.trustedProxies = try text.split(separator: ",").map { part in
-                guard let network = IPNetwork(String(part)) else {
-                    throw Complaint("\(part) is not a network such as 10.0.0.0/8 or fd00::/8")
-                }
-                return network
-            }
-        }
+        try take("trusted-proxies") { options.trustedProxies = try Self.networks($0) }
+        try take("proxy-protocol") { options.proxyProtocolSenders = try Self.networks($0) }
         try takeSecrets(&options)
         try takeSecretSources(&options)
         try takeTokens(&options)
@@ -423,6 +417,15 @@ struct NodeSettings {
     }
 
     static func durationMs(_ text: String) throws -> Int64 { try Durations.milliseconds(text) }
+
+    private static func networks(_ text: String) throws -> [IPNetwork] {
+        try text.split(separator: ",").map { part in
+            guard let network = IPNetwork(String(part)) else {
+                throw Complaint("\(part) is not a network such as 10.0.0.0/8 or fd00::/8")
+            }
+            return network
+        }
+    }
 
     /// `PER_SECOND` or `PER_SECOND:BURST`; 0 is off.
     static func rate(_ text: String) throws -> RateLimit {

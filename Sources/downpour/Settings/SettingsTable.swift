@@ -80,6 +80,9 @@ enum ListenerSection: SettingSection {
         .value(
             "trusted-proxies", "networks",
             "Networks (`10.0.0.0/8,fd00::/8`) whose `X-Forwarded-For` is trusted."),
+        .value(
+            "proxy-protocol", "networks",
+            "Networks of TCP balancers, whose HTTP connections must begin with a PROXY header."),
         .toggle(
             "insecure",
             """

@@ -11,9 +11,14 @@ extension TopologyExport {
             }
         }
         let followHint = "    use-server %[var(txn.node)] if { var(txn.node),srv_queue eq 0 }"
+        // A full node has no place for hours, so a viewer must not wait in its queue.
+        let viewerHints = nodes.map(\.name).map { name -> String in
+            "    use-server \(name) if { var(txn.node) -m str -- \(name) } "
+                + "!{ srv_conn_free(\(name)) eq 0 }"
+        }
         let backends: [[String]] = [
             ["backend nodes_http from http_rules", followHint] + servers(\.http),
-            ["backend nodes_viewers from viewer_rules", followHint] + servers(\.http),
+            ["backend nodes_viewers from viewer_rules"] + viewerHints + servers(\.http),
             ["backend nodes_resp from resp_rules"] + servers(\.resp),
         ]
         return [

@@ -6,36 +6,41 @@ extension TopologyExport {
     /// all users of a dead or overloaded node would go to the same other node.
     private static let keysPerNode = 16
 
+    /// Linux has 28,232 local ports for each node by default. Requests and probes may need 9,216.
+    static let usualViewersPerNode: UInt32 = 19_000
+
     /// The maps and upstreams that nginx.conf includes.
-    var nginxFiles: [File] {
-        [file("nginx-nodes.conf", upstreams + hintMaps + keyMaps)]
+    func nginxFiles(viewersPerNode: UInt32) -> [File] {
+        [file("nginx-nodes.conf", upstreams(viewersPerNode) + hintMaps + keyMaps)]
     }
 
-    private var upstreams: [[String]] {
-        let rotated = Array(nodes.dropFirst()) + [nodes[0]]
+    private func upstreams(_ viewersPerNode: UInt32) -> [[String]] {
         let (first, next) = (["hash $downpour_key"], ["hash $downpour_next_key"])
-        let viewers = "max_fails=3 fail_timeout=2s"
-        let requests = viewers + " max_conns=4096"
+        // nginx forgives a server's failures only when a request ends, and a WebSocket lasts hours.
+        let viewers = "max_fails=0 max_conns=\(viewersPerNode)"
+        let requests = "max_fails=3 fail_timeout=2s max_conns=4096"
         // nginx closes an idle connection before the node does, which is after 75 s.
         func keepalive(_ count: Int) -> [String] {
             ["keepalive \(count)", "keepalive_timeout 60s", "keepalive_requests 1000000"]
         }
         let idle = max(256, 8 * nodes.count)
         return [
-            upstream("downpour", first + keepalive(idle), nodes, requests),
-            upstream("downpour_next", next + keepalive(idle / 4), rotated, requests),
-            upstream("downpour_viewers", first, nodes, viewers),
-            upstream("downpour_viewers_next", next, rotated, viewers),
-            upstream("downpour_ready", [], nodes, "max_fails=0"),
+            upstream("downpour", first + keepalive(idle), requests),
+            upstream("downpour_next", next + keepalive(idle / 4), requests),
+            upstream("downpour_viewers", first, viewers),
+            ["# Only the nginx.conf of earlier releases uses this one."]
+                + upstream("downpour_viewers_next", next, viewers),
+            upstream("downpour_probe", first + keepalive(idle / 4), "max_fails=0 max_conns=1024"),
+            upstream("downpour_ready", [], "max_fails=0"),
         ]
     }
 
     private func upstream(
-        _ name: String, _ settings: [String], _ servers: [Node], _ options: String
+        _ name: String, _ settings: [String], _ options: String
     ) -> [String] {
         var lines = ["zone \(name) \(256 * (1 + nodes.count / 64))k;"]
         lines += settings.map { $0 + ";" }
-        lines += servers.map { "server \($0.address($0.http)) \(options);  # \($0.name)" }
+        lines += nodes.map { "server \($0.address($0.http)) \(options);  # \($0.name)" }
         return Self.block("upstream \(name)", lines)
     }
 
@@ -54,9 +59,21 @@ extension TopologyExport {
         return [
             ["map_hash_max_size \(size);", "map_hash_bucket_size 512;"],
             Self.block("map $arg_region $downpour_region", regions),
-            ["# The hinted node's place in the first upstream, from 0."]
-                + Self.block("map $arg_shard/$downpour_region $downpour_node", Self.rows(hints)),
+            Self.block("split_clients $request_id $downpour_any_node", Self.rows(equalParts)),
+            ["# The hinted node's place in the upstreams, from 0."]
+                + Self.block(
+                    "map $arg_shard/$downpour_region $downpour_node",
+                    ["default $downpour_any_node;"] + Self.rows(hints)),
         ]
+    }
+
+    /// The entries of `split_clients`, which counts in hundredths of a percent.
+    private var equalParts: [String] {
+        nodes.indices.compactMap { node -> String? in
+            guard node < nodes.count - 1 else { return "* \(node);" }
+            let part = 10_000 * (node + 1) / nodes.count - 10_000 * node / nodes.count
+            return part == 0 ? nil : "\(part / 100).\(part / 10 % 10)\(part % 10)% \(node);"
+        }
     }
 
     private var keyMaps: [[String]] {
@@ -65,8 +82,7 @@ extension TopologyExport {
         var next: [String] = []
         for node in nodes.indices {
             for digit in 0..<Self.keysPerNode {
-                // In the rotated lists the node itself is at `node - 1`, which this never reaches.
-                let other = (node + digit % max(1, nodes.count - 1)) % nodes.count
+                let other = (node + 1 + digit % max(1, nodes.count - 1)) % nodes.count
                 let entry = "\(node)/\(String(digit, radix: 16))"
                 first.append("\(entry) \(keys[node][digit]);")
                 next.append("\(entry) \(keys[other][digit]);")
@@ -75,7 +91,7 @@ extension TopologyExport {
         func map(_ variable: String, _ entries: [String]) -> [String] {
             Self.block(
                 "map $downpour_node/$downpour_digit \(variable)",
-                ["default $request_id;"] + Self.rows(entries))
+                Self.rows(entries))
         }
         return [
             ["# A random digit, which spreads a failed node's users over the other nodes."]

@@ -25,6 +25,8 @@ extension TopologyCommand {
         @Option(help: "The admin API of a node: take the map from the running cluster.")
         var admin: String?
         @Option(help: "List only the nodes of this region.") var region: String?
+        @Option(help: "The most WebSockets from one nginx to one node; 0 for no limit.")
+        var viewersPerNode: UInt32 = TopologyExport.usualViewersPerNode
 
         func validate() throws {
             var isDirectory: ObjCBool = false
@@ -42,7 +44,7 @@ extension TopologyCommand {
             let export = TopologyExport(
                 cluster: source.topology.cluster, nodes: nodes, routes: routes)
             switch program {
-            case .nginx: try write(export.nginxFiles)
+            case .nginx: try write(export.nginxFiles(viewersPerNode: viewersPerNode))
             case .haproxy: try write(export.haproxyFiles)
             case .prometheus: try write(export.prometheusFiles)
             }

@@ -18,6 +18,7 @@ struct RoomRelay {
     /// As of the last status for which subscribers waited.
     var mutes = Sanctions()
     private var entries = EntrySampler()
+    private(set) var rush = RushWatch()
     private var knownLikes: UInt64 = 0
     private var likes: UInt64 = 0
     private var confirmedLikes: UInt64 = 0
@@ -118,6 +119,7 @@ struct RoomRelay {
         answered = (status.version, context.nowMs)
         if status.version == sent.version { confirmedLikes = sent.likes }
         knownLikes = status.likes
+        rush.take(status.pools, nowMs: context.nowMs)
         catchUp(with: status, &context)
         // The bans were lost on the way. Subscribers wait until they have been sent again.
         guard status.bansVersion == bansVersion else { return isStale = true }

@@ -13,6 +13,12 @@ struct RoomRelays {
 
     var isEmpty: Bool { relays.isEmpty }
 
+    func rushing(nowMs: Int64, wallMs: Int64) -> [RoomID] {
+        relays.slots.filter {
+            relays.isUsed($0) && relays[$0].rush.isRushing(nowMs: nowMs, wallMs: wallMs)
+        }.map { relays.key(at: $0) }
+    }
+
     mutating func join(_ room: RoomID, _ joiner: Joiner, _ context: inout RoomContext) {
         let slot = relays.slot(of: room) { [version] in
             RoomRelay(room, version: version, &context)

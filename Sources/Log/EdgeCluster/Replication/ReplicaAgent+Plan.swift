@@ -34,7 +34,7 @@ extension ReplicaAgent {
     }
 
     mutating func reconcile(_ nowNs: UInt64, _ outputs: inout [AgentOutput]) {
-        if isListening || isAtRest(nowNs) { return }
+        if isListening || isClusterStopping || isAtRest(nowNs) { return }
         // Whoever goes is in a hurry.
         var left = isLeaving(me.node) ? rows.count : atOnce
         // Moves that wait for the store hold up other moves, but no repair.

@@ -151,6 +151,8 @@ public struct ReplicaAgent: Sendable {
     var beganNs: UInt64
     /// It is to go, and hears first who else is.
     var isListening = false
+    /// True while all nodes are about to stop. No shard moves then, unless its node has crashed.
+    public var isClusterStopping = false
     var lastReadNs: UInt64 = 0
     var nextBeaconNs: UInt64 = 0
     /// Nothing has changed since they were found.
@@ -244,6 +246,7 @@ public struct ReplicaAgent: Sendable {
 
     /// Whether somebody is there to whom shards can be given, or may be: it was just asked.
     public func hasHeirs(nowNs: UInt64) -> Bool {
+        if isClusterStopping { return false }
         guard partnersAreKnown else { return true }
         return leaving.indices.contains { node in
             node != Int(me.node) && (taker(node, nowNs) != nil || isUndecided(node, nowNs))
@@ -547,7 +550,14 @@ public struct ReplicaAgent: Sendable {
     private mutating func watch(_ nowNs: UInt64, _ outputs: inout [AgentOutput]) {
         let summary = summarize()
         var (led, leading) = (summary.backups, summary.primaries)
-        if isLeaving(me.node), !hasHeirs(nowNs: nowNs) {
+        if isClusterStopping {
+            // A node that has left gossip hears no more goodbyes, so it excuses every silence.
+            let hasLeft = isListening || isLeaving(me.node)
+            led = led.filter { !hasLeft && !isLeaving($0.node) }
+            leading = leading.filter {
+                (!hasLeft && !isLeaving($0.node)) || pairs[Int($0.node)]?.isTaking == true
+            }
+        } else if isLeaving(me.node), !hasHeirs(nowNs: nowNs) {
             // All stop at once. Members they stay: whoever is back first goes on.
             led = led.filter { !isLeaving($0.node) }
             leading = leading.filter { !isLeaving($0.node) }

@@ -64,8 +64,8 @@ struct AdminGuard<Context: RequestContext>: RouterMiddleware {
         if Self.matches(given, anyOf: runner.shared.adminEraseTokens.value) {
             return AdminCaller(roles: [])
         }
-        if ClusterAuditor.needs(request), given.hasPrefix("Bearer "),
-            AuditTicket.isValid(String(given.dropFirst(7)), runner)
+        if let ticket = ticket(for: request), given.hasPrefix("Bearer "),
+            ticket.isValid(String(given.dropFirst(7)), runner)
         {
             return AdminCaller(roles: [.operator])
         }
@@ -82,6 +82,14 @@ struct AdminGuard<Context: RequestContext>: RouterMiddleware {
         throw AdminProblem(
             status: .unauthorized, code: "unauthorized",
             detail: given.isEmpty ? "send the admin token as Authorization: Bearer TOKEN" : wrong)
+    }
+
+    /// The ticket with which another node may make this request, if any.
+    private func ticket(for request: Hummingbird.Request) -> PeerTicket? {
+        if ClusterAuditor.needs(request) { return .audit }
+        return AdminPeers.Route(rawValue: request.uri.path).map {
+            .route($0.rawValue, node: options.name)
+        }
     }
 
     /// True for a same-origin request to a loopback listener. `AdminResponder` has checked its `Host`,

@@ -56,17 +56,8 @@ actor ClusterScraper {
         return await task.value
     }
 
-    private static func peers(_ runner: NodeRunner) -> [ClusterNode] {
-        guard let cluster = runner.cluster else { return [] }
-        let plan = cluster.plan
-        return plan.nodes.indices.filter { number in
-            let state = cluster.view.state(number)
-            return number != plan.own && (state == .alive || state == .suspect)
-        }.map { plan.nodes[$0] }
-    }
-
     private static func collect(_ runner: NodeRunner) async -> Scrape {
-        let running = peers(runner)
+        let running = AdminPeers.running(runner)
         let queried = running.prefix(nodeLimit - 1)
         let pages = await withTaskGroup(of: Page.self) { group -> [Page] in
             group.addTask { await ownPage(runner) }

@@ -149,6 +149,10 @@ public final class ClientListeners: Sendable {
             try pipeline.addHandler(connection)
         case .http:
             let connection = HTTPConnection(loop: loop, isEncrypted: tls != nil)
+            let balancers = loop.shared.settings.proxyProtocolSenders
+            if balancers.contains(where: { $0.contains(channel.remoteAddress?.ipAddress ?? "") }) {
+                try pipeline.addHandler(ProxyHeaderReader(for: connection))
+            }
             try addGates(for: connection, quantumBytes: loop.limits.httpQuantumBytes)
             try pipeline.addHandler(ByteToMessageHandler(connection.decoder))
             try pipeline.addHandler(connection)

@@ -42,6 +42,8 @@ public final class ServerShared: Sendable {
         package var isStoreShared = true
         /// See `NodeOptions.trustedProxies`.
         public var trustedProxies: [IPNetwork] = []
+        /// See `NodeOptions.proxyProtocolSenders`.
+        public var proxyProtocolSenders: [IPNetwork] = []
         /// Who asks the store for what has left memory; nil: there is none.
         public var archive: ArchiveReader?
         /// Replies about old rows say so if the node exports them.

@@ -34,7 +34,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     /// The `Host` that was last found among the local ones.
     var lastLocalHost = ""
     /// Whose connection it is; empty: a local socket's.
-    private(set) var peer = ""
+    var peer = ""
 
     /// As long as a node that ends waits for the next request of whoever has sent one.
     static let recentMs: Int64 = 1_000

@@ -4,7 +4,7 @@ import EdgeMemory
 import EdgeTypes
 
 /// What a balancer needs to find a user's node. A phone sends it back as the query of its URLs.
-/// Nodes never read it, so a false one costs only a hop.
+/// Nodes never read its value, so a false one costs only a hop.
 struct RouteHint {
     let shard: ShardID
     /// The key of the user's region; 0 if the token names none.

@@ -23,6 +23,7 @@ extension HTTPConnection {
         let mayNameUser =
             settings.acceptsUserHeader && (isLoopback || settings.acceptsRemoteUserHeader)
             && !fields.isForwarded
+        let hasRouteHint = RequestTarget(fields.target).parameters["shard"] != nil
         let subprotocol = handshake.subprotocols.first {
             $0 == "centrifuge-protobuf" || $0 == "centrifuge-json"
         }
@@ -46,6 +47,7 @@ extension HTTPConnection {
                 loop: loop, format: subprotocol == "centrifuge-protobuf" ? .protobuf : .json,
                 compresses: deflate != nil)
             viewer.socket = descriptor
+            viewer.hasRouteHint = hasRouteHint
             let frames = WebSocketFrameDecoder(maxFrameSize: RoomLimits.frameBytes)
             // Reading may have been paused for this handler's reasons.
             try? channel.syncOptions?.setOption(.autoRead, value: true)

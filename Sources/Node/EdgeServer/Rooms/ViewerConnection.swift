@@ -24,6 +24,8 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     private var calls = PositionRing<(id: UInt32, method: ViewerMethod, pool: PoolKey)>()
     /// Nil until a token was accepted.
     var pass: ViewerPass?
+    /// True if its URL had a `RouteHint`, which leads it to the same node every time.
+    var hasRouteHint = false
     /// A token that waits for the connection's turn, and whether it may wait for the issuer's keys.
     private var unverified: (token: [UInt8], mayWait: Bool)?
     private var hasSentMessage = false

@@ -92,6 +92,8 @@ public struct NodeOptions: Sendable {
     public var corsOrigins: [String] = []
     /// Who may say in `X-Forwarded-For` whose request it is.
     public var trustedProxies: [IPNetwork] = []
+    /// The balancers whose HTTP connections begin with a PROXY header.
+    public var proxyProtocolSenders: [IPNetwork] = []
     public var segmentBytes = 64 << 20
     /// Journal segments younger than this are kept whoever has them.
     public var retentionMs: Int64 = 7 * 24 * 3_600_000

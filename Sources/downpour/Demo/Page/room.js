@@ -7,6 +7,8 @@ import { backOffMs, Retries, retryAfterMs, sleep, waitMsIn } from "./retries.js"
 
 const REPLY_TIMEOUT_MS = 8000;
 const LIST_TIMEOUT_MS = 2000;
+const QUIET_MS = 3000; // After so long without a message in a room, the node is pinged.
+const PROBE_TIMEOUT_MS = 4000; // Twice as long as an overloaded node lets a command wait.
 const FIRST_RECONNECT_MS = 500;
 // A page cannot read the Retry-After of a rejected upgrade, so it backs off as far as a node may ask.
 const LONGEST_RECONNECT_MS = 10_000;
@@ -224,10 +226,17 @@ export class Room {
     this.#reconnect(isFinal || code === TOKEN_EXPIRED, waitMsIn(reason ?? message));
   }
 
-  // A connection that stays silent for longer than the node's ping interval is dead.
+  // A connection that stays silent for longer than the node's ping interval is dead. A viewer in a
+  // room would miss a rain by then, and so asks sooner. Any message counts as the reply.
   #watchPings() {
+    const socket = this.#socket;
+    const dropAfter = (ms) => (this.#pingTimer = setTimeout(() => this.#drop(socket), ms));
     clearTimeout(this.#pingTimer);
-    this.#pingTimer = setTimeout(() => this.#drop(this.#socket), this.#pingMs + REPLY_TIMEOUT_MS);
+    if (!this.#signedIn || !this.#visit) return dropAfter(this.#pingMs + REPLY_TIMEOUT_MS);
+    this.#pingTimer = setTimeout(() => {
+      socket.send(JSON.stringify({ id: ++this.#lastId, ping: {} }));
+      dropAfter(PROBE_TIMEOUT_MS);
+    }, QUIET_MS);
   }
 
   // `apply` gets the result at once, not after an `await`, to keep its order with the pushes.

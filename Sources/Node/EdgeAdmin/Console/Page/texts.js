@@ -529,6 +529,8 @@ export const NAMES = {
   "sinks.discard": ["Discard", "丢弃"],
   "audit": ["Run audit", "核对账目"],
   "clock.accept": ["Accept clock", "确认时钟"],
+  "cluster.balance": ["Balance viewers", "均衡观众连接"],
+  "cluster.stop": ["Stop cluster", "停止集群"],
   "losses.dismiss": ["Dismiss reports", "忽略报告"],
   "losses.repair": ["Repair the books", "修复账目"],
   "session": ["Sign in", "登录"],

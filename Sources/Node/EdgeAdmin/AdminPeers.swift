@@ -1,0 +1,103 @@
+import EdgeServer
+import EdgeTypes
+import Foundation
+import HTTPCalls
+import Hummingbird
+import NIOCore
+import NodeRuntime
+import OutboundHTTP
+
+/// Calls the admin API of every running node, for an operator who has reached only this one.
+struct AdminPeers {
+    /// The routes that do one node's part of a request about the cluster.
+    enum Route: String {
+        case stop = "/v1/node/stop"
+        case balance = "/v1/node/balance"
+    }
+
+    private struct Failure: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    static let timeoutMs: Int64 = 10_000
+    private let runner: NodeRunner
+    private let peers: [ClusterNode]
+
+    init(_ runner: NodeRunner) throws {
+        guard runner.cluster != nil else {
+            throw AdminProblem(
+                status: .notFound, code: "no-cluster",
+                detail: "this is a single node, not a cluster")
+        }
+        self.runner = runner
+        peers = Self.running(runner)
+    }
+
+    /// The other members that gossip considers running.
+    static func running(_ runner: NodeRunner) -> [ClusterNode] {
+        guard let cluster = runner.cluster else { return [] }
+        let plan = cluster.plan
+        return plan.nodes.indices.filter { number in
+            let state = cluster.view.state(number)
+            return number != plan.own && (state == .alive || state == .suspect)
+        }.map { plan.nodes[$0] }
+    }
+
+    /// Sends each peer the body for its name, and runs `own` for this node meanwhile.
+    ///
+    /// - Parameter consequence: ends the error, which names each node that failed.
+    /// - Returns: the replies by node name.
+    func call<Body: Encodable & Sendable, Reply: Decodable & Sendable>(
+        _ route: Route, orElse consequence: String, body: (String) -> Body,
+        own: (Body) async throws -> Reply
+    ) async throws -> [String: Reply] {
+        AdminDeadline.allow(waitMs: Self.timeoutMs)
+        let calls = peers.map { peer -> Task<Reply, any Error> in
+            let body = body(peer.name)
+            return Task { try await post(body, to: route, of: peer) }
+        }
+        var replies = [runner.options.name: try await own(body(runner.options.name))]
+        var failures: [String] = []
+        for (peer, call) in zip(peers, calls) {
+            do {
+                replies[peer.name] = try await call.value
+            } catch {
+                failures.append("\(peer.name) (\(error))")
+            }
+        }
+        guard failures.isEmpty else {
+            throw AdminProblem(
+                status: .conflict, code: "peers-failed",
+                detail: "cannot call the admin API of \(failures.joined(separator: ", ")); "
+                    + consequence)
+        }
+        return replies
+    }
+
+    private func post<Reply: Decodable>(
+        _ body: some Encodable, to route: Route, of peer: ClusterNode
+    ) async throws -> Reply {
+        let address = (peer.host.contains(":") ? "[\(peer.host)]" : peer.host) + ":\(peer.admin)"
+        guard let url = OutboundURL("http://" + address + route.rawValue),
+            let ticket = PeerTicket.route(route.rawValue, node: peer.name).make(runner)
+        else { throw Failure(description: "\(address) is not a valid address") }
+        let reply = try await HTTPPoster(url, timeoutMs: Self.timeoutMs).post(
+            Array(try JSONEncoder().encode(body)),
+            headers: [
+                ("Authorization", "Bearer \(ticket)"), ("Content-Type", "application/json"),
+                ("Connection", "close"),
+            ])
+        guard reply.isSuccess else {
+            throw Failure(
+                description: reply.status == 404
+                    ? "it needs an upgrade" : "\(address) replied \(reply.status)")
+        }
+        return try JSONDecoder().decode(Reply.self, from: Data(reply.body))
+    }
+
+    static func response(_ reply: some Encodable) throws -> Response {
+        Response(
+            status: .ok, headers: [.contentType: "application/json"],
+            body: .init(byteBuffer: ByteBuffer(bytes: try JSONEncoder().encode(reply))))
+    }
+}

@@ -1,0 +1,66 @@
+import ArgumentParser
+import Foundation
+
+/// `downpour cluster stop`.
+struct ClusterStopCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "stop", abstract: "Stop all nodes without moving a shard.",
+        discussion: """
+            Every running node drains, writes its snapshots and exits with 0. If one of them cannot \
+            be reached, none stops. On a terminal it asks first. The command returns once all have \
+            begun to stop, so wait for the processes to end before you touch their disks.
+
+            Kubernetes and Docker may restart a node that exits. There, use --prepare, and stop the \
+            nodes yourself within two minutes.
+
+            Exit code 0: all running nodes have agreed; 1: one has not, or this is a single node.
+            """)
+
+    enum Step: String, EnumerableFlag {
+        case prepare, cancel
+
+        static func help(for value: Step) -> ArgumentHelp? {
+            switch value {
+            case .prepare:
+                "Stop no node, but keep the shards of those that stop in the next two minutes."
+            case .cancel: "End those two minutes now."
+            }
+        }
+    }
+
+    @Flag var step: Step?
+    @Flag(help: "Do not ask on a terminal.") var yes = false
+    @OptionGroup var options: AdminOptions
+
+    func run() async throws {
+        let cluster = try await options.client.require("GET", "/v1/cluster")
+        let name = cluster.string("cluster") ?? ""
+        let members = (cluster["nodes"] as? [[String: Any]] ?? []).compactMap {
+            $0["name"] as? String
+        }
+        if step == nil, !yes, isatty(0) == 1, Console.isTerminal {
+            Console.note(
+                "This stops all \(members.count) nodes of the cluster \(name). Type yes to go on.")
+            guard readLine()?.trimmingCharacters(in: .whitespaces).lowercased() == "yes" else {
+                Console.note("no node was stopped")
+                throw Exit.failed
+            }
+        }
+        let reply = try await options.client.require(
+            "POST", "/v1/cluster/stop", ["cluster": name, "step": step?.rawValue ?? "stop"])
+        let nodes = reply["nodes"] as? [String] ?? []
+        let absent = members.filter { !nodes.contains($0) }
+        if !absent.isEmpty {
+            Console.note(
+                "left out, because they seem to be down: \(absent.joined(separator: ", "))")
+        }
+        guard !options.json else { return Console.say(reply.text) }
+        let names = nodes.joined(separator: ", ")
+        switch step {
+        case nil: Console.say("stopping \(names); their shards stay where they are")
+        case .prepare:
+            Console.say("stop \(names) within \((reply.integer("holdMs") ?? 0) / 1_000) s")
+        case .cancel: Console.say("a node that stops hands its shards over again")
+        }
+    }
+}

@@ -1,0 +1,67 @@
+"""`downpour cluster balance`, with viewers behind nginx."""
+
+import json
+import re
+
+import pytest
+
+from audience import Audience
+from front import Cluster, make_proxy, with_rain
+from node import eventually
+
+
+@pytest.fixture
+def site(request, directory, make_node):
+    """A cluster, and an nginx whose list sends everyone to n1."""
+    cluster = with_rain(Cluster(directory, make_node))
+    proxy = make_proxy("nginx", directory, cluster.network)
+    proxy.nodes.write_text(re.sub(r"\.1[23]:7600", ".11:7600", proxy.nodes.read_text()))
+    request.addfinalizer(proxy.stop)
+    audience = Audience(cluster, proxy.start())
+    request.addfinalizer(audience.close)
+    return cluster, proxy, audience
+
+
+def balance(cluster, *options, code=0):
+    return json.loads(cluster.run("cluster", "balance", "--json", *options, code=code).stdout)
+
+
+def test_users_move_once_to_their_own_nodes_but_not_during_their_rain(site):
+    cluster, proxy, audience = site
+    with cluster.resp("n1") as connection:
+        connection.call("ROOM.ATTACH wet RAIN rain")
+    dry, wet = audience.add(12, "dry"), audience.add(12, "wet")
+    proxy.follow(cluster)
+    strangers = [sum(fan.own_node != "n1" for fan in room) for room in (dry, wet)]
+    assert all(strangers)
+    table = cluster.run("cluster", "balance", "--dry-run").stdout
+    assert re.search(rf"n1 +24 +\d+ +{sum(strangers)} +{strangers[1]}\n", table), table
+
+    report = balance(cluster, "--wait", "0s", code=1)
+    assert [report["moved"], report["held"]] == strangers
+    audience.by_node()
+    for fan in dry:
+        assert (fan.node, fan.joins) == (fan.own_node, 1 + (fan.own_node != "n1"))
+    assert {(fan.node, fan.joins) for fan in wet} == {("n1", 1)}
+
+
+@pytest.mark.long
+def test_a_stale_list_is_named_and_force_ignores_a_rain(site):
+    cluster, _, audience = site
+    with cluster.resp("n1") as connection:
+        connection.call("ROOM.ATTACH wet RAIN rain")
+    fans = audience.add(15, "wet")
+    said = cluster.run("cluster", "balance", "--force", "--rate", 1, code=1).stderr
+    assert "moved 5 viewers" in said and "topology export" in said
+    eventually(lambda: all(fan.joins == 1 + (fan.own_node != "n1") for fan in fans))
+
+
+@pytest.mark.long
+def test_viewers_without_a_hint_are_evened_out(site):
+    cluster, proxy, audience = site
+    fans = audience.add(120, "dry", is_hinted=False)
+    proxy.follow(cluster)
+    shares = balance(cluster)["shares"]
+    counts = audience.by_node()
+    assert all(counts[name] <= 1.2 * shares[name] for name in counts), (counts, shares)
+    assert max(fan.joins for fan in fans) <= 3
