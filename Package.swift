@@ -509,7 +509,7 @@ if !coreOnly {
                 "EdgeTypes", "EdgeWire", "JSON", "NodeBasics", "Pools", "Procedures", "Providers",
                 "EventQueues",
                 "RedisStore", "RedisSync", "Rooms", "Sinks", "StoreDumps", "StoreQueries",
-                "StoreRetention", "Wallets", "WordFilter",
+                "StoreRetention", "Wallets", "WordFilter", "RoomTypes",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
