@@ -256,6 +256,14 @@ public enum FaultScenarioFile {
             scenario.regionalNames = try names.choice(RegionalNames.self)
             if let problem = scenario.regionalNamesProblem { throw names.error(problem) }
         }
+        if let gossip = map.optional("gossip") {
+            scenario.hasGossip = try gossip.bool()
+            if let problem = scenario.rosterProblem { throw gossip.error(problem) }
+        }
+        if let founders = map.optional("founders") {
+            scenario.founders = try founders.count(in: 2...64)
+            if let problem = scenario.rosterProblem { throw founders.error(problem) }
+        }
         return scenario
     }
 

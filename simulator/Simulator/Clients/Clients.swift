@@ -115,7 +115,9 @@ final class Clients {
     private func attempt(_ id: Int) {
         operations[id].attempts += 1
         let number = operations[id].attempts
-        if world.scenario.isCluster { operations[id].node = node(of: operations[id]) }
+        if world.scenario.isCluster {
+            operations[id].node = world.entrance(node(of: operations[id]))
+        }
         sentNs[id].append(world.nowNs)
         if isUnknown[id] { world.probe(.retriedAfterUnknown) }
         world.schedule(

@@ -9,7 +9,9 @@ public struct WrongClocks: Sendable, Hashable, Codable {
     /// Why the scenario cannot have wrong clocks; nil if it can.
     public func problem(_ scenario: Scenario) -> String? {
         guard scenario.isCluster else { return "clocks need cluster: true, also with one node" }
-        let losses = FaultKind.allCases.filter { $0.isWrongDisk || $0 == .storeRestored }
+        let losses = FaultKind.allCases.filter {
+            $0.isWrongDisk || $0 == .storeRestored || $0 == .databaseRestored
+        }
         return losses.first(where: scenario.allows).map {
             "clocks cannot be combined with \($0.rawValue)"
         }

@@ -92,7 +92,7 @@ final class DomainDriver {
     }
 
     private func deliver(_ call: DomainCall, _ number: Int, copy: UInt16) {
-        let node = world.nodes[Int(below(UInt64(world.nodes.count)))]
+        let node = world.nodes[world.entrance(Int(below(UInt64(world.nodes.count))))]
         guard node.isRunning, node.acceptsConnections else { return }
         let core = Int(below(UInt64(node.cores.count)))
         guard !node.cores[core].isHeldBack else { return }

@@ -47,9 +47,6 @@ public enum DomainWorkloads {
         }
         if Set(domains).count < domains.count { return "a domain is listed twice" }
         guard scenario.isCluster else { return "domains need cluster: true" }
-        if scenario.allows(.storeRestored) {
-            return "domains cannot be combined with storeRestored"
-        }
         if scenario.hasWallets, scenario.rooms != nil {
             return "wallets cannot be combined with rooms"
         }

@@ -32,6 +32,11 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     case leaveAll
     /// A restart with another number of event loops, after a clean stop.
     case resize
+    // With the scenario's key `founders`.
+    /// A spare machine starts, and an operator applies a topology that has it.
+    case nodeAdded
+    /// An operator applies a topology without a node, and stops that node once it holds nothing.
+    case nodeRemoved
     // Clocks.
     /// The wall clock jumps forward by `magnitude` ms.
     case clockForward
@@ -84,6 +89,8 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     // The arbiter.
     /// It refuses everything.
     case arbiterDown
+    /// One node cannot reach it.
+    case arbiterCut
     /// Changes are made and the answer is lost.
     case arbiterAnswerLost
     /// Changes stand still until the end, and are made then, though whoever asked has given up or is dead.
@@ -92,6 +99,8 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     /// At its end a copy that lagged takes its place: it has what there was at the beginning. An operator
     /// accepts it some seconds later.
     case arbiterRestored
+    /// The same for a database that holds both the store and the arbiter, with its nodes and topology.
+    case databaseRestored
     // Disk.
     /// fdatasync fails: the process ends, and restarts at the end.
     case syncError
@@ -119,6 +128,8 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     case journalCut
     /// The node's region is lost with its disks, and an operator forgets its nodes.
     case regionLost
+    /// The same, but the nodes are only cut off, and still write to the store.
+    case regionCutOff
     // Stores.
     case storeDown
     /// The store takes `magnitude` times as long.
@@ -164,7 +175,9 @@ extension FaultKind {
 
     var isOfArbiter: Bool {
         switch self {
-        case .arbiterDown, .arbiterAnswerLost, .arbiterStalled, .arbiterRestored: true
+        case .arbiterDown, .arbiterAnswerLost, .arbiterStalled, .arbiterRestored, .arbiterCut,
+            .databaseRestored:
+            true
         default: false
         }
     }
@@ -184,7 +197,18 @@ extension FaultKind {
     var isNamed: Bool {
         self == .storeRestored || self == .diskStuck || takesAll || self == .leave
             || self == .leaveAll || self == .arbiterStalled || self == .arbiterRestored
-            || isWrongDisk || self == .regionLost
+            || isWrongDisk || forgetsNodes || self == .arbiterCut || self == .databaseRestored
+    }
+
+    var forgetsNodes: Bool { self == .regionLost || self == .regionCutOff }
+
+    /// Whether it may end the process of its node.
+    var endsProcess: Bool {
+        isWrongDisk
+            || [
+                .crash, .powerLoss, .powerLossInFlight, .powerLossAtTransfer, .drain, .leave,
+                .resize, .syncError, .wrongClockAtStart,
+            ].contains(self)
     }
 
     /// Whether a node restarts on an empty, an older or a cut disk.

@@ -109,7 +109,9 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         // Short ones are frequent, and some take a good part of the run.
         let unit = RandomSource.unit(random.word(.faultTimes, id, 1))
         let longest = Double(length) / 2
-        let duration = UInt64(2_000_000 + longest * unit * unit * unit)
+        // A dump is mostly old enough for the topology to have changed since.
+        let drawn = kind == .databaseRestored ? 2 * longest * unit : longest * unit * unit * unit
+        let duration = UInt64(2_000_000 + drawn)
         let end = min(start + duration, window.upperBound)
         // All wrong clocks of a run are one machine's.
         let target = kind.isWrongClock ? FaultKind.wrongClock.number : id

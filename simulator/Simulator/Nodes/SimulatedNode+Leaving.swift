@@ -12,13 +12,13 @@ extension SimulatedNode {
         guard isRunning, case .none = stop else { return }
         guard replicas != nil else { return stopCleanly() }
         isLeaving = true
-        spread()
+        if let gossip { gossip.leave() } else { spread() }
         replicas?.node.leave()
         stop = .giving(untilNs: world.nowNs + ReplicaNode.leavingNs)
         scheduleStop()
     }
 
-    /// Gossip brings it to all others.
+    /// In a scenario without gossip, the news reaches every other node after a random delay.
     private func spread() {
         for other in world.nodes where other !== self { other.willHear(of: self) }
     }
@@ -37,8 +37,14 @@ extension SimulatedNode {
         replicas?.node.setLeaving(other, world.nodes[other].isLeaving)
     }
 
-    /// It has started: nobody takes it for one that goes any more, and it hears who does.
-    func hearOfAll() {
+    /// Tells the peers that this node is back, and learns which of them are leaving.
+    func startGossip() {
+        if world.scenario.hasGossip == true {
+            isLeaving = false
+            gossip = SimulatedGossip(self)
+            gossip?.start()
+            return
+        }
         if isLeaving {
             isLeaving = false
             spread()

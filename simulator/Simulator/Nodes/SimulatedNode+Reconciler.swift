@@ -32,9 +32,12 @@ extension SimulatedNode {
                             ships ? writer.submittedPosition : writer.committedPosition
                         }, verdict: verdict)
                 }
-            }, openStore: { [store] in store },
+            }, openStore: { [unowned self] in StoreConnection(self) },
             publish: { [unowned self] change in change(&status) },
             follow: { [unowned self] changes in followerTakes(changes) },
+            committed: { [unowned self] in
+                replicas?.shipping.expectedInStore(nowNs: now.monotonicNs) ?? []
+            },
             journaled: { [unowned self] in servedShards },
             witness: storeWitness, trustsStore: world.mutant == .storeTrusted)
     }
@@ -60,7 +63,7 @@ extension SimulatedNode {
 
     /// - Returns: nil where there is nothing that could take one.
     func reconcilerTurn() -> ReconcilerCycle.Turn? {
-        guard isRunning else { return nil }
+        guard isRunning, !isShippingHeld else { return nil }
         let before = status.appliedEntries
         guard let turn = reconciler?.step(nowMs: now.wallMs) else { return nil }
         world.progressed(status.appliedEntries - before)

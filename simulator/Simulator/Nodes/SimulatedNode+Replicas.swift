@@ -30,7 +30,7 @@ extension SimulatedNode {
         let lives = try directory.lives(lastBoot: 0)
         try directory.addLife(UInt64(boot), to: lives)
         let start = ReplicaNode.Start(
-            me: replicaID, target: world.arbiter.target, nodes: world.scenario.clusterNodes,
+            me: replicaID, target: world.arbiter.target, nodes: knownNodes,
             homes: [], held: found, lives: lives, logs: shell.facts,
             cleanBoot: cleanBoot.map(UInt64.init))
         let evidence = shell.keeper.state.evidence(shell.facts, lives, found)
@@ -51,9 +51,10 @@ extension SimulatedNode {
         if !isHalted { action() }
     }
 
-    func tickReplicas() {
+    func tickReplicas(_ count: Int = 1) {
         after(ns: ReplicaNode.tickNs) { [unowned self] in
-            tickReplicas()
+            tickReplicas(count + 1)
+            if count % 20 == 0 { keepDecisions(withRows: count % 100 == 0) }
             tickLosses()
             replicas?.node.tick()
             world.checkFailoverStatus(of: self)

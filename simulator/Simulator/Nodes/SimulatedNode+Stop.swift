@@ -29,7 +29,7 @@ extension SimulatedNode {
 
     var acceptsConnections: Bool {
         switch stop {
-        case .none, .giving: true
+        case .none, .giving: !isCutOff
         case .answering, .saving, .flushing: false
         }
     }
@@ -93,6 +93,7 @@ extension SimulatedNode {
             return abort("\(error)")
         }
         if stoppedCleanly { world.probe(.cleanStop) }
+        keepDecisions(withRows: true)
         if let nodeClock { notes.clock = nodeClock.memory }
         loseProcess()
         disk.processCrash()

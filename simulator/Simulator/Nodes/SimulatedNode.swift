@@ -33,6 +33,13 @@ final class SimulatedNode {
         case paused
     }
 
+    enum Standing {
+        /// The machine has not joined the cluster yet.
+        case spare
+        case present
+        case removed
+    }
+
     /// An open connection: one request each.
     struct Connection {
         var operation: Int
@@ -103,6 +110,13 @@ final class SimulatedNode {
     /// It has said goodbye, and has not started again.
     var isLeaving = false
     var news = DrawCounter()
+    /// Nil unless a process runs in a scenario with gossip.
+    var gossip: SimulatedGossip?
+    var standing = Standing.present
+    /// The cluster's nodes by number, as far as this process has read them from the arbiter.
+    var knownNodes: [ClusterNode] = []
+    /// The last restore of the arbiter that this process has reported to, or has started after.
+    var arbiterGeneration = 0
     /// The last process ended in good order.
     var stoppedCleanly = false
     /// It closed its journal, but did not mark the stop as clean: see `EdgeNode.owesQuarantine`.
@@ -115,6 +129,10 @@ final class SimulatedNode {
     // Set by faults.
     var cpuFactor = 1.0
     var diskFactor = 1.0
+    /// True while the reconciler's next batch is stuck on its way to the store.
+    var isShippingHeld = false
+    /// True while the node reaches neither peers, nor clients, nor the arbiter.
+    var isCutOff = false
     var snapshotted = ShardSequences()
     /// What the last restart found, before anything was added to it.
     var recovered = ShardSequences()
@@ -142,7 +160,12 @@ final class SimulatedNode {
         let asked = world.scenario.segmentBytes
         segmentBytes = asked > 0 ? asked : [16 << 10, 32 << 10, 128 << 10][draw]
         coreCount = 1 + Int(world.random.below(UInt64(world.scenario.mostCores), .plan, 1_000 + id))
+        if index >= world.scenario.founders ?? .max { (standing, stops) = (.spare, 1) }
     }
+
+    var name: String { "n\(index)" }
+
+    func knows(_ peer: Int) -> Bool { peer < knownNodes.count }
 
     var isRunning: Bool {
         if case .running = state { return true }
@@ -161,6 +184,7 @@ final class SimulatedNode {
     /// Starts the process from what is on the disk, as the server does.
     func start() {
         precondition(isDown && cores.isEmpty)
+        guard register() else { return }
         if let count = nextCoreCount.take() { coreCount = count }
         disk.now = now
         boot += 1
@@ -193,9 +217,9 @@ final class SimulatedNode {
         for core in cores.indices { execute(core) }
         if replicas != nil {
             tickReplicas()
-            hearOfAll()
+            startGossip()
         }
-        let others = world.scenario.isCluster ? world.scenario.nodes : 1
+        let others = world.scenario.isCluster ? knownNodes.count : 1
         versions = SpokenVersions(
             own: others == 1 ? 0 : index, newest: newestVersion, nodes: others,
             remembered: directory?.spoken ?? 0)
@@ -215,7 +239,7 @@ final class SimulatedNode {
         let isCluster = world.scenario.isCluster
         let recovery = NodeRecovery(
             shards: shards, cores: coreCount, node: isCluster ? index : 0,
-            nodes: isCluster ? world.scenario.nodes : 1,
+            nodes: isCluster ? knownNodes.count : 1,
             owners: isCluster && world.scenario.replicas == 1
                 ? (0..<shards).map { UInt16(world.scenario.owner(of: ShardID($0))) } : [],
             replica: world.scenario.replicas > 1 ? replicaID : nil,
@@ -375,6 +399,7 @@ final class SimulatedNode {
         reconciler = nil
         follower = SimulatedFollower()
         replicas = nil
+        gossip = nil
         losses = nil
         nodeClock = nil
         backlog = []

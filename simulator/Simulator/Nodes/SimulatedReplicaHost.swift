@@ -40,6 +40,8 @@ final class SimulatedReplicaHost: ReplicaHost {
     private var world: World { owner.world }
     var agent: ReplicaAgent { node.agent }
     var sole: SoleRecords { records.sole }
+    /// The earliest known process of the data directory.
+    var firstBoot: UInt64 { start.lives.first ?? start.me.boot }
 
     var machineTime: Instant { owner.now }
 
@@ -81,8 +83,7 @@ final class SimulatedReplicaHost: ReplicaHost {
         checks.send(message, from: owner, to: Int(peer.node))
     }
 
-    /// Gossip is simulated apart, by `GossipWorld`.
-    var isRebalancingFrozen: Bool { false }
+    var isRebalancingFrozen: Bool { owner.gossip?.membership.isRebalancingFrozen ?? false }
 
     var turn: (place: Int, count: Int) {
         let running = world.nodes.filter { !$0.isDown }
@@ -93,8 +94,13 @@ final class SimulatedReplicaHost: ReplicaHost {
         body(&owner.versions)
     }
 
-    /// A simulated cluster has the same nodes and regions from its start.
-    func learn(nodes: [UInt16: ClusterNode], homes: Set<HomeRegion>) -> [ClusterNode]? { nil }
+    /// Simulated nodes keep their addresses, and know all regions from their start.
+    func learn(nodes: [UInt16: ClusterNode], homes: Set<HomeRegion>) -> [ClusterNode]? {
+        let before = owner.knownNodes.count
+        while let next = nodes[UInt16(owner.knownNodes.count)] { owner.knownNodes.append(next) }
+        owner.versions.grow(nodes: owner.knownNodes.count)
+        return owner.knownNodes.count > before ? owner.knownNodes : nil
+    }
 
     // MARK: The arbiter
 
@@ -158,12 +164,13 @@ final class SimulatedReplicaHost: ReplicaHost {
 
     func restartShipping() { owner.reconciler?.restart() }
 
-    /// The simulated store has no fences, because forgotten nodes stay stopped during a rebuild.
     func readStoreMarks(
         fencing forgotten: [String: UInt64], _ done: @escaping (WatermarkTable?) -> Void
     ) {
         owner.after(ns: world.storeQuestionNs(owner)) { [unowned owner] in
-            done(try? owner.store.watermarks())
+            let marks = try? owner.store.fence(forgotten)
+            done(marks)
+            if marks != nil { owner.world.releaseHeldShipping() }
         }
     }
 

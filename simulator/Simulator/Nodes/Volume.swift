@@ -13,6 +13,8 @@ struct Volume {
         var losses = LossFile()
         /// What a server keeps about its time.
         var clock: ClockMemory?
+        /// What a server keeps in `cluster.json`.
+        var decisions: ArbiterRecord?
 
         // The truth, for the oracle only.
         /// The processes that have run on the directory.

@@ -146,7 +146,7 @@ final class OrdersOracle: Oracle {
     /// Whether every node runs, and knows that all do without what earlier releases allowed: to buy an
     /// order that was cancelled after its time.
     private func speakNewest(_ world: World) -> Bool {
-        world.nodes.allSatisfy { node in
+        world.presentNodes.allSatisfy { node in
             node.isRunning
                 && node.cores.allSatisfy { $0.node.spoken >= ProtocolVersion.withdrawals }
         }

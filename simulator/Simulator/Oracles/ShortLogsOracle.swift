@@ -216,6 +216,12 @@ final class ShortLogsOracle: Oracle {
 
     // MARK: The store
 
+    /// All entries of a restored store are checked again.
+    func storeWentBack() {
+        for place in shards.indices { shards[place].checked = 0 }
+        storedPackets = []
+    }
+
     /// Each new entry of the store continues the one before it, and grants no packet a second time.
     func reconciled(_ world: World, _ node: SimulatedNode) {
         guard world.scenario.replicas > 1 else { return }

@@ -104,6 +104,7 @@ public struct RunBundle: Sendable, Codable {
         else { return "the protocol to upgrade from is unknown" }
         if let problem = scenario.links?.problem { return "links: \(problem)" }
         if let problem = scenario.topology?.problem(scenario) { return "topology: \(problem)" }
+        if let problem = scenario.rosterProblem { return problem }
         if let problem = DomainWorkloads.problem(scenario) { return problem }
         if let problem = scenario.rooms?.problem(scenario) { return problem }
         if let problem = scenario.clocks?.problem(scenario) { return problem }

@@ -118,7 +118,8 @@ public struct Shrinker {
 
     /// Fewer nodes move users to other pools: it is tried, and often another failure.
     private mutating func shrinkNodes() {
-        for nodes in 1..<max(1, bundle.scenario.nodes) {
+        for nodes in 1..<max(1, bundle.scenario.nodes) where nodes >= bundle.scenario.founders ?? 1
+        {
             var candidate = bundle
             candidate.scenario.nodes = nodes
             candidate.plan.faults.removeAll { $0.node >= nodes }

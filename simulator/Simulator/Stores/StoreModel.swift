@@ -39,7 +39,9 @@ public final class StoreModel: LedgerStore {
     public private(set) var fault: HistoryFault?
     /// Payments that are to be given back, and payments that bought, as (order, payment).
     public private(set) var payments: [Payment] = []
-    /// The events of the domains' projections. Backups of the store do not cover them.
+    /// By node name: its last forgotten process, as in `StoreFence`.
+    private(set) var fences: [String: UInt64] = [:]
+    /// The events of the domains' projections.
     private(set) var domainEvents: [EventRow] = []
     /// Likewise their rows.
     private(set) var projected = ProjectedRows()
@@ -83,6 +85,9 @@ public final class StoreModel: LedgerStore {
         var payments: [Payment]
         var rows: RowsModel?
         var log: StoredLogModel
+        var domainEvents: [EventRow]
+        var projected: ProjectedRows
+        var fences: [String: UInt64]
     }
 
     private var backups: [Backup] = []
@@ -182,6 +187,14 @@ public final class StoreModel: LedgerStore {
         return marks
     }
 
+    /// Fences nodes, waits for the batches that are under way, and reads where the logs end.
+    func fence(_ forgotten: [String: UInt64]) throws(StoreError) -> WatermarkTable {
+        if faults.isDown { throw .cannotOpen("the store is down") }
+        fences.merge(forgotten, uniquingKeysWith: max)
+        finishLateBatches()
+        return marks
+    }
+
     /// Its entries as they are now, for a node that extends a short log.
     func openHistory() throws(StoreError) -> StoredLogModel {
         var history = log
@@ -203,9 +216,7 @@ public final class StoreModel: LedgerStore {
         _ batch: EntryBatch, cursors moved: [(lane: String, cursor: SourceCursor)]
     ) throws(StoreError) -> StoreChanges {
         if faults.isDown { throw .io("the connection was refused") }
-        let unfinished = late
-        late = []
-        for batch in unfinished { commitLate(batch) }
+        finishLateBatches()
         guard writers > 1 else { return try write(batch, moved) }
         // Sometimes one, sometimes several.
         let parts = batch.parts(1 + transactions % writers) { $0.changesPool }
@@ -285,6 +296,12 @@ public final class StoreModel: LedgerStore {
                 try WatermarkRule.check(range, store: marks[range.shard])
             } catch { throw .refused(error) }
         }
+    }
+
+    private func finishLateBatches() {
+        let unfinished = late
+        late = []
+        for batch in unfinished { commitLate(batch) }
     }
 
     /// A transaction that its client gave up commits after all, if it still may.
@@ -396,7 +413,8 @@ public final class StoreModel: LedgerStore {
                 id: id, claims: claims, retiredRains: retiredRains, requests: requests,
                 refunds: refunds, fold: fold,
                 marks: marks, cursors: cursors,
-                payments: payments, rows: rows, log: log))
+                payments: payments, rows: rows, log: log, domainEvents: domainEvents,
+                projected: projected, fences: fences))
     }
 
     /// Holds what it held when the backup was made.
@@ -417,6 +435,9 @@ public final class StoreModel: LedgerStore {
         payments = backup.payments
         rows = backup.rows
         log = backup.log
+        domainEvents = backup.domainEvents
+        projected = backup.projected
+        fences = backup.fences
         // It knows pools by name that may be gone.
         books = BatchBooks()
         return isLess

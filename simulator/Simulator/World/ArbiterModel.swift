@@ -11,6 +11,10 @@ struct ArbiterModel {
     private(set) var revision: UInt64 = 0
     private(set) var target: PlacementTarget
     private(set) var facts = ClusterFacts()
+    /// By number.
+    private(set) var nodes: [ClusterNode]
+    /// The last target that an operator has decided. It is for the oracles, and no restore changes it.
+    private(set) var lastDecided: PlacementTarget
     /// Since when it has refused everything.
     var downSinceNs: UInt64?
     var isDown: Bool { downSinceNs != nil }
@@ -18,57 +22,84 @@ struct ArbiterModel {
     var stalledUntilNs: UInt64 = 0
     /// Until then another server answers in its place, which no operator has accepted.
     private var foreignUntilNs: UInt64 = 0
-    /// Nodes that have yet to tell it what they know: nothing is changed before.
-    private var awaited: Set<Int> = []
-    private var copies: [UInt64: (rows: [ShardConfiguration?], revision: UInt64)] = [:]
+    private var unreported: Set<UInt16> = []
+    /// Counts the restores. Each process reports what it knows after each.
+    private(set) var generation = 0
+    private var copies: [UInt64: ArbiterModel] = [:]
 
     /// - Parameter members: by shard, the nodes that should hold it.
-    init(members: [[UInt16]]) {
+    init(members: [[UInt16]], nodes: [ClusterNode]) {
+        self.nodes = nodes
         rows = Array(repeating: nil, count: members.count)
         revisions = Array(repeating: 0, count: members.count)
         target = PlacementTarget(members: members, previous: members)
         target.version = 1
+        lastDecided = target
     }
 
     mutating func decide(_ next: PlacementTarget) {
         let version = target.version + 1
         target = next
         target.version = version
+        lastDecided = target
     }
+
+    var content: ArbiterContent {
+        let record = ArbiterRecord(
+            nodes: nodes, target: target, configurations: rows.compactMap(\.self),
+            forgotten: facts.forgotten)
+        return ArbiterContent(record, unreported: unreported)
+    }
+
+    /// Applies one of the rules that all arbiters share, and writes what it has changed.
+    mutating func change(_ rule: (inout ArbiterContent) throws -> Void) rethrows {
+        let before = content
+        var next = before
+        try rule(&next)
+        (nodes, target, unreported) = (
+            next.record.nodes, next.record.target ?? target, next.unreported
+        )
+        facts.forgotten = next.record.forgotten
+        for row in next.record.configurations(since: before.record) { put(row) }
+    }
+
+    func isForeign(_ nowNs: UInt64) -> Bool { nowNs < foreignUntilNs }
 
     mutating func record(_ change: ClusterFacts.Change) { facts.apply(change) }
 
     /// Whether it is of no use for questions now.
-    func isSilent(_ nowNs: UInt64) -> Bool { isDown || nowNs < foreignUntilNs }
+    func isSilent(_ nowNs: UInt64) -> Bool { isDown || isForeign(nowNs) }
 
     /// Whether nothing can be changed.
-    func isClosed(_ nowNs: UInt64) -> Bool { isSilent(nowNs) || !awaited.isEmpty }
+    func isClosed(_ nowNs: UInt64) -> Bool {
+        isSilent(nowNs)
+            || (!unreported.isEmpty && !content.awaited.isEmpty)
+    }
 
     /// Begins to keep a copy as it is now.
-    mutating func backUp(_ copy: UInt64) { copies[copy] = (rows, revision) }
+    mutating func backUp(_ copy: UInt64) { copies[copy] = self }
 
     /// A copy takes its place, and everybody reads all of it again once it is accepted.
     ///
-    /// - Parameter acceptedNs: when it is; nil: whoever answers counts, a built-in bug.
-    /// - Returns: whether it lacks anything.
-    mutating func restore(_ copy: UInt64, acceptedNs: UInt64?, nodes: Int) -> Bool {
-        guard let held = copies.removeValue(forKey: copy), held.revision < revision else {
+    /// - Parameters:
+    ///   - acceptedNs: when it is; nil: whoever answers counts, a built-in bug.
+    ///   - isDump: true if the nodes, the target and the facts go back too.
+    /// - Returns: false if nothing has changed.
+    mutating func restore(_ copy: UInt64, acceptedNs: UInt64?, isDump: Bool)
+        -> Bool
+    {
+        guard let held = copies.removeValue(forKey: copy), isDump || held.revision < revision else {
             return false
         }
         rows = held.rows
+        if isDump { (nodes, target, facts) = (held.nodes, held.target, held.facts) }
         guard let acceptedNs else { return true }
         revision += 1
         revisions = Array(repeating: revision, count: rows.count)
         foreignUntilNs = acceptedNs
-        awaited = Set(0..<nodes)
+        generation += 1
+        try? change { try $0.accept(without: []) }
         return true
-    }
-
-    /// A node tells what it knows, before anything else.
-    mutating func hear(_ node: Int, _ known: [ShardConfiguration?]) {
-        guard awaited.remove(node) != nil else { return }
-        for row in known.compactMap(\.self)
-        where rows[Int(row.shard)]?.epoch ?? 0 < row.epoch { put(row) }
     }
 
     mutating func insert(_ configurations: [ShardConfiguration]) {
@@ -80,12 +111,14 @@ struct ArbiterModel {
     mutating func compareAndSet(
         _ changes: [ConfigurationChange], mutant: ReplicationMutant
     ) -> [ConfigurationOutcome] {
-        changes.map { change in
+        if !unreported.isEmpty { try? change { try $0.beginDeciding() } }
+        return changes.map { change in
             guard let held = rows[Int(change.next.shard)] else { return .unknown }
             if held == change.next { return .applied }
             let isExpected =
                 mutant == .compareWithoutMembers
-                ? held.primary == change.expected.primary : held == change.expected
+                ? held.primary == change.expected.primary
+                : change.outcome(against: held) == .applied
             guard isExpected else { return .refused(held) }
             put(change.next)
             return .applied
@@ -123,7 +156,8 @@ extension World {
         let isAccepted = mutant != .anyArbiterCounts
         guard
             arbiter.restore(
-                fault.id, acceptedNs: isAccepted ? nowNs + delayNs : nil, nodes: nodes.count)
+                fault.id, acceptedNs: isAccepted ? nowNs + delayNs : nil,
+                isDump: fault.kind == .databaseRestored)
         else { return }
         probe(.arbiterRestored)
         note("another arbiter, which lacks the last changes")
@@ -141,18 +175,20 @@ extension World {
     /// A question is at the arbiter: what it does stands, even if whoever asked is gone by then.
     func arbitrate(_ node: Int, _ boot: Int, _ question: ArbiterQuery) {
         let reply: ArbiterReply
+        let isCut = nodes[node].isCutOff || isActive(.arbiterCut, nodes[node])
+        let isSilent = isCut || arbiter.isSilent(nowNs)
         let isLost =
             arbiter.losesAnswers && random.happens(0.6, .storeDelay, 1 << 53, arbiterQuestions)
-        if !arbiter.isSilent(nowNs), nodes[node].boot == boot {
-            arbiter.hear(node, nodes[node].replicas?.agent.rows ?? [])
+        if !isSilent, nodes[node].boot == boot {
+            nodes[node].reportDecisions()
         }
         let outage = ArbiterFailure(.unreachable, error: "the arbiter is down")
-        let problem = arbiter.isClosed(nowNs) ? outage : nil
+        let problem = isCut || arbiter.isClosed(nowNs) ? outage : nil
         switch question {
         case .insert(let configurations):
             if problem == nil { arbiter.insert(configurations) }
             reply = .inserted(isLost ? ArbiterFailure(.noReply, error: "no reply") : problem)
-        case .compareAndSet(let changes) where nowNs < arbiter.stalledUntilNs:
+        case .compareAndSet(let changes) where nowNs < arbiter.stalledUntilNs && !isCut:
             probe(.arbiterStalled)
             schedule(arbiter.stalledUntilNs + arbiterDelayNs(), .arbiterResumes(changes))
             schedule(
@@ -161,24 +197,27 @@ extension World {
                     node: node, boot: boot, .decided(changes, changes.map { _ in .unknown })))
             return
         case .compareAndSet(let changes):
-            if arbiter.isClosed(nowNs) {
+            if problem != nil {
                 reply = .decided(changes, changes.map { _ in .unknown })
             } else {
                 let outcomes = decide(changes)
                 if isLost { probe(.arbiterAnswerLost) }
                 reply = .decided(changes, isLost ? changes.map { _ in .unknown } : outcomes)
             }
-        case .poll where arbiter.isSilent(nowNs): reply = .pollFailed(outage)
+        case .poll where isSilent: reply = .pollFailed(outage)
         case .poll(let revision, let version):
+            let joined = arbiter.nodes.enumerated().dropFirst(nodes[node].knownNodes.count)
             let news = ArbiterNews(
-                configurations: arbiter.read(after: revision), facts: arbiter.facts,
+                configurations: arbiter.read(after: revision),
+                nodes: Dictionary(uniqueKeysWithValues: joined.map { (UInt16($0), $1) }),
+                facts: arbiter.facts,
                 revision: arbiter.revision)
             reply = .polled(news, arbiter.target.version > version ? arbiter.target : nil)
         case .record(let change):
-            if !arbiter.isSilent(nowNs) { arbiter.record(change) }
-            reply = .recorded(change, arbiter.isSilent(nowNs) || isLost ? nil : arbiter.facts)
+            if !isSilent { arbiter.record(change) }
+            reply = .recorded(change, isSilent || isLost ? nil : arbiter.facts)
         case .probe: reply = .probed(problem)
-        // `hear` has taken the node's rows already.
+        // `reportDecisions` has taken the node's rows already.
         case .raise: reply = .raised
         case .register: reply = .registered(nil)
         }

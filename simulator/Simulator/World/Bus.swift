@@ -93,10 +93,13 @@ struct Bus {
         counts[place] += 1
         let entity = 1 << 50 | UInt64(place)
         let word = random.word(.networkDelay, entity, counts[place])
-        var delayNs = shapes[topology?.link(from, to) ?? .sameZone].sampleNs(word)
-        delayNs = UInt64(Double(delayNs) * max(slowness[from], slowness[to]))
-        lastNs[place] = max(nowNs + delayNs, lastNs[place])
+        lastNs[place] = max(nowNs + delayNs(from, to, word), lastNs[place])
         return lastNs[place]
+    }
+
+    func delayNs(_ from: Int, _ to: Int, _ word: UInt64) -> UInt64 {
+        let usualNs = shapes[topology?.link(from, to) ?? .sameZone].sampleNs(word)
+        return UInt64(Double(usualNs) * max(slowness[from], slowness[to]))
     }
 
     mutating func retryNs() -> UInt64 {
@@ -127,7 +130,8 @@ extension World {
         // Whoever starts calls.
         if nodes[a].isDown || nodes[b].isDown || bus.isUp(a, b) { return }
         guard nodes[a].isRunning, nodes[b].isRunning, !nodes[a].isHalted, !nodes[b].isHalted,
-            bus.passes(a, b), linkChecks?.connects(a, b) != false
+            nodes[a].knows(b), nodes[b].knows(a), bus.passes(a, b),
+            linkChecks?.connects(a, b) != false
         else { return retryLink(a, b) }
         bus.up(a, b)
         probe(.linked)

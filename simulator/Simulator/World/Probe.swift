@@ -58,6 +58,11 @@ public enum Probe: String, Sendable, CaseIterable {
     case arbiterAnswerLost
     case arbiterStalled
     case arbiterRestored
+    case rebalancingFrozen
+    case nodeAdded
+    case nodeRemoved
+    case storeFed
+    case writerFenced
     case archived
     case archivedWinnerAnswered
     case archiveUnanswered
@@ -154,8 +159,15 @@ public enum Probe: String, Sendable, CaseIterable {
             }
             if probe == .diskGivenUp { return scenario.replicas > 1 && scenario.allows(.diskStuck) }
             if probe == .shardInherited || probe == .forgottenDiskRejected {
-                return scenario.allows(.regionLost)
+                return scenario.allows(.regionLost) || scenario.allows(.regionCutOff)
             }
+            if probe == .writerFenced { return scenario.allows(.regionCutOff) }
+            if probe == .rebalancingFrozen {
+                return scenario.hasGossip == true && scenario.nodes > 2
+            }
+            if probe == .nodeAdded { return scenario.allows(.nodeAdded) }
+            if probe == .nodeRemoved { return scenario.allows(.nodeRemoved) }
+            if probe == .storeFed { return scenario.allows(.databaseRestored) }
             if probe == .journalCut { return scenario.allows(.journalCut) }
             if probe == .walletWaited {
                 return scenario.hasWallets && scenario.allows(.wrongDiskOfLastMember)

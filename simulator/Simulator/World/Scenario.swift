@@ -12,6 +12,10 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var isCluster = false
     /// Copies of each shard of a cluster. Above 1 there is an arbiter.
     public var replicas = 1
+    /// True if the nodes run `Membership`. Otherwise they hear of a goodbye after a random delay.
+    public var hasGossip: Bool?
+    /// The nodes that a changing cluster begins with; the others are spare. Nil if it does not change.
+    public var founders: Int?
     /// Most event loops of a node; each seed and node draws its own.
     public var mostCores = 3
     public var shards = 16
@@ -100,14 +104,14 @@ public struct Scenario: Sendable, Hashable, Codable {
         if kind.isBetweenNodes || kind == .blackout, !isCluster { return false }
         if kind.isOfArbiter || kind == .shardPowerLoss, replicas == 1 { return false }
         if kind.isWrongDisk, replicas == 1 { return false }
-        if kind == .regionLost, replicas == 1 || nodes < 3 || topology != nil { return false }
+        if kind == .nodeAdded || kind == .nodeRemoved, founders == nil { return false }
+        if kind.forgetsNodes, replicas == 1 || nodes < 3 || topology != nil { return false }
         if kind.isOfRedis, !hasRedis { return false }
         if kind.isWrongClock, clocks == nil { return false }
         // These steps are never corrected, so the run could not be judged by the true time.
         if kind == .clockForward || kind == .clockBack, clocks != nil { return false }
         // What a node cannot recover from by itself would end the whole cluster's run.
         if kind.isFatalAlone, isCluster { return false }
-        if kind == .storeRestored, replicas > 1 { return false }
         let isAllowed = faults.isEmpty ? !kind.isNamed : faults.contains(kind)
         return isAllowed && !without.contains(kind)
     }
@@ -115,6 +119,7 @@ public struct Scenario: Sendable, Hashable, Codable {
     /// By shard of a cluster with replicas: the nodes that should hold it, the primary first.
     var members: [[UInt16]] {
         if let topology { return topology.members }
+        if let founders { return members(on: Array(0..<UInt16(founders))) }
         return (0..<shards).map { shard in
             // A shard stays in its region.
             let first = firstNode(of: shard)

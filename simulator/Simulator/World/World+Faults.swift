@@ -6,8 +6,8 @@ import EdgeWire
 /// Faults as they begin and end.
 extension World {
     func begin(_ index: Int) {
-        guard !active[index] else { return }
         let fault = plan.faults[index]
+        guard !active[index], !endangersWitness(fault) else { return }
         active[index] = true
         note("begins: \(fault)")
         let node = nodes[fault.node]
@@ -44,7 +44,9 @@ extension World {
             compromise(node, "its disk was exchanged")
         case .wrongDisk, .wrongDiskOfLastMember, .wrongDiskAfterBlackout, .journalCut:
             beginWrongDisk(index)
-        case .regionLost: loseRegion(fault)
+        case .regionLost, .regionCutOff: loseRegion(fault)
+        case .nodeAdded: addNode()
+        case .nodeRemoved: removeNode(fault)
         case .misdirectedWrite:
             histories[node.index].misdirects()
             shortLogs.isDiskSuspect = true
@@ -65,6 +67,11 @@ extension World {
         case .arbiterStalled:
             arbiter.stalledUntilNs = max(arbiter.stalledUntilNs, fault.endNs)
         case .arbiterRestored: arbiter.backUp(fault.id)
+        case .databaseRestored:
+            arbiter.backUp(fault.id)
+            node.store.backUp(fault.id)
+        // `arbitrate` looks at the active faults.
+        case .arbiterCut: break
         case .busCut: bus.cut(node.index)
         // `LinkChecks` looks at the active faults.
         case .busSmallOnly, .busOneWay: break
@@ -118,7 +125,8 @@ extension World {
             }
         case .clockForward, .clockBack, .brokenConnections, .configRollback, .retryStorm,
             .busBroken, .redisFlushed, .redisKeyDeleted, .arbiterStalled, .wrongDisk,
-            .wrongDiskOfLastMember, .wrongDiskAfterBlackout, .journalCut, .regionLost:
+            .wrongDiskOfLastMember, .wrongDiskAfterBlackout, .journalCut, .regionLost,
+            .regionCutOff, .nodeAdded, .nodeRemoved, .arbiterCut:
             break
         case .arbiterDown: setArbiterDown(isActive(.arbiterDown))
         case .arbiterAnswerLost: arbiter.losesAnswers = isActive(.arbiterAnswerLost)
@@ -133,7 +141,8 @@ extension World {
         case .storeCommitLost:
             node.store.faults.losesAnswers = isActive(.storeCommitLost, node.store)
         case .storeDeadlock: node.store.faults.deadlocks = isActive(.storeDeadlock, node.store)
-        case .storeRestored: if node.store.restore(fault.id) { probe(.storeRestored) }
+        case .storeRestored: restoreStore(fault)
+        case .databaseRestored: restoreDatabase(fault)
         case .redisDown, .redisSlow, .redisAnswerLost, .redisRepeats: adjust(node.redis)
         case .redisFailover: node.redis?.failOver(fault.id)
         case .diskFull: if !isActive(.diskFull, node) { node.disk.faults.spaceBytes = .max }

@@ -5,8 +5,10 @@ import EdgeTypes
 ///
 /// The fault takes a region, or two nodes of a cluster without regions. It lasts until their shards
 /// are rebuilt. The nodes then start again, some with their old data, and get their shards back.
+///
+/// With `regionCutOff` the nodes only seem lost. They keep running with a backlog for the store, which
+/// arrives just after another node has read where the store's logs end.
 extension World {
-    private static let lookNs: UInt64 = 250_000_000
 
     func loseRegion(_ fault: Fault) {
         guard lostNodes.isEmpty else { return }
@@ -18,19 +20,36 @@ extension World {
         }
         precondition(lostNodes.count < nodes.count)
         shortLogs.isDiskSuspect = true
-        for node in lostNodes {
-            stop(nodes[node]) { $0.losePower((fault.id << 16) | UInt64(node)) }
+        var delayNs = random.below(6_000_000_000, .faultTimes, fault.id, 20)
+        if fault.kind == .regionCutOff {
+            let backlogNs: UInt64 = 1_500_000_000
+            for node in lostNodes { nodes[node].isShippingHeld = true }
+            schedule(nowNs + backlogNs, .sweep { [unowned self] in cutOffLostNodes() })
+            // `node forget` takes longer than the nodes' leases last.
+            delayNs += backlogNs + 3_000_000_000
+        } else {
+            for node in lostNodes {
+                stop(nodes[node]) { $0.losePower((fault.id << 16) | UInt64(node)) }
+            }
         }
-        let delayNs = random.below(6_000_000_000, .faultTimes, fault.id, 20)
         repeatUntilDone(afterNs: delayNs) { [unowned self] in forgetLostNodes(fault) }
     }
 
-    private func repeatUntilDone(afterNs: UInt64, _ step: @escaping () -> Bool) {
-        schedule(
-            nowNs + afterNs,
-            .sweep { [unowned self] in
-                if !step() { repeatUntilDone(afterNs: Self.lookNs, step) }
-            })
+    private func cutOffLostNodes() {
+        for index in lostNodes {
+            nodes[index].stops += 1
+            nodes[index].isCutOff = true
+            nodes[index].breakConnections()
+            bus.cut(index)
+        }
+    }
+
+    func releaseHeldShipping() {
+        for node in nodes where node.isShippingHeld && node.isCutOff {
+            node.isShippingHeld = false
+            node.scheduleReconciler(
+                afterNs: random.below(600_000_000, .faultTimes, 1 << 50, node.transactions.next()))
+        }
     }
 
     private func forgetLostNodes(_ fault: Fault) -> Bool {
@@ -48,7 +67,6 @@ extension World {
         arbiter.record(.call(gone, id: fault.id))
         arbiter.record(.forget(plan.lastBoots, call: fault.id))
         arbiter.decide(plan.target)
-        for node in lostNodes { nodes[node].boot = latestBoot }
         repeatUntilDone(afterNs: Self.lookNs) { [unowned self] in bringBack(fault, to: before) }
         return true
     }
@@ -58,12 +76,17 @@ extension World {
         guard !arbiter.isClosed(nowNs), !members.contains(where: arbiter.facts.isForgotten) else {
             return false
         }
+        let latestBoot = lostNodes.map { nodes[$0].boot }.max() ?? 0
         for index in lostNodes {
+            let node = nodes[index]
+            if !node.isDown { node.die(nil) }
+            if node.isCutOff { bus.mend(index) }
+            (node.boot, node.isCutOff, node.isShippingHeld) = (latestBoot, false, false)
             if random.happens(0.5, .faultTargets, fault.id, 32 + UInt64(index)) {
                 let empty = VirtualDisk(number: (fault.id << 8) | UInt64(index))
-                _ = nodes[index].exchangeDisk(for: Volume(disk: empty))
+                _ = node.exchangeDisk(for: Volume(disk: empty))
             }
-            start(nodes[index])
+            start(node)
         }
         arbiter.decide(target)
         lostNodes = []

@@ -21,10 +21,12 @@ extension World {
             guard nowNs > scenario.crowdEndNs, nowNs > scenario.faultsEndNs else { return }
             if rooms?.isFinished == false { return }
             if domains?.isFinished == false { return }
-            guard wrongDisks.isEmpty, lostNodes.isEmpty else { return }
+            guard wrongDisks.isEmpty, operatorSteps == 0 else { return }
             enter(.answers)
         case .answers:
-            guard clients.isIdle, misplaced == nil else { return }
+            guard clients.isIdle, misplaced == nil, RosterOracle.unsettled(self) == nil else {
+                return
+            }
             enter(.demand)
             demand = Demand(self)
         case .demand:
@@ -39,14 +41,16 @@ extension World {
             if isAbsenceOver { losePower() }
         case .afterwards:
             guard clients.isIdle else { return }
-            if scenario.replicas > 1, killed < nodes.count {
+            if scenario.replicas > 1, killed < presentNodes.count {
                 if loseNextPower(1 << 40) { clients.askAgain() }
                 return
             }
             enter(.closing)
             clients.closePools()
         case .closing:
-            guard clients.isIdle, misplaced == nil, nodes.allSatisfy(isSettled) else { return }
+            guard clients.isIdle, misplaced == nil, presentNodes.allSatisfy(isSettled) else {
+                return
+            }
             guard domains?.workloads.allSatisfy({ $0.audit() }) ?? true else { return }
             if scenario.isArchiving { return enter(.archiving) }
             finish()
@@ -60,11 +64,11 @@ extension World {
             if loseAllPower(1 << 41) { askArchive() }
         case .recalled:
             guard clients.isIdle else { return }
-            if scenario.replicas > 1, killed < nodes.count {
+            if scenario.replicas > 1, killed < presentNodes.count {
                 if loseNextPower(1 << 41) { askArchive() }
                 return
             }
-            guard misplaced == nil, nodes.allSatisfy(isSettled) else { return }
+            guard misplaced == nil, presentNodes.allSatisfy(isSettled) else { return }
             finish()
         case .over: break
         }
@@ -92,8 +96,8 @@ extension World {
     /// Power is lost at one node after the other, each when the one before is back in its place.
     private func loseNextPower(_ draw: UInt64) -> Bool {
         guard isWhole else { return false }
-        nodes[killed].losePower(UInt64(killed) | draw)
-        nodes[killed].start()
+        presentNodes[killed].losePower(UInt64(killed) | draw)
+        presentNodes[killed].start()
         killed += 1
         progressed(1)
         return true
@@ -146,6 +150,7 @@ extension World {
             return false
         }
         return isFollowed(node)
+            && (!probes.contains(.storeFed) || node.status.incompleteShards.isEmpty)
     }
 
     private var stuck: String {
@@ -154,7 +159,7 @@ extension World {
                 + "\(operation.node)) has no answer after \(operation.attempts) attempts; node: "
                 + "\(nodes[operation.node].state)"
         }
-        for node in nodes where !isSettled(node) {
+        for node in presentNodes where !isSettled(node) {
             if let redis = node.redis, node.isRunning, let shard = behind(redis, node.store) {
                 let mark = node.store.marks[shard]
                 let told = redis.keyspace.field(RedisKeys.marks, "\(shard)") ?? "none"
@@ -185,6 +190,7 @@ extension World {
                 if missing || gone { return "shard \(row.shard) is not whole: \(row)" }
             }
         }
+        if let unsettled = RosterOracle.unsettled(self) { return unsettled }
         if let shard = misplaced {
             return "shard \(shard) is not where the other topology wants it: "
                 + "\(arbiter.rows[shard].map { "\($0)" } ?? "nowhere")"

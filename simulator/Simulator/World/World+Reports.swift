@@ -21,6 +21,8 @@ extension World {
     func committed(
         _ node: SimulatedNode, _ shard: ShardID, _ epoch: UInt32, upTo sequence: UInt64
     ) {
+        // A forgotten node that was a shard's only member still commits, but no client hears of it.
+        if node.isCutOff, histories[0].isDeposed(node.index, shard) { return }
         histories[0].commitReplicated(node.index, shard, epoch: epoch, upTo: sequence)
     }
 

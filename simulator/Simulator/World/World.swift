@@ -51,9 +51,14 @@ public final class World {
     var arbiter: ArbiterModel
     /// To another topology, in mid-run.
     var move: TopologyMove?
-    /// Counts what it is asked.
-    /// The nodes that a `regionLost` has taken, until they start again.
+    /// The nodes that a `regionLost` or a `regionCutOff` has taken, until they start again.
     var lostNodes: [Int] = []
+    /// The steps of `repeatUntilDone` that are not done yet.
+    var operatorSteps = 0
+    /// The node that knew all of the arbiter's decisions at the last `databaseRestored`.
+    var restoreWitness: Int?
+    /// A bug in gossip, the store's fence or a restore. Set it before `run`.
+    public var clusterDefect: ClusterDefect?
     var arbiterQuestions: UInt64 = 0
     var replicationMutant: ReplicationMutant {
         ReplicationMutant(rawValue: mutant.rawValue) ?? .none
@@ -148,7 +153,9 @@ public final class World {
         self.plan = plan
         network = Network(scenario, random)
         bus = Bus(scenario, random)
-        arbiter = ArbiterModel(members: scenario.replicas > 1 ? scenario.members : [])
+        arbiter = ArbiterModel(
+            members: scenario.replicas > 1 ? scenario.members : [],
+            nodes: Array(scenario.clusterNodes.prefix(scenario.founders ?? scenario.nodes)))
         active = Array(repeating: false, count: plan.faults.count)
         struck = active
         let shortLogs = ShortLogsOracle(shards: scenario.shards)
@@ -204,11 +211,24 @@ public final class World {
         queue.push(timeNs: max(atNs, nowNs), payload: UInt32(slot))
     }
 
+    /// An operator tries a step four times a second until it succeeds. The first phase waits for that.
+    func repeatUntilDone(afterNs: UInt64, _ step: @escaping () -> Bool) {
+        operatorSteps += 1
+        schedule(
+            nowNs + afterNs,
+            .sweep { [unowned self] in
+                operatorSteps -= 1
+                if !step() { repeatUntilDone(afterNs: Self.lookNs, step) }
+            })
+    }
+
+    static let lookNs: UInt64 = 250_000_000
+
     /// Runs until everything has settled, or something does not hold.
     public func run() { PatchedMutant.play(mutant, runEvents) }
 
     private func runEvents() {
-        for node in nodes { node.start() }
+        for node in presentNodes { node.start() }
         for (index, fault) in plan.faults.enumerated() {
             schedule(fault.startNs, .faultBegins(index))
             schedule(fault.endNs, .faultEnds(index))
