@@ -556,7 +556,8 @@ public struct ReplicaAgent: Sendable {
         for place in pairs.indices where pairs[place]?.isTaking == true {
             if let id = pairs[place]?.id, !leading.contains(id) { pairs[place]?.isTaking = false }
         }
-        for other in leading {
+        // A shard may be handed to a new node before this one has read of that node.
+        for other in leading where Int(other.node) < pairs.count {
             let place = Int(other.node)
             // What was begun is brought to its end: until then it gets no lease.
             let isTaking = pairs[place]?.id == other && pairs[place]?.isTaking == true
