@@ -853,6 +853,33 @@ paths:
       responses:
         "201": {description: Created., content: {application/json: {schema: {type: object, additionalProperties: false, required: [id], properties: {id: {type: string}}}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/shows/{id}/draws/{draw}:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {name: draw, in: path, required: true, description: The id of one of the show's rains or sales., schema: {type: string}}
+    get:
+      summary: The current round of a draw. For the host.
+      responses:
+        "200": {description: The present state., content: {application/json: {schema: {$ref: "#/components/schemas/ShowDraw"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: Extends a round by `extend` seconds, or without that draws it now. Status 409 if the round is not open.
+      parameters:
+        - {name: Idempotency-Key, in: header, required: true, schema: {type: string, minLength: 1, maxLength: 64}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [round]
+              properties:
+                round: {type: integer, minimum: 1, maximum: 999999}
+                extend: {type: integer, minimum: 1, maximum: 3600}
+      responses:
+        "200": {description: The present state., content: {application/json: {schema: {$ref: "#/components/schemas/ShowDraw"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/me/shows:
     get:
       summary: The caller's shows, the newest first.
@@ -2932,6 +2959,15 @@ components:
         cover: {type: string, nullable: true, description: A photo's id.}
         streamURL: {type: string, minLength: 1, maxLength: 2000, nullable: true, description: An http or https URL.}
         startsAt: {type: integer, minimum: 0, nullable: true, description: In the next 90 days.}
+    ShowDraw:
+      type: object
+      additionalProperties: false
+      required: [state, entrants]
+      properties:
+        state: {type: string, enum: [entering, sealed, drawing, drawn, closed]}
+        round: {type: integer}
+        entrants: {type: integer}
+        drawsAt: {type: integer, format: int64}
     ShowRain:
       type: object
       additionalProperties: false

@@ -81,7 +81,8 @@ struct CapacityClusterTests {
     @Test(
         "every user enters a draw, and all its units find winners",
         arguments: [
-            "draw: 2s", "draw: 1s, rounds: 2, slices: 2, packets: 400, funded: true",
+            "draw: 2s", "draw: 2s, slices: 5",
+            "draw: 1s, rounds: 2, slices: 2, packets: 400, funded: true",
             "draw: 2s, kind: sale, units: 400, price: 100",
         ], [[("east", 1, 3)], [("east", 1, 2), ("west", 1, 2)]])
     func draws(terms: String, regions: [(String, Int, Int)]) throws {
@@ -100,7 +101,7 @@ struct CapacityClusterTests {
             ("name: eva", "p.yaml has no eva"), ("name: eve, rounds: 2", "rounds needs draw"),
             ("name: eve, draw: 1500ms", "whole seconds"),
             ("name: eve, draw: 5s, closes: 4s", "closes before its last draw"),
-            ("name: eve, draw: 5s, slices: 5", "at most 4"),
+
             ("name: eve, draw: 5s, durability: memory", "needs DURABILITY journal"),
             ("name: eve, funded: true, durability: replicated", "has the durability journal"),
         ])

@@ -111,11 +111,18 @@ private final class Tour {
         try await run(.groupSet("wide", limits))
         #expect(try await run(.groupInfo("wide"))?.layout != nil)
         var options = PoolOptions()
-        (options.draw, options.group) = (Draw(round: .seconds(2)), "day")
+        (options.draw, options.group) = (Draw(round: .seconds(600)), "day")
         let tiers = [RainTier(count: 1, fen: 5, prize: "cup")]
         try await run(.rainCreate("bag", fen: 5, count: 1, tiers: tiers, options: options))
         let grab = Command.rainGrab("bag", user: "ann")
         #expect(try await run(grab).outcome == .entered)
+        #expect(try await run(.rainInfo("bag")).round?.entrants == 1)
+        options.group = nil
+        try await run(.stockCreate("box", units: 1, options: options))
+        for pool in [Pool.rain("bag"), .stock("box")] {
+            try await run(.drawExtend(pool, by: .seconds(60), round: 1))
+            try await run(.drawNow(pool))
+        }
         try await until { try await run(.drawEntries(.rain("bag"))).items.first?.outcome == .won }
         #expect(try await run(grab).prize == "cup")
         #expect(try await run(.drawEntries(.stock("none"))).items.isEmpty)

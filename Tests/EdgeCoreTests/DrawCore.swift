@@ -13,8 +13,8 @@ extension DomainCore {
 
     /// - Parameter tag: makes it a user's own request, with a token that has this tag.
     @discardableResult
-    func pool(_ line: String, tag: String? = nil) throws -> CoreAnswer {
-        var (request, payload) = try Self.parse(line)
+    func pool(_ line: String, tag: String? = nil, isSalted: Bool = false) throws -> CoreAnswer {
+        var (request, payload) = try Self.parse(line, isSalted: isSalted)
         request.ownOnly = tag != nil
         while true {
             let number = send(request, payload)
@@ -28,6 +28,13 @@ extension DomainCore {
                 return try #require(answers[number], "\(line) has no reply")
             }
         }
+    }
+
+    /// Creates a draw that keeps only its best entries.
+    func createBeforeUpgrade(_ line: String) throws {
+        step { $0.spoken = ProtocolVersion.sealedDraws - 1 }
+        try #require(try word(line) == "ok")
+        step { $0.spoken = ProtocolVersion.newest }
     }
 
     /// The outcome of a command, `ok`, or the code of its error.
@@ -81,7 +88,7 @@ extension DomainCore {
         return fields.first { $0.key == key }?.value
     }
 
-    private static func parse(_ line: String) throws -> (Request, Payload?) {
+    private static func parse(_ line: String, isSalted: Bool) throws -> (Request, Payload?) {
         let words = line.split(separator: " ")
         let text = "*\(words.count)\r\n" + words.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined()
         let bytes = Array(text.utf8)
@@ -97,7 +104,7 @@ extension DomainCore {
             var definition = PoolDefinition(
                 name: draft.name, kind: draft.kind, units: draft.units, amountFen: draft.amountFen,
                 minFen: draft.minFen, maxFen: draft.maxFen, holdMs: draft.holdMs,
-                slices: draft.slices, regions: draft.regions, seed: seed, seedWasGiven: true,
+                slices: draft.slices, regions: draft.regions, seed: seed, seedWasGiven: !isSalted,
                 commitment: .zero, durability: .journal, initial: draft.terms)
             draft.addOptions(to: &definition)
             return (request, .definition(definition, actor: "test"))

@@ -13,6 +13,10 @@ struct DrawTests {
     private let core = DomainCore(shards: 4)
     private let crowd = (1...120).map { $0 % 2 == 0 ? "\($0)" : "fan-\($0)" }
 
+    private func create(_ line: String, beforeUpgrade: Bool) throws {
+        if beforeUpgrade { try core.createBeforeUpgrade(line) } else { try core.pool(line) }
+    }
+
     private func ranked(_ users: [String], round: Int64 = 0) -> [String] {
         let order = DrawOrder(seed: DomainCore.seed, round: round)
         return users.map { (UserName($0).map(order.rank) ?? 0, $0) }.sorted(by: <).map(\.1)
@@ -20,9 +24,10 @@ struct DrawTests {
 
     @Test(
         "the lowest ranks win, in whatever order and however often users ask",
-        arguments: [false, true], [false, true])
-    func lowestRanksWin(isReversed: Bool, fromSnapshots: Bool) throws {
-        try core.pool("RAIN.CREATE r AMOUNT 500 COUNT 5 DRAW 10")
+        arguments: [(false, false), (false, true), (true, false), (true, true)], [false, true])
+    func lowestRanksWin(run: (Bool, Bool), beforeUpgrade: Bool) throws {
+        let (isReversed, fromSnapshots) = run
+        try create("RAIN.CREATE r AMOUNT 500 COUNT 5 DRAW 10", beforeUpgrade: beforeUpgrade)
         let entered = CoreAnswer.grab(
             .entered, fen: 0, packet: nil, timeMs: DomainCore.startMs + 10_000)
         for (index, user) in (isReversed ? crowd.reversed() : crowd).enumerated() {
@@ -31,7 +36,7 @@ struct DrawTests {
             }
             if index == 60 { try core.restart(fromSnapshots: fromSnapshots) }
         }
-        #expect(core.records.count < 80, "most losers leave no record")
+        #expect(beforeUpgrade ? core.records.count < 80 : core.records.count == crowd.count)
         core.pass(ms: 9_900)
         #expect(core.winners("r").isEmpty)
         core.pass(ms: 100)
@@ -44,9 +49,13 @@ struct DrawTests {
         #expect(told == 5)
     }
 
-    @Test("a round has its share and what earlier rounds left; the rest goes in order of arrival")
-    func rounds() throws {
-        try core.pool("RAIN.CREATE r AMOUNT 900 COUNT 9 DRAW 1 ROUNDS 3 OPENS +1s")
+    @Test(
+        "a round has its share and what earlier rounds left; the rest goes in order of arrival",
+        arguments: [false, true])
+    func rounds(beforeUpgrade: Bool) throws {
+        try create(
+            "RAIN.CREATE r AMOUNT 900 COUNT 9 DRAW 1 ROUNDS 3 OPENS +1s",
+            beforeUpgrade: beforeUpgrade)
         #expect(try core.word("RAIN.GRAB r 2") == "early")
         core.pass(ms: 1_000)
         try core.pool("RAIN.GRAB r 2")
@@ -59,9 +68,9 @@ struct DrawTests {
         #expect(late == ["granted", "granted", "granted", "soldout"])
     }
 
-    @Test("units that come back go to the next ranks", arguments: [false, true])
-    func returnedUnits(fromSnapshots: Bool) throws {
-        try core.pool("STOCK.CREATE s UNITS 2 HOLD 5 DRAW 1")
+    @Test("units that come back go to the next ranks", arguments: [false, true], [false, true])
+    func returnedUnits(fromSnapshots: Bool, beforeUpgrade: Bool) throws {
+        try create("STOCK.CREATE s UNITS 2 HOLD 5 DRAW 1", beforeUpgrade: beforeUpgrade)
         #expect(try core.word("STOCK.RESERVE s 2 1 k") == "entered")
         for user in crowd { try core.pool("STOCK.RESERVE s \(user) 1 k") }
         core.pass(ms: 1_000)
@@ -76,9 +85,10 @@ struct DrawTests {
 
     @Test(
         "a draw that was due in an outage takes place before its pool closes",
-        arguments: [false, true])
-    func outage(fromSnapshots: Bool) throws {
-        try core.pool("RAIN.CREATE r AMOUNT 500 COUNT 100 DRAW 2 CLOSES +2s")
+        arguments: [false, true], [false, true])
+    func outage(fromSnapshots: Bool, beforeUpgrade: Bool) throws {
+        try create(
+            "RAIN.CREATE r AMOUNT 500 COUNT 100 DRAW 2 CLOSES +2s", beforeUpgrade: beforeUpgrade)
         try core.pool("RAIN.CREATE empty AMOUNT 500 COUNT 100 DRAW 2 CLOSES +2s")
         for user in crowd { try core.pool("RAIN.GRAB r \(user)") }
         try core.restart(fromSnapshots: fromSnapshots, downMs: 60_000)
@@ -89,9 +99,13 @@ struct DrawTests {
         }
     }
 
-    @Test("a journal that ends anywhere in a draw gives the same winners, and each prize one claim")
-    func tornJournal() throws {
-        try core.pool("RAIN.CREATE r AMOUNT 500 COUNT 3 DRAW 1 TIERS 2x0=coupon")
+    @Test(
+        "a journal that ends anywhere in a draw gives the same winners, and each prize one claim",
+        arguments: [false, true])
+    func tornJournal(beforeUpgrade: Bool) throws {
+        try create(
+            "RAIN.CREATE r AMOUNT 500 COUNT 3 DRAW 1 TIERS 2x0=coupon", beforeUpgrade: beforeUpgrade
+        )
         for user in crowd[..<8] { try core.pool("RAIN.GRAB r \(user)") }
         let before = core.journal.count
         core.pass(ms: 1_000)
@@ -108,9 +122,9 @@ struct DrawTests {
         }
     }
 
-    @Test("a pause holds the draw back, and closing cancels the open round")
+    @Test("a pause holds an older draw back, and closing cancels the open round")
     func pauseAndClose() throws {
-        try core.pool("RAIN.CREATE r AMOUNT 400 COUNT 4 DRAW 2 ROUNDS 2")
+        try core.createBeforeUpgrade("RAIN.CREATE r AMOUNT 400 COUNT 4 DRAW 2 ROUNDS 2")
         try core.pool("RAIN.GRAB r 1")
         try core.pool("RAIN.PAUSE r")
         core.pass(ms: 2_500)
@@ -124,9 +138,11 @@ struct DrawTests {
     }
 
     @Test(
-        "an excluded token gets a loser's replies, and a user banned after entering is passed over")
-    func exclusionAndBans() throws {
-        try core.pool("RAIN.CREATE r AMOUNT 400 COUNT 4 DRAW 1 EXCLUDE risk")
+        "an excluded token gets a loser's replies, and a user banned after entering is passed over",
+        arguments: [false, true])
+    func exclusionAndBans(beforeUpgrade: Bool) throws {
+        try create(
+            "RAIN.CREATE r AMOUNT 400 COUNT 4 DRAW 1 EXCLUDE risk", beforeUpgrade: beforeUpgrade)
         try core.pool("RAIN.CREATE plain AMOUNT 400 COUNT 4 EXCLUDE risk")
         #expect(try core.word("RAIN.GRAB plain bot", tag: "risk") == "denied")
         #expect(
@@ -134,25 +150,15 @@ struct DrawTests {
                 == core.pool("RAIN.GRAB r ann", tag: "vip"))
         try core.pool("RAIN.GRAB r bo")
         try core.delivered("user.ban bo")
-        var (follower, list) = (AccessFollower(), AccessList())
-        repeat {
-            let command = AccessCommand.changes.declared
-            let (request, payload) = try command.request(
-                CommandArguments(command.spec, named: follower.arguments), .unassigned)
-            let number = core.send(request, .command(payload))
-            if let answer = core.answers[number], let update = follower.take(answer) {
-                list.apply(update)
-            }
-        } while follower.isBehind
-        core.node.setBans(list)
+        try core.followBans()
         core.pass(ms: 1_000)
         #expect(core.winners("r") == ["ann"])
         #expect(try core.word("RAIN.GRAB r bot", tag: "risk") == "soldout")
     }
 
-    @Test("a refill after a draw with losers is drawn too, by CLOSES at the latest")
+    @Test("a refill after an older draw with losers is drawn too, by CLOSES at the latest")
     func extraRoundBeforeClosing() throws {
-        try core.pool("STOCK.CREATE s UNITS 1 DRAW 5 CLOSES +7s")
+        try core.createBeforeUpgrade("STOCK.CREATE s UNITS 1 DRAW 5 CLOSES +7s")
         for user in crowd[..<3] { try core.pool("STOCK.RESERVE s \(user) 1 k") }
         core.pass(ms: 5_000)
         try core.pool(
@@ -173,9 +179,12 @@ struct DrawTests {
         #expect(core.winners("r").count == 2)
     }
 
-    @Test("each slice draws its own share, and keeps it while another has run out")
-    func slices() throws {
-        try core.pool("RAIN.CREATE r AMOUNT 2000 COUNT 200 DRAW 1 SLICES 2")
+    @Test(
+        "each slice draws its own share, and keeps it while another has run out",
+        arguments: [false, true])
+    func slices(beforeUpgrade: Bool) throws {
+        try create(
+            "RAIN.CREATE r AMOUNT 2000 COUNT 200 DRAW 1 SLICES 2", beforeUpgrade: beforeUpgrade)
         for user in 1...600 { try core.pool("RAIN.GRAB r \(user)") }
         core.pass(ms: 1_100, strideMs: 10)
         #expect(Set(core.winners("r")).count == 200)
@@ -188,17 +197,18 @@ struct DrawTests {
             ("RAIN.CREATE x AMOUNT 9 COUNT 9 ROUNDS 2", "ROUNDS needs DRAW"),
             ("RAIN.CREATE x AMOUNT 9 COUNT 9 DRAW 5 ROUNDS 10", "each round needs a unit"),
             ("RAIN.CREATE x AMOUNT 9 COUNT 9 DRAW 5 DURABILITY memory", "journal or replicated"),
-            ("RAIN.CREATE x AMOUNT 999 COUNT 199 DRAW 5 SLICES 2", "fewer SLICES"),
+
             ("RAIN.CREATE x AMOUNT 0 COUNT 3 TIERS 2x0=cup", "leaves 0 fen for 1 other"),
             ("RAIN.CREATE x AMOUNT 0 COUNT 2 TIERS 2x0=cup FROM merchant:m", "between 1 and"),
             ("STOCK.CREATE s UNITS 9 LIMIT 2 DRAW 6", "DRAW 5 ROUNDS 1"),
             ("STOCK.ALTER s a OPENS +1h", "has begun"),
             ("STOCK.ALTER s b CLOSES +4s", "after CLOSES"),
             ("STOCK.RESERVE s 1 2 k", "qty must be 1"),
-            ("STOCK.REFILL s 190 c", "until its last draw"),
+            ("STOCK.REFILL old 190 c", "until its last draw"),
         ])
     func rejections(line: String, reason: String) throws {
         try core.pool("STOCK.CREATE s UNITS 9 LIMIT 2 DRAW 5")
+        try core.createBeforeUpgrade("STOCK.CREATE old UNITS 9 DRAW 5")
         var text = ""
         do {
             if case .error(_, let detail) = try core.pool(line) { text = detail }
@@ -226,6 +236,10 @@ struct DrawTests {
         for line in ["group.set g", "user.ban 7 release yes"] {
             #expect(try core.delivered(line) == .text("tryAgain"))
         }
+        core.step { $0.spoken = ProtocolVersion.draws }
+        #expect(
+            try core.word("RAIN.CREATE x AMOUNT 999 COUNT 199 DRAW 5 SLICES 2") == "badArgument")
+        #expect(try core.delivered("rain.draw x a") == .text("tryAgain"))
         #expect(core.journal.isEmpty)
     }
 }

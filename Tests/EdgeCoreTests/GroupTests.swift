@@ -77,11 +77,11 @@ struct GroupTests {
     }
 
     @Test(
-        "units for which too many entrants are passed over go to an extra round",
+        "in a draw from before the upgrade, units that no kept entrant can take go to an extra round",
         arguments: [false, true])
     func extraRound(fromSnapshots: Bool) throws {
         try core.delivered("group.set g wins 1")
-        try core.pool("STOCK.CREATE s UNITS 2 DRAW 30 GROUP g")
+        try core.createBeforeUpgrade("STOCK.CREATE s UNITS 2 DRAW 30 GROUP g")
         try core.pool("STOCK.CREATE other UNITS 90 GROUP g")
         let order = DrawOrder(seed: DomainCore.seed, round: 0)
         let crowd = (UInt64(1)...40).sorted {

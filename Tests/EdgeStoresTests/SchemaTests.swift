@@ -63,7 +63,7 @@ struct SchemaTests {
         ]
         let projected = [
             "room_message_details", "inbox_message_details", "winner_names", "draw_entries",
-            "rain_prizes",
+            "rain_prizes", "draw_packs", "draw_salts", "draw_shares",
             "timers", "rooms", "room_events", "room_messages", "inbox_messages", "follows",
             "wallets", "postings", "holds", "gifts", "provider_payments", "wallet_transit",
             "purchases", "transfers", "reversals", "frozen_wallets", "trades",

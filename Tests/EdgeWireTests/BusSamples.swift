@@ -15,7 +15,7 @@ struct BusSamples {
     /// How many kinds `sample(_:)` tells apart.
     static let kinds = 14 + payloads + frames + replicas
     private static let payloads = 10
-    private static let frames = 24
+    private static let frames = 27
     private static let replicas = 7
 
     mutating func below(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }
@@ -201,6 +201,22 @@ struct BusSamples {
             ]
             return .retirement(
                 pool, holder: SliceAddress(encoded: slice), messages[below(messages.count)])
+        case 24, 25:
+            var progress = DrawProgress()
+            (progress.round, progress.delayMs) = (Int64(below(9_000)), Int64(below(9_000)) - 4_000)
+            (progress.phase, progress.salt) = (random.flag() ? .drawing : .ended, random.bits())
+            var tally = DrawTally(poll: random.any(), progress: progress)
+            (tally.entrants, tally.hasUnits) = (random.any(), random.flag())
+            (tally.creditNumber, tally.returnNumber) = (random.any(), random.any())
+            let poll = DrawPoll(id: random.any(), progress: progress, countsEligible: random.flag())
+            return random.flag()
+                ? .drawPoll(pool, slice: slice, poll) : .drawTally(pool, slice: slice, tally)
+        case 26:
+            var standing = SliceStanding(quarantines: random.any(), isLost: random.flag())
+            standing.draw = DrawStanding(
+                round: random.any(), phase: .sealed, entrants: Int64(below(9_000)),
+                drawsAtMs: random.any())
+            return .report(pool, slice: slice, inquiry: random.any(), SliceTotals(), standing)
         case 18: return .renew(pool, part: random.any())
         case 12:
             var totals = SliceTotals()

@@ -127,7 +127,9 @@ def test_a_manager_refunds_without_spending_and_keeps_to_her_campaigns(start_nod
     assert old("rains", {**rain, "from": "platform:orders"}) == "forbidden"
     assert lin("rains", {**rain, "amount": 100_000_000, "count": 1_000}) == "over-limit"
     done = lin("stock", {"sku": "tea", "units": 1, "price": 100})
+    lin("stock", {"sku": "box", "units": 1, "price": 100, "draw": 600})
     for who, result in ((old, "forbidden"), (lin, done)):
+        assert who("stock/box/draw", {"request": "a"}) == result
         assert who("stock/tea/refill", {"units": 1}) == result
         assert who("stock/tea", {"price": 100}, method="PATCH") == result
     with node.resp() as resp:

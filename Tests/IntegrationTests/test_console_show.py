@@ -72,6 +72,22 @@ def exported(tab):
         return list(csv.DictReader(file))
 
 
+def test_a_campaign_manager_extends_a_round_and_draws_it(shop, open_tab):
+    def draws_at():
+        return rooms.command(shop, "RAIN.INFO", "bag")["draws_at"]
+
+    shop.call("RAIN.CREATE bag AMOUNT 0 COUNT 1 TIERS 1x0=cup DRAW 600")
+    planned = shop.call("RAIN.GRAB", "bag", EVIL)[3]
+    tab = sign_in(open_tab(shop, "rains/bag"), "小林")
+    expect(card(tab, "Draw")).to_contain_text("taking entriesEntrants1")
+    act(tab, "Extend the round", {"Duration": "2m"})
+    rooms.wait_for(draws_at, planned + 120_000, "the later end")
+    act(tab, "Draw now")
+    expect(card(tab, "Draw")).to_contain_text("drawn")
+    expect(card(tab, "Winners")).to_contain_text("cup")
+    expect(card(tab, "Winners")).not_to_contain_text("¥0")
+
+
 def test_a_campaign_manager_titles_refills_exports_and_refunds(shop, open_tab):
     tab = sign_in(open_tab(shop, "sales/tea"), "小林")
     act(tab, "Set title", {"Title": f"龙井 {EVIL}"})

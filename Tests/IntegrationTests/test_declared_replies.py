@@ -184,6 +184,12 @@ def pools(send):
     listed(send, "RAIN.TOP", "top", id="r")
     listed(send, "RAIN.ENTRIES", "entries", id="draw")
     send("STOCK.ENTRIES", id="sd")
+    send("RAIN.CREATE", id="moved", amount=1000, count=2, draw=600)
+    send("STOCK.CREATE", sku="moved", units=1, draw=600)
+    for group in ("RAIN", "STOCK"):
+        send(f"{group}.EXTEND", id="moved", request="a", seconds=60)
+        send(f"{group}.DRAW", id="moved", request="b")
+    listed(send, "RAIN.TOP", "top", id="prize")
     for group, pool in (("RAIN", {"id": "r"}), ("STOCK", {"sku": "sd"})):
         send(f"{group}.LIST")
         send(f"{group}.ALTER", **pool, request="c", closes="+2h")

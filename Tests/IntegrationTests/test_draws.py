@@ -18,17 +18,76 @@ def cli(node, *words):
     return result.stdout
 
 
+def draw_now(node, family, pool):
+    command(node, f"{family}.DRAW", pool, "now")
+    info = [f"{family}.INFO", pool]
+    rooms.wait_for(lambda: command(node, *info)["round_state"], "drawn", "the draw")
+
+
+def entries_of(node, family, pool, count=100):
+    entries, cursor = [], 0
+    while cursor != "0":
+        cursor, page = command(node, f"{family}.ENTRIES", pool, "CURSOR", cursor, "COUNT", count)
+        entries += page
+    return entries
+
+
+def test_a_late_sale_keeps_its_round_and_gives_unpaid_units_to_its_waiting_list(trio, join, room):
+    def announced():
+        [pool] = insisting(viewer.rpc, "room.info", room=room)["pools"]
+        return pool["round"], pool.get("drawsAt"), pool.get("paused", False)
+
+    def reserve():
+        requests = [["STOCK.RESERVE", room, user, 1, "k"] for user in users]
+        return dict(zip(users, wallets.retried(trio[1], requests)))
+
+    def over_http(user):
+        headers = tokens.bearer(rooms.token(user)) | {"Idempotency-Key": "k"}
+        return trio[2].request("POST", f"/v1/stock/{room}/reserve", headers, '{"qty":1}').json()
+
+    viewer, users = join(trio[2], f"{room}-ann", room), [f"{room}-{n}" for n in range(60)]
+    command(trio[0], "STOCK.CREATE", room, "UNITS", 5, "DRAW", 600)
+    command(trio[0], "ROOM.ATTACH", room, "STOCK", room)
+    [(_, _, planned)] = set(map(tuple, reserve().values()))
+    for node in trio:
+        command(node, "STOCK.EXTEND", room, "once", 60)
+    rooms.wait_for(announced, (1, planned + 60_000, False), "the later end")
+    command(trio[0], "STOCK.PAUSE", room)
+    rooms.wait_for(announced, (1, None, True), "the pause")
+    assert {reply[0] for reply in reserve().values()} == {"entered"}
+    command(trio[0], "STOCK.RESUME", room)
+    info = command(trio[1], "STOCK.INFO", room)
+    assert info["draws_at"] > planned + 60_000 and info["entrants"] == 60
+    draw_now(trio[1], "STOCK", room)
+    rooms.wait_for(announced, (1, None, False), "the seal")
+
+    orders = {user: reply[1] for user, reply in reserve().items() if reply[1]}
+    assert len(orders) == 5
+    assert over_http(min(set(users) - set(orders)))["waiting"] is True
+    assert "waiting" not in over_http("script")
+    for order in orders.values():
+        command(trio[0], "ORDER.CANCEL", order)
+        assert command(trio[0], "STOCK.RESERVE", room, "script", 1, "k")[0] == "soldout"
+    rooms.wait_for(lambda: command(trio[0], "STOCK.INFO", room)["pending"], 5, "the offers")
+    for user, (_, order, _) in reserve().items():
+        if order and user not in orders:
+            assert command(trio[0], "ORDER.PAY", order, order)[0] == "paid"
+    command(trio[0], "STOCK.CLOSE", room)
+    eventually(lambda: "the 10 winners" in cli(trio[0], "stock", "verify", room))
+
+
 def test_a_lucky_bag_tells_its_winners_and_keeps_tagged_tokens_out(trio, join, room):
     ann = join(trio[1], f"{room}-ann", claims={"info": {"name": "安"}})
     bot = join(trio[2], f"{room}-bot", claims={"tags": ["risk"]})
     bo = tokens.bearer(rooms.token(f"{room}-bo"))
     create = ["RAIN.CREATE", room, "AMOUNT", 300, "COUNT", 3, "TIERS", "3x100=优惠券"]
-    command(trio[0], *create, "DRAW", 6, "EXCLUDE", "risk")
+    command(trio[0], *create, "DRAW", 600, "EXCLUDE", "risk")
     draws_at = command(trio[1], "RAIN.INFO", room)["draws_at"]
     replies = [insisting(viewer.rpc, "rain.grab", id=room) for viewer in (ann, bot)]
     replies.append(trio[0].request("POST", f"/v1/rains/{room}/grab", bo).json())
     assert {(reply["outcome"], reply["drawsAt"]) for reply in replies} == {("entered", draws_at)}
 
+    draw_now(trio[2], "RAIN", room)
     notice = ann.await_inbox(1)[0]["data"]
     won = insisting(ann.rpc, "rain.grab", id=room)
     assert notice == {"type": "won", "rain": room, "round": 1} | {
@@ -43,6 +102,7 @@ def test_a_lucky_bag_tells_its_winners_and_keeps_tagged_tokens_out(trio, join, r
         True,
         "the winner's name",
     )
+    assert {win["prize"] for win in ann.rpc("rain.top", id=room)["top"]} == {"优惠券"}
 
 
 def test_a_ban_from_the_room_takes_a_user_out_of_its_draw(trio, join, room):

@@ -260,15 +260,22 @@ def show_rain(demo, room, name, options):
 @pytest.mark.parametrize("open_tab", ["zh-CN"], indirect=True)
 def test_a_lucky_bag_counts_down_and_names_its_winner(demo, open_tab):
     tabs = [open_tab(demo, "?room=bag") for _ in range(2)]
-    show_rain(demo, "bag", "lucky", "AMOUNT 888 COUNT 1 DRAW 10")
+    show_rain(demo, "bag", "lucky", "AMOUNT 888 COUNT 1 DRAW 600")
     for tab in tabs:
-        expect(tab.locator("#lucky-bag")).to_have_text(re.compile(r"福袋 0:\d\d"))
+        expect(tab.locator("#lucky-bag")).to_have_text(re.compile(r"福袋 \d+:\d\d"))
         tab.locator("#lucky-bag").tap()
         tab.get_by_role("button", name="参与抽奖").tap()
         expect(tab.locator("#bag-status")).to_have_text("已参与，等待开奖")
     look(tabs[0], "bag-entered")
     tabs[1].reload()
     tabs[1].locator("#lucky-bag").tap()
+    with demo.resp() as back_end:
+        for line, clock in (("EXTEND lucky a 1200", r"^2\d:"), ("PAUSE lucky", "已暂停"),
+                            ("RESUME lucky", r"^2\d:")):
+            back_end.call(f"RAIN.{line}")
+            expect(tabs[1].locator("#bag-clock")).to_have_text(re.compile(clock))
+            expect(tabs[1].locator("#bag-status")).to_have_text("已参与，等待开奖")
+        back_end.call("RAIN.DRAW lucky b")
     for tab in tabs:
         expect(tab.locator("#bag-status")).to_have_text(re.compile("抽中"))
         assert tab.locator(".packet").count() == 0
@@ -286,9 +293,9 @@ def test_a_lucky_bag_counts_down_and_names_its_winner(demo, open_tab):
 
 
 @pytest.mark.long
-def test_the_loser_of_a_bag_enters_its_extra_round(demo, open_tab):
+def test_a_bags_named_prize_goes_to_the_one_entrant_who_is_not_banned(demo, open_tab):
     tab = open_tab(demo, "?room=extra")
-    show_rain(demo, "extra", "extra", "AMOUNT 888 COUNT 1 DRAW 20")
+    show_rain(demo, "extra", "extra", "AMOUNT 0 COUNT 1 TIERS 1x0=cup DRAW 20")
     bots = [f"extra-{number}" for number in range(300)]
     with demo.resp() as back_end:
         for bot in bots:
@@ -298,7 +305,8 @@ def test_the_loser_of_a_bag_enters_its_extra_round(demo, open_tab):
         expect(tab.locator("#bag-status")).to_have_text("You are in. Good luck!")
         for bot in bots:
             back_end.call("USER.BAN", bot)
-    expect(tab.locator("#bag-status")).to_have_text("You won ¥8.88", timeout=60_000)
+    expect(tab.locator("#bag-status")).to_have_text("You won cup", timeout=60_000)
+    expect(tab.locator("#bag-winners b")).to_have_text("cup")
 
 
 def test_a_bag_that_is_closed_before_its_draw_says_so(demo, open_tab):

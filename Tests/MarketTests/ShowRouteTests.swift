@@ -148,6 +148,38 @@ import Testing
         }
     }
 
+    @Test("only the host moves a draw, and a retry moves it once")
+    func draw() async throws {
+        try await TestMarket.with { market in
+            let stage = try await Stage(market)
+            func host(_ key: String) -> RouteClient { stage.host.api.with("Idempotency-Key", key) }
+            try await stage.host.api.call("POST \(stage.path)/start")
+            try await market.fund(stage.host, fen: 600)
+            let rain = try await host("a").call(
+                "POST \(stage.path)/rains", #"{"amount":600,"count":3,"draw":600,"countdown":0}"#)
+            let id = try #require(rain["id"]?.text)
+            let path = "\(stage.path)/draws/\(id)"
+            let plannedMs = try #require(
+                try await host("b").call("GET \(path)")["drawsAt"]?.integer)
+            for _ in 0..<2 {
+                let moved = try await host("b").call("POST \(path)", #"{"round":1,"extend":60}"#)
+                #expect(moved["drawsAt"]?.integer == plannedMs + 60_000)
+            }
+            let other = try await market.user("other").api.with("Idempotency-Key", "c")
+            #expect(try await other.send("POST \(path)", #"{"round":1}"#).status == 403)
+            for name in ["show-0-a", "\(id)x", "99"] {
+                #expect(try await host("c").send("GET \(stage.path)/draws/\(name)").status == 404)
+            }
+            #expect(
+                try await host("d").send("POST \(path)", #"{"round":2}"#).problem
+                    == "round-not-open")
+            try await host("e").call("POST \(path)", #"{"round":1}"#)
+            #expect(
+                try await host("f").send("POST \(path)", #"{"round":1}"#).problem
+                    == "round-not-open")
+        }
+    }
+
     @Test("a conversation is listed for both sides, and unread until it is read")
     func conversations() async throws {
         try await TestMarket.with { market in

@@ -36,9 +36,7 @@ struct DomainWorldTests {
     @Test("the oracle of draws finds an entry that was acknowledged and dropped")
     func findsDroppedEntry() throws {
         let failure = try #require(run(["draws"], faulty: nil, poolDefect: .entriesDropped))
-        // The dropped entrant's unit goes to a worse rank, or to a user who never entered.
-        let findings = ["should have won", "a latecomer was served"]
-        #expect(findings.contains { failure.detail.contains($0) }, "\(failure.detail)")
+        #expect(failure.detail.contains("is in no round"), "\(failure.detail)")
     }
 
     @Test(

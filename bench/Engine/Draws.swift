@@ -6,6 +6,7 @@ import EdgeTypes
 struct DrawBench: ~Copyable {
     private static let startMs: UnixMs = 1_700_000_000_000
     private static let roundMs: Int64 = 10_000
+    private static let holdMs: Int64 = 60_000
     private static let batchSize = 32
     private static let ticket = Ticket(core: 0, generation: 0, connection: 0, position: 0)
 
@@ -20,7 +21,7 @@ struct DrawBench: ~Copyable {
         (family, key) = (kind.family, .of(kind.family, "pool"))
         var definition = PoolDefinition(
             name: "pool", kind: kind, units: units, amountFen: kind == .stock ? 100 : units * 2_000,
-            minFen: 1, maxFen: 0, holdMs: 60_000, slices: 1, regions: [],
+            minFen: 1, maxFen: 0, holdMs: Self.holdMs, slices: 1, regions: [],
             seed: Bits256(seed, 2, 3, 4), seedWasGiven: true, commitment: .zero,
             durability: .journal, initial: PoolTerms())
         definition.draw = hasDraw ? DrawRule(roundMs: Self.roundMs) : nil
@@ -68,9 +69,37 @@ struct DrawBench: ~Copyable {
         return times
     }
 
-    /// Ends the round, and steps until nothing is left to do.
-    private mutating func draw() -> [UInt64] {
-        nowMs += Self.roundMs
+    private mutating func operate(_ operation: Operation) {
+        batch.append(
+            Request(ticket: Self.ticket, operation: operation, family: family, pool: key),
+            payload: .actor("bench"))
+        _ = draw(afterMs: 0)
+    }
+
+    /// Has so many users repeat their request, and returns those with an order, the oldest order first.
+    private mutating func orders(of users: Int) -> [(user: Int, order: OrderID)] {
+        var found: [(user: Int, order: OrderID)] = []
+        for user in 0..<users {
+            add(user: user)
+            step()
+            if effects.replies[0].order.rawValue != 0 {
+                found.append((user, effects.replies[0].order))
+            }
+        }
+        return found.sorted { $0.order.rawValue < $1.order.rawValue }
+    }
+
+    private mutating func pay(_ order: OrderID) {
+        var request = Request(ticket: Self.ticket, operation: .orderPay, family: family, pool: key)
+        (request.order, request.amountFen) = (order, 100)
+        batch.append(request, payload: .text(Text64(order.text)))
+        step()
+        precondition(effects.replies[0].outcome == .paid)
+    }
+
+    /// Lets time pass, and steps until nothing is left to do.
+    private mutating func draw(afterMs: Int64 = roundMs) -> [UInt64] {
+        nowMs += afterMs
         var times: [UInt64] = []
         repeat {
             times.append(step())
@@ -84,32 +113,64 @@ struct DrawBench: ~Copyable {
         case "share": share(sales: size ?? 100)
         case "memory": memory(entrants: size ?? 10_000_000)
         case "entry": entry(users: size ?? 10_000_000)
+        case "seal": seal(entrants: size ?? 1_000_000)
         case "steps": steps(winners: size ?? 1_000_000)
-        default: "usage: downpour-engine draw share|memory|entry|steps [size]"
+        default: "usage: downpour-engine draw share|memory|entry|seal|steps [size]"
         }
+    }
+
+    private enum Show: String, CaseIterable {
+        case firstCome = "first_come"
+        case draw
+        /// It is paused from its opening until after the planned draw.
+        case late
+        /// 20 winners do not pay, and only their units count.
+        case unpaid
     }
 
     /// A script with 60 accounts asks first and 20 times each; then 600 people ask once.
     private static func share(sales: Int) -> String {
-        let (units, accounts, people) = (50, 60, 600)
-        var won = [0, 0]
-        for (place, hasDraw) in [false, true].enumerated() {
+        let (units, paid, accounts, people) = (50, 30, 60, 600)
+        let fields = Show.allCases.map { show in
+            var winners: [Int] = []
             for sale in 0..<sales {
                 var bench = DrawBench(
-                    .stock, units: Int64(units), hasDraw: hasDraw, seed: UInt64(sale))
+                    .stock, units: Int64(units), hasDraw: show != .firstCome, seed: UInt64(sale))
+                if show == .late {
+                    bench.operate(.poolPause)
+                    _ = bench.draw(afterMs: 2 * roundMs)
+                    bench.operate(.poolResume)
+                }
                 for _ in 0..<20 { _ = bench.crowd(accounts) }
                 _ = bench.crowd(accounts + people)
                 _ = bench.draw()
-                for user in 0..<accounts {
-                    bench.add(user: user)
-                    bench.step()
-                    if bench.effects.replies[0].outcome == .repeat { won[place] += 1 }
+                var orders = bench.orders(of: accounts + people)
+                precondition(orders.count == units)
+                if show == .unpaid {
+                    for winner in orders.prefix(paid) { bench.pay(winner.order) }
+                    _ = bench.draw(afterMs: holdMs + 5_000)
+                    let first = Set(orders.map(\.user))
+                    orders = bench.orders(of: accounts + people).filter { !first.contains($0.user) }
+                    precondition(orders.count == units - paid)
                 }
+                winners += orders.map(\.user)
             }
+            let permille = winners.count { $0 < accounts } * 1_000 / winners.count
+            return "\"script_percent_\(show.rawValue)\":\(Double(permille) / 10)"
         }
-        let percent = won.map { Double($0 * 1_000 / (units * sales)) / 10 }
-        return "{\"sales\":\(sales),\"script_percent_first_come\":\(percent[0]),"
-            + "\"script_percent_draw\":\(percent[1])}"
+        return "{\"sales\":\(sales),\(fields.joined(separator: ","))}"
+    }
+
+    /// The time from the seal until 1,000 winners are known, against that of taking the entries.
+    private static func seal(entrants: Int) -> String {
+        var bench = DrawBench(.spread, units: 1_000, hasDraw: true)
+        let (entriesNs, steps) = (bench.crowd(entrants).reduce(0, +), bench.draw())
+        precondition(
+            bench.node.counters.grabs[Int(Outcome.granted.rawValue)] == UInt64(min(entrants, 1_000))
+        )
+        let drawNs = steps.reduce(0, +)
+        return "{\"entrants\":\(entrants),\"entries_ns\":\(entriesNs),\"draw_ns\":\(drawNs),"
+            + "\"ratio\":\(Double(drawNs * 1_000 / entriesNs) / 1_000),\"longest_step_ns\":\(steps.max() ?? 0)}"
     }
 
     /// The growth of the process while users enter a draw of 1,000 units. One size a process.
@@ -119,7 +180,7 @@ struct DrawBench: ~Copyable {
         _ = bench.crowd(entrants, keepsTimes: false)
         let grown = residentBytes() - before
         return "{\"entrants\":\(entrants),\"records\":\(bench.node.counters.entries),"
-            + "\"grown_bytes\":\(grown)}"
+            + "\"grown_bytes\":\(grown),\"bytes_per_entrant\":\(Int(grown) / entrants)}"
     }
 
     /// The fastest of three runs of entries into a draw of 1,000 units, and of grabs that all win.

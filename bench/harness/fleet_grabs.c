@@ -4,7 +4,7 @@
 //
 // Each port gets that many connections, with one request under way on each. Before a round (see
 // client.h), the harness writes each port's requests to DIRECTORY/PORT, with a NUL after each.
-// Every reply must be a new grant, or a 503, after which the request is sent again.
+// Every reply must be a new grant, an entry, or a 503, after which the request is sent again.
 
 #include "client.h"
 
@@ -32,7 +32,9 @@ static void grab(struct connection *one) {
 }
 
 static void on_line(struct connection *one, const char *reply, size_t length) {
-    if (!find(reply, length, "\"outcome\":\"granted\"") || find(reply, length, "\"replayed\""))
+    int is_served = find(reply, length, "\"outcome\":\"granted\"") ||
+                    find(reply, length, "\"outcome\":\"entered\"");
+    if (!is_served || find(reply, length, "\"replayed\""))
         fail("a reply is not a new grant: %.*s", (int)length, reply);
     record_latency(one->sent_ns);
     grab(one);

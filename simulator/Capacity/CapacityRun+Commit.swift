@@ -15,8 +15,7 @@ extension CapacityRun where Queue: ~Copyable {
             let pool = Int(flights[Int(reply.ticket.connection)].pool)
             if reply.waitsForJournal, pools[pool].durability == .journal { waitsForDisk = true }
         }
-        // A draw's entry has more bytes than this, so the count errs on the high side.
-        if hasDraws { keptEntries = effects.journal.count / 64 }
+        stepEntries = 0
         let durableNs = journal(loop, waits: waitsForDisk, &clockNs)
         for index in 0..<effects.replies.count {
             commit(effects.replies[index], loop, durableNs: durableNs, &clockNs)
@@ -72,11 +71,11 @@ extension CapacityRun where Queue: ~Copyable {
         }
         let waitsForDisk = decided.waitsForJournal && pools[pool].durability == .journal
         flights[Int(slot)].durableNs = waitsForDisk ? durableNs : 0
-        let isKeptEntry = outcome == Outcome.entered.rawValue && keptEntries > 0
-        if isKeptEntry { keptEntries -= 1 }
-        if isGrant || isKeptEntry || outcome == Outcome.paid.rawValue {
+        let isEntry = outcome == Outcome.entered.rawValue
+        if isGrant || isEntry || outcome == Outcome.paid.rawValue {
             if waitsForDisk { clockNs &+= service.costs.journalNs }
-            storeRow(loop, atNs: clockNs)
+            if !isEntry || stepEntries % 128 == 0 { storeRow(loop, atNs: clockNs) }
+            if isEntry { stepEntries += 1 }
             if scenario.replicas > 1, copy(slot, loop, &clockNs) { return }
         }
         guard waitsForDisk, durableNs > 0 else { return reply(slot) }

@@ -31,10 +31,7 @@ extension CapacityRun where Queue: ~Copyable {
             let slice = UInt32(definition.sliceRegions.count)
             let region = zone(
                 ofLoop: placement.core(of: placement.shard(of: pools[index].key, slice: slice)))
-            // A draw may not have more slices than it asks for.
-            let isSpare =
-                definition.draw != nil && !uncovered.contains(region) && missing <= uncovered.count
-            let place = isSpare ? nil : served.firstIndex(of: region)
+            let place = served.firstIndex(of: region)
             definition.sliceRegions.append(UInt8(place ?? served.count))
             if place != nil { missing -= 1 }
             uncovered.remove(region)

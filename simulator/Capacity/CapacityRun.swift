@@ -56,8 +56,8 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
 
     var frames = FrameTable()
     let hasDraws: Bool
-    /// The step's entries to draws that rank among the best so far. Only those are written.
-    var keptEntries = 0
+    /// The step's entries to draws so far. Up to 128 share a row of the store.
+    var stepEntries = 0
     /// When the last pool closes or is drawn; 0 if none is.
     var lastClosingNs: UInt64 = 0
     /// Pools whose users have not all sent yet.

@@ -170,7 +170,7 @@ public struct CapacityScenario: Sendable, Hashable {
         var lastDrawNs: UInt64 { UInt64(draw?.lastDrawMs(startMs: 0) ?? 0) * 1_000_000 }
 
         /// Why a node would reject its funding or its draw; nil if it would not.
-        public func problem(regions: Int) -> String? {
+        public func problem() -> String? {
             if isFunded, durability != .journal {
                 return "a funded rain has the durability journal"
             }
@@ -178,11 +178,6 @@ public struct CapacityScenario: Sendable, Hashable {
             if let problem = draw.problem(units: packets, durability: durability) { return problem }
             guard closesAfterNs ?? .max >= lastDrawNs else {
                 return "it closes before its last draw; close later, or shorten draw or rounds"
-            }
-            let most = max(draw.mostSlices(units: packets), region == nil ? Int64(regions) : 1)
-            guard slices <= most else {
-                return "a draw has one slice for each \(DrawRule.unitsPerSlice) units of a round, "
-                    + "so slices must be at most \(most)"
             }
             guard packets / draw.rounds / Int64(slices) < DrawRule.mostUnitsPerSlice else {
                 return "a slice draws fewer than \(DrawRule.mostUnitsPerSlice) units in a round; "
@@ -254,7 +249,7 @@ public struct CapacityScenario: Sendable, Hashable {
         guard !pools.isEmpty, pools.count <= 1_000 else { return "pools must be 1 to 1000" }
         guard Set(pools.map(\.name)).count == pools.count else { return "two pools of one name" }
         for pool in pools {
-            if let problem = pool.problem(regions: regions.count) {
+            if let problem = pool.problem() {
                 return "\(pool.name): \(problem)"
             }
         }

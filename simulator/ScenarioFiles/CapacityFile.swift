@@ -279,7 +279,7 @@ public struct CapacityFile: Sendable {
         guard pool.amountFen <= Limits.amountFen else {
             throw map.error("amount exceeds the limit of \(Limits.amountFen) fen")
         }
-        if let problem = pool.problem(regions: regions.count) { throw map.error(problem) }
+        if let problem = pool.problem() { throw map.error(problem) }
         return pool
     }
 

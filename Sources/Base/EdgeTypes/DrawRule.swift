@@ -1,12 +1,9 @@
 /// How a pool gives its units away by lot: in rounds of equal length, from its opening.
-///
-/// Units that are free after the last round, although it had losers, go to an extra round. That
-/// begins with the first request for one of them, and counts as the last round afterwards.
 public struct DrawRule: BitwiseCopyable, Hashable, Sendable {
     public static let mostRounds: Int64 = 10_000
     /// No round has this number, so extra rounds end.
     public static let roundLimit: Int64 = 1_000_000
-    /// A draw has at most one slice for each so many units of a round, so that chances are even.
+    /// Without `keepsEveryEntry`, a slice needs so many units in each round for even chances.
     public static let unitsPerSlice: Int64 = 100
     /// The most units that one slice draws in a round.
     public static let mostUnitsPerSlice: Int64 = 10_000_000
@@ -15,6 +12,9 @@ public struct DrawRule: BitwiseCopyable, Hashable, Sendable {
     public var rounds: Int64
     /// The time of the pool's creation, which its home sets. No round begins before it.
     public var createdMs: UnixMs = 0
+    /// False for a draw created before `ProtocolVersion.sealedDraws`. Its slices keep only their best
+    /// entrants, and each draws a fixed share by its own clock.
+    public var keepsEveryEntry = false
 
     public init(roundMs: Int64, rounds: Int64 = 1) {
         self.roundMs = roundMs
@@ -28,6 +28,16 @@ public struct DrawRule: BitwiseCopyable, Hashable, Sendable {
     public func drawMs(of round: Int64, startMs: UnixMs) -> UnixMs {
         startMs + (round + 1) * roundMs
     }
+
+    /// When a round ends, after pauses and the host's changes. A paused round counts as resumed now.
+    public func drawMs(of round: Int64, _ control: PoolControl, nowMs: UnixMs) -> UnixMs {
+        let startMs = startMs(control.terms)
+        return drawMs(of: round, startMs: startMs) + control.drawClock.shiftMs
+            + control.drawClock.stoppedMs(startMs: startMs, nowMs: nowMs)
+    }
+
+    /// The byte that precedes a rule in journals and snapshots, where 0 stands for no rule.
+    public var formatTag: UInt8 { keepsEveryEntry ? 2 : 1 }
 
     public func lastDrawMs(startMs: UnixMs) -> UnixMs { startMs + rounds * roundMs }
 

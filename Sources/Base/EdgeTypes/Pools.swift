@@ -166,6 +166,9 @@ extension PoolDefinition {
     /// True if only nodes with `ProtocolVersion.draws` can read it.
     public var needsDraws: Bool { hasRules || !eligibility.excludedTag.isEmpty }
 
+    /// True if it has a draw that needs `ProtocolVersion.sealedDraws`.
+    public var keepsEveryEntry: Bool { draw?.keepsEveryEntry == true }
+
     /// True if a draw, a group or a named prize takes part in its grants.
     public var hasRules: Bool { draw != nil || group != nil || tiers.hasNamedPrizes }
 
@@ -244,6 +247,8 @@ public struct PoolControl: Hashable, Sendable {
     /// An operator closed it, or it was closed at `closesMs`: nothing is granted any more.
     public var closing: Bool
     private var offeredFen: Fen = 0
+    /// It changes only in a draw that keeps every entry.
+    public var drawClock = DrawClock()
 
     /// A SKU's price and hold; nil while those of its definition apply. A new value must be valid.
     public var offer: Offer? {

@@ -75,6 +75,8 @@ public enum ProtocolVersion {
     public static let shields: UInt16 = 20
     /// Draws, groups, excluded tags and named prizes.
     public static let draws: UInt16 = 20
+    /// Draws that keep every entry, and whose rounds a treasury seals.
+    public static let sealedDraws: UInt16 = 21
     /// Nodes keep `ClusterFacts` in the arbiter, and rebuild the shards of forgotten nodes.
     public static let facts: UInt16 = 20
     /// A node that restarts continues its own logs: `LogVouch` and `ReplicaMessage.kept`.

@@ -50,13 +50,17 @@ public enum ShardMessage: Sendable {
     /// Between the home and the slice or branch `holder`, in either direction.
     case retirement(PoolKey, holder: SliceAddress, RetirementMessage)
 
+    // A draw's treasury ↔ its slices.
+    indirect case drawPoll(PoolKey, slice: UInt32, DrawPoll)
+    indirect case drawTally(PoolKey, slice: UInt32, DrawTally)
+
     /// Whether whoever hears it counts on it for good: it is said once, or tells that what was said
     /// once has come. So does a slice that asks for more: the lease that it had last has come.
     public var isCounted: Bool {
         switch self {
         case .open, .control, .allotment, .returnTaken, .opened, .controlled, .allotmentTaken,
             .returned,
-            .ask, .resolve, .resolved, .announce, .outbox, .retirement:
+            .ask, .resolve, .resolved, .announce, .outbox, .retirement, .drawPoll, .drawTally:
             true
         case .recall, .recallBranch, .inquire, .swept, .freed, .report, .soldOut, .askWinners,
             .winners, .renew:
@@ -80,7 +84,7 @@ public enum ShardMessage: Sendable {
         case .recall, .resolve, .askWinners, .winners, .renew, .opened, .controlled,
             .allotmentTaken,
             .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut, .outbox,
-            .retirement:
+            .retirement, .drawPoll, .drawTally:
             nil
         }
     }
@@ -92,7 +96,7 @@ public enum ShardMessage: Sendable {
         case .retirement(_, _, let message): message == .forget
         case .open, .control, .allotment, .returnTaken, .inquire, .resolve, .opened, .controlled,
             .allotmentTaken, .returned, .ask, .swept, .freed, .report, .resolved, .askWinners,
-            .winners, .renew, .recallBranch, .outbox:
+            .winners, .renew, .recallBranch, .outbox, .drawPoll, .drawTally:
             false
         }
     }
@@ -234,6 +238,8 @@ public struct SliceStanding: BitwiseCopyable, Hashable, Sendable {
     public var isLost: Bool
     /// Its claims or orders have left memory. Told only where every node can read it.
     public var isArchived: Bool
+    /// Nil unless the slice takes part in a draw that keeps every entry.
+    public var draw: DrawStanding?
 
     public init(quarantines: UInt32, isLost: Bool, isArchived: Bool = false) {
         self.quarantines = quarantines

@@ -100,6 +100,15 @@ public final class SliceLayout: Hashable, Sendable {
         return dealt
     }
 
+    /// A layout of only these slices, which then serve all users. O(shards).
+    public func narrowed(to slices: [UInt32]) -> SliceLayout {
+        var numbers = [UInt16](repeating: 0, count: weights.count)
+        for (index, slice) in slices.enumerated() { numbers[Int(slice)] = UInt16(index + 1) }
+        return SliceLayout(
+            table: table(within: slices).map { numbers[Int($0)] },
+            shards: slices.map { shards[Int($0) - 1] })
+    }
+
     public static func == (left: SliceLayout, right: SliceLayout) -> Bool {
         left === right || left.bytes == right.bytes
     }

@@ -181,7 +181,8 @@ extension BusCodec {
         case .returned: 9
         case .ask: 10
         case .swept: 11
-        case .report(_, _, _, _, let standing): standing.isArchived ? 21 : 12
+        case .report(_, _, _, _, let standing):
+            standing.isArchived ? 21 : standing.draw == nil ? 12 : 27
         case .announce: 13
         case .freed: 14
         case .soldOut: 15
@@ -193,6 +194,8 @@ extension BusCodec {
         case .recallBranch: 22
         case .outbox: 23
         case .retirement: 24
+        case .drawPoll: 25
+        case .drawTally: 26
         }
     }
 
@@ -248,6 +251,13 @@ extension BusCodec {
             write(totals, to: &sink)
             sink.integer(standing.quarantines)
             sink.integer(UInt8(standing.isLost ? 1 : 0))
+            if let draw = standing.draw, !standing.isArchived { write(draw, to: &sink) }
+        case .drawPoll(let pool, let slice, let poll):
+            place(pool, slice, to: &sink)
+            write(poll, to: &sink)
+        case .drawTally(let pool, let slice, let tally):
+            place(pool, slice, to: &sink)
+            write(tally, to: &sink)
         case .askWinners(let asked): write(asked, to: &sink)
         case .winners(let winners): write(winners, to: &sink)
         case .renew(let pool, let part):
@@ -282,7 +292,7 @@ extension BusCodec {
         case 18: return .renew(JournalCodec.readPool(&reader), part: reader.integer())
         case 16: return .askWinners(readWinnersAsked(&reader))
         case 17: return readWinners(&reader).map { .winners($0) }
-        case 1, 3, 5...8, 10, 12, 14, 19...21, 24:
+        case 1, 3, 5...8, 10, 12, 14, 19...21, 24...27:
             return readSliceFrame(
                 tag, JournalCodec.readPool(&reader), slice: reader.integer(), &reader)
         default: return nil
@@ -326,6 +336,12 @@ extension BusCodec {
             readRetirement(&reader).map {
                 .retirement(pool, holder: SliceAddress(encoded: slice), $0)
             }
+        case 25: .drawPoll(pool, slice: slice, readDrawPoll(&reader))
+        case 26: .drawTally(pool, slice: slice, readDrawTally(&reader))
+        case 27:
+            .report(
+                pool, slice: slice, inquiry: reader.integer(), readTotals(&reader),
+                readStandingWithDraw(&reader))
         case 20: .resolved(pool, slice: slice, inquiry: reader.integer())
         default: nil
         }

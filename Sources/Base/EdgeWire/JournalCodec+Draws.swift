@@ -4,7 +4,7 @@ import EdgeTypes
 extension JournalCodec {
     static func writeRules(of definition: PoolDefinition, to sink: inout some JournalFieldSink) {
         sink.text(Text64(definition.eligibility.excludedTag))
-        sink.integer(UInt8(definition.draw == nil ? 0 : 1))
+        sink.integer(definition.draw?.formatTag ?? 0)
         if let draw = definition.draw {
             for number in [draw.roundMs, draw.rounds, draw.createdMs] { sink.integer(number) }
         }
@@ -16,9 +16,12 @@ extension JournalCodec {
     static func readRules(into definition: inout PoolDefinition, _ reader: inout JournalFieldReader)
     {
         definition.eligibility.excludedTag = readString(&reader)
-        if reader.flag() {
+        let tag = reader.integer(UInt8.self)
+        if tag > 2 { reader.fail() }
+        if tag != 0 {
             definition.draw = DrawRule(roundMs: reader.integer(), rounds: reader.integer())
             definition.draw?.createdMs = reader.integer()
+            definition.draw?.keepsEveryEntry = tag == 2
         }
         let group = readString(&reader)
         if !group.isEmpty {
@@ -28,6 +31,19 @@ extension JournalCodec {
             definition.tiers[index].prize = readString(&reader)
         }
         if !definition.needsDraws { reader.fail() }
+    }
+
+    static func write(_ clock: DrawClock, to sink: inout some JournalFieldSink) {
+        sink.integer(clock.shiftMs)
+        sink.integer(clock.pausedAtMs)
+        sink.integer(UInt8(clock.wasStopped ? 1 : 0))
+    }
+
+    static func readDrawClock(_ reader: inout JournalFieldReader) -> DrawClock {
+        let clock = DrawClock(
+            shiftMs: reader.integer(), pausedAtMs: reader.integer(), wasStopped: reader.flag())
+        if !clock.isValid || clock == DrawClock() { reader.fail() }
+        return clock
     }
 
     private static func readString(_ reader: inout JournalFieldReader) -> String {

@@ -296,6 +296,8 @@ extension JournalCodec {
     private static let layoutFlag: UInt8 = 32
 
     private static let pausedFlag: UInt8 = 1
+    /// The control has a `drawClock`, after its `offer` if it has one.
+    private static let drawClockFlag: UInt8 = 4
     /// The control ends with its `offer`.
     private static let offerFlag: UInt8 = 2
 
@@ -415,19 +417,23 @@ extension JournalCodec {
     static func write(_ control: PoolControl, to sink: inout some JournalFieldSink) {
         sink.integer(control.version)
         write(control.terms, to: &sink)
-        sink.integer((control.paused ? pausedFlag : 0) | (control.offer == nil ? 0 : offerFlag))
+        let clockFlag = control.drawClock == DrawClock() ? 0 : drawClockFlag
+        sink.integer(
+            (control.paused ? pausedFlag : 0) | clockFlag | (control.offer == nil ? 0 : offerFlag))
         sink.integer(UInt8(control.closing ? 1 : 0))
         if let offer = control.offer { write(offer, to: &sink) }
+        if clockFlag != 0 { write(control.drawClock, to: &sink) }
     }
 
     static func readControl(_ reader: inout JournalFieldReader) -> PoolControl {
         let version = reader.integer(UInt32.self)
         let terms = readTerms(&reader)
         let flags = reader.integer(UInt8.self)
-        if flags > pausedFlag | offerFlag { reader.fail() }
+        if flags > pausedFlag | offerFlag | drawClockFlag { reader.fail() }
         var control = PoolControl(
             version: version, terms: terms, paused: flags & pausedFlag != 0, closing: reader.flag())
         if flags & offerFlag != 0 { control.offer = readOffer(&reader) }
+        if flags & drawClockFlag != 0 { control.drawClock = readDrawClock(&reader) }
         return control
     }
 

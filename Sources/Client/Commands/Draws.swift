@@ -23,14 +23,73 @@ extension Word<Reservation> {
 extension RainInfo {
     /// The time of the next draw; nil without a draw, and after the last one.
     public var drawsAtMs: Int64? { try? reply["draws_at"].optional?.integer() }
+    /// Nil without a draw, and once the pool is closed.
+    public var round: DrawRound? { try? DrawRound(reply) }
 }
 
 extension StockInfo {
     /// The time of the next draw; nil without a draw, and after the last one.
     public var drawsAtMs: Int64? { try? reply["draws_at"].optional?.integer() }
+    /// Nil without a draw, and once the pool is closed.
+    public var round: DrawRound? { try? DrawRound(reply) }
 }
 
-/// An entry that was among the best of its round when it came.
+/// The current round of a draw.
+public struct DrawRound: Hashable, Sendable {
+    public typealias State = Word<DrawRound>
+
+    /// Counts from 1.
+    public let number: Int
+    /// True for the last planned round, and for an extra round.
+    public let isLast: Bool
+    public let state: State
+    public let entrants: Int
+    /// Nil while no round takes entries.
+    public let drawsAtMs: Int64?
+
+    init(_ info: Reply) throws {
+        number = try info["round"].count()
+        isLast = try number >= info["rounds"].count()
+        state = try info["round_state"].word()
+        entrants = try info["entrants"].count()
+        drawsAtMs = try info["draws_at"].optional?.integer()
+    }
+}
+
+extension Word<DrawRound> {
+    public static let entering = Self("entering")
+    public static let sealed = Self("sealed")
+    public static let drawing = Self("drawing")
+    public static let drawn = Self("drawn")
+}
+
+extension Reservation {
+    /// True for a loser of a draw who may still get a unit that comes back.
+    public var isOnWaitingList: Bool { outcome.rawValue == "soldout" && expiresMs != nil }
+}
+
+extension Command<Void> {
+    /// `RAIN.EXTEND` or `STOCK.EXTEND`: moves the end of the open round, and all later rounds.
+    ///
+    /// - Parameter round: the command fails if another round is open.
+    public static func drawExtend(
+        _ pool: Pool, by time: Duration, round: Int? = nil, request: String? = nil
+    ) -> Self {
+        let command = Request("\(pool.family).EXTEND", .idempotent).with(pool.id).requestID(request)
+        return Self(
+            command.with(time.wholeSeconds).option("ROUND", round), changes: [pool.cacheKey])
+    }
+
+    /// `RAIN.DRAW` or `STOCK.DRAW`: ends the open round now.
+    ///
+    /// - Parameter round: the command fails if another round is open.
+    public static func drawNow(_ pool: Pool, round: Int? = nil, request: String? = nil) -> Self {
+        let command = Request("\(pool.family).DRAW", .idempotent).with(pool.id).requestID(request)
+        return Self(command.option("ROUND", round), changes: [pool.cacheKey])
+    }
+}
+
+/// One user's entry in one round.
 public struct DrawEntry: Hashable, Sendable {
     public typealias Outcome = Word<DrawEntry>
 
@@ -39,12 +98,15 @@ public struct DrawEntry: Hashable, Sendable {
     public let round: Int
     public let slice: Int
     public let outcome: Outcome
+    /// In hexadecimal; nil until the round is drawn.
+    public let salt: String?
 
     init(_ reply: Reply) throws {
         user = try reply["user"].text()
         round = try reply["round"].count()
         slice = try reply["slice"].count()
         outcome = try reply["outcome"].word()
+        salt = try reply["salt"].optional?.text()
     }
 }
 
@@ -57,7 +119,7 @@ extension Word<DrawEntry> {
 }
 
 extension Command<Page<DrawEntry>> {
-    /// `RAIN.ENTRIES` or `STOCK.ENTRIES`: lists the entries that a draw has kept.
+    /// `RAIN.ENTRIES` or `STOCK.ENTRIES`: lists a draw's entries.
     public static func drawEntries(_ pool: Pool, cursor: String? = nil, count: Int? = nil) -> Self {
         let command = Request("\(pool.family).ENTRIES", .readOnly).with(pool.id)
         return page(command, cursor: cursor, count: count) { try DrawEntry($0) }

@@ -33,6 +33,8 @@ public struct RainWinner: Hashable, Sendable {
     public let timeMs: Int64
     /// The `info` of the winner's token as JSON; nil if it had none, or a back end grabbed.
     public let info: String?
+    /// The name of a prize that is not only money.
+    public let prize: String?
 
     init(_ reply: Reply) throws {
         user = try reply["user"].text()
@@ -40,5 +42,6 @@ public struct RainWinner: Hashable, Sendable {
         packet = try reply["packet"].count()
         timeMs = try reply["at"].integer()
         info = try reply["info"].optional?.text()
+        prize = try reply["prize"].optional?.text()
     }
 }

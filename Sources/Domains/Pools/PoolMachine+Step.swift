@@ -7,7 +7,7 @@ import EdgeTypes
 extension PoolMachine {
     /// Starts a step. The caller must call this before any other entry point.
     package mutating func beginStep(_ log: borrowing ShardLog) {
-        draws.workLeft = Draws.workPerStep
+        draws.beginStep(nowMs: log.now.wallMs)
         if winners.startedNs == 0 { winners.startedNs = max(1, log.now.monotonicNs) }
     }
 
@@ -34,6 +34,7 @@ extension PoolMachine {
                 if !log.clearances.isEmpty { break }
             }
         }
+        if draws.hasUnjournaled { journalEntries(&log, into: &effects) }
         return index
     }
 
@@ -101,10 +102,11 @@ extension PoolMachine {
         }
         // Requests from the wait queues may have made reservations.
         if holdsChanged { deadlineMs = earliestDeadlineMs(log) }
-        effects.nextDeadlineMs = min(
-            effects.nextDeadlineMs, deadlineMs, max(log.now.wallMs, rulesDueMs))
+        effects.nextDeadlineMs = min(effects.nextDeadlineMs, deadlineMs)
         if archive.dueNs != .max { tendArchive(isFull: log.isDiskFull, &log, into: &effects) }
         if messenger.unconfirmed.isPending { resend(&log, into: &effects) }
+        if draws.hasUnjournaled { journalEntries(&log, into: &effects) }
+        effects.nextDeadlineMs = min(effects.nextDeadlineMs, max(log.now.wallMs, rulesDueMs))
         if small.excess > 0 { packIdle(atMost: Self.packsPerStep) }
         if log.now.monotonicNs >= small.sweepNs { sweepSome() }
     }

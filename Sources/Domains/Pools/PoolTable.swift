@@ -44,6 +44,7 @@ struct KnownPool: ~Copyable {
     /// Of stock: nothing.
     let amounts: PacketAmounts
     let definition: PoolDefinition
+    var keepsEveryEntry: Bool { draw?.keepsEveryEntry == true }
     var escrow: WalletName? { isFunded ? WalletName(escrowOf: definition.name) : nil }
     /// The slices of each part, and the part's latest sold-out certificate from the home.
     let parts: [PartSlices]

@@ -67,6 +67,7 @@ struct RoomContext: ~Copyable {
 
     var speaksLiveShop: Bool { regions.spoken >= ProtocolVersion.liveShop }
     var speaksShields: Bool { regions.spoken >= ProtocolVersion.shields }
+    var speaksSealedDraws: Bool { regions.spoken >= ProtocolVersion.sealedDraws }
 
     /// True if the node follows the rule. Otherwise the shell is told that it would have applied.
     mutating func applies(_ rule: StrictRule) -> Bool {

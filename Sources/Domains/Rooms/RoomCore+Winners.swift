@@ -28,7 +28,7 @@ extension RoomCall {
     /// Announces a large win, once for each `request`.
     public static func win(
         _ room: RoomID, request: UInt64, rain: String, user: RoomUser, info: [UInt8], fen: Fen,
-        packet: Int64
+        packet: Int64, prize: String? = nil
     ) -> RoomCall {
         let data = JSONObject.make {
             $0.add("type", "win")
@@ -37,6 +37,7 @@ extension RoomCall {
             if !info.isEmpty { $0.add("info", json: info) }
             $0.add("amount", fen)
             $0.add("packet", packet)
+            if let prize { $0.add("prize", prize) }
         }
         return .publish(room, request: request, data: data)
     }

@@ -31,7 +31,7 @@ public enum RoomReplies {
         "Win",
         [
             .text("user"), .integer("amount"), .integer("packet"), .integer("at"),
-            .text("info").orNull,
+            .text("info").orNull, .text("prize").orAbsent,
         ])
 
     static let giver = ReplyType.row("Giver", [.text("user"), .integer("fen")])

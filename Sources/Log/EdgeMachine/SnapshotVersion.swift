@@ -26,6 +26,8 @@ public enum SnapshotVersion {
     public static let shields: UInt32 = 14
     /// Draws, groups, excluded tags and named prizes.
     public static let draws: UInt32 = 14
+    /// Draws that keep every entry.
+    public static let sealedDraws: UInt32 = 15
 
     /// Pools and groups with a layout.
     public static let layouts: UInt32 = 15

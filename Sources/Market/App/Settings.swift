@@ -73,6 +73,8 @@ struct Settings: Sendable {
     var isStrict: Bool {
         get throws(SettingError) {
             guard try text("STRICT") == nil else { return try flag("STRICT") }
+            // That level adds only rules of the edge.
+            if environment["DOWNPOUR_STRICT"] == "0.4" { return true }
             return try Self.flag(environment["DOWNPOUR_STRICT"], of: "DOWNPOUR_STRICT")
         }
     }

@@ -35,7 +35,7 @@ struct DemoNode: Sendable {
                 "DOWNPOUR_RESP_USERS": "default:\(secrets.edgePassword):operator",
                 "DOWNPOUR_ADMIN_TOKEN": secrets.adminToken,
                 EdgeErasure.tokenVariable: DemoSecrets.eraseToken,
-                "DOWNPOUR_STRICT": "true",
+                "DOWNPOUR_STRICT": "0.4",
                 "DOWNPOUR_PAYMENT_PROVIDERS":
                     #"{"demo":{"format":"demo","url":"http://\#(authority(publicHost))"}}"#,
             ],

@@ -25,13 +25,32 @@ struct ShowRains: Sendable {
         registry.onJob(Self.closeJob, close)
     }
 
+    /// How the ids of a show's rains begin.
+    static func prefix(of show: Show) -> String { "show-\(show.id)-" }
+
+    /// Has a rain closed a few seconds after it has ended.
+    func scheduleClose(of id: String, endingInMs lengthMs: Int64) async throws {
+        try await platform.database.write {
+            try Jobs.add(
+                Self.closeJob, key: id, dueMs: platform.clock.nowMs + lengthMs + 5_000, in: $0)
+        }
+    }
+
     private func close(_ id: String) async throws {
+        let round: DrawRound?
         do {
-            _ = try await platform.edge.call(.close(.rain(id)))
+            round = try await platform.edge.call(.rainInfo(id)).round
         } catch {
             // There is no rain if the wallet did not cover it.
             guard error.code == .noRain else { throw error }
+            return
         }
+        // Closing would cancel a round that was extended or paused.
+        if let round, !round.isLast || round.state != .drawn {
+            let leftMs = max(0, (round.drawsAtMs ?? 0) - MarketClock.systemMs)
+            return try await scheduleClose(of: id, endingInMs: leftMs)
+        }
+        try await platform.edge.call(.close(.rain(id)))
     }
 
     private func create(_ call: Call) async throws -> Response {
@@ -68,13 +87,10 @@ struct ShowRains: Sendable {
     /// Returns the rain's id. A second call with the same key pays nothing.
     @discardableResult
     func start(_ terms: Terms, in show: Show, key: String) async throws -> String {
-        let id = "show-\(show.id)-" + Crypto.digest("\(show.room) \(key)").prefix(24)
+        let id = Self.prefix(of: show) + Crypto.digest("\(show.room) \(key)").prefix(24)
         let lengthMs = (terms.countdownSeconds + terms.seconds) * 1_000
         // The job comes first, so that the money returns even if this copy dies.
-        try await platform.database.write {
-            try Jobs.add(
-                Self.closeJob, key: id, dueMs: platform.clock.nowMs + lengthMs + 5_000, in: $0)
-        }
+        try await scheduleClose(of: id, endingInMs: lengthMs)
         let nowMs = MarketClock.systemMs
         var options = PoolOptions(
             opensMs: nowMs + terms.countdownSeconds * 1_000, closesMs: nowMs + lengthMs,

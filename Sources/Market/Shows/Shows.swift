@@ -40,6 +40,7 @@ struct Shows: Sendable {
         ShowPins(platform: platform).register(in: &registry)
         gifts.register(in: &registry)
         ShowRains(platform: platform).register(in: &registry)
+        ShowDraws(platform: platform).register(in: &registry)
     }
 
     /// Returns true if there may be more.

@@ -38,6 +38,7 @@ enum AdminCommands {
     private static func lookUp(_ spec: CommandSpec, _ given: CommandArguments, _ runner: NodeRunner)
         async throws
     {
+        try await AdminSpending(runner).checkChange(spec, given)
         if spec.spending == .hold {
             let hold = await read(WalletCommand.holdInfo.declared, given.text("hold"), runner)
             AdminAction.describe(reply: hold)

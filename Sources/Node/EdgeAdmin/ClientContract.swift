@@ -48,7 +48,7 @@ struct ClientContract {
             [.list("claims", of: claim), exported])
         let reserved: [ReplyField] = [
             .init("outcome", .word(["reserved"] + PoolReplies.misses)), .text("order").orAbsent,
-            .integer("expires").orAbsent,
+            .integer("expires").orAbsent, .flag("waiting").orAbsent,
         ]
         add(
             "stockReserve", .post("/v1/stock/{id}/reserve"), "Reserves units, as a new order.",

@@ -124,6 +124,8 @@ public final class NodeRunner: Sendable {
         settings.staleSpending = OptionalRule(isOn: options.hasStrictRevocations)
             .warning(of: "strict-revocations", to: log)
         settings.strictRules = options.wallets.strictRules.warning(of: "strict", to: log)
+        settings.profile.seededDraws = OptionalRule(isOn: options.rejectsSeededDraws).warning(
+            of: "strict at level 0.4", to: log)
         settings.rooms.bannedWords?.logWarnings(to: log)
         options.warnOfUnplannedCores(log)
         DescriptorBudget.fit(

@@ -65,6 +65,7 @@ extension AuditPass {
         // These two are in the table `stock`, which `compareStock` checks.
         var expected = expected
         expected.standing.control.offer = nil
+        expected.standing.control.drawClock = DrawClock()
         expected.treasury.withdrawn = 0
         if row.standing != expected.standing {
             report.add(.poolDiffers, name, expected: expected.standing, found: row.standing)

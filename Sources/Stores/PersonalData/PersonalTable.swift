@@ -7,7 +7,7 @@ import StoreQueries
 ///
 /// `claims` and `orders` hold a user as a number too; `UserRows` deals with them.
 package struct PersonalTable: Sendable {
-    enum Form: Sendable { case user, wallet, event }
+    enum Form: Sendable { case user, userList, wallet, event }
 
     package enum Fate: Sendable {
         case deleted
@@ -33,7 +33,7 @@ package struct PersonalTable: Sendable {
         Self("room_messages", .deleted, .user, ["sender"]),
         Self("inbox_messages", .deleted, .user, ["recipient", "sender"]),
         Self("winner_names", .deleted, .user, ["winner"]),
-        drawEntries,
+        drawEntries, drawPacks,
         Self("rain_prizes", .renamed, .user, ["winner"], by: .indexes),
         Self("room_message_details", .deleted, .user, ["sender"]),
         Self("inbox_message_details", .deleted, .user, ["recipient", "sender"]),
@@ -65,6 +65,7 @@ package struct PersonalTable: Sendable {
         wallets,
     ]
     static let drawEntries = Self("draw_entries", .deleted, .user, ["entrant"])
+    static let drawPacks = Self("draw_packs", .renamed, .userList, ["entrants"])
     /// The trades of orders have further wallets: a fee's, and a refund's payer or payee.
     static let trades = Self(
         "trades", .renamed, .wallet, ["wallet", "order_payment", "account"], emptied: ["account"],
@@ -110,6 +111,7 @@ package struct PersonalTable: Sendable {
             let new =
                 switch form {
                 case .user: names.user(text)
+                case .userList: Self.renamed(list: row[place].text ?? "", names)
                 case .wallet: names.wallet(text: text)
                 case .event: names.event(text)
                 }
@@ -123,6 +125,18 @@ package struct PersonalTable: Sendable {
         return result
     }
 
+    private static func renamed(list: String, _ names: Pseudonyms) -> [UInt8]? {
+        let ids = UserList.ids(in: list)
+        guard ids.contains(where: { names.user($0) != nil }) else { return nil }
+        return Array(UserList(ids: ids.map { names.user($0) ?? $0 }).text.utf8)
+    }
+
+    /// One of the user's rows as an export shows it: a list has no other users.
+    func exported(_ row: [Projection.Cell], to user: UserName) -> [Projection.Cell] {
+        guard form == .userList else { return row }
+        return row.indices.map { places.contains($0) ? .text(user.description) : row[$0] }
+    }
+
     /// SQL that selects all of a user's rows, and some others that `renamed` tells apart.
     func filter(_ user: UserName) -> (sql: String, values: [SQLValue]) {
         precondition(form != .wallet, "wallets are found through indexes")
@@ -130,10 +144,12 @@ package struct PersonalTable: Sendable {
         // JSON leaves this part of the id as it is.
         let plain = id.prefix { $0 >= 0x20 && !#""\"#.utf8.contains($0) }
         let start = String(decoding: plain, as: UTF8.self)
-        let (test, value): ((String) -> String, String) =
-            form == .user
-            ? ({ "`\($0)` = ?" }, user.description)
-            : ({ "INSTR(`\($0)`, ?) > 0" }, start + (plain.count == id.count ? "\"" : ""))
+        let inEvent = start + (plain.count == id.count ? "\"" : "")
+        let value =
+            form == .user ? user.description : form == .userList ? UserList([user]).text : inEvent
+        func test(_ column: String) -> String {
+            form == .user ? "`\(column)` = ?" : "INSTR(`\(column)`, ?) > 0"
+        }
         let sql = places.map { test(table.columns[$0].name) }.joined(separator: " OR ")
         return (sql, places.map { _ in .text(value) })
     }

@@ -120,7 +120,9 @@ public final class StoreErasure {
     /// The pools that the user has entered and may still win in, which would store the id again.
     private func openDraws() throws -> [String] {
         var keys = Set<Int64>()
-        try source.scan(.drawEntries) { keys.formUnion($0.compactMap { $0[0].number }) }
+        for table in [PersonalTable.drawEntries, .drawPacks] {
+            try source.scan(table) { keys.formUnion($0.compactMap { $0[0].number }) }
+        }
         var names: [String] = []
         for key in keys {
             try engine.read(
@@ -345,8 +347,8 @@ public final class StoreErasure {
         let count = try engine.run(
             "UPDATE `\(table.name)` SET \(terms(changed).joined(separator: ", ")) WHERE \(condition)",
             changed.map { SQLValue(new[$0]) } + old)
-        guard count == 0, personal.form == .event else { return count }
-        // Another user's erasure may have rewritten the same event.
+        guard count == 0, [.event, .userList].contains(personal.form) else { return count }
+        // Another user's erasure may have rewritten the same event or list.
         let key = Array(0..<table.keyColumns)
         let current = try source.rows(
             table, where: terms(key).joined(separator: " AND ") + engine.forUpdate,

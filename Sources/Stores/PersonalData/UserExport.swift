@@ -32,7 +32,7 @@ public enum UserExport {
                 guard count + found.count <= rowLimit else { throw TooLarge() }
             }
             count += found.count
-            tables.append((personal.table, found))
+            tables.append((personal.table, found.map { personal.exported($0, to: user) }))
         }
         let exported = try ClosedPeriod.read(engine).map {
             [Value.Field("exported_before", .integer($0.horizonMs))]

@@ -15,6 +15,8 @@ public struct WinnerScan: Sendable {
         public let timeMs: UnixMs
         /// JSON.
         public fileprivate(set) var info: String?
+        /// The name of a prize that is not only money.
+        public fileprivate(set) var prize: String?
     }
 
     private struct Position: Sendable {
@@ -39,6 +41,8 @@ public struct WinnerScan: Sendable {
 
     /// True if an export has taken some or all of the rain's claims.
     public private(set) var isExported = false
+    /// True if the rain has named prizes, which are then looked up.
+    public var hasNamedPrizes = false
 
     public init(rain: Text64, limit: Int) {
         self.rain = rain
@@ -144,6 +148,13 @@ public struct WinnerScan: Sendable {
         ) { (Array($0.text(0).utf8), $0.text(1)) }
         let infos = Dictionary(names) { first, _ in first }
         for index in wins.indices { wins[index].info = infos[Array(wins[index].user.utf8)] }
+        guard hasNamedPrizes else { return wins }
+        let prizes = try store.fetch(
+            "SELECT packet, prize FROM rain_prizes WHERE rain = ? AND packet IN (\(marks))",
+            [.text(rain.description)] + padded(wins.map { .integer($0.packet) })
+        ) { ($0.integer(0), $0.text(1)) }
+        let byPacket = Dictionary(prizes) { first, _ in first }
+        for index in wins.indices { wins[index].prize = byPacket[wins[index].packet] }
         return wins
     }
 }

@@ -66,7 +66,7 @@ enum StarterFiles {
             # The most open red packets of one user on an event loop.
             DOWNPOUR_OPEN_RED_PACKETS=100
             # All strict rules of nodes and of the shop; the manual's "Who may do what" lists them.
-            DOWNPOUR_STRICT=true
+            DOWNPOUR_STRICT=\(StrictLevel.newest.rawValue)
 
             """
     }

@@ -1,12 +1,21 @@
+import EdgeMachine
 import EdgeTypes
 import Foundation
 import Pools
 
-/// Checks the entries of a closed draw against the ranks that its revealed seed gives.
+/// Checks the entries of a closed draw against the ranks that its revealed seed and its salts give.
 struct DrawCheck {
-    private struct Round: Hashable {
+    struct Round: Hashable {
         let slice: Int64
         let number: Int64
+    }
+
+    struct Entry {
+        let user: UserName
+        let round: Round
+        let outcome: String
+        /// Nil if the round was cancelled before it had a salt.
+        let rank: UInt64?
     }
 
     private struct Ranked {
@@ -14,52 +23,64 @@ struct DrawCheck {
         let user: String
     }
 
+    /// False if the ranks follow from the seed alone.
+    let isSalted: Bool
+    /// False for a draw of an earlier release, which kept only its best entries.
+    private(set) var keepsEveryEntry: Bool
     private(set) var entries = 0
     /// How often each user has won.
-    private(set) var wins: [String: Int] = [:]
+    private(set) var wins: [UserName: Int] = [:]
+    /// The packets or orders that no win explains.
+    private(set) var undrawn = 0
+    private(set) var standing: EntrantStanding?
+    private let seed: Bits256
     private var worstWinners: [Round: Ranked] = [:]
     private var bestLosers: [Round: Ranked] = [:]
-    private var isMalformed = false
+    /// Nil if no loser ranks before a winner of the same round and slice, and `compare` found nothing.
+    private(set) var problem: String?
 
     var winners: Int { wins.values.reduce(0, +) }
 
-    /// Reads all entries of the pool at `path`.
-    init(_ path: String, seed: Bits256, _ client: AdminClient) async throws {
-        var cursor = "0"
-        repeat {
-            let page = try await client.require(
-                "GET", path + "/entries?count=1000&cursor=\(cursor)")
-            for row in page["entries"] as? [[String: Any]] ?? [] { take(row, seed) }
-            cursor = page.string("cursor") ?? "0"
-        } while cursor != "0"
+    /// Reads all entries of the pool at `path`, and finds those of `user`.
+    init(
+        _ path: String, _ info: AdminClient.Answer, seed: Bits256, user: UserName?,
+        _ client: AdminClient
+    ) async throws {
+        self.seed = seed
+        isSalted = info.integer("salted") == 1
+        keepsEveryEntry = isSalted
+        standing = user.map { EntrantStanding($0) }
+        try await client.forEachRow(of: path, "entries") { take($0) }
+        problem = problem ?? misorder
     }
 
-    private mutating func take(_ row: [String: Any], _ seed: Bits256) {
+    private mutating func take(_ row: [String: Any]) {
         guard let user = row["user"] as? String, let name = UserName(user),
             let number = (row["round"] as? NSNumber)?.int64Value, number >= 1,
-            let slice = (row["slice"] as? NSNumber)?.int64Value
-        else { return isMalformed = true }
+            let slice = (row["slice"] as? NSNumber)?.int64Value,
+            let outcome = row["outcome"] as? String, ["entered", "won", "passed"].contains(outcome)
+        else { return problem = "an entry of the draw is malformed" }
+        let (round, salt) = (Round(slice: slice, number: number), row["salt"] as? String)
+        let rank = (isSalted ? salt.flatMap(Bits256.init(hex:)) : Bits256.zero).map {
+            DrawOrder(seed: seed, salt: $0, round: number - 1).rank(of: name)
+        }
         entries += 1
-        let round = Round(slice: slice, number: number)
-        let rank = DrawOrder(seed: seed, round: number - 1).rank(of: name)
-        switch row["outcome"] as? String {
-        case "won":
-            wins[user, default: 0] += 1
+        if salt != nil { keepsEveryEntry = true }
+        standing?.take(Entry(user: name, round: round, outcome: outcome, rank: rank))
+        if outcome == "won" {
+            wins[name, default: 0] += 1
+            guard let rank else {
+                return problem = "round \(number) has a winner, but the store lacks its salt"
+            }
             if rank >= worstWinners[round]?.rank ?? 0 {
                 worstWinners[round] = Ranked(rank: rank, user: user)
             }
-        case "entered":
-            if rank <= bestLosers[round]?.rank ?? .max {
-                bestLosers[round] = Ranked(rank: rank, user: user)
-            }
-        case "passed": break
-        default: isMalformed = true
+        } else if outcome == "entered", let rank, rank <= bestLosers[round]?.rank ?? .max {
+            bestLosers[round] = Ranked(rank: rank, user: user)
         }
     }
 
-    /// Nil if, in every round of every slice, no loser ranks before a winner.
-    var problem: String? {
-        if isMalformed { return "an entry of the draw is malformed" }
+    private var misorder: String? {
         for round in worstWinners.keys.sorted(by: { ($0.number, $0.slice) < ($1.number, $1.slice) })
         {
             guard let winner = worstWinners[round], let loser = bestLosers[round],
@@ -71,16 +92,64 @@ struct DrawCheck {
         return nil
     }
 
+    /// Compares the wins with the number of packets or orders that each user has.
+    mutating func compare(with held: [UserName: Int], noun: String) {
+        let lacking = wins.filter { held[$0.key] ?? 0 < $0.value }.map(\.key.description).min()
+        problem = problem ?? lacking.map { "user \($0.debugDescription) won, but has no \(noun)" }
+        for (user, count) in held where !Erasure.isPseudonym(user.idBytes) {
+            undrawn += max(0, count - (wins[user] ?? 0))
+        }
+    }
+
     var summary: String {
         "the \(winners) winners of the draw rank first among the \(entries) entries that it kept"
     }
 
-    /// The time of a pool's last draw, from its `INFO`; nil if it has no draw.
+    /// The lines that follow the verdict.
+    var notes: [String] {
+        var lines: [String] = []
+        if !isSalted { lines.append("the draw has no salt, so its creator could know the result") }
+        if undrawn > 0 {
+            lines.append(
+                "\(undrawn) went to users without a stored win, as leftovers do in order of arrival"
+            )
+        }
+        return lines + (standing?.lines ?? [])
+    }
+
+    /// What the draw adds to the output of `--json`.
+    var fields: [String: Any] {
+        var fields: [String: Any] = [
+            "entries": entries, "winners": winners, "undrawn": undrawn, "salted": isSalted,
+        ]
+        if let standing { fields["userEntries"] = standing.documents }
+        return fields
+    }
+
+    /// The planned time of a pool's last draw, from its `INFO`; nil if it has no draw.
     static func lastDrawMs(_ info: AdminClient.Answer) -> UnixMs? {
         guard let seconds = info.integer("draw"), let rounds = info.integer("rounds") else {
             return nil
         }
-        let startMs = max(info.integer("opensAt") ?? 0, info.integer("created") ?? 0)
-        return DrawRule(roundMs: seconds * 1_000, rounds: rounds).lastDrawMs(startMs: startMs)
+        return max(info.integer("opensAt") ?? 0, info.integer("created") ?? 0) + rounds * seconds
+            * 1_000
+    }
+}
+
+extension AdminClient {
+    /// Reads all pages of a pool's list of this name.
+    ///
+    /// - Returns: the time before which rows may have been exported; nil if none were.
+    @discardableResult
+    func forEachRow(of path: String, _ name: String, _ take: ([String: Any]) -> Void) async throws
+        -> UnixMs?
+    {
+        var cursor = "0"
+        while true {
+            let page = try await require("GET", "\(path)/\(name)?count=1000&cursor=\(cursor)")
+            for row in page[name] as? [[String: Any]] ?? [] { take(row) }
+            cursor = page.string("cursor") ?? "0"
+            if cursor == "0" { return page.integer("exportedBefore") }
+        }
     }
 }

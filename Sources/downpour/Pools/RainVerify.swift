@@ -12,6 +12,7 @@ struct RainVerify: AsyncParsableCommand {
         abstract: "Recompute every amount of a closed rain from its revealed seed.")
 
     @Argument var id: String
+    @OptionGroup var entrant: EntrantOption
     @OptionGroup var options: AdminOptions
 
     struct Verdict {
@@ -22,15 +23,13 @@ struct RainVerify: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let verdict = try await Self.verify(id, options.client)
+        let verdict = try await Self.verify(id, options.client, user: entrant.name)
         if options.json {
             var document: [String: Any] = [
                 "holds": verdict.problem == nil, "claims": verdict.claims, "fen": verdict.fen,
                 "problem": verdict.problem as Any? ?? NSNull(),
             ]
-            if let draw = verdict.draw {
-                (document["entries"], document["winners"]) = (draw.entries, draw.winners)
-            }
+            document.merge(verdict.draw?.fields ?? [:]) { own, _ in own }
             let data = try JSONSerialization.data(withJSONObject: document)
             Console.say(String(decoding: data, as: UTF8.self))
         } else if let problem = verdict.problem {
@@ -41,12 +40,19 @@ struct RainVerify: AsyncParsableCommand {
                     + "amounts (\(verdict.fen) fen) follow from it"
                     + (verdict.draw.map { "; " + $0.summary } ?? ""))
         }
+        for line in verdict.draw?.notes ?? [] where !options.json { Console.say(line) }
         if verdict.problem != nil { throw Exit.failed }
     }
 
-    static func verify(_ id: String, _ client: AdminClient) async throws -> Verdict {
+    static func verify(_ id: String, _ client: AdminClient, user: UserName? = nil) async throws
+        -> Verdict
+    {
         let path = "/v1/rains/\(AdminClient.escaped(id))"
         let info = try await client.require("GET", path)
+        if user != nil, info.integer("draw") == nil {
+            Console.note("downpour: rain \(id) has no draw, so it has no entries; leave out --user")
+            throw Exit.failed
+        }
         guard let seedText = info.string("seed"), let seed = Bits256(hex: seedText) else {
             Console.note(
                 "downpour: rain \(id) is not closed, so its seed is still secret; close it first")
@@ -63,14 +69,16 @@ struct RainVerify: AsyncParsableCommand {
         let amounts = PacketAmounts(definition)
         var seen = [Bool](repeating: false, count: Int(definition.units))
         let lastDrawMs = DrawCheck.lastDrawMs(info)
-        var holders: [String: (claims: Int, early: Int)] = [:]
+        var holders: [UserName: (claims: Int, early: Int)] = [:]
         var (cursor, exportedMs): (Int64?, Int64?) = (0, nil)
         while let after = cursor {
             let page = try await client.require("GET", path + "/claims?cursor=\(after)")
             for row in page["claims"] as? [[Any]] ?? [] {
                 verdict.problem = check(row, amounts, &seen, &verdict)
                 if verdict.problem != nil { return verdict }
-                guard let lastDrawMs, let user = row[0] as? String else { continue }
+                guard let lastDrawMs, let text = row[0] as? String, let user = UserName(text) else {
+                    continue
+                }
                 let isEarly = (row[3] as? NSNumber)?.int64Value ?? 0 < lastDrawMs
                 let known = holders[user] ?? (0, 0)
                 holders[user] = (known.claims + 1, known.early + (isEarly ? 1 : 0))
@@ -88,23 +96,21 @@ struct RainVerify: AsyncParsableCommand {
             }
         }
         guard lastDrawMs != nil, verdict.problem == nil else { return verdict }
-        let draw = try await DrawCheck(path, seed: seed, client)
-        (verdict.draw, verdict.problem) = (draw, draw.problem ?? check(holders, against: draw))
+        var draw = try await DrawCheck(path, info, seed: seed, user: user, client)
+        draw.compare(with: holders.mapValues(\.claims), noun: "packet")
+        verdict.draw = draw
+        verdict.problem = draw.problem ?? check(early: holders.mapValues(\.early), against: draw)
         return verdict
     }
 
-    /// - Parameter holders: each user's packets, and those of them from before the last draw.
-    private static func check(
-        _ holders: [String: (claims: Int, early: Int)], against draw: DrawCheck
-    ) -> String? {
-        for user in Set(holders.keys).union(draw.wins.keys).sorted() {
-            let (wins, held) = (draw.wins[user] ?? 0, holders[user] ?? (claims: 0, early: 0))
-            if held.claims < wins { return "user \(user.debugDescription) won, but has no packet" }
-            guard held.early > wins else { continue }
-            return "user \(user.debugDescription) got a packet during the draw without winning, "
-                + "or the store has deleted the draw's entries"
-        }
-        return nil
+    /// Checks a draw of an earlier release, whose rounds could not be moved.
+    ///
+    /// - Parameter early: each user's packets from before the last draw.
+    private static func check(early: [UserName: Int], against draw: DrawCheck) -> String? {
+        let users = early.filter { $0.value > draw.wins[$0.key] ?? 0 }.map(\.key.description)
+        guard !draw.keepsEveryEntry, let user = users.min() else { return nil }
+        return "user \(user.debugDescription) got a packet during the draw without winning, "
+            + "or the store has deleted the draw's entries"
     }
 
     private static func check(

@@ -11,6 +11,7 @@ struct StockVerify: AsyncParsableCommand {
         abstract: "Check the winners of a closed sale's draw against its revealed seed.")
 
     @Argument var id: String
+    @OptionGroup var entrant: EntrantOption
     @OptionGroup var options: AdminOptions
 
     /// The store may still be taking the draw's rows while they are read page by page.
@@ -30,24 +31,20 @@ struct StockVerify: AsyncParsableCommand {
                     + "wait for its unpaid orders to end")
             throw Exit.tryLater
         }
-        var draw = try await DrawCheck(path, seed: seed, options.client)
-        for _ in 1..<Self.attempts where draw.problem != nil || draw.entries == 0 {
+        var draw = try await check(path, info, seed: seed)
+        for _ in 1..<Self.attempts
+        where draw.problem != nil || draw.winners == 0 || draw.undrawn > 0 {
             try await Task.sleep(for: .milliseconds(500))
-            draw = try await DrawCheck(path, seed: seed, options.client)
+            draw = try await check(path, info, seed: seed)
         }
         var problem = draw.problem
         if info.string("commitment") != PoolSeed.commitment(to: seed).hex {
             problem = "the seed does not match the commitment"
         }
-        // Orders are listed by user and home region, and entries do not name the region.
-        if problem == nil, info.integer("slices") == 1 {
-            problem = try await winnerWithoutOrder(draw, path)
-        }
         if options.json {
-            let document: [String: Any] = [
-                "holds": problem == nil, "entries": draw.entries, "winners": draw.winners,
-                "problem": problem as Any? ?? NSNull(),
-            ]
+            var document = draw.fields
+            document["holds"] = problem == nil
+            document["problem"] = problem as Any? ?? NSNull()
             let data = try JSONSerialization.data(withJSONObject: document)
             Console.say(String(decoding: data, as: UTF8.self))
         } else if let problem {
@@ -55,17 +52,22 @@ struct StockVerify: AsyncParsableCommand {
         } else {
             Console.say("\(id): verified: the seed matches its commitment, and \(draw.summary)")
         }
+        for line in draw.notes where !options.json { Console.say(line) }
         if problem != nil { throw Exit.failed }
     }
 
-    private func winnerWithoutOrder(_ draw: DrawCheck, _ path: String) async throws -> String? {
-
-        for (user, wins) in draw.wins.sorted(by: { $0.key < $1.key }) {
-            let page = try await options.client.require(
-                "GET", path + "/claims?user=\(AdminClient.escaped(user))")
-            let orders = page.body as? [Any] ?? []
-            if orders.count < wins { return "user \(user.debugDescription) won, but has no order" }
+    private func check(_ path: String, _ info: AdminClient.Answer, seed: Bits256) async throws
+        -> DrawCheck
+    {
+        var draw = try await DrawCheck(path, info, seed: seed, user: entrant.name, options.client)
+        var orders: [UserName: Int] = [:]
+        let exportedMs = try await options.client.forEachRow(of: path, "orders") { row in
+            guard let text = row["user"] as? String, let user = UserName(text) else { return }
+            orders[user, default: 0] += 1
         }
-        return nil
+        let mayBeExported = info.integer("created") ?? 0 < exportedMs ?? 0
+        draw.compare(
+            with: orders, noun: mayBeExported ? "order outside the ledger's export files" : "order")
+        return draw
     }
 }

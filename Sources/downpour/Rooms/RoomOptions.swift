@@ -38,7 +38,7 @@ extension NodeSettings {
             }
         }
         try take("strict-rooms") { rooms.isStrict = try Self.flag($0) }
-        try take("strict") { rooms.followsStrictRules = try Self.flag($0) }
+        try take("strict") { rooms.followsStrictRules = try StrictLevel($0).includes(.first) }
         try take("room-compression") {
             guard $0 == "deflate" || $0 == "off" else { throw Complaint("expected deflate or off") }
             rooms.compresses = $0 == "deflate"

@@ -61,8 +61,10 @@ struct NodeSettings {
             }
         }
         for (name, text) in flags { values[name] = (text, "--" + name) }
+        var inherited = values["strict"]
+        try take("strict") { inherited?.text = try String(StrictLevel($0).includes(.first)) }
         for name in Self.names where name.hasPrefix("strict-") && values[name] == nil {
-            values[name] = values["strict"]
+            values[name] = inherited
         }
     }
 

@@ -300,7 +300,7 @@ enum ViewerSection: SettingSection {
             "strict",
             """
             Turn on each `--strict-…` setting that is absent, and the other \
-            [strict rules](Roles.md#strict-rules).
+            [strict rules](Roles.md#strict-rules). The value `0.4` adds the newer ones.
             """),
         .value(
             "room-compression", "mode", default: "`deflate`",

@@ -21,7 +21,11 @@ from ..wallets.servers import database
 from .model import BASELINE, Load, Shape
 from .users import request, shard_of
 
-GRANTED = re.compile(r'(?m)^downpour_grabs_total\{core="(\d+)",outcome="granted"\} (\S+)')
+GRANTED = re.compile(
+    r'(?m)^downpour_grabs_total\{core="(\d+)",outcome="(?:granted|entered)"\} (\S+)')
+# The low 28 bits of an entry's id are its position in its slice.
+ENTRIES = ("SELECT coalesce(sum(entries), 0) FROM (SELECT max(last_id) % (1 << 28) + 1 AS entries "
+           "FROM edge.draw_packs GROUP BY pool_key, slice) AS slices")
 SENT = re.compile(r'(?m)^downpour_bus_requests_total\{direction="sent"\} (\S+)')
 
 
@@ -105,11 +109,14 @@ class Cluster:
         self.rain, packets = f"{load.rain}-{load.route}", max(1_000_000, 2 * grabs)
         # Each of these gains one row for each win.
         self.tables = ["claims"]
-        payer = []
+        terms: list[object] = []
+        self.is_draw = load.rain == "draw"
+        if self.is_draw:
+            self.tables, packets, terms = [], 10, ["DRAW", 86_400]
         if load.rain == "funded":
             self.tables.append("wallets")
-            payer = ["FROM", "external:bank"]
-        self.call("RAIN.CREATE", self.rain, "AMOUNT", packets * MEAN_FEN, "COUNT", packets, *payer)
+            terms = ["FROM", "external:bank"]
+        self.call("RAIN.CREATE", self.rain, "AMOUNT", packets * MEAN_FEN, "COUNT", packets, *terms)
         self.call("RAIN.WARM", self.rain)
         self.sql("FLUSH TABLE_STATISTICS")
         self.rows_before = self._rows()
@@ -124,6 +131,8 @@ class Cluster:
                  request(path, user, not self.options.no_tokens)) for user in users]
 
     def _rows(self) -> list[int]:
+        if self.is_draw:
+            return [int(self.sql(ENTRIES))]
         counts = self.sql(";".join(f"SELECT count(*) FROM edge.{one}" for one in self.tables))
         return [int(count) for count in counts.split()]
 
@@ -138,15 +147,18 @@ class Cluster:
     def _counters(self) -> tuple[Counter[tuple[int, str]], float]:
         """The grants by node and loop, and the requests that were sent to other nodes."""
         pages = [self._admin(node, "/metrics") for node in range(self.shape.nodes)]
-        granted = Counter({(node, loop): int(float(count)) for node, page in enumerate(pages)
-                           for loop, count in GRANTED.findall(page)})
+        granted: Counter[tuple[int, str]] = Counter()
+        for node, page in enumerate(pages):
+            for loop, count in GRANTED.findall(page):
+                granted[node, loop] += int(float(count))
         return granted, sum(float(count) for page in pages for count in SENT.findall(page))
 
     def verify(self, grabs: int) -> Sample:
         by_loop, sent = self._counters()
         by_loop -= self.granted_before
-        if (granted := int(fields(self.call("RAIN.INFO", self.rain))["granted"])) != grabs:
-            raise BenchError(f"the rain has granted {granted} packets for {grabs} wins")
+        total = "entrants" if self.is_draw else "granted"
+        if (count := int(fields(self.call("RAIN.INFO", self.rain))[total])) != grabs:
+            raise BenchError(f"the rain's `{total}` is {count} after {grabs} grabs")
         by_node: Counter[int] = Counter()
         for (node, _), count in by_loop.items():
             by_node[node] += count

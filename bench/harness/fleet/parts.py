@@ -87,6 +87,16 @@ class Run:
                 for figure in ("cpu_us", "burst_us"):
                     self.ratios += report.ratio(rows, (many, load), (few, load), figure)
 
+    def draws(self) -> None:
+        """Entries into a draw of 10 packets, against plain grabs."""
+        entries = Load("draw", "routed")
+        for nodes in (1, 6):
+            shape = Shape(OURS, nodes, self.options.shards)
+            rows = self._measure([shape], ["plain", "draw"])
+            if (key := (shape, entries)) in rows:
+                self.ratios += report.ratio(rows, key, (shape, PLAIN))
+                self.ratios += report.shares({key: rows[key]})
+
     def idle(self) -> None:
         costs = []
         for shape in self._builds(12):

@@ -60,6 +60,8 @@ public enum PoolReplies {
         .integer("archived"), .text("durability"), .integer("created"),
         .text("commitment").orAbsent, .text("seed").orNull.orAbsent, .integer("draw").orAbsent,
         .integer("rounds").orAbsent, .integer("draws_at").orNull.orAbsent,
+        .integer("round").orNull.orAbsent, .text("round_state").orNull.orAbsent,
+        .integer("entrants").orNull.orAbsent, .integer("salted").orAbsent,
         .text("require").orAbsent, .text("room").orAbsent, .text("exclude").orAbsent,
         .text("group").orAbsent, .integer("exported_before").orAbsent, .text("layout").orAbsent,
     ]
@@ -77,7 +79,10 @@ public enum PoolReplies {
 
     static let entry = ReplyType.map(
         "DrawEntry",
-        [.text("user"), .integer("round"), .integer("slice"), .outcome("entered", "won", "passed")])
+        [
+            .text("user"), .integer("round"), .integer("slice"),
+            .outcome("entered", "won", "passed"), .text("salt").orAbsent,
+        ])
 
     static let group = ReplyType.map(
         "Group",

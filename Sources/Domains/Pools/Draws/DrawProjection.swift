@@ -6,13 +6,38 @@ import EdgeWire
 import JSON
 
 extension Projection {
-    /// The entries that were among the best of their round when they came.
+    /// The best entries of each round, with their outcomes.
+    ///
+    /// The id is a `StoredEntryID`. In a draw that keeps only its best entries, it is the `EntryID` of
+    /// the entry's record.
     static let drawEntries = Table(
         "draw_entries", schema: 17, keyColumns: 2,
         [
             ("pool_key", .integer), ("id", .integer), ("round", .integer), ("slice", .integer),
             ("entrant", .user), ("outcome", .id), ("changed_at", .integer),
         ], expiry: .init("changed_at"))
+
+    /// All entries, with a row for each batch. The entrants' ids count up to `last_id`.
+    static let drawPacks = Table(
+        "draw_packs", schema: 18, keyColumns: 2,
+        [
+            ("pool_key", .integer), ("last_id", .integer), ("round", .integer), ("slice", .integer),
+            ("entrants", .text), ("entered_at", .integer),
+        ], expiry: .init("entered_at"))
+
+    static let drawSalts = Table(
+        "draw_salts", schema: 18, keyColumns: 3,
+        [
+            ("pool_key", .integer), ("round", .integer), ("slice", .integer), ("salt", .id),
+            ("drawn_at", .integer),
+        ], expiry: .init("drawn_at"))
+
+    private static let drawShares = Table(
+        "draw_shares", schema: 18, keyColumns: 2,
+        [
+            ("pool_key", .integer), ("id", .integer), ("round", .integer), ("slice", .integer),
+            ("eligible", .integer), ("units", .integer), ("shared_at", .integer),
+        ], expiry: .init("shared_at"))
 
     private static let rainPrizes = Table(
         "rain_prizes", schema: 17, keyColumns: 2,
@@ -22,34 +47,64 @@ extension Projection {
         ], indexes: [["winner"]])
 
     public static let draws = Projection(
-        domain: PoolRecord.domain, tables: [drawEntries, rainPrizes], project: projectDraw)
+        domain: PoolRecord.domain,
+        tables: [drawEntries, rainPrizes, drawPacks, drawSalts, drawShares], project: projectDraw)
 
     private static func projectDraw(_ record: DomainRecord, _ header: EntryHeader) -> Output? {
         switch PoolRecord(record) {
         case .entered(let round, _, _, _, let entrant):
-            entry(round, entrant, sequence: header.sequence, "entered", header)
+            Output([entry(round, entrant, sequence: header.sequence, "entered", header)])
+        case .entries(let round, let pack): Output([row(of: pack, round, header)])
+        case .shortlisted(let round, let entrants, _):
+            Output(entrants.map { entry(round, $0, sequence: $0.sequence, "entered", header) })
         case .drawn(let round, let entrant, let hasWon):
-            entry(round, entrant, sequence: entrant.sequence, hasWon ? "won" : "passed", header)
+            Output([
+                entry(round, entrant, sequence: entrant.sequence, hasWon ? "won" : "passed", header)
+            ])
+        case .sliceAdvanced(let pool, let slice, let progress) where progress.phase == .drawing:
+            salt(progress.salt, RoundName(pool: pool, slice: slice, number: progress.round), header)
+        case .shared(let round, let eligible, let units):
+            Output([
+                row(
+                    drawShares, round,
+                    id: EntryID.of(shard: header.shard, sequence: header.sequence),
+                    [.integer(eligible), .integer(units)], header)
+            ])
         case .prize(let grant): prize(grant, header)
-        case .roundEnded, .drawClosed, .groupSet, .groupDropped, .periodSet, .released, .roomBan:
-            Output()
+        case .some: Output()
         case nil: nil
         }
+    }
+
+    private static func row(
+        _ table: Table, _ round: RoundName, id: Int64, _ cells: [Cell], _ header: EntryHeader
+    ) -> Change {
+        (
+            table.name, [round.pool.cell, .integer(id)],
+            round.cells + cells + [.integer(header.timeMs)]
+        )
+    }
+
+    private static func row(of pack: EntryPack, _ round: RoundName, _ header: EntryHeader) -> Change
+    {
+        let lastID = StoredEntryID.of(round, position: pack.first + pack.count - 1)
+        return row(drawPacks, round, id: lastID, [.text(UserList(pack.names).text)], header)
     }
 
     private static func entry(
         _ round: RoundName, _ entrant: Entrant, sequence: UInt64, _ outcome: String,
         _ header: EntryHeader
-    ) -> Output {
-        let key: [Cell] = [
-            .integer(Int64(bitPattern: round.pool.rawValue)),
-            .integer(EntryID.of(shard: header.shard, sequence: sequence)),
-        ]
-        let cells: [Cell] = [
-            .integer(round.number + 1), .integer(Int64(round.slice)),
-            .text(entrant.name.description), .text(outcome), .integer(header.timeMs),
-        ]
-        return Output([(drawEntries.name, key, cells)])
+    ) -> Change {
+        let id =
+            entrant.position.map { StoredEntryID.of(round, position: $0) }
+            ?? EntryID.of(shard: header.shard, sequence: sequence)
+        return row(
+            drawEntries, round, id: id, [.text(entrant.name.description), .text(outcome)], header)
+    }
+
+    private static func salt(_ salt: Bits256, _ round: RoundName, _ header: EntryHeader) -> Output {
+        let cells: [Cell] = [.text(salt.hex), .integer(header.timeMs)]
+        return Output([(drawSalts.name, [round.pool.cell] + round.cells, cells)])
     }
 
     private static func prize(_ grant: PrizeGrant, _ header: EntryHeader) -> Output {
@@ -71,57 +126,18 @@ extension Projection {
     }
 }
 
-/// `RAIN.ENTRIES` and `STOCK.ENTRIES`: their query of the store, and their reply.
-public struct EntriesQuery: Sendable {
-    public let query: RowQuery
-
-    static var specs: [CommandSpec] {
-        [
-            spec("rain", path: "rains", noun: "rain", .rainEntries),
-            spec("stock", path: "stock", noun: "SKU", .stockEntries),
-        ]
+/// Orders a pool's entries by round (20 bits), slice (15 bits) and arrival (28 bits).
+private enum StoredEntryID {
+    static func of(_ round: RoundName, position: Int) -> Int64 {
+        ((round.number + 1) << 43) | (Int64(round.slice) << 28) | Int64(position)
     }
+}
 
-    private static func spec(_ group: String, path: String, noun: String, _ kind: ListenerCommand)
-        -> CommandSpec
-    {
-        var spec = CommandSpec(
-            "\(group).entries",
-            [
-                CommandSpec.Argument("id", .id, help: "The \(noun)'s id.").withRegion(.inID),
-                .init(
-                    "cursor", .number(0...UInt64(Int64.max)), .option,
-                    help: "The cursor of the last page; 0 begins and ends."),
-                .init("count", .number(1...1_000), .option, help: "The size of the page (100)."),
-            ],
-            role: .operator, reply: .page("entries", of: PoolReplies.entry),
-            route: .get("/v1/\(path)/{id}/entries"),
-            help: "Lists a page of the entries that a \(noun)'s draw has kept, from the store.",
-            replyHelp: "`[cursor, entries]`: maps of `user`, `round`, `slice` and `outcome` "
-                + "(`entered`, `won` or `passed`).")
-        (spec.protocolVersion, spec.inListener) = (ProtocolVersion.draws, kind)
-        return spec
-    }
+extension PoolKey {
+    var cell: Projection.Cell { .integer(Int64(bitPattern: rawValue)) }
+}
 
-    public init(_ given: CommandArguments, _ family: PoolFamily) {
-        let key = Int64(bitPattern: PoolKey.of(family, given.name("id")).rawValue)
-        let first = Int64(clamping: given.number("cursor") ?? 0)
-        query = RowQuery(
-            Projection.drawEntries,
-            where: [("pool_key", .equal, .integer(key)), ("id", .atLeast, .integer(first))],
-            order: "id", isDescending: false, limit: Int(given.number("count") ?? 100) + 1)
-    }
-
-    public func reply(_ rows: [[Projection.Cell]]) -> Value {
-        let entries = rows.prefix(query.limit - 1).map { row in
-            Value.map([
-                .init("user", .text(row[4].text ?? "")),
-                .init("round", .integer(row[2].number ?? 0)),
-                .init("slice", .integer(row[3].number ?? 0)),
-                .init("outcome", .text(row[5].text ?? "")),
-            ])
-        }
-        let cursor = rows.count == query.limit ? rows[rows.count - 1][1].number ?? 0 : 0
-        return .array([.text(String(cursor)), .array(entries)])
-    }
+extension RoundName {
+    /// The columns `round`, which counts from 1, and `slice`.
+    fileprivate var cells: [Projection.Cell] { [.integer(number + 1), .integer(Int64(slice))] }
 }

@@ -21,15 +21,24 @@ extension PoolMachine {
         /// The slice's share of the pool.
         let total: Int64
         let wasCredited: Bool
+        /// False if the treasury keeps the units of later rounds.
+        let holdsLaterRounds: Bool
 
         /// What is left of the shares of this round and the earlier ones. It may be negative.
         func drawable(in round: Int64, _ rule: DrawRule) -> Int64 {
-            held - rule.kept(of: total, after: round)
+            holdsLaterRounds ? held - rule.kept(of: total, after: round) : held
         }
     }
 
-    private enum DrawStep {
+    enum DrawStep {
+        /// Scan some entries for the shortlist of so many units.
+        case list(units: Int64)
         case drawBest
+        /// Give the treasury the units that the slice cannot place.
+        case giveBack(UnitTransfer)
+        case countEligible
+        case sendTally
+        case askForPoll
         case endRound
         case close
         /// Until this time, or until the slice changes.
@@ -38,7 +47,7 @@ extension PoolMachine {
 
     /// How soon a draw tries again while its shard has no lease, its disk is full, or the
     /// bans are not known.
-    private static let drawRetryMs: Int64 = 50
+    static let drawRetryMs: Int64 = 50
 
     func drawUnits(of place: SlicePlace) -> DrawUnits {
         let (local, slot) = (place.local, place.slot)
@@ -46,13 +55,15 @@ extension PoolMachine {
         return DrawUnits(
             control: place.isStock ? books[local].control(slot: slot) : slices[slot].control,
             held: totals.held, total: totals.credited - totals.returned,
-            wasCredited: totals.credited > 0)
+            wasCredited: totals.credited > 0,
+            holdsLaterRounds: !pools[place.pool].keepsEveryEntry
+                || pools[place.pool].slots.count == 1)
     }
 
     /// True if a closing slice must not seal yet. Its draw seals it when it has finished.
     mutating func awaitsDraw(_ pool: PoolKey, _ slice: UInt32) -> Bool {
         guard let index = draws.find(SliceName(pool: pool, slice: slice)) else { return false }
-        draws.wake(index, atMs: 0)
+        draws.sliceTimes.wake(index)
         return true
     }
 
@@ -63,6 +74,7 @@ extension PoolMachine {
             return false
         }
         let index = draws.find(SliceName(pool: pools[pool].key, slice: slice))
+        if rule.keepsEveryEntry { return drawProgress(index).phase < .drawn }
         if let index, !draws.items[index].rounds.isEmpty { return true }
         let startMs =
             index.map { draws.items[$0].startMs }
@@ -74,60 +86,59 @@ extension PoolMachine {
     @inline(never)
     mutating func advanceDraw(_ index: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
     {
-        draws.unschedule(index)
+        draws.sliceTimes.cancel(index)
+        journalEntries(&log, into: &effects)
         let (name, local) = (draws.items[index].name, draws.items[index].local)
         guard log.isLocal(log.shards[local].id) else { return }
         guard log.isLeased(log.shards[local].id), !log.isDiskFull, bans != nil,
             let place = place(name.pool, name.slice, log), let rule = pools[place.pool].draw
-        else { return draws.wake(index, atMs: log.now.wallMs + Self.drawRetryMs) }
+        else { return draws.sliceTimes.wake(index, atMs: log.now.wallMs + Self.drawRetryMs) }
         while draws.workLeft > 0 {
             draws.workLeft -= 1
             let number = draws.items[index].rounds.first?.number ?? 0
             let round = RoundName(pool: name.pool, slice: name.slice, number: number)
-            switch nextStep(
-                index, place, rule, nowMs: max(log.now.wallMs, log.shards[local].timeMs))
-            {
+            let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
+            let step =
+                rule.keepsEveryEntry
+                ? nextSealedStep(index, place, rule, log)
+                : nextBoundedStep(index, place, rule, nowMs: nowMs)
+            switch step {
+            case .list(let units): listSome(index, round, units: units, &log, into: &effects)
+            case .giveBack(let transfer):
+                giveBack(transfer, from: place, &log, into: &effects)
+                messenger.sendReturn(transfer, pools, log, into: &effects)
+            case .countEligible: countSome(index, place, &log, into: &effects)
+            case .sendTally: sendTally(index, place, rule, log, into: &effects)
+            case .askForPoll: askForPoll(index, log, into: &effects)
             case .drawBest: drawBest(index, round, place, &log, into: &effects)
             case .endRound: commit(.roundEnded(round), local, &log, into: &effects)
             case .close:
                 commit(.drawClosed(name.pool, slice: name.slice), local, &log, into: &effects)
                 guard place.isStock else { return sealRain(place.slot, &log, into: &effects) }
                 return sealStock(local, place.slot, &log, into: &effects)
-            case .wait(let untilMs): return draws.wake(index, atMs: untilMs)
+            case .wait(let untilMs): return draws.sliceTimes.wake(index, atMs: untilMs)
             }
         }
-        draws.wake(index, atMs: 0)
+        draws.sliceTimes.wake(index)
     }
 
-    private func nextStep(_ index: Int, _ place: SlicePlace, _ rule: DrawRule, nowMs: UnixMs)
-        -> DrawStep
-    {
-        let (units, startMs) = (drawUnits(of: place), draws.items[index].startMs)
-        let (control, count) = (units.control, draws.items[index].rounds.count)
-        guard count > 0 else { return control.closing ? .close : .wait(untilMs: .max) }
-        let round = draws.items[index].rounds[0].number
-        let drawMs = draws.items[index].rounds[0].drawMs
-        let hasBegun = round < draws.items[index].firstOpenRound
-        if control.closing {
-            // A round that ended before the pool closed is still drawn, however late that is.
-            if control.paused || (drawMs > control.terms.closesMs && !hasBegun) { return .endRound }
-        } else if control.paused {
-            return .wait(untilMs: .max)
-        } else if nowMs < drawMs, !hasBegun {
-            return .wait(untilMs: drawMs)
-        }
-        guard draws.items[index].rounds[0].entrants.count > 0 else { return .endRound }
-        let isFull = !place.isStock && slices[place.slot].claimCount >= Limits.claimsPerSlice
-        if units.drawable(in: round, rule) > 0, !isFull { return .drawBest }
-        // An unpaid order may give its unit back, so a sale's spare entrants stay until the next
-        // round with entrants is drawn.
-        guard place.isStock, !control.closing, books[place.local].openOrders(slot: place.slot) > 0
-        else { return .endRound }
-        let nextMs =
-            count > 1 ? draws.items[index].rounds[1].drawMs : rule.lastDrawMs(startMs: startMs)
-        if nowMs < nextMs { return .wait(untilMs: nextMs) }
-        if count > 1 { return .endRound }
-        return units.held > 0 ? .drawBest : .wait(untilMs: .max)
+    /// False if a ban or a limit keeps an entrant of the first round from winning now.
+    mutating func mayWin(
+        _ entrant: Entrant, _ index: Int, _ place: SlicePlace, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) -> Bool {
+        let nowMs = max(log.now.wallMs, log.shards[place.local].timeMs)
+        let wish: GroupUse.Wish = place.isStock ? .reserve(1) : .grab
+        guard
+            groupVerdict(wish, entrant.user, place.pool, place.local, &log, into: &effects)
+                == .allowed,
+            nowMs >= draws.items[index].rounds[0].entries.bannedUntilMs[entrant.user]
+                ?? entrant.bannedUntilMs,
+            bans?.isEmpty == true || bans?.isBanned(AccessKey(entrant.name), nowMs: nowMs) == false
+        else { return false }
+        if place.isStock { return books[place.local].mayAward(slot: place.slot, entrant) }
+        return slices[place.slot].claimCount < Limits.claimsPerSlice
+            && mayGrant(to: entrant, place.slot, log)
     }
 
     /// Gives the best entrant a unit, or passes over one who may not win any more.
@@ -135,28 +146,18 @@ extension PoolMachine {
         _ index: Int, _ round: RoundName, _ place: SlicePlace, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        guard let entrant = draws.items[index].rounds[0].entrants.best else {
+        guard let entrant = draws.items[index].rounds[0].shortlist.best else {
             preconditionFailure("a round without entrants is drawn")
         }
         let (local, slot, user) = (place.local, place.slot, entrant.name)
         let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
-        let wish: GroupUse.Wish = place.isStock ? .reserve(1) : .grab
-        var order: OrderReserved?
-        var hasWon =
-            groupVerdict(wish, entrant.user, place.pool, local, &log, into: &effects) == .allowed
-        if let bans, !bans.isEmpty, bans.isBanned(AccessKey(user), nowMs: nowMs) { hasWon = false }
-        if nowMs < entrant.bannedUntilMs { hasWon = false }
-        if hasWon, place.isStock {
-            order = books[local].decideAward(slot: slot, entrant, nowMs: nowMs)
-            hasWon = order != nil
-        } else if hasWon {
-            hasWon = mayGrant(to: entrant, slot, log)
-        }
+        let hasWon = mayWin(entrant, index, place, &log, into: &effects)
         commit(.drawn(round, entrant, hasWon: hasWon), local, &log, into: &effects)
         guard hasWon else { return }
         let json: [UInt8]
         let name = pools[place.pool].definition.name.bytes
-        if var order {
+        if place.isStock {
+            var order = books[local].award(slot: slot, entrant, nowMs: nowMs)
             if books[local].awaitsFirstOrder, let first = firstOrder(local, nowMs: nowMs, log) {
                 order.order = first
             }
@@ -187,23 +188,23 @@ extension PoolMachine {
 }
 
 extension StockBook {
-    /// The order of one unit for a winner of a draw; nil if the user's limit, an order under the same
-    /// request id or a full book rules it out. Unlike a reservation, it ignores the slice's times.
-    ///
-    /// - Precondition: the slice holds a unit.
-    fileprivate func decideAward(slot: Int, _ winner: Entrant, nowMs: UnixMs) -> OrderReserved? {
-        precondition(slices[slot].held > 0)
+    /// False if the user's limit, an order under the same request id or a full book rules out a win.
+    /// Unlike a reservation, it ignores the slice's times.
+    fileprivate func mayAward(slot: Int, _ winner: Entrant) -> Bool {
         let newest = newestOrder(slot, winner.user)
         if newest != OrderRecord.none {
             let earlier = order(ofRequest: winner.requestHash, newest: newest, slot, winner.user)
             guard earlier == OrderRecord.none,
                 orders[Int(newest)].userUnits < min(slices[slot].limit, Limits.perUser)
-            else { return nil }
+            else { return false }
         }
+        return hasRoom && slices[slot].orderedFen <= Self.orderedFenLimit - slices[slot].priceFen
+    }
+
+    /// The order of one unit for a winner.
+    fileprivate func award(slot: Int, _ winner: Entrant, nowMs: UnixMs) -> OrderReserved {
+        precondition(slices[slot].held > 0)
         let priceFen = slices[slot].priceFen
-        guard hasRoom, slices[slot].orderedFen <= Self.orderedFenLimit - priceFen else {
-            return nil
-        }
         var entry = OrderReserved(
             order: OrderID(shard: shard, number: nextNumber), pool: slices[slot].pool,
             slice: slices[slot].slice, user: winner.user, quantity: 1, priceFen: priceFen,

@@ -6,7 +6,7 @@ import EdgeTypes
 /// A win itself is an ordinary claim or order. Its record comes first and changes nothing that the
 /// claim does not, so a new primary that finds only the record completes the win.
 public enum PoolRecord: Sendable {
-    /// A user is among the best of a round. `startMs` is when the slice's first round began.
+    /// A user is among the best of a bounded round. `startMs` is when the slice's first round began.
     case entered(RoundName, startMs: UnixMs, drawMs: UnixMs, capacity: Int, Entrant)
     /// The best entrant of the first round has won, or is passed over.
     case drawn(RoundName, Entrant, hasWon: Bool)
@@ -24,6 +24,20 @@ public enum PoolRecord: Sendable {
     case released(UserName)
     case roomBan(RoomBan)
 
+    // These need `ProtocolVersion.sealedDraws`.
+    /// Users have entered a round.
+    case entries(RoundName, EntryPack)
+    /// Entrants join the shortlist, which is then complete up to a rank.
+    case shortlisted(RoundName, [Entrant], throughRank: UInt64)
+    /// On a treasury's shard: the draw of one of the pool's parts has moved on.
+    case treasuryAdvanced(PoolKey, seat: UInt32, part: Int, DrawProgress)
+    /// A slice has followed its treasury.
+    case sliceAdvanced(PoolKey, slice: UInt32, DrawProgress)
+    /// On a treasury's shard, for the store: what a slice has reported, and its share.
+    case shared(RoundName, eligible: Int64, units: Int64)
+    /// A winner has seen the order, whose expiry now counts as unpaid.
+    case offerSeen(OrderID)
+
     public static let domain = RoomBan.domain
 
     /// Numbers are never reused.
@@ -32,6 +46,7 @@ public enum PoolRecord: Sendable {
         case drawn, roundEnded, drawClosed, prize, groupSet, groupDropped, periodSet, released
         /// It is `RoomBan.recordType`.
         case roomBan = 10
+        case entries, shortlisted, treasuryAdvanced, sliceAdvanced, shared, offerSeen
     }
 
     public var record: DomainRecord {
@@ -80,6 +95,31 @@ public enum PoolRecord: Sendable {
         case .released(let user):
             fields.put(user: user)
             return .released
+        case .entries(let round, let pack):
+            round.write(to: &fields)
+            pack.write(to: &fields)
+            return .entries
+        case .shortlisted(let round, let entrants, let throughRank):
+            round.write(to: &fields)
+            fields.put(Int64(entrants.count))
+            for entrant in entrants { entrant.write(to: &fields) }
+            fields.put(bits: throughRank)
+            return .shortlisted
+        case .treasuryAdvanced(let pool, let seat, let part, let progress):
+            for bits in [pool.rawValue, UInt64(seat), UInt64(part)] { fields.put(bits: bits) }
+            fields.put(progress)
+            return .treasuryAdvanced
+        case .sliceAdvanced(let pool, let slice, let progress):
+            for bits in [pool.rawValue, UInt64(slice)] { fields.put(bits: bits) }
+            fields.put(progress)
+            return .sliceAdvanced
+        case .shared(let round, let eligible, let units):
+            round.write(to: &fields)
+            for number in [eligible, units] { fields.put(number) }
+            return .shared
+        case .offerSeen(let order):
+            fields.put(bits: order.rawValue)
+            return .offerSeen
         }
     }
 
@@ -116,6 +156,25 @@ public enum PoolRecord: Sendable {
         case .roomBan:
             guard let ban = RoomBan(reading: &reader) else { return nil }
             self = .roomBan(ban)
+        case .entries: self = .entries(RoundName(reading: &reader), EntryPack(reading: &reader))
+        case .shortlisted:
+            let (round, count) = (
+                RoundName(reading: &reader), reader.integer(in: 0...Int64(EntryPack.capacity))
+            )
+            self = .shortlisted(
+                round, (0..<count).map { _ in Entrant(reading: &reader) },
+                throughRank: reader.bits())
+        case .treasuryAdvanced:
+            self = .treasuryAdvanced(
+                PoolKey(rawValue: reader.bits()), seat: reader.holder(),
+                part: Int(reader.integer()), reader.drawProgress())
+        case .sliceAdvanced:
+            self = .sliceAdvanced(
+                PoolKey(rawValue: reader.bits()), slice: reader.holder(), reader.drawProgress())
+        case .shared:
+            self = .shared(
+                RoundName(reading: &reader), eligible: reader.integer(), units: reader.integer())
+        case .offerSeen: self = .offerSeen(OrderID(rawValue: reader.bits()))
         }
         guard reader.isComplete else { return nil }
     }
@@ -138,6 +197,10 @@ public struct RoundName: Hashable, Sendable {
 }
 
 extension RoundName {
+    init(_ slice: SliceName, number: Int64) {
+        self.init(pool: slice.pool, slice: slice.slice, number: number)
+    }
+
     init(reading reader: inout FieldReader) {
         self.init(
             pool: PoolKey(rawValue: reader.bits()),
@@ -173,9 +236,36 @@ extension PrizeGrant {
 }
 
 extension FieldWriter {
+    mutating func put(_ bits: Bits256) {
+        for word in [bits.words.0, bits.words.1, bits.words.2, bits.words.3] { put(bits: word) }
+    }
+
+    mutating func put(_ progress: DrawProgress) {
+        put(progress.round)
+        put(byte: progress.phase.rawValue)
+        put(progress.delayMs)
+        put(progress.salt)
+    }
+
     mutating func put(user: UserName) { put(blob: user.idBytes) }
 }
 
 extension FieldReader {
+    mutating func bits256() -> Bits256 { Bits256(bits(), bits(), bits(), bits()) }
+
+    mutating func holder() -> UInt32 { UInt32(integer(in: 0...Int64(UInt32.max))) }
+
+    mutating func drawProgress() -> DrawProgress {
+        var progress = DrawProgress()
+        progress.round = integer(in: 0...DrawRule.roundLimit - 1)
+        if let phase = DrawProgress.Phase(rawValue: byte()) {
+            progress.phase = phase
+        } else {
+            fail()
+        }
+        (progress.delayMs, progress.salt) = (integer(in: DrawClock.shiftsMs), bits256())
+        return progress
+    }
+
     mutating func userName() -> UserName? { blob().withUnsafeBytes { UserName($0) } }
 }

@@ -46,7 +46,8 @@ public struct PoolRelay: ShardStateMachine, ~Copyable {
                     placement.shard(of: group.key, slice: $0, layout: group.layout)
                 })
             for shard in shards.sorted() where shard != step.shard { step.send(record, to: shard) }
-        case .entered, .drawn, .roundEnded, .drawClosed, .prize, .periodSet, .released, .roomBan:
+        case .entered, .drawn, .roundEnded, .drawClosed, .prize, .periodSet, .released, .roomBan,
+            .entries, .shortlisted, .treasuryAdvanced, .sliceAdvanced, .shared, .offerSeen:
             break
         }
         step.passToPools(parsed)
@@ -62,6 +63,7 @@ public struct PoolRelay: ShardStateMachine, ~Copyable {
 extension Domain {
     public static let draws = Domain(
         id: PoolRecord.domain, name: "draws", help: "Share limits among rains and SKUs.",
-        commands: GroupCommand.allCases.map(\.spec) + EntriesQuery.specs, itemLimit: .max
+        commands: GroupCommand.allCases.map(\.spec) + EntriesQuery.specs
+            + DrawCommand.all.map(\.spec), itemLimit: .max
     ) { PoolRelay() }
 }

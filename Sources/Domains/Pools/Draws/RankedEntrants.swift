@@ -9,8 +9,10 @@ public struct Entrant: Sendable {
     public var user: UserID
     /// Of the user's first request in the round.
     public var requestHash: UInt64
-    /// The sequence of the entry's record, which names its row in the store.
+    /// The sequence of the entry's record, which names its row in the store; 0 with a `position`.
     var sequence: UInt64 = 0
+    /// The entry's place in its slice's round; nil unless the draw keeps every entry.
+    public internal(set) var position: Int?
     /// The end of a ban from the pool's `ROOM` that came after the entry; 0 without one.
     var bannedUntilMs: UnixMs = 0
     /// See `Request.walletRegion`.
@@ -26,16 +28,23 @@ public struct Entrant: Sendable {
     var userText: UserText? { text.isEmpty ? nil : text.withUnsafeBytes { UserText($0) } }
     public var name: UserName { userText.map(UserName.text) ?? .number(user) }
 
+    /// Marks a stored `position`, which takes the place of `sequence`.
+    private static let positionFlag: UInt64 = 1 << 63
+
     var encodedBytes: Int { 42 + text.count }
 
     func write(to fields: inout FieldWriter) {
-        for bits in [user, requestHash, sequence, UInt64(walletRegion)] { fields.put(bits: bits) }
+        let place = position.map { UInt64($0) | Self.positionFlag } ?? sequence
+        for bits in [user, requestHash, place, UInt64(walletRegion)] { fields.put(bits: bits) }
         fields.put(bannedUntilMs)
         fields.put(blob: text)
     }
 
     init(reading reader: inout FieldReader) {
         (user, requestHash, sequence) = (reader.bits(), reader.bits(), reader.bits())
+        if sequence >= Self.positionFlag {
+            (position, sequence) = (Int(sequence - Self.positionFlag), 0)
+        }
         walletRegion = UInt32(reader.integer(in: 0...Int64(UInt32.max)))
         bannedUntilMs = reader.integer(in: 0...Int64.max)
         text = reader.blob()
@@ -43,7 +52,7 @@ public struct Entrant: Sendable {
     }
 }
 
-/// The entrants of a round, sorted by rank.
+/// The best entrants of a round, sorted by rank.
 ///
 /// They lie in small copy-on-write pages, so that no operation moves more than a page or the list of
 /// pages, and a snapshot shares them. The worst comes first: a draw takes the best from the end.

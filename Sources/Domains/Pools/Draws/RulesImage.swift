@@ -6,12 +6,14 @@ import EdgeTypes
 /// The draws, groups, releases and unclaimed prize of a snapshot: read, but not part of a core yet.
 ///
 /// The format is a length of 8 bytes, the prize behind a flag, the released orders behind their
-/// count, the groups, and the draws behind their count. Ranks follow from the seed.
+/// count, the groups, and the draws behind their count. Ranks follow from the seed. A `SealedDrawsImage`
+/// follows unless it is empty.
 struct RulesImage {
     fileprivate var prize: PrizeGrant?
     fileprivate var releases: [ReleasedOrder] = []
     fileprivate var groups = ShardGroups()
     fileprivate var draws: [SliceDraw] = []
+    fileprivate var sealed = SealedDrawsImage()
 
     init() {}
 
@@ -26,6 +28,9 @@ struct RulesImage {
         for _ in 0..<reader.integer(in: 0...Int64(length)) where reader.isIntact {
             draws.append(Self.draw(&reader))
         }
+        if reader.hasMore { sealed = SealedDrawsImage(reading: &reader) }
+        draws += sealed.draws
+        groups.offers = sealed.offers
         guard reader.isComplete, Set(draws.map(\.name)).count == draws.count else {
             throw SnapshotError(shard: shard, reason: "its draws or groups are malformed")
         }
@@ -34,10 +39,10 @@ struct RulesImage {
     private static func draw(_ reader: inout FieldReader) -> SliceDraw {
         let first = RoundName(reading: &reader)
         var draw = SliceDraw(
-            name: first.sliceName, startMs: reader.integer(in: 0...EntryHeader.latestMs), local: -1)
+            name: first.sliceName, local: -1, startMs: reader.integer(in: 0...EntryHeader.latestMs))
         draw.firstOpenRound = first.number
         draw.hadLosers = reader.flag()
-        let seed = Bits256(reader.bits(), reader.bits(), reader.bits(), reader.bits())
+        let seed = reader.bits256()
         for _ in 0..<reader.integer(in: 0...DrawRule.mostRounds) {
             let least = (draw.rounds.last?.number ?? -1) + 1
             var round = DrawRound(
@@ -48,7 +53,7 @@ struct RulesImage {
                 var entrant = Entrant(reading: &reader)
                 guard reader.isIntact else { return draw }
                 entrant.rank = order.rank(of: entrant.name)
-                round.entrants.insert(entrant)
+                round.shortlist.insert(entrant)
             }
             draw.rounds.append(round)
         }
@@ -58,7 +63,7 @@ struct RulesImage {
 
 extension PoolMachine {
     /// Begins the section that `RulesImage` reads. O(draws and groups of the core).
-    func beginRulesSnapshot(_ local: Int) -> any SnapshotSection {
+    func beginRulesSnapshot(_ local: Int, homes: [Int]) -> any SnapshotSection {
         var head = FieldWriter()
         head.put(flag: unclaimedPrizes[local] != nil)
         unclaimedPrizes[local]?.write(to: &head)
@@ -71,8 +76,9 @@ extension PoolMachine {
             .sorted {
                 ($0.name.pool.rawValue, $0.name.slice) < ($1.name.pool.rawValue, $1.name.slice)
             }
-        sections.append(Self.section(Int64(own.count)))
-        for draw in own {
+        let bounded = own.filter { $0.progress == nil }
+        sections.append(Self.section(Int64(bounded.count)))
+        for draw in bounded {
             let name = draw.name
             let pool = pools.find(name.pool, slice: name.slice)?.pool
             let seed = pool.map { pools[$0].definition.seed } ?? .zero
@@ -81,19 +87,21 @@ extension PoolMachine {
                 to: &head)
             head.put(draw.startMs)
             head.put(flag: draw.hadLosers)
-            for word in [seed.words.0, seed.words.1, seed.words.2, seed.words.3] {
-                head.put(bits: word)
-            }
+            head.put(seed)
             head.put(Int64(draw.rounds.count))
             sections.append(ByteSection(bytes: head.bytes))
             for round in draw.rounds {
-                let (capacity, count) = (Int64(round.capacity), Int64(round.entrants.count))
+                let (capacity, count) = (Int64(round.capacity), Int64(round.shortlist.count))
                 sections.append(Self.section(round.number, round.drawMs, capacity, count))
                 sections.append(
-                    EntrantsSection(
-                        totalBytes: round.entrants.encodedBytes, pages: round.entrants.pages[...]))
+                    PagesSection(
+                        totalBytes: round.shortlist.encodedBytes, pages: round.shortlist.pages[...]
+                    ) { page, fields in
+                        for entrant in page { entrant.write(to: &fields) }
+                    })
             }
         }
+        sections += sealedDrawsSections(own.filter { $0.progress != nil }, local, homes: homes)
         let length = sections.reduce(0) { $0 + $1.totalBytes }
         return JoinedSections([Self.section(Int64(length))] + sections)
     }
@@ -108,9 +116,14 @@ extension PoolMachine {
     mutating func adopt(_ image: RulesImage, _ local: Int, _ shard: ShardID) throws(SnapshotError) {
         (groups[local], unclaimedPrizes[local]) = (image.groups, image.prize)
         releases[local] = image.releases
+        for part in image.sealed.parts
+        where !advanceTreasury(part.pool, seat: part.seat, part: part.number, to: part.progress) {
+            throw SnapshotError(shard: shard, reason: "a draw of an unknown treasury")
+        }
         for var draw in image.draws {
             guard let (pool, _) = pools.find(draw.name.pool, slice: draw.name.slice),
-                pools[pool].draw != nil, draws.find(draw.name) == nil
+                pools[pool].draw?.keepsEveryEntry == (draw.progress != nil),
+                draws.find(draw.name) == nil
             else { throw SnapshotError(shard: shard, reason: "a draw of an unknown slice") }
             draw.local = local
             _ = draws.add(draw)
@@ -118,16 +131,18 @@ extension PoolMachine {
     }
 }
 
-private struct EntrantsSection: SnapshotSection {
+/// Encodes shared pages a few at a time.
+struct PagesSection<Page: Sendable>: SnapshotSection {
     let totalBytes: Int
-    var pages: ArraySlice<[Entrant]>
+    var pages: ArraySlice<Page>
+    let write: @Sendable (Page, inout FieldWriter) -> Void
 
     mutating func copy(bytes: Int, into sink: inout ByteSink) -> Bool {
         let start = sink.count
         var fields = FieldWriter(capacity: 8_192)
         while sink.count - start < bytes, let page = pages.popFirst() {
             fields.removeAll()
-            for entrant in page { entrant.write(to: &fields) }
+            write(page, &fields)
             fields.bytes.withUnsafeBytes { sink.append($0) }
         }
         return pages.isEmpty

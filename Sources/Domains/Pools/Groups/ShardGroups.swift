@@ -89,6 +89,9 @@ struct ShardGroups: Sendable {
     /// so a missing group up to that generation was dropped, and a later one is still on its way.
     private var generations: [ShardID: Int64] = [:]
 
+    /// The open orders from draws that their users have not seen. Their expiry is not `UNPAID`.
+    var offers: Set<OrderID> = []
+
     init() {}
 
     var isEmpty: Bool { generations.isEmpty }

@@ -98,11 +98,12 @@ extension PoolMachine {
     }
 
     /// Quarantines a rain slice, unless it is sealed, already quarantined or has never held units.
+    /// A draw's slice gets its first units late, so it may have lost them with their grants.
     mutating func quarantineRain(
         _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         guard slices[slot].localShard >= 0, !slices[slot].isQuarantined, !slices[slot].isSealed,
-            slices[slot].books.credited > 0
+            slices[slot].books.credited > 0 || pools[slices[slot].poolIndex].keepsEveryEntry
         else { return }
         log.append(
             .sliceQuarantined(slices[slot].pool, slice: slices[slot].slice),

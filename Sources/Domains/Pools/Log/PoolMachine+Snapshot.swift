@@ -21,6 +21,9 @@ extension PoolMachine {
     private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
         let local = placement.localIndex(of: shard)
         let packed = small.packed.sorted[local].lazy.map(Int.init)
+        if holds(local, homes: homes, where: \.keepsEveryEntry) {
+            return SnapshotVersion.sealedDraws
+        }
         if groups[local].hasLayouts || holds(local, homes: homes, where: { $0.layout != nil }) {
             return SnapshotVersion.layouts
         }
@@ -98,7 +101,7 @@ extension PoolMachine {
             homes.append(index)
         }
         let version = max(oldest, version(of: shard, homes: homes, isPlain: isPlain))
-        let rules = version >= SnapshotVersion.draws ? beginRulesSnapshot(local) : nil
+        let rules = version >= SnapshotVersion.draws ? beginRulesSnapshot(local, homes: homes) : nil
         if rules != nil { parts.append(.rules) }
         retired.shards[local].write(version: version, into: &sink)
         let packed = small.packed.sorted[local].map(Int.init)

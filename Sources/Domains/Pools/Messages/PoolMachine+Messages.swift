@@ -30,6 +30,9 @@ extension PoolMachine {
             {
                 return log.rejectFrame()
             }
+            if let (_, treasury) = pools.treasury(frame.poolKey, seat: branch) {
+                wakeDraws(of: treasury)
+            }
             return treasuries.receive(
                 frame, atBranch: branch, pools, &messenger, &log, into: &effects)
         }
@@ -42,6 +45,7 @@ extension PoolMachine {
         case .returnTaken(let key, let slice, let number):
             guard let place = place(key, slice, log) else { return }
             messenger.unconfirmed.returnTaken(key, slice, number)
+            draws.wake(SliceName(pool: key, slice: slice))
             if place.isStock {
                 books[place.local].acknowledgeReturn(slot: place.slot, number: number)
                 sealStock(place.local, place.slot, &log, into: &effects)
@@ -57,6 +61,8 @@ extension PoolMachine {
             resolve(key, slice, told, &log, into: &effects)
         case .retirement(let key, let holder, let message):
             receive(message, key, holder, &log, into: &effects)
+        case .drawPoll(let key, let slice, let poll):
+            polled(SliceName(pool: key, slice: slice), poll, &log, into: &effects)
         case .recall(let recall): sweep(recall, &log, into: &effects)
         case .recallBranch, .outbox: log.rejectFrame()
         case .soldOut(let key, let soldOut): learn(key, soldOut, &log, into: &effects)
@@ -78,7 +84,7 @@ extension PoolMachine {
             }
             noteAnnounced(index, log)
         case .opened(_, let holder), .controlled(_, let holder, _),
-            .allotmentTaken(_, let holder, _):
+            .allotmentTaken(_, let holder, _), .drawTally(_, let holder, _):
             receive(frame, from: holder, &log, into: &effects)
         case .returned(let transfer): receive(frame, from: transfer.slice, &log, into: &effects)
         case .ask(let asked): receive(frame, from: asked.slice, &log, into: &effects)
@@ -314,6 +320,8 @@ extension PoolMachine {
             place.isStock
             ? books[place.local].standing(slot: place.slot) : slices[place.slot].standing
         if log.spoken < ProtocolVersion.archiveOrders { standing.isArchived = false }
+        standing.draw = drawStanding(
+            SliceName(pool: key, slice: slice), place, nowMs: log.now.wallMs)
         messenger.send(
             .report(key, slice: slice, inquiry: inquiry, totals, standing),
             to: placement.home(of: key), pools, log, into: &effects)
@@ -352,6 +360,7 @@ extension PoolMachine {
         guard let (_, treasury) = pools.treasury(key, seat: pools.seat(key, for: holder)),
             treasuries[treasury].has(holder)
         else { return }
+        wakeDraws(of: treasury)
         switch frame {
         case .opened: treasuries[treasury].confirmOpened(holder)
         case .controlled(_, _, let version): treasuries[treasury].confirm(holder, version: version)
@@ -359,11 +368,12 @@ extension PoolMachine {
             treasuries.confirm(
                 allotment: number, from: holder, treasury, pools, &messenger, log, into: &effects)
         case .returned(let transfer): takeBack(transfer, treasury, &log, into: &effects)
+        case .drawTally(_, _, let tally): tallied(tally, by: holder, treasury, log, into: &effects)
         case .ask(let wish): asked(wish, treasury, &log, into: &effects)
         case .swept(let sweep): swept(sweep, treasury, &log, into: &effects)
         case .open, .control, .allotment, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
             .askWinners, .winners, .renew, .freed, .report, .resolved, .announce, .soldOut, .outbox,
-            .retirement:
+            .retirement, .drawPoll:
             preconditionFailure("not a frame for a treasury")
         }
         if treasuries[treasury].isBranch {
@@ -392,7 +402,7 @@ extension PoolMachine {
             answer(inquiry, &log, into: &effects)
         case .open, .control, .allotment, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
             .askWinners, .winners, .renew, .opened, .controlled, .allotmentTaken, .returned, .ask,
-            .swept, .announce, .soldOut, .outbox, .retirement:
+            .swept, .announce, .soldOut, .outbox, .retirement, .drawPoll, .drawTally:
             preconditionFailure("not a frame for a home")
         }
     }

@@ -175,7 +175,7 @@ struct PoolMessenger: ~Copyable {
         case .open(let definition, _, _), .announce(let definition, _, _):
             return placement.home(of: .of(definition.kind.family, definition.name))
         case .control(let key, _, _), .returnTaken(let key, _, _), .inquire(let key, _, _),
-            .resolve(let key, _, _), .soldOut(let key, _):
+            .resolve(let key, _, _), .soldOut(let key, _), .drawPoll(let key, _, _):
             return placement.home(of: key)
         case .recall(let recall), .recallBranch(let recall, _, _):
             return placement.home(of: recall.pool)
@@ -189,7 +189,8 @@ struct PoolMessenger: ~Copyable {
         case .allotment(let transfer): return placement.home(of: transfer.pool)
         case .opened(let key, let slice), .controlled(let key, let slice, _),
             .allotmentTaken(let key, let slice, _), .freed(let key, let slice, _),
-            .report(let key, let slice, _, _, _), .resolved(let key, let slice, _):
+            .report(let key, let slice, _, _, _), .resolved(let key, let slice, _),
+            .drawTally(let key, let slice, _):
             return placement.shard(of: key, slice: slice, pools)
         case .returned(let transfer):
             return placement.shard(of: transfer.pool, slice: transfer.slice, pools)
@@ -202,14 +203,15 @@ struct PoolMessenger: ~Copyable {
         case .open(let definition, let slice, _):
             return placement.shard(of: definition, slice: slice)
         case .control(let key, let slice, _), .returnTaken(let key, let slice, _),
-            .inquire(let key, let slice, _), .resolve(let key, let slice, _):
+            .inquire(let key, let slice, _), .resolve(let key, let slice, _),
+            .drawPoll(let key, let slice, _):
             return placement.shard(of: key, slice: slice, pools)
         case .allotment(let transfer):
             return placement.shard(of: transfer.pool, slice: transfer.slice, pools)
         case .recallBranch(let recall, let branch, _):
             return placement.shard(of: recall.pool, slice: branch, pools)
         case .opened(let key, let slice), .controlled(let key, let slice, _),
-            .allotmentTaken(let key, let slice, _):
+            .allotmentTaken(let key, let slice, _), .drawTally(let key, let slice, _):
             return treasuryShard(key, slice, pools)
         case .ask(let asked): return treasuryShard(asked.pool, asked.slice, pools)
         case .swept(let sweep):
@@ -247,7 +249,7 @@ extension ShardMessage {
             .opened(let key, _), .controlled(let key, _, _), .allotmentTaken(let key, _, _),
             .freed(let key, _, _), .report(let key, _, _, _, _), .soldOut(let key, _),
             .renew(let key, _), .resolve(let key, _, _), .resolved(let key, _, _),
-            .retirement(let key, _, _):
+            .retirement(let key, _, _), .drawPoll(let key, _, _), .drawTally(let key, _, _):
             return key
         case .outbox: preconditionFailure("`EdgeNode` gives these to the domains")
         case .askWinners(let asked): return asked.pool

@@ -21,6 +21,7 @@ struct Inquiry: Sendable {
     private(set) var lost: [QuarantinedSlice] = []
     /// Slices whose claims or orders have left memory.
     private(set) var archived = 0
+    private(set) var draw: DrawStanding?
     /// The slices that hold quarantined units.
     private var holding: [QuarantinedSlice] = []
     /// The operator's decision that needs this query; nil for INFO.
@@ -61,6 +62,7 @@ struct Inquiry: Sendable {
         let named = QuarantinedSlice(slice: slice, quarantines: standing.quarantines)
         if standing.isLost { lost.append(named) }
         if standing.isArchived { archived += 1 }
+        if let own = standing.draw { draw = draw?.merged(with: own) ?? own }
         if told.quarantined > 0 { holding.append(named) }
     }
 

@@ -74,12 +74,12 @@ struct PendingCommands: ~Copyable {
 
     /// Makes a request's reply wait until the treasury's slices have confirmed its changes.
     mutating func awaitSettled(
-        _ request: Request, _ treasury: Int, _ messenger: inout PoolMessenger,
+        _ ticket: Ticket, _ treasury: Int, _ messenger: inout PoolMessenger,
         _ log: borrowing ShardLog
     ) {
         messenger.unconfirmed.isPending = true
         settling.append(
-            SettlingReply(ticket: request.ticket, treasury: treasury, sinceNs: log.now.monotonicNs))
+            SettlingReply(ticket: ticket, treasury: treasury, sinceNs: log.now.monotonicNs))
     }
 
     /// Replies to the commands whose pools have settled.

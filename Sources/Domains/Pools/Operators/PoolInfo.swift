@@ -41,7 +41,10 @@ enum PoolRules {
 
     static func problem(_ terms: PoolTerms, draw: DrawRule) -> String? {
         guard terms.opensMs <= EntryHeader.latestMs else { return "OPENS is too far ahead" }
-        let lastMs = draw.lastDrawMs(startMs: draw.startMs(terms))
+        return problem(terms, lastDrawMs: draw.lastDrawMs(startMs: draw.startMs(terms)))
+    }
+
+    static func problem(_ terms: PoolTerms, lastDrawMs lastMs: UnixMs) -> String? {
         guard terms.closesMs != 0, terms.closesMs < lastMs else { return nil }
         return "the last draw is at \(Timestamps.text(lastMs)), after CLOSES at "
             + "\(Timestamps.text(terms.closesMs)); close later, or shorten DRAW or ROUNDS"
@@ -51,7 +54,10 @@ enum PoolRules {
     static func drawSlicesProblem(_ definition: PoolDefinition) -> String? {
         guard let draw = definition.draw else { return nil }
         let (slices, units) = (Int64(definition.slices), definition.units / draw.rounds)
-        let most = max(draw.mostSlices(units: definition.units), Int64(definition.regions.count))
+        let most =
+            draw.keepsEveryEntry
+            ? Int64.max
+            : max(draw.mostSlices(units: definition.units), Int64(definition.regions.count))
         let serving = definition.servingSlices.count
         if serving > most, definition.layout != nil {
             return "the group's LAYOUT has \(serving) slices, so a draw needs "
@@ -108,6 +114,8 @@ enum PoolInfo {
         let returned: Int64
         var offer: Offer?
         var nowMs: UnixMs = 0
+        /// What the slices have reported of a draw that keeps every entry.
+        var draw: DrawStanding?
     }
 
     /// - Parameter books: the store's totals of a SKU's slices; if empty, those of the record count.
@@ -202,17 +210,7 @@ enum PoolInfo {
             fields.append(
                 .init("seed", state == .closed ? .text(definition.seed.hex) : .null))
         }
-        if let draw = definition.draw {
-            let startMs = draw.startMs(terms)
-            let round = draw.round(atMs: treasury.nowMs, startMs: startMs)
-            let isOver = round == draw.rounds || state == .closing || state == .closed
-            fields += [
-                .init("draw", .integer(draw.roundMs / 1_000)),
-                .init("rounds", .integer(draw.rounds)),
-                .init(
-                    "draws_at", isOver ? .null : .integer(draw.drawMs(of: round, startMs: startMs))),
-            ]
-        }
+        if let rule = definition.draw { fields += drawFields(rule, treasury) }
         if let layout = definition.layout { fields.append(.init("layout", .text(layout.name))) }
         if let funder = definition.funder {
             fields.append(.init("from", .text(funder.description)))
@@ -221,6 +219,30 @@ enum PoolInfo {
             fields.append(.init(key, .text(text)))
         }
         return fields
+    }
+
+    private static func drawFields(_ rule: DrawRule, _ home: Home) -> [Value.Field] {
+        var standing = home.state == .closed ? nil : home.draw
+        if !rule.keepsEveryEntry, home.state != .closed {
+            let startMs = rule.startMs(home.terms)
+            let round = rule.round(atMs: home.nowMs, startMs: startMs)
+            let isOver = round == rule.rounds
+            standing = DrawStanding(
+                round: UInt32(min(round, rule.rounds - 1)), phase: isOver ? .drawn : .entering,
+                entrants: 0, drawsAtMs: isOver ? 0 : rule.drawMs(of: round, startMs: startMs))
+        }
+        let drawsAtMs = home.state == .closing ? 0 : standing?.drawsAtMs ?? 0
+        let entrants = rule.keepsEveryEntry ? standing?.entrants : nil
+        return [
+            .init("draw", .integer(rule.roundMs / 1_000)),
+            .init("rounds", .integer(rule.rounds)),
+            .init("draws_at", drawsAtMs == 0 ? .null : .integer(drawsAtMs)),
+            .init("round", standing.map { .integer(Int64($0.round) + 1) } ?? .null),
+            .init("round_state", standing.map { .text("\(min($0.phase, .drawn))") } ?? .null),
+            .init("entrants", entrants.map(Value.integer) ?? .null),
+            .init(
+                "salted", .integer(rule.keepsEveryEntry && !home.definition.seedWasGiven ? 1 : 0)),
+        ]
     }
 }
 
@@ -235,12 +257,12 @@ extension PoolDefinition {
 }
 
 extension PoolInfo.Home {
-    init(_ treasury: Treasury, nowMs: UnixMs) {
+    init(_ treasury: Treasury, nowMs: UnixMs, draw: DrawStanding?) {
         self.init(
             definition: treasury.definition, state: treasury.state(nowMs: nowMs),
             terms: treasury.control.terms, createdMs: treasury.createdMs, funded: treasury.funded,
             unallotted: treasury.unallotted, returned: treasury.returned,
-            offer: treasury.control.offer, nowMs: nowMs)
+            offer: treasury.control.offer, nowMs: nowMs, draw: draw)
     }
 }
 

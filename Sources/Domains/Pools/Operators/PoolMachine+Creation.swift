@@ -21,7 +21,7 @@ extension PoolMachine {
                 return rejectCreation(
                     request, of: definition, pools[known].definition, &log, into: &effects)
             }
-            return commands.awaitSettled(request, pools[known].treasury, &messenger, log)
+            return commands.awaitSettled(request.ticket, pools[known].treasury, &messenger, log)
         }
         if retired.ask(request, .definition(wanted, actor: actor), books, &log, into: &effects) {
             return
@@ -39,12 +39,16 @@ extension PoolMachine {
         let createdMs = nextEntryTimeMs(placement.home(of: request.pool), log)
         definition.initial = wanted.initial.resolved(from: createdMs)
         definition.draw?.createdMs = createdMs
+        definition.draw?.keepsEveryEntry = log.spoken >= ProtocolVersion.sealedDraws
         if definition.slices == 0 { definition.slices = automaticSlices(definition, log) }
         if let problem = problem(definition, log) {
             return effects.fail(request.ticket, .badArgument, problem)
         }
         do {
-            if wanted.slices == 0, let placed = withLayoutIfLarge(definition, log) {
+            if wanted.slices == 0,
+                let placed = withLayoutForCrowd(definition, log)
+                    ?? withLayoutIfLarge(definition, log)
+            {
                 definition = placed
             } else if definition.group == nil {
                 definition = try shareAmongRegions(definition, request.pool, &log)
@@ -59,9 +63,10 @@ extension PoolMachine {
         let allotments = treasuries[treasury].firstAllotments()
         treasuries.record(allotments, treasury, &log, into: &effects)
         treasuries[treasury].awaitAllotments()
+        wakeDraws(of: treasury)
         announce(treasury, log, into: &effects)
         treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
-        commands.awaitSettled(request, treasury, &messenger, log)
+        commands.awaitSettled(request.ticket, treasury, &messenger, log)
     }
 
     /// The reason why a definition is invalid; nil if it is valid.
@@ -172,6 +177,7 @@ extension PoolDefinition {
         }
         wanted.userSecret = userSecret
         wanted.draw?.createdMs = draw?.createdMs ?? 0
+        wanted.draw?.keepsEveryEntry = keepsEveryEntry
         return wanted == self
     }
 }

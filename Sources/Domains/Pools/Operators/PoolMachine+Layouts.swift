@@ -36,6 +36,27 @@ extension PoolMachine {
         return fits || count >= hashed.slices ? placed : nil
     }
 
+    /// A draw's load comes from its entrants, so it takes the layout however few its units are. One that
+    /// would have a single slice stays in its home's region, where one treasury keeps chances equal.
+    ///
+    /// - Returns: nil for any other pool.
+    func withLayoutForCrowd(_ hashed: PoolDefinition, _ log: borrowing ShardLog) -> PoolDefinition?
+    {
+        guard hashed.keepsEveryEntry, hashed.homeRegion == nil,
+            hashed.slices <= max(1, hashed.regions.count), let current = log.layout
+        else { return nil }
+        var placed = hashed
+        if hashed.regions.isEmpty {
+            let home = UInt32(current.slices.table[Int(placement.home(of: hashed.placementKey))])
+            let region = current.regions.first { $0.slices.contains(home) }
+            let layout = region.map { current.slices.narrowed(to: $0.slices) } ?? current.slices
+            (placed.layout, placed.slices) = (layout, layout.sliceCount)
+        } else {
+            placed = withLayout(hashed, log) ?? hashed
+        }
+        return placed.servingSlices.count > hashed.slices ? placed : nil
+    }
+
     private static func largestShare(of definition: PoolDefinition) -> Int64 {
         let map = SliceMap(definition, pool: definition.placementKey)
         let shares = zip(map.shares(of: definition.units), map.parts).flatMap {

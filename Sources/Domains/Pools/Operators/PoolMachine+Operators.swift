@@ -48,7 +48,7 @@ extension PoolMachine {
         case .poolInfo:
             commands.inquire(
                 request.ticket, treasury, treasuries, pools, &messenger, log, into: &effects)
-        case .poolWarm: commands.awaitSettled(request, treasury, &messenger, log)
+        case .poolWarm: commands.awaitSettled(request.ticket, treasury, &messenger, log)
         case .poolRefill:
             refill(request, payload, treasury, &log, into: &effects)
         case .poolWithdraw: beginWithdrawal(request, payload, treasury, &log, into: &effects)

@@ -32,7 +32,7 @@ extension PoolMachine {
             inquiry.ticket,
             .map(
                 PoolInfo.fields(
-                    PoolInfo.Home(treasury, nowMs: log.now.wallMs), totals,
+                    PoolInfo.Home(treasury, nowMs: log.now.wallMs, draw: inquiry.draw), totals,
                     inBranches: inquiry.inBranches(of: treasury), lost: inquiry.lost.count,
                     archived: inquiry.archived)),
             stream: commands.stream)

@@ -26,7 +26,7 @@ extension PoolMachine {
                 guard seen.value == fingerprint else {
                     return fail(request, .mismatch, &log, into: &effects)
                 }
-                return commands.awaitSettled(request, treasury, &messenger, log)
+                return commands.awaitSettled(request.ticket, treasury, &messenger, log)
             }
             control.terms.opensMs = opens ?? control.terms.opensMs
             control.terms.closesMs = closes ?? control.terms.closesMs
@@ -49,8 +49,9 @@ extension PoolMachine {
             if has(.openingNotMoved) {
                 control.terms.opensMs = treasuries[treasury].control.terms.opensMs
             }
-        case .poolPause: control.paused = true
-        case .poolResume: control.paused = false
+        case .poolPause, .poolResume:
+            control = treasuries[treasury].pausing(
+                request.operation == .poolPause, nowMs: log.now.wallMs)
         default:
             control.closing = true
             if treasuries[treasury].definition.draw != nil {
@@ -62,7 +63,7 @@ extension PoolMachine {
         }
         if treasuries[treasury].control.closing {
             if request.operation == .poolClose {
-                return commands.awaitSettled(request, treasury, &messenger, log)
+                return commands.awaitSettled(request.ticket, treasury, &messenger, log)
             }
             return effects.fail(
                 request.ticket, .badArgument, PoolTexts.closed(treasuries.name(of: treasury)))
@@ -80,7 +81,7 @@ extension PoolMachine {
                 treasury, to: control, requestHash: request.requestHash, value: fingerprint,
                 actor: actor, &log, into: &effects)
         }
-        commands.awaitSettled(request, treasury, &messenger, log)
+        commands.awaitSettled(request.ticket, treasury, &messenger, log)
     }
 
     static func fingerprint(_ opens: UnixMs?, _ closes: UnixMs?, _ limit: UInt32?) -> Int64 {
@@ -110,7 +111,14 @@ extension PoolMachine {
             }
             terms.opensMs = max(terms.opensMs, log.now.wallMs)
         }
-        return PoolRules.problem(terms, draw: draw)
+        guard draw.keepsEveryEntry, terms.opensMs <= EntryHeader.latestMs else {
+            return PoolRules.problem(terms, draw: draw)
+        }
+        var altered = control
+        altered.terms = terms
+        return treasuries[treasury].lastDrawMs(under: altered, nowMs: log.now.wallMs).flatMap {
+            PoolRules.problem(terms, lastDrawMs: $0)
+        }
     }
 
     /// A SKU's price and hold after an ALTER; nil if they are invalid or the pool is a rain.
@@ -123,7 +131,7 @@ extension PoolMachine {
     }
 
     /// Journals a new control and sends it to the slices.
-    private mutating func change(
+    mutating func change(
         _ treasury: Int, to wanted: PoolControl, requestHash: UInt64, value: Int64,
         actor: Text64, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -143,6 +151,7 @@ extension PoolMachine {
             commands.advanceWithdrawal(
                 treasury, &treasuries, pools, &messenger, &log, into: &effects)
         }
+        wakeDraws(of: treasury)
         announce(treasury, log, into: &effects)
         treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
     }
@@ -176,13 +185,13 @@ extension PoolMachine {
             guard seen.value == request.quantity else {
                 return fail(request, .mismatch, &log, into: &effects)
             }
-            return commands.awaitSettled(request, treasury, &messenger, log)
+            return commands.awaitSettled(request.ticket, treasury, &messenger, log)
         }
         guard !treasuries[treasury].control.closing else {
             return effects.fail(
                 request.ticket, .badArgument, PoolTexts.closed(treasuries.name(of: treasury)))
         }
-        if let draw = definition.draw {
+        if let draw = definition.draw, !draw.keepsEveryEntry {
             // An open round keeps too few entrants for more units, which would go to the fastest.
             let startMs = draw.startMs(treasuries[treasury].control.terms)
             guard !(startMs..<draw.lastDrawMs(startMs: startMs)).contains(log.now.wallMs) else {
@@ -215,10 +224,11 @@ extension PoolMachine {
         let allotments = treasuries[treasury].dueAllotments()
         treasuries.record(allotments, treasury, &log, into: &effects)
         treasuries[treasury].awaitAllotments()
+        wakeDraws(of: treasury)
         serveAll(treasury, &log, into: &effects)
         treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
         treasuries.allotToBranches(treasury, pools, &messenger, &log, into: &effects)
-        commands.awaitSettled(request, treasury, &messenger, log)
+        commands.awaitSettled(request.ticket, treasury, &messenger, log)
     }
 }
 

@@ -78,7 +78,9 @@ extension PoolMachine {
             treasuries[treasury].definition, treasuries[treasury].control.terms
         )
         if let draw = definition.draw, !definition.liesAtHome,
-            log.now.wallMs < draw.lastDrawMs(startMs: draw.startMs(terms))
+            draw.keepsEveryEntry
+                ? treasuries[treasury].draws[treasuries[treasury].ownPart].progress.phase < .drawn
+                : log.now.wallMs < draw.lastDrawMs(startMs: draw.startMs(terms))
         {
             return (
                 .badArgument, "the slices of SKU '\(name)' keep their units until its last draw"

@@ -153,7 +153,9 @@ extension PoolMachine {
         case .orderCancel: cancel(request, local, &log, into: &effects)
         case .orderExtend: extend(request, local, &log, into: &effects)
         case .orderRefund: refund(request, text, nil, local, &log, into: &effects)
-        default: info(request, owner, local, &log, into: &effects)
+        default:
+            if request.ownOnly { noteSeen(request.order, local, &log, into: &effects) }
+            info(request, owner, local, &log, into: &effects)
         }
     }
 
@@ -317,6 +319,7 @@ extension PoolMachine {
             return askArchive(request, payload, stock: slot, local, &log, into: &effects)
         }
         let rows = books[local].orders(slot: slot, user: request.user)
+        for row in rows { noteSeen(row.order, local, &log, into: &effects) }
         effects.answer(
             request.ticket,
             .array(

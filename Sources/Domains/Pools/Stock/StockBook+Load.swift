@@ -113,6 +113,13 @@ struct StockLoader: ~Copyable {
         book.slices[slot].take(
             PoolControl(
                 version: version, terms: terms, paused: try flag(), closing: try flag()))
+        if definition.keepsEveryEntry {
+            let clock = DrawClock(
+                shiftMs: try integer(Int64.self), pausedAtMs: try integer(Int64.self),
+                wasStopped: try flag())
+            guard clock.isValid else { throw .inconsistent("draw clock") }
+            book.slices[slot].drawClock = clock
+        }
         book.slices[slot].credited = try units()
         book.slices[slot].held = try units()
         book.slices[slot].returned = try units()
@@ -182,9 +189,11 @@ struct StockLoader: ~Copyable {
         if try integer(UInt8.self) != 0 {
             definition.group = GroupLink(name: try string(), generation: try integer(Int64.self))
         }
-        if try integer(UInt8.self) != 0 {
+        let drawTag = try integer(UInt8.self)
+        if drawTag != 0 {
             var draw = DrawRule(roundMs: try integer(Int64.self), rounds: try integer(Int64.self))
             draw.createdMs = try integer(Int64.self)
+            draw.keepsEveryEntry = drawTag == 2
             definition.draw = draw
         }
         if try integer(UInt8.self) != 0 { definition.userSecret = try bits() }

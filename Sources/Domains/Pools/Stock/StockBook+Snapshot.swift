@@ -101,6 +101,11 @@ extension StockBook {
         sink.append(integer: slice.limit)
         sink.append(integer: UInt8(slice.isPaused ? 1 : 0))
         sink.append(integer: UInt8(slice.isClosing ? 1 : 0))
+        if definition(slot: slot).keepsEveryEntry {
+            sink.append(integer: slice.drawClock.shiftMs)
+            sink.append(integer: slice.drawClock.pausedAtMs)
+            sink.append(integer: UInt8(slice.drawClock.wasStopped ? 1 : 0))
+        }
         sink.append(integer: slice.credited)
         sink.append(integer: slice.held)
         sink.append(integer: slice.returned)
@@ -168,7 +173,7 @@ extension StockBook {
             if !text.isEmpty { write(Text64(text), into: &sink) }
         }
         if let group = definition.group { sink.append(integer: group.generation) }
-        sink.append(integer: UInt8(definition.draw == nil ? 0 : 1))
+        sink.append(integer: definition.draw?.formatTag ?? 0)
         if let draw = definition.draw {
             for number in [draw.roundMs, draw.rounds, draw.createdMs] {
                 sink.append(integer: number)

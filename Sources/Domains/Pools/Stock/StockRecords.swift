@@ -171,6 +171,7 @@ struct SliceRecord: BitwiseCopyable {
     var hasStaleOrders = false
     /// Ascends in the order in which the book's slices were opened.
     var ordinal = 0
+    var drawClock = DrawClock()
 
     /// The numbers of the last allotment received and of the last return sent.
     @usableFromInline var creditNumber: UInt32 = 0
@@ -227,6 +228,7 @@ struct SliceRecord: BitwiseCopyable {
         closesMs = control.terms.closesMs
         isPaused = control.paused
         isClosing = control.closing
+        drawClock = control.drawClock
         if let offer = control.offer { take(offer) }
     }
 
@@ -242,6 +244,7 @@ struct SliceRecord: BitwiseCopyable {
             version: version,
             terms: PoolTerms(opensMs: opensMs, closesMs: closesMs, limit: limit),
             paused: isPaused, closing: isClosing)
+        control.drawClock = drawClock
         if hasOffer { control.offer = Offer(priceFen: priceFen, holdMs: holdMs) }
         return control
     }

@@ -112,6 +112,7 @@ extension PoolMachine {
     private mutating func relieve(
         _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
+        if treasuries[treasury].keepsUnitsForDraws { return }
         if has(.regionsApart) {
             let left = treasuries[treasury].parts[part].unallotted.count
             return certify(treasury, part, left: left, &log, into: &effects)

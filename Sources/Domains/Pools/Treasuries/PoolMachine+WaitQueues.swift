@@ -31,7 +31,8 @@ extension PoolMachine {
     func mayGetMore(stock slot: Int, _ local: Int, units: Int64, _ log: borrowing ShardLog) -> Bool
     {
         guard let pool = pools.find(stock: slot, local, books),
-            books[local].holdings(slot: slot) < units
+            books[local].holdings(slot: slot) < units,
+            !awaitsShares(pool, books[local].sliceNumber(slot: slot))
         else { return false }
         return pools[pool].mayGetMore(
             books[local].sliceNumber(slot: slot),
@@ -313,21 +314,11 @@ extension PoolMachine {
             // A pool's only slice keeps its units, since the treasury would just send them back.
             // So does a slice that has yet to draw them.
             let keeps = pools[pool].definition.liesAtHome || hasDrawsLeft(pool, slice, local, log)
-            let transfer =
-                keeps
-                ? nil
-                : isStock ? books[local].returning(slot: slot) : slices[slot].partialReturn
+            let place = SlicePlace(pool: pool, local: local, slot: slot, isStock: isStock)
+            let transfer = keeps ? nil : partialReturn(of: place)
             let isForgotten = has(.recallForgetsSlice) && slice == part.last
             if let transfer, !isForgotten {
-                let entry = Entry.sliceReturned(transfer)
-                let header = log.append(entry, to: shard, into: &effects)
-                if isStock {
-                    let applied = books[local].apply(entry, header)
-                    precondition(applied)
-                } else {
-                    slices[slot].giveBack(transfer, header)
-                }
-                log.counters.returns &+= 1
+                giveBack(transfer, from: place, &log, into: &effects)
                 askAnew(SliceName(pool: recall.pool, slice: slice), &log, into: &effects)
                 messenger.sendReturn(transfer, pools, log, into: &effects)
             }
@@ -347,6 +338,28 @@ extension PoolMachine {
                 Sweep(
                     pool: recall.pool, part: recall.part, round: recall.round, slices: answers)),
             pools, log, into: &effects)
+    }
+
+    /// The return of all that a slice holds; nil if it holds nothing, or its last return is in flight.
+    func partialReturn(of place: SlicePlace) -> UnitTransfer? {
+        place.isStock
+            ? books[place.local].returning(slot: place.slot) : slices[place.slot].partialReturn
+    }
+
+    /// Journals and applies a return, which the caller sends.
+    mutating func giveBack(
+        _ transfer: UnitTransfer, from place: SlicePlace, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let entry = Entry.sliceReturned(transfer)
+        let header = log.append(entry, to: log.shards[place.local].id, into: &effects)
+        if place.isStock {
+            let applied = books[place.local].apply(entry, header)
+            precondition(applied)
+        } else {
+            slices[place.slot].giveBack(transfer, header)
+        }
+        log.counters.returns &+= 1
     }
 
     private mutating func isQuiet(

@@ -50,7 +50,7 @@ extension Treasuries {
             list[treasury].acknowledgeReturn(number)
             messenger.unconfirmed.isStale = true
         case .recallBranch(let recall, _, let wanted):
-            if isLeased {
+            if isLeased, !list[treasury].keepsUnitsForDraws {
                 recalled(recall, wanted: wanted, treasury, pools, &messenger, &log, into: &effects)
             }
         case .inquire(_, _, let inquiry):
@@ -65,7 +65,7 @@ extension Treasuries {
         case .recall, .resolve, .askWinners, .winners, .renew, .opened, .controlled,
             .allotmentTaken,
             .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut, .outbox,
-            .retirement:
+            .retirement, .drawPoll, .drawTally:
             preconditionFailure("not a frame for a branch")
         }
         tendBranch(treasury, pools, &messenger, &log, into: &effects)

@@ -37,7 +37,7 @@ extension Treasury {
     /// - Returns: true if the asker's region is running low. The treasury's own region is reported
     ///   only once until it receives more units.
     public mutating func noteRunningLow(_ asked: UnitsAsked) -> Bool {
-        guard definition.hasBranches, !control.closing else { return false }
+        guard definition.hasBranches, !control.closing, draws.isEmpty else { return false }
         // If the allotment numbers differ, an allotment is already in flight.
         if Holder.isBranch(asked.slice) {
             return asked.wanted == 0 && self[asked.slice].allotmentNumber == asked.after

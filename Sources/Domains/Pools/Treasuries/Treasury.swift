@@ -34,6 +34,8 @@ public struct Treasury: Sendable {
 
     /// The units that the withdrawal in progress still lacks; 0 if there is none. Not journaled.
     var unitsToWithdraw: Int64 = 0
+    /// By part; empty unless the pool has a draw that keeps every entry.
+    var draws: [PartDraw] = []
     private let map: SliceMap
     // These counts avoid a scan of thousands of slices for every message.
     private var unsettled: Int
@@ -134,6 +136,7 @@ public struct Treasury: Sendable {
         }
         holders = parts.flatMap(\.holders).sorted()
         unsettled = holders.count
+        if definition.keepsEveryEntry { draws = parts.map { _ in PartDraw() } }
     }
 
     /// - Precondition: `has(holder)`.
@@ -417,9 +420,11 @@ public struct Treasury: Sendable {
         guard !control.closing else { return [] }
         let firstShares = map.shares(of: definition.units)
         return parts.enumerated().flatMap { number, part -> [UnitTransfer] in
+            // These units follow the entrants, once a round is sealed.
+            if definition.keepsEveryEntry, links.count > 1, part.branch == nil { return [] }
             let units = part.unallotted.count
             let isHere = definition.sliceRegions.isEmpty || number == ownPart
-            // Each slice of a draw needs its whole share before the first round.
+            // Each slice of a bounded draw needs its whole share before the first round.
             let keeps = isHere && definition.draw == nil
             let kept = keeps ? Self.kept(units, slices: part.holders.count) : 0
             // If a branch's share was empty, its first credit is not its initial share. Those units

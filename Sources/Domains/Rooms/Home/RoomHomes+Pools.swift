@@ -4,7 +4,9 @@ import RoomTypes
 /// What a pool's INFO says, as far as rooms care.
 public enum PoolReport: Sendable {
     /// A paused pool has no state: viewers keep the one that they were told last.
-    case found(PoolAnnouncement.State?, opensAtMs: UnixMs, PoolAnnouncement.Terms = .init())
+    case found(
+        PoolAnnouncement.State?, opensAtMs: UnixMs, PoolAnnouncement.Terms = .init(),
+        round: PoolAnnouncement.Round? = nil)
     case failed(ErrorCode, String)
 
     /// Reads the reply to `RAIN.INFO` or `STOCK.INFO`.
@@ -39,7 +41,11 @@ public enum PoolReport: Sendable {
         terms.rounds = number("rounds")
         // Viewers count a draw's rounds from its opening. No round begins before the pool exists.
         let opensAtMs = max(number("opens"), terms.rounds > 0 ? number("created") : 0)
-        self = .found(state, opensAtMs: opensAtMs, terms)
+        // During a pause the time of the draw keeps moving, so viewers are told none.
+        let round = PoolAnnouncement.Round(
+            number: number("round"), drawsAtMs: state == nil ? 0 : number("draws_at"),
+            isPaused: state == nil)
+        self = .found(state, opensAtMs: opensAtMs, terms, round: round.number > 0 ? round : nil)
     }
 }
 
@@ -116,24 +122,25 @@ extension RoomHomes {
             switch report {
             case .failed(let code, let text):
                 context.reply(.failure(code == .unknown ? .tryAgain : code, text), to: caller)
-            case .found(let state, let opensAtMs, let terms):
+            case .found(let state, let opensAtMs, let terms, let round):
                 var first = PoolAnnouncement(
                     pool: pool, state: state ?? .early, opensAtMs: opensAtMs, terms: terms)
                 if !pool.isViewers { first.terms.fen = 0 }
+                if context.speaksSealedDraws { first.round = round }
                 request(.attach(caller, first), room, &context)
             }
         }
         watch.rooms.removeAll { !update($0, pool, report, &context) }
         guard !watch.rooms.isEmpty else { return watches.remove(at: index) }
         watches[index] = PoolWatch(rooms: watch.rooms)
-        if case .found(.soldout, _, _) = report {
+        if case .found(.soldout, _, _, _) = report {
             watches[index].isSpent = pool.isViewers
         }
         let isWatched = watch.rooms.contains { id in
             rooms.slot(of: id).map { rooms[$0].hasMembers } ?? false
         }
         var delayMs = isWatched ? RoomTimes.poolPollMs : RoomTimes.idlePoolPollMs
-        if case .found(.early, let opensAtMs, _) = report {
+        if case .found(.early, let opensAtMs, _, _) = report {
             // The pool's clock may be a little behind this node's.
             delayMs = min(delayMs, max(opensAtMs - context.wallMs, 10))
         }
@@ -151,9 +158,10 @@ extension RoomHomes {
         else { return false }
         var latest = told
         switch report {
-        case .found(let state, let opensAtMs, _):
+        case .found(let state, let opensAtMs, _, let round):
             latest.state = state ?? told.state
             latest.opensAtMs = opensAtMs
+            if context.speaksSealedDraws { latest.round = round }
         case .failed(let code, _): if code == .noRain || code == .noStock { latest.state = .closed }
         }
         if latest != told { request(.announce(latest), room, &context) }

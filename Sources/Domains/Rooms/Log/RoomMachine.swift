@@ -407,14 +407,17 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 private struct RoomFormats {
     private var liveShop = 0
     private var shields = 0
+    private var rounds = 0
 
     var snapshotVersion: UInt32? {
-        shields > 0 ? SnapshotVersion.shields : liveShop > 0 ? SnapshotVersion.liveShop : nil
+        if rounds > 0 { return SnapshotVersion.sealedDraws }
+        return shields > 0 ? SnapshotVersion.shields : liveShop > 0 ? SnapshotVersion.liveShop : nil
     }
 
     mutating func add(_ count: Int, like room: RoomState) {
         if room.needsLiveShop { liveShop += count }
         if room.needsShields { shields += count }
+        if room.pools.contains(where: { $0.round != nil }) { rounds += count }
     }
 }
 

@@ -74,25 +74,36 @@ extension Broadcast {
 }
 
 extension PoolAnnouncement {
-    var encodedBytes: Int { (terms.isEmpty ? 19 : 43) + pool.id.utf8.count }
+    var encodedBytes: Int {
+        (terms.isEmpty ? 19 : 43) + (round == nil ? 0 : 17) + pool.id.utf8.count
+    }
 
     func write(to fields: inout FieldWriter) {
         fields.put(flag: pool.family == .rain)
         fields.put(blob: Array(pool.id.utf8))
-        fields.put(Int64(state.rawValue | (terms.isEmpty ? 0 : Self.termsFlag)))
+        fields.put(Int64(encodedState))
         fields.put(opensAtMs)
-        guard !terms.isEmpty else { return }
-        for number in [terms.fen, terms.drawSeconds, terms.rounds] { fields.put(number) }
+        if !terms.isEmpty {
+            for number in [terms.fen, terms.drawSeconds, terms.rounds] { fields.put(number) }
+        }
+        guard let round else { return }
+        fields.put(round.number)
+        fields.put(round.drawsAtMs)
+        fields.put(flag: round.isPaused)
     }
 
     init?(reading reader: inout FieldReader) {
         let pool = PoolName(reader.flag() ? .rain : .stock, reader.string())
         let flagged = UInt8(reader.integer(in: 0...255))
-        guard let state = State(rawValue: flagged & ~Self.termsFlag) else { return nil }
+        guard let state = Self.state(encoded: flagged) else { return nil }
         self.init(pool: pool, state: state, opensAtMs: reader.integer(in: .min ... .max))
-        guard flagged & Self.termsFlag != 0 else { return }
-        (terms.fen, terms.drawSeconds) = (reader.integer(), reader.integer())
-        terms.rounds = reader.integer()
+        if flagged & Self.termsFlag != 0 {
+            (terms.fen, terms.drawSeconds) = (reader.integer(), reader.integer())
+            terms.rounds = reader.integer()
+        }
+        guard flagged & Self.roundFlag != 0 else { return }
+        round = Round(
+            number: reader.integer(), drawsAtMs: reader.integer(), isPaused: reader.flag())
     }
 }
 

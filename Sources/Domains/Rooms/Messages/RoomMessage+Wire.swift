@@ -193,17 +193,21 @@ extension LaneItem: WireValue {
 extension PoolAnnouncement: WireValue {
     init(from reader: inout WireReader) throws {
         let (pool, flagged) = try (PoolName(from: &reader), UInt8(from: &reader))
-        let state = try reader.required(State(rawValue: flagged & ~Self.termsFlag))
+        let state = try reader.required(Self.state(encoded: flagged))
         try self.init(pool: pool, state: state, opensAtMs: reader.get())
-        guard flagged & Self.termsFlag != 0 else { return }
-        (terms.fen, terms.drawSeconds, terms.rounds) = try (
-            reader.get(), reader.get(), reader.get()
-        )
+        if flagged & Self.termsFlag != 0 {
+            (terms.fen, terms.drawSeconds, terms.rounds) = try (
+                reader.get(), reader.get(), reader.get()
+            )
+        }
+        guard flagged & Self.roundFlag != 0 else { return }
+        round = try Round(number: reader.get(), drawsAtMs: reader.get(), isPaused: reader.get())
     }
 
     func write(to sink: inout ByteSink) {
-        sink.put(pool, state.rawValue | (terms.isEmpty ? 0 : Self.termsFlag), opensAtMs)
+        sink.put(pool, encodedState, opensAtMs)
         if !terms.isEmpty { sink.put(terms.fen, terms.drawSeconds, terms.rounds) }
+        if let round { sink.put(round.number, round.drawsAtMs, round.isPaused) }
     }
 }
 

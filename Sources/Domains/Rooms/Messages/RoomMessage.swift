@@ -179,6 +179,17 @@ public struct PoolAnnouncement: Hashable, Sendable {
         var isEmpty: Bool { self == Terms() }
     }
 
+    /// The current round of a draw. It needs `ProtocolVersion.sealedDraws`.
+    public struct Round: Hashable, Sendable {
+        /// Counts from 1.
+        var number: Int64
+        /// 0 while the round takes no entries.
+        var drawsAtMs: UnixMs
+        var isPaused: Bool
+    }
+
+    /// Set in the encoded state if a round comes last.
+    static let roundFlag: UInt8 = 0x40
     /// Set in the encoded state if terms follow.
     static let termsFlag: UInt8 = 0x80
 
@@ -186,6 +197,15 @@ public struct PoolAnnouncement: Hashable, Sendable {
     public var state: State
     public var opensAtMs: UnixMs
     public var terms = Terms()
+    public var round: Round?
+
+    var encodedState: UInt8 {
+        state.rawValue | (terms.isEmpty ? 0 : Self.termsFlag) | (round == nil ? 0 : Self.roundFlag)
+    }
+
+    static func state(encoded: UInt8) -> State? {
+        State(rawValue: encoded & ~(termsFlag | roundFlag))
+    }
 
     /// A detached pool is announced as closed, so that every app stops showing it.
     func json(nowMs: UnixMs, isDetached: Bool = false) -> [UInt8] {
@@ -198,6 +218,11 @@ public struct PoolAnnouncement: Hashable, Sendable {
             if terms.rounds > 0 {
                 $0.add("draw", terms.drawSeconds)
                 $0.add("rounds", terms.rounds)
+            }
+            if let round {
+                $0.add("round", round.number)
+                if round.drawsAtMs != 0 { $0.add("drawsAt", round.drawsAtMs) }
+                if round.isPaused { $0.add("paused", flag: true) }
             }
             $0.add("now", nowMs)
         }

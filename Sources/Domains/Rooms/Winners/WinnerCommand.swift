@@ -30,6 +30,7 @@ public enum WinnerCommand: UInt8, CaseIterable, Sendable {
                     help: "Lists a rain's largest wins, from the store.",
                     replyHelp:
                         "An array of maps: `user`, `amount`, `packet`, `at`, and `info` as JSON text or null."
+                        + " A named prize adds `prize`."
                 )
             case .name:
                 CommandSpec(

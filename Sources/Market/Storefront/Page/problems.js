@@ -125,6 +125,7 @@ const PROBLEMS = {
   // Shows
   "not-host": "通过主播认证后才能开播",
   "not-live": "直播还没开始或已经结束",
+  "round-not-open": "本轮还没开始、已暂停或已经截止",
   "already-live": "你还有一场直播没有结束",
 };
 

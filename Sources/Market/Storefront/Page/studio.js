@@ -11,6 +11,7 @@ import { photo } from "./photos.js";
 import { variantLots, variantSaleFields } from "./sales.js";
 import { showStage } from "./show.js";
 import { showBadge } from "./shows.js";
+import { drawsPanel } from "./studio-draws.js";
 import { streamPanel } from "./studio-stream.js";
 
 const POLL_MS = 3000;
@@ -154,6 +155,7 @@ export async function studio(id, _, signal) {
   const [sales, drawSales] = saleList(show, update);
   let version = 0;
   let shownOrders;
+  let knownSales = [];
 
   async function update() {
     const own = ++version;
@@ -163,6 +165,7 @@ export async function studio(id, _, signal) {
     const rows = await Promise.all(items.map(orderRow));
     if (own !== version) return;
     const sum = (name) => all.reduce((total, sale) => total + (sale[name] ?? 0), 0);
+    knownSales = all;
     drawSales(all);
     fill(figures, facts([
       [t("Sales", "本场成交额"), yuan(sum("revenue"))], [t("Units paid", "已付款件数"), sum("paid")], [t("Units unpaid", "待付款件数"), sum("reserved")],
@@ -181,6 +184,7 @@ export async function studio(id, _, signal) {
     h("div.spread", h("h1", show.title), showBadge(show)),
     h("div.studio",
       h("div.stack", panel(t("This show", "直播数据"), h("div.stack", figures, controls(show))), stream,
+        show.state === "live" && drawsPanel(show, room.stage, () => knownSales),
         panel(t("Products", "直播商品"), h("div.stack", sales, adding)),
         show.state === "live" && panel(t("Red packets", "红包雨"), rain(show, update))),
       isOpen && h("div.stack.monitor", room.frame, h("small", t("Tap a name in the chat to pin, delete, mute or ban.", "点击评论里的昵称，可以置顶、删除、禁言或移出。"))),

@@ -33,6 +33,14 @@ struct AdminSpending {
         try caller.requireSpending(from: funder)
     }
 
+    /// Moving the end of a draw's round needs the same rights as altering its pool.
+    func checkChange(_ spec: CommandSpec, _ given: CommandArguments) async throws {
+        guard ["rain", "stock"].contains(spec.group), !spec.isReadOnly else { return }
+        var altered = PoolArguments()
+        altered.pool = given.name("id")
+        try await check(spec.group == "rain" ? .rainAlter : .stockAlter, altered)
+    }
+
     /// Earlier releases had one list for spending and refunding, so it may name the buyers' money.
     func checkFunding(from wallet: String) throws {
         try caller.requireSpending(from: wallet)

@@ -35,7 +35,9 @@ extension ServerLoop {
             case .rainEntries, .stockEntries:
                 let entries = EntriesQuery(
                     given, command.inListener == .rainEntries ? .rain : .stock)
-                read(entries.query, reply: { .body(entries.reply($0)) }, then: then)
+                read(
+                    seen: [], { store in try entries.rows { try store.rows($0) } },
+                    reply: { .body(entries.reply($0)) }, then: then)
             case .giftSend where isBanned(given["user"]):
                 then(.error(.noPermission, TokenFailure.banned.rawValue))
             case .cashier:

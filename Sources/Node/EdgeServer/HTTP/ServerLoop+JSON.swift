@@ -82,6 +82,8 @@ extension ServerLoop {
         } else if reply.outcome == .entered {
             body.append(",\"drawsAt\":")
             body.append(decimal: reply.timeMs)
+        } else if reply.outcome == .soldOut, reply.shape == .reserve, reply.timeMs != 0 {
+            body.append(",\"waiting\":true")
         }
         writeNow(isReplay: false)
     }

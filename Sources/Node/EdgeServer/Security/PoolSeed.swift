@@ -1,4 +1,5 @@
 import COpenSSL
+import EdgeMachine
 public import EdgeTypes
 public import EdgeWire
 
@@ -14,6 +15,10 @@ public enum PoolSeed {
         of draft: PoolDraft, profile: NodeProfile
     ) -> Result<PoolDefinition, Refusal> {
         if let text = draft.refusal { return .failure(Refusal(text: text)) }
+        let foreseeable = "a draw with SEED lets its creator choose the winners; leave SEED out"
+        if draft.draw != nil, draft.seed != nil, profile.seededDraws.rejects(foreseeable) {
+            return .failure(Refusal(text: foreseeable))
+        }
         var durability = draft.durability ?? profile.durability
         // The node may run without a journal; what is sold is never held in memory alone.
         if draft.kind == .stock, durability == .memory { durability = .journal }

@@ -66,7 +66,8 @@ final class PrizeAnnouncer {
         for room in rain.rooms where rain.announced.insert(room.requestKey(request)).inserted {
             let call = RoomCall.win(
                 room, request: request, rain: name.description, user: user,
-                info: Array((win.info ?? "").utf8), fen: win.fen, packet: win.packet)
+                info: Array((win.info ?? "").utf8), fen: win.fen, packet: win.packet,
+                prize: win.prize)
             loop.eventLoop.makeFutureWithTask { [loop] in await loop.ask(call) }.assumeIsolated()
                 .whenSuccess {
                     guard case .error = $0 else { return }

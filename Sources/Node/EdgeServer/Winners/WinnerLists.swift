@@ -122,6 +122,7 @@ final class WinnerLists {
         }
         let query: ArchiveReader.Query = { [scan = list.scan] in
             var scan = scan
+            scan.hasNamedPrizes = totals.tiers?.contains("=") ?? false
             try scan.advance(createdMs: totals.createdMs, in: $0)
             return .winners(scan)
         }
@@ -129,11 +130,12 @@ final class WinnerLists {
     }
 
     private static func value(of win: WinnerScan.Win) -> Value {
-        .map([
+        let fields: [Value.Field] = [
             .init("user", .text(win.user)), .init("amount", .integer(win.fen)),
             .init("packet", .integer(win.packet)),
             .init("at", .integer(win.timeMs)), .init("info", win.info.map(Value.text) ?? .null),
-        ])
+        ]
+        return .map(fields + (win.prize.map { [.init("prize", .text($0))] } ?? []))
     }
 
     /// Writes the result of a viewer's `rain.top`, in which `info` is JSON and not a string.
@@ -141,9 +143,9 @@ final class WinnerLists {
         sink.append("{\"top\":[")
         for case (let index, .map(let fields)) in wins.enumerated() {
             sink.append(index == 0 ? "{" : ",{")
-            JSONWriter.append(fields: fields.dropLast(), to: &sink)
+            JSONWriter.append(fields: fields.filter { $0.key != "info" }, to: &sink)
             sink.append(",\"info\":")
-            if case .text(let json)? = fields.last?.value {
+            if case .text(let json)? = fields.first(where: { $0.key == "info" })?.value {
                 sink.append(text: json)
             } else {
                 sink.append("null")

@@ -56,6 +56,8 @@ public struct NodeOptions: Sendable {
     public var isStrict: Bool { wallets.strictRules.isOn }
     /// Rejects a cron expression whose weekdays other schedulers count differently.
     public var isCronStrict = false
+    /// Rejects a draw whose creator gives its seed.
+    public var rejectsSeededDraws = false
     public var adminToken: String?
     public var adminReadToken: String?
     /// Allows nothing but erasing a user.

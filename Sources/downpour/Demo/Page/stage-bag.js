@@ -1,6 +1,6 @@
 // Lucky bags: rains with one draw. A viewer enters with one tap, and speed does not matter.
 
-import { enter, fateOf, lastDrawAt, roundOf, shouldEnterAgain, winOf } from "./stage-draws.js";
+import { enter, fateOf, isOver, roundOf, scheduleOf, winOf } from "./stage-draws.js";
 import { t } from "./text.js";
 import { button, make, minutes, picture, prizeOf, rankingRow, setText } from "./ui.js";
 
@@ -14,7 +14,7 @@ export const isLuckyBag = ({ rounds }) => rounds === 1;
 
 // `showOutcome(result)` tells the viewer the reply to a grab.
 export function addLuckyBags(stage, showOutcome) {
-  const bags = new Map(); // The latest announcement of each bag, plus `isCancelled`.
+  const bags = new Map(); // The latest announcement of each bag, plus `isCancelled` and `overAt`.
   const [label, clock] = [make("span", {}), make("b", { id: "bag-clock", role: "timer" })];
   const status = make("p", { id: "bag-status", role: "status" });
   const join = button({ id: "bag-enter" });
@@ -26,8 +26,10 @@ export function addLuckyBags(stage, showOutcome) {
   let isBusy = false;
 
   function update(event) {
-    const isCancelled = bags.get(event.id)?.isCancelled ?? (event.state === "closed" ? stage.now() < lastDrawAt(event) - 1000 : undefined);
-    bags.set(event.id, Object.assign(bags.get(event.id) ?? {}, event, { isCancelled }));
+    const known = bags.get(event.id);
+    const wasEarly = known && (known.paused || stage.now() < scheduleOf(stage, known).drawsAt - 1000);
+    const isCancelled = known?.isCancelled ?? (event.state === "closed" ? Boolean(wasEarly) : undefined);
+    bags.set(event.id, Object.assign(known ?? {}, { drawsAt: undefined, paused: false }, event, { isCancelled }));
   }
   stage.on("rain", (event) => {
     if (!isLuckyBag(event)) return;
@@ -35,26 +37,37 @@ export function addLuckyBags(stage, showOutcome) {
     update(event);
   });
   stage.on(":state", ({ pools }) => {
-    for (const known of bags.values()) if (!pools.some(({ id }) => id === known.id)) update({ ...known, state: "closed" });
+    for (const known of bags.values()) if (!pools.some(({ id }) => id === known.id)) update({ id: known.id, state: "closed" });
   });
 
   // The bag with the next draw, or else the one that was drawn last.
   function choose() {
-    for (const [id, one] of bags) if (one.isCancelled || stage.now() > lastDrawAt(one) + SHOWN_MS) bags.delete(id);
-    const sorted = [...bags.values()].sort((a, b) => lastDrawAt(a) - lastDrawAt(b));
-    return sorted.find((one) => lastDrawAt(one) > stage.now()) ?? sorted.at(-1);
+    for (const [id, one] of bags) {
+      one.overAt = isOver(stage, one) ? one.overAt ?? stage.now() : undefined;
+      if (one.isCancelled || (stage.now() > one.overAt + SHOWN_MS && fateOf(stage, id) !== "waiting")) bags.delete(id);
+    }
+    const endOf = (one) => one.overAt ?? scheduleOf(stage, one).drawsAt ?? Number.MAX_SAFE_INTEGER;
+    const sorted = [...bags.values()].sort((a, b) => endOf(a) - endOf(b));
+    return sorted.find((one) => !one.overAt) ?? sorted.pop();
   }
 
-  const isDrawn = () => !bag.isCancelled && stage.now() >= lastDrawAt(bag);
+  const isDrawn = () => !bag.isCancelled && isOver(stage, bag);
+
+  /** @returns {string} */
+  function timeLeft() {
+    if (bag.isCancelled) return "";
+    if (bag.paused) return t("Paused", "已暂停");
+    if (!isDrawn()) return minutes((scheduleOf(stage, bag).drawsAt ?? bag.opensAt) - stage.now());
+    return fateOf(stage, bag.id) === "waiting" ? t("Drawing…", "开奖中…") : t("Drawn", "已开奖");
+  }
 
   function describe() {
-    if (bag.isCancelled) return t("The host has called this bag off", "福袋已取消");
+    if (bag.isCancelled && !winOf(stage, bag.id)) return t("The host has called this bag off", "福袋已取消");
     if (stage.now() < bag.opensAt) return t("Entries open soon", "即将开放参与");
     switch (fateOf(stage, bag.id)) {
       case "won": return t(`You won ${prizeOf(winOf(stage, bag.id))}`, `恭喜，抽中 ${prizeOf(winOf(stage, bag.id))}`);
       case "lost": return t("No luck this time", "很遗憾，这次没抽中");
-      case "drawing": return t("Drawing…", "正在开奖…");
-      case "waiting": return t("You are in. Good luck!", "已参与，等待开奖");
+      case "waiting": return isDrawn() ? t("Drawing…", "正在开奖…") : t("You are in. Good luck!", "已参与，等待开奖");
       default: return isDrawn() ? t("You did not enter this one", "你没有参与这个福袋") : t("Every entry has the same chance, early or late", "不拼手速，开奖前参与机会均等");
     }
   }
@@ -65,8 +78,7 @@ export function addLuckyBags(stage, showOutcome) {
     bag = next;
     badge.hidden = !bag;
     if (!bag) return;
-    if (shouldEnterAgain(stage, bag)) join.onclick();
-    const time = bag.isCancelled ? "" : isDrawn() ? t("Drawn", "已开奖") : minutes(lastDrawAt(bag) - stage.now());
+    const time = timeLeft();
     const round = roundOf(stage, bag);
     setText(label, t(`Lucky bag ${time}`, `福袋 ${time}`));
     setText(clock, time);

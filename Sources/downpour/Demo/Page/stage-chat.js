@@ -1,7 +1,7 @@
 // The room's chat, its pinned message, and moderation.
 
 import { t, time } from "./text.js";
-import { button, make, money, nameOf, picture } from "./ui.js";
+import { button, make, nameOf, picture, prizeOf } from "./ui.js";
 
 const CHAT_LINES = 60;
 const RECENT_CHAT = 30;
@@ -60,7 +60,7 @@ function addLines(stage, openUser) {
   stage.on("chat", onChat);
   stage.on(":note", (text) => addLine("note", text));
   stage.on(":announcement", (text) => addLine("host", text, { role: "host" }));
-  stage.on("win", (win) => addLine("note", t(`won ${money(win.amount)}!`, `抢到 ${money(win.amount)} 大红包！`), win));
+  stage.on("win", (win) => addLine("note", t(`won ${prizeOf(win)}!`, `抢到 ${prizeOf(win)}${win.prize ? "" : " 大红包"}！`), win));
   stage.on("enter", (event) => {
     chat.querySelector(".entry")?.remove();
     addLine("note entry", t("entered", "来了"), event);

@@ -1,7 +1,7 @@
 // Rains of red packets, at once or in waves, the packets that viewers send, and their winners.
 
 import { addLuckyBags, isLuckyBag } from "./stage-bag.js";
-import { enter, keepWin, roundOf } from "./stage-draws.js";
+import { enter, followDraws, roundOf } from "./stage-draws.js";
 import { t } from "./text.js";
 import { button, make, money, picture, prizeOf, rankingRow, spawn } from "./ui.js";
 
@@ -9,7 +9,7 @@ const FALLING_PACKETS = 24;
 const WINNER_ROWS = 10;
 const WINNERS_MS = 2000;
 const OUTCOMES = {
-  limit: t("You have had your share", "你已经抢过啦"), early: t("Not yet", "还没开始"),
+  limit: t("You have had your share", "你已经抢过啦"), early: t("Not yet", "还没开始"), paused: t("Paused", "已暂停"),
   entered: t("You are in this wave's draw", "已参与本波抽奖"), denied: t("This one is not open to you", "你不符合领取条件"),
 };
 
@@ -20,9 +20,9 @@ export function addRains(stage) {
   addViewersPackets(stage);
   addLuckyBags(stage, (result) => showOutcome(stage, result));
   addWinners(stage);
-  stage.on(":won", (win) => {
+  followDraws(stage, "rain");
+  stage.on(":drawn", (win) => {
     if (!win.rain) return;
-    keepWin(stage, win);
     stage.emit(":credited");
     showOutcome(stage, { ...win, outcome: "granted" });
   });
@@ -61,14 +61,14 @@ function addFallingRain(stage) {
   stage.on("rain", (event) => {
     if (isViewersPacket(event) || isLuckyBag(event)) return;
     stage.setClock(event.now);
-    if (event.id === rain?.id) Object.assign(rain, event);
+    if (event.id === rain?.id) Object.assign(rain, { drawsAt: undefined, paused: false }, event);
     else if (!rain || event.opensAt >= rain.opensAt) rain = { ...event, won: new Map(), isDone: false };
   });
   stage.on(":state", ({ pools }) => {
     if (rain && !pools.some(({ id }) => id === rain.id)) rain.state = "closed";
   });
 
-  stage.on(":won", (win) => rain && win.rain === rain.id && rain.won.set(win.packet, win.amount));
+  stage.on(":drawn", (win) => rain && win.rain === rain.id && rain.won.set(win.packet, win.amount));
 
   async function catchPacket(from) {
     const { outcome, amount, packet } = await grab(stage, from);
@@ -78,7 +78,7 @@ function addFallingRain(stage) {
 
   stage.every(300, () => {
     if (!rain) return;
-    const isOn = rain.state === "open" && !rain.isDone;
+    const isOn = rain.state === "open" && !rain.paused && !rain.isDone;
     const wave = isOn && roundOf(stage, rain);
     // One entry in a wave is all that counts, so the packets stop until the next.
     const isFalling = isOn && !wave?.hasEntered;

@@ -1,6 +1,6 @@
 // The products that are on sale in the room: one on a card, and all of them on a sheet.
 
-import { enter, fateOf, keepWin, roundOf } from "./stage-draws.js";
+import { enter, fateOf, followDraws, roundOf } from "./stage-draws.js";
 import { t, yuan } from "./text.js";
 import { button, make, minutes, picture, setText } from "./ui.js";
 
@@ -70,9 +70,9 @@ export function addSales(stage, shop) {
     draw();
   });
   stage.on(":state", () => pools.clear());
-  stage.on(":won", (win) => {
+  followDraws(stage, "stock");
+  stage.on(":drawn", (win) => {
     if (!win.sku || win.expiresAt <= stage.now()) return;
-    keepWin(stage, win);
     stage.toast(t("You were drawn. Pay in time to keep it!", "恭喜中签，请及时付款"));
     shop.onReserved(rows.find(({ product }) => skusOf(product).includes(win.sku))?.product ?? { sku: win.sku }, win);
   });
@@ -93,7 +93,7 @@ function leadingSKU(stage, pools, product) {
   const skus = skusOf(product);
   const withFate = (fates) => skus.find((sku) => fates.includes(fateOf(stage, sku)));
   const inState = (states) => skus.find((sku) => states.includes(pools.get(sku)?.state));
-  return withFate(["waiting", "drawing"]) ?? inState(["open", "early"]) ?? withFate(["lost"]) ?? inState(["soldout"]) ?? skus[0];
+  return withFate(["waiting"]) ?? inState(["open", "early"]) ?? withFate(["listed", "lost"]) ?? inState(["soldout"]) ?? skus[0];
 }
 
 function row(stage, shop, pools, product, properties, termsProperties = {}) {
@@ -133,14 +133,15 @@ function row(stage, shop, pools, product, properties, termsProperties = {}) {
   // The button's label, and whether it can be pressed.
   function offer(held, sku) {
     if (held) return held.isPaid ? [t("Paid", "已付款")] : [t("Pay", "去付款"), true];
-    const { state, opensAt } = stage.room ? pools.get(sku) ?? {} : { state: "open" };
+    const { state, opensAt, paused } = stage.room ? pools.get(sku) ?? {} : { state: "open" };
     const waitMs = opensAt - stage.now();
     // A viewer can choose a size during the countdown.
     if (state === "early" && waitMs > 0) return [t(`In ${minutes(waitMs)}`, `${minutes(waitMs)} 开抢`), product.hasChoices];
     const round = roundOf(stage, pools.get(sku));
     if (round) return round.hasEntered ? [t("Entered", "已报名")] : [t("Enter", "报名抽签"), true];
-    if (state === "open" && fateOf(stage, sku) === "waiting") return [t("Entered", "已报名")];
-    if (fateOf(stage, sku) === "drawing") return [t("Drawing…", "抽签中…")];
+    if (paused) return [t("Paused", "已暂停")];
+    if (state && state !== "closed" && fateOf(stage, sku) === "listed") return [t("Waiting list", "候补中")];
+    if (state && fateOf(stage, sku) === "waiting") return [t("Drawing…", "抽签中…")];
     if (state === "early" || state === "open") return [t("Reserve", "马上抢"), true];
     return [{ soldout: t("Sold out", "已抢光"), closed: t("Ended", "已结束") }[state] ?? t("Soon", "即将开抢")];
   }
@@ -148,10 +149,11 @@ function row(stage, shop, pools, product, properties, termsProperties = {}) {
   // How the product's draw stands; undefined if there is nothing to say.
   function drawNote(sku) {
     const pool = pools.get(sku);
-    const [round, hasLost] = [roundOf(stage, pool), fateOf(stage, sku) === "lost"];
+    const [round, fate] = [roundOf(stage, pool), fateOf(stage, sku)];
     const time = round && minutes(round.leftMs);
-    if (round) return hasLost ? t(`Not drawn. Next draw in ${time}`, `未中签，${time} 后再抽`) : t(`Draw in ${time}`, `${time} 后抽签`);
-    if (hasLost) return t("You were not drawn", "很遗憾，未中签");
+    if (round) return t(`Draw in ${time}`, `${time} 后抽签`);
+    if (fate === "listed") return t("Not drawn. You may still get one if a winner does not pay", "暂未中签，有人放弃时按顺序递补");
+    if (fate === "lost") return t("You were not drawn", "很遗憾，未中签");
     return pool?.draw && pool.state === "early" ? t("Sold by draw", "抽签购，不拼手速") : undefined;
   }
 

@@ -1,4 +1,5 @@
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 import Pools
 
@@ -21,8 +22,10 @@ final class DrawWorkload: DomainWorkload {
     private static let regulars: UInt64 = 6
     /// How long the crowd of a pool keeps coming.
     private static let visitsMs: UInt64 = 6_500
-    /// The SKU that gets more units after its draw, which often leads to extra rounds.
+    /// The SKU that gets more units after its draw, for its waiting list.
     private static let refilled = "again"
+    /// The pools whose host pauses them and moves the ends of their rounds.
+    private static let hosted = ["late", "bag", "show"]
     private static let riskTag = "risk"
 
     private unowned let driver: DomainDriver
@@ -30,7 +33,7 @@ final class DrawWorkload: DomainWorkload {
     private var openPools = 0
     private var hasBegun = false
 
-    var isFinished: Bool { hasBegun && openPools == 0 }
+    var isFinished: Bool { hasBegun && openPools <= 0 }
 
     init(_ driver: DomainDriver) {
         self.driver = driver
@@ -62,6 +65,13 @@ final class DrawWorkload: DomainWorkload {
             Pool(family: .stock, id: "day-2", options: "UNITS 30 HOLD 1 LIMIT 9 GROUP day"),
             Pool(family: .stock, id: "size-s", options: "UNITS 2 HOLD 1 DRAW 2 GROUP dress"),
             Pool(family: .stock, id: "size-m", options: "UNITS 3 HOLD 1 GROUP dress"),
+
+            Pool(family: .rain, id: "late", options: "AMOUNT 900 COUNT 24 DRAW 1 SLICES 2"),
+            Pool(
+                family: .rain, id: "bag",
+                options: "AMOUNT 900 COUNT 7 DRAW 2 ROUNDS 2 SLICES 4 CLOSES +4s"),
+            Pool(family: .stock, id: "show", options: "UNITS 5 HOLD 1 DRAW 2 SLICES 3"),
+            Pool(family: .stock, id: "day-3", options: "UNITS 2 HOLD 1 DRAW 1 GROUP day"),
         ]
         (openPools, hasBegun) = (pools.count, true)
         oracle.expect(group: "day", wins: 3, fen: 250, unpaid: 2)
@@ -85,11 +95,10 @@ final class DrawWorkload: DomainWorkload {
             [unowned self] result in
             if let value = result?.value { return then(value) }
             if driver.world.lost.lastNs != nil { return then(.null) }
-            // An upgrade may leave a node behind for good, and then there are no draws.
-            let needed =
-                driver.world.scenario.has(.layouts)
-                ? ProtocolVersion.layouts : ProtocolVersion.draws
-            let isOld = driver.world.nodes.contains { $0.newestVersion < needed }
+            // An upgrade may leave a node behind for good, and then some pools cannot be created.
+            let isOld = driver.world.nodes.contains {
+                $0.newestVersion < ProtocolVersion.sealedDraws
+            }
             if isOld, !driver.isBusy { return openPools = 0 }
             driver.after(ms: 50 + driver.below(200)) { [unowned self] in insist(line, then: then) }
         }
@@ -109,12 +118,39 @@ final class DrawWorkload: DomainWorkload {
                     driver.call(Self.words("STOCK.REFILL \(pool.id) 2 more-\(refill)")) { _ in }
                 }
             }
+            if Self.hosted.contains(pool.id) { host(pool) }
             driver.after(ms: Self.visitsMs + 500) { [unowned self] in close(pool) }
         }
     }
 
+    /// Pauses the pool, moves the end of a round and bans some entrants, each at a random time.
+    private func host(_ pool: Pool) {
+        let (prefix, pauseMs) = (pool.prefix.lowercased(), driver.below(3_000))
+        var plan = [
+            (pauseMs, "\(pool.prefix).PAUSE \(pool.id)"),
+            (pauseMs + driver.below(2_500), "\(pool.prefix).RESUME \(pool.id)"),
+            (driver.below(3_000), "\(prefix).extend \(pool.id) longer 1"),
+            (driver.below(5_000), "\(prefix).draw \(pool.id) now"),
+        ]
+        if pool.family == .stock {
+            plan.append((driver.below(6_000), "STOCK.REFILL \(pool.id) 3 more"))
+        }
+        for _ in 0..<2 {
+            let user = Self.user(driver.below(Self.crowd))
+            oracle.banned.insert(user)
+            plan.append((driver.below(3_000), "user.ban \(user) seconds 2"))
+        }
+        for (delayMs, line) in plan {
+            driver.after(ms: delayMs) { [unowned self] in driver.call(Self.words(line)) { _ in } }
+        }
+    }
+
+    private static func user(_ number: UInt64) -> String {
+        number % 2 == 0 ? "\(7_000 + number)" : "guest-\(number)"
+    }
+
     private func take(from pool: Pool, user number: UInt64, request: String) {
-        let user = number % 2 == 0 ? "\(7_000 + number)" : "guest-\(number)"
+        let (user, sentNs) = (Self.user(number), driver.world.nowNs)
         let words =
             pool.family == .rain
             ? ["RAIN.GRAB", pool.id, user, request]
@@ -128,13 +164,33 @@ final class DrawWorkload: DomainWorkload {
             if reply[0] == .text("entered"), !isExcluded, let drawMs = reply[2].number {
                 oracle.entered(pool.family, pool.id, user: user, drawMs: drawMs)
             }
-            guard reply[0] == .text("reserved"), let order = reply[1].text else { return }
+            let hasEntered = reply[0] == .text("entered")
+            let hasLost =
+                reply[0] == .text("closed")
+                || (reply[0] == .text("soldout") && (reply[2].number ?? 0) == 0)
+            if !isExcluded, hasEntered || hasLost {
+                oracle.replied(
+                    pool.family, pool.id,
+                    .init(
+                        user: user, hasEntered: hasEntered, sentNs: sentNs,
+                        receivedNs: driver.world.nowNs))
+            }
+            // Some entrants come back for their result. The orders of the others expire unseen.
+            if hasEntered, driver.below(3) == 0 {
+                driver.after(ms: driver.below(2_000)) { [unowned self] in
+                    take(from: pool, user: number, request: request)
+                }
+            }
+            guard pool.family == .stock, [.text("reserved"), .text("repeat")].contains(reply[0]),
+                let order = reply[1].text
+            else { return }
             // Some pay in time, some late, some cancel, and some are banned.
             let lines = [
                 "ORDER.PAY \(order) pay-\(order)", "ORDER.PAY \(order) pay-\(order)",
                 "ORDER.CANCEL \(order)", "user.ban \(user) seconds 1 release yes",
             ]
             let line = lines[Int(driver.below(UInt64(lines.count)))]
+            if line == lines.last { oracle.banned.insert(user) }
             driver.after(ms: driver.below(1_800)) { [unowned self] in
                 driver.call(Self.words(line)) { _ in }
             }
@@ -148,7 +204,10 @@ final class DrawWorkload: DomainWorkload {
     private func awaitClosed(_ pool: Pool) {
         insist("\(pool.prefix).INFO \(pool.id)") { [unowned self] info in
             // A wrong clock may have made a hold very long.
-            let mayStayOpen = driver.world.lost.lastNs != nil || driver.world.trueTime != nil
+            let mayStayOpen =
+                info == .null
+                || oracle.isExcused(.of(pool.family, Text64(pool.id)), group: false, driver.world)
+                || driver.world.trueTime != nil
             if info["state"] == .text("closed") {
                 oracle.closed(pool.family, pool.id)
             } else if !mayStayOpen {

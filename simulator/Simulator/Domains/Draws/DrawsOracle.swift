@@ -8,10 +8,21 @@ import Pools
 ///
 /// It takes nothing from a slice's list of entrants. So an entry that was acknowledged and then lost,
 /// or a win that came from arriving first or asking often, shows as a better rank that did not win.
+/// `SealedDrawModel` judges the draws that keep every entry.
 final class DrawsOracle: Oracle {
     let name = DrawWorkload.name
 
+    /// A reply that says that a user has entered, or else has lost for good.
+    struct Reply {
+        let user: String
+        let hasEntered: Bool
+        let sentNs: UInt64
+        let receivedNs: UInt64
+    }
+
     private struct Pool {
+        var model: SealedDrawModel?
+        var replies: [Reply] = []
         var definition: PoolDefinition?
         var asked: Set<String> = []
         var excluded: Set<String> = []
@@ -55,7 +66,9 @@ final class DrawsOracle: Oracle {
     private var uses: [String: [String: Use]] = [:]
     private var orders: [OrderID: (pool: PoolKey, user: String)] = [:]
     /// A ban of these may have come between entry and draw.
-    private var banned: Set<String> = []
+    var banned: Set<String> = []
+    /// The orders from draws, each with whether its user has seen it.
+    private var offers: [OrderID: Bool] = [:]
 
     // MARK: What clients see
 
@@ -71,6 +84,10 @@ final class DrawsOracle: Oracle {
 
     func entered(_ family: PoolFamily, _ id: String, user: String, drawMs: UnixMs) {
         pools[.of(family, Text64(id))]?.entrants[drawMs, default: []].insert(user)
+    }
+
+    func replied(_ family: PoolFamily, _ id: String, _ reply: Reply) {
+        pools[.of(family, Text64(id))]?.replies.append(reply)
     }
 
     func closed(_ family: PoolFamily, _ id: String) {
@@ -101,6 +118,11 @@ final class DrawsOracle: Oracle {
     func committed(_ world: World, _ node: Int, _ entry: Entry) {
         guard !limits.isEmpty else { return }
         switch entry {
+        case .poolCreated(let definition, _) where definition.keepsEveryEntry:
+            pools[.of(definition.kind.family, definition.name), default: Pool()].model =
+                SealedDrawModel(definition)
+        case .poolControlled(let key, let control, _, _, _): pools[key]?.model?.control = control
+        case .sliceQuarantined(let key, let slice): pools[key]?.model?.lostSlices.insert(slice)
         case .sliceOpened(let definition, let slice, _) where definition.hasRules:
             let key = PoolKey.of(definition.kind.family, definition.name)
             pools[key, default: Pool()].definition = definition
@@ -109,14 +131,25 @@ final class DrawsOracle: Oracle {
             pools[transfer.pool]?.slices[transfer.slice]?.share = transfer.units
         case .sliceControlled(let key, let slice, let control) where control.closing:
             pools[key]?.slices[slice]?.closesMs = control.terms.closesMs
+            judge(key, world) {
+                $0.noteClosing(slice)
+                return nil
+            }
         case .claim(let claim):
             let user = claim.userText?.description ?? "\(claim.user)"
             won(world, claim.pool, claim.slice, user, claim.requestHash, fen: claim.amountFen)
         case .orderReserved(let order) where pools[order.pool] != nil:
             let user = order.userText?.description ?? "\(order.user)"
             orders[order.order] = (order.pool, user)
+            if let pool = pools[order.pool], pool.model != nil,
+                pool.slices[order.slice]?.chosen?.user == user
+            {
+                offers[order.order] = false
+            }
             won(world, order.pool, order.slice, user, order.requestHash, fen: nil)
-        case .orderCancelled(let order), .orderExpired(let order): count(order, units: -1, world)
+        case .orderCancelled(let order): count(order, units: -1, world)
+        case .orderExpired(let order):
+            count(order, units: -1, isOffer: offers[order] == false, world)
         case .orderPaid(let paid) where paid.late: count(paid.order, units: 1, world)
         case .record(let record): if let record = PoolRecord(record) { take(record, world) }
         default: break
@@ -140,12 +173,36 @@ final class DrawsOracle: Oracle {
             let user = entrant.name.description
             pools[round.pool]?.slices[round.slice]?.chosen = nil
             pools[round.pool]?.slices[round.slice]?.passed[round.number, default: []].insert(user)
+            judge(round.pool, world) {
+                $0.decide(
+                    user, hasWon: false, slice: round.slice, round: round.number, nowNs: world.nowNs
+                )
+            }
             guard let pool = pools[round.pool], let definition = pool.definition,
                 pool.held[user] ?? 0 < Int64(definition.initial.limit), !banned.contains(user),
                 !pool.wonRequests.contains(entrant.requestHash), isAllowed(user, definition)
             else { return }
-            fail(world, "\(definition.name) passes over \(user), whom no limit stops")
-        case .released(let user): banned.insert(user.description)
+            fail(
+                world, round.pool, byLimit: true,
+                "\(definition.name) passes over \(user), whom no limit stops")
+        case .offerSeen(let order): offers[order] = true
+        case .entries(let round, let pack):
+            judge(round.pool, world) {
+                $0.enter(pack.names.map(\.description), round, nowNs: world.nowNs)
+            }
+        case .sliceAdvanced(let key, let slice, let progress):
+            judge(key, world) {
+                $0.advance(slice: slice, to: progress, nowNs: world.nowNs)
+                return nil
+            }
+        case .treasuryAdvanced(let key, let seat, let part, let progress):
+            let group = pools[key]?.definition?.group?.name ?? ""
+            judge(key, world) { model in
+                model.advance(part: part, isAtHome: seat == 0, to: progress) {
+                    banned.contains($0) || uses[group]?[$0] != nil
+                        || isExcused(key, group: true, world)
+                }
+            }
         default: break
         }
     }
@@ -164,10 +221,11 @@ final class DrawsOracle: Oracle {
     ) {
         guard let pool = pools[key], let definition = pool.definition else { return }
         if !pool.asked.contains(user) || pool.excluded.contains(user) {
-            fail(world, "\(user) wins from \(definition.name), and is excluded or has never asked")
+            world.fail(
+                name, "\(user) wins from \(definition.name), and is excluded or has never asked")
         }
         if !isAllowed(user, definition) || pool.held[user] ?? 0 >= Int64(definition.initial.limit) {
-            fail(world, "\(user) wins from \(definition.name) beyond a limit")
+            fail(world, key, byLimit: true, "\(user) wins from \(definition.name) beyond a limit")
         }
         pools[key]?.held[user, default: 0] += 1
         pools[key]?.wonRequests.insert(request)
@@ -175,10 +233,14 @@ final class DrawsOracle: Oracle {
             uses[group, default: [:]][user, default: Use()].wins += 1
             uses[group]?[user]?.fen += fen ?? 0
         }
+        let round = pool.slices[slice]?.chosen.flatMap { $0.user == user ? $0.round : nil }
+        judge(key, world) {
+            $0.decide(user, hasWon: true, slice: slice, round: round, nowNs: world.nowNs)
+        }
         if let chosen = pool.slices[slice]?.chosen, chosen.user == user {
             pools[key]?.slices[slice]?.winners[chosen.round, default: []].append(user)
             pools[key]?.slices[slice]?.chosen = nil
-        } else if let rule = definition.draw, let state = pool.slices[slice],
+        } else if let rule = definition.draw, !rule.keepsEveryEntry, let state = pool.slices[slice],
             world.trueTime == nil
         {
             let last = rule.rounds + Int64(state.extraDrawMs.count) - 1
@@ -186,21 +248,25 @@ final class DrawsOracle: Oracle {
             let timeMs = pool.writtenMs[request] ?? .max
             let startMs = state.startMs ?? rule.startMs(definition.initial)
             guard timeMs < rule.lastDrawMs(startMs: startMs) else { return }
-            fail(world, "\(user) is served by \(definition.name) before its last draw")
+            fail(world, key, "\(user) is served by \(definition.name) before its last draw")
         }
     }
 
     /// An order has ended unpaid, or is paid late.
-    private func count(_ order: OrderID, units: Int64, _ world: World) {
+    private func count(_ order: OrderID, units: Int64, isOffer: Bool = false, _ world: World) {
         guard let (key, user) = orders[order] else { return }
         pools[key]?.held[user, default: 0] += units
         guard let group = pools[key]?.definition?.group?.name, var use = uses[group]?[user] else {
             return
         }
-        (use.wins, use.unpaid) = (use.wins + units, use.unpaid - units)
+        (use.wins, use.unpaid) = (
+            use.wins + units, isOffer ? use.unpaid : max(0, use.unpaid - units)
+        )
         uses[group]?[user] = use
         if use.wins > limits[group]?.wins ?? .max {
-            fail(world, "the late payment of \(order.text) takes \(user) beyond a limit")
+            fail(
+                world, key, byLimit: true,
+                "the late payment of \(order.text) takes \(user) beyond a limit")
         }
     }
 
@@ -208,7 +274,9 @@ final class DrawsOracle: Oracle {
 
     func checkWinners(_ world: World) {
         for key in pools.keys.sorted(by: { $0.rawValue < $1.rawValue }) {
-            guard let pool = pools[key], pool.isClosed, let definition = pool.definition,
+            for reply in pools[key]?.replies ?? [] { judge(key, world) { $0.check(reply) } }
+            guard let pool = pools[key], pool.isClosed, pool.model == nil,
+                let definition = pool.definition,
                 let rule = definition.draw
             else { continue }
             for number in pool.slices.keys.sorted() {
@@ -230,21 +298,22 @@ final class DrawsOracle: Oracle {
             round < rule.rounds
             ? startMs + (round + 1) * rule.roundMs : slice.extraDrawMs[Int(round - rule.rounds)]
         let winners = slice.winners[round] ?? []
+        let key = PoolKey.of(definition.kind.family, definition.name)
         let place = "round \(round) of slice \(number) of \(definition.name)"
         guard drawMs <= slice.closesMs else { return }
         let order = DrawOrder(seed: definition.seed, round: round)
         func rank(_ user: String) -> UInt64 { UserName(user).map(order.rank) ?? 0 }
         guard winners.map(rank) == Set(winners.map(rank)).sorted() else {
-            return fail(world, "the winners of \(place) are not in the order of their ranks")
+            return fail(world, key, "the winners of \(place) are not in the order of their ranks")
         }
         let due = slice.share * min(round + 1, rule.rounds) / rule.rounds
         let drawn = Int64((0...round).reduce(0) { $0 + (slice.winners[$1]?.count ?? 0) })
         if definition.kind != .stock, drawn > due {
-            fail(world, "\(drawn) packets are drawn by \(place), and its share is \(due)")
+            fail(world, key, "\(drawn) packets are drawn by \(place), and its share is \(due)")
         }
         let passed = slice.passed[round] ?? []
         let hasUnitsLeft = drawn < due && winners.count + passed.count < Self.leastKept
-        let map = SliceMap(definition, pool: .of(definition.kind.family, definition.name))
+        let map = SliceMap(definition, pool: key)
         for user in (pool.entrants[drawMs] ?? []).subtracting(winners).subtracting(passed).sorted()
         {
             let id = UserText(user).map { UserKey(definition).number(of: $0) } ?? UserID(user) ?? 0
@@ -252,15 +321,43 @@ final class DrawsOracle: Oracle {
                 continue
             }
             if slice.servedAfter.contains(round) {
-                fail(world, "\(user) has lost in \(place), and a latecomer was served")
+                fail(world, key, "\(user) has lost in \(place), and a latecomer was served")
             }
             if hasUnitsLeft || rank(user) < winners.last.map(rank) ?? 0 {
-                fail(world, "\(user) has entered \(place), and should have won")
+                fail(world, key, "\(user) has entered \(place), and should have won")
             }
         }
     }
 
-    private func fail(_ world: World, _ text: String) {
-        if world.lost.lastNs == nil { world.fail(name, text) }
+    private func judge(_ key: PoolKey, _ world: World, _ check: (inout SealedDrawModel) -> String?)
+    {
+        guard !isExcused(key, group: false, world), var model = pools[key]?.model.take() else {
+            return
+        }
+        let problem = check(&model)
+        pools[key]?.model = model
+        if let problem { world.fail(name, "\(pools[key]?.definition?.name ?? ""): \(problem)") }
+    }
+
+    /// - Parameter byLimit: true if the fault depends on the counts of the pool's group.
+    private func fail(_ world: World, _ key: PoolKey, byLimit: Bool = false, _ text: String) {
+        if !isExcused(key, group: byLimit, world) { world.fail(name, text) }
+    }
+
+    /// True if an entry of the pool was lost; with `group`, also one that its group's counts depend on.
+    func isExcused(_ key: PoolKey, group: Bool, _ world: World) -> Bool {
+        guard world.lost.lastNs != nil else { return false }
+        func isInLostRecord(_ bits: UInt64) -> Bool {
+            world.lost.lastNs(
+                of: PoolRecord.domain,
+                containing: withUnsafeBytes(of: bits.littleEndian) { Array($0) }) != nil
+        }
+        if world.lost.has(.pool(key)) || isInLostRecord(key.rawValue) { return true }
+        guard group, let link = pools[key]?.definition?.group else { return false }
+        return world.lost.lastNs(of: PoolRecord.domain, naming: link.name) != nil
+            || offers.keys.contains { isInLostRecord($0.rawValue) }
+            || pools.contains {
+                $0.value.definition?.group == link && isExcused($0.key, group: false, world)
+            }
     }
 }

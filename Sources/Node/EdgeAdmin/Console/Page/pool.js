@@ -3,6 +3,7 @@
 import { get, getIfAny } from "./api.js";
 import { histogram } from "./chart.js";
 import { bar, card, code, empty, facts, h, heading, legend, missing, note, notice, rich, tiles, userText } from "./dom.js";
+import { action } from "./forms.js";
 import * as format from "./format.js";
 import { label, t, word } from "./language.js";
 import { RAINS, isActive, pathOf, poolAction, poolActions, titlesOf } from "./pools.js";
@@ -40,11 +41,26 @@ function amountsCard(pool, amounts) {
   return card(AMOUNTS_TITLE, null, body);
 }
 
+/**
+ * @param {{group: string}} family
+ * @param {{id: string, state: string, rounds: number, round: ?number, roundState: ?string, entrants: ?number, drawsAt: ?number, salted: number}} pool
+ */
+function drawCard(family, { id, state, rounds, round, roundState, entrants, drawsAt, salted }) {
+  const verbs = roundState !== "entering" ? [] : state === "open" ? ["extend", "draw"] : ["extend"];
+  return card(t("Draw"), verbs.map((verb) => action(`${family.group}.${verb}`, { id, round })),
+    facts(
+      round && [label("round"), round > rounds ? t("Extra round {0}", round - rounds) : `${round} / ${rounds}`],
+      round && [label("roundState"), stateBadge(roundState)], entrants !== null && [label("entrants"), format.count(entrants)],
+      drawsAt && [label("drawsAt"), state === "paused" ? word(state) : format.time(drawsAt)],
+      [label("salted"), value("salted", Boolean(salted))]),
+    !salted && note(t("The creator of this draw could know its result.")));
+}
+
 function termsCard(pool, ...own) {
   return card(t("Terms"), null, facts(
     ...own, ...["from", "tiers", "require", "exclude", "room"].map((key) => pool[key] && [label(key), value(key, pool[key])]),
     pool.group && [label("rain.create group"), value("group", pool.group)],
-    pool.draw && [label("draw"), `${format.duration(pool.draw)} × ${format.count(pool.rounds)}`], pool.drawsAt && [label("drawsAt"), format.time(pool.drawsAt)],
+    pool.draw && [label("draw"), `${format.duration(pool.draw)} × ${format.count(pool.rounds)}`],
     [label("limit"), format.count(pool.limit)],
     [label("opens"), pool.opensAt ? format.time(pool.opensAt) : t("at once")], [label("closes"), pool.closesAt ? format.time(pool.closesAt) : t("never")],
     [label("created"), format.time(pool.created)], [label("durability"), word(pool.durability)], [label("slices"), format.count(pool.slices)],
@@ -100,6 +116,7 @@ export function poolPage(family, id) {
           isActive(pool) && verbs.map((verb) => poolAction(family, pool, verb, verb === "alter" && repricing)), poolActions(family, pool)),
         h("div", null, pool.quarantined > 0
           && notice("warn", t("A crash has quarantined {0} unit{s}.", pool.quarantined), " ", poolAction(family, pool, "resolve"))),
+        pool.draw && drawCard(family, pool),
         family === RAINS ? rainBody(pool, amounts) : saleBody(family, pool), results.draw(),
       ];
     },

@@ -11,13 +11,17 @@ export const plain = (key, place = key) => [label(key), (row) => row[place]];
 export const money = (key, place = key) => [t("{0} (¥)", label(key)), (row) => row[place] / 100];
 export const moment = (key, place = key) => [label(key), (row) => row[place] && format.time(row[place])];
 
+/** @param {{amount: number, prize?: string}[]} wins */
+const winColumns = (wins) => ["amount", "prize"].filter((key) => wins.some((win) => win[key]));
+
 export function winners(id) {
   const top = new Listing(at`rains/${id}/top?count=10`, "top");
   const columns = [plain("user", 0), plain("packet", 1), money("fen", 2), moment("at", 3)];
   return {
     load: () => top.load(),
     draw: () => top.card(t("Winners, the luckiest ten"),
-      exportButton(`${id}-winners`, at`rains/${id}/claims?`, "claims", columns), ["user", "amount", "at.wide"]),
+      exportButton(`${id}-winners`, at`rains/${id}/claims?`, "claims", columns),
+      ["user", ...winColumns(top.rows), "at.wide"]),
   };
 }
 

@@ -1,0 +1,184 @@
+"""What a draw stores, and what `verify` and the manual's formulas make of it."""
+
+import hashlib
+import json
+import re
+
+import pytest
+
+import wallets
+from cluster import Cluster, free_ports
+from node import ROOT, downpour, eventually
+from rooms import command, wait_for
+from servers import MariaDB, wait_for_lag
+from test_draws import cli, draw_now, entries_of
+from test_upgrade_previous import released
+
+ODD_USERS = ["a,b", "100%", "%2C", "张三", "two\nlines", "Ann", "ann ", str(2**64 - 1), str(2**64)]
+USERS = ODD_USERS + [str(number) for number in range(300)]
+
+
+def siphash(key, message):
+    def rounds(count):
+        for _ in range(count):
+            for a, b, turn, half in ((0, 1, 13, 32), (2, 3, 16, 0), (0, 3, 21, 0), (2, 1, 17, 32)):
+                v[a] = (v[a] + v[b]) % 2**64
+                v[b] = (v[b] << turn | v[b] >> 64 - turn) % 2**64 ^ v[a]
+                v[a] = (v[a] << half | v[a] >> 64 - half) % 2**64
+
+    def words(data, order="little"):
+        return [int.from_bytes(data[at:at + 8], order) for at in range(0, len(data), 8)]
+
+    v = [a ^ b for a, b in zip(words(key * 2), words(b"somepseudorandomlygeneratedbytes", "big"))]
+    for word in words(message + bytes(7 - len(message) % 8) + bytes([len(message)])):
+        v[3] ^= word
+        rounds(2)
+        v[0] ^= word
+    v[2] ^= 255
+    rounds(4)
+    return v[0] ^ v[1] ^ v[2] ^ v[3]
+
+
+@pytest.fixture(scope="module")
+def manual():
+    """The functions that the manual defines."""
+    # The example in the appendix of SipHash's paper.
+    assert siphash(bytes(range(16)), bytes(range(15))) == 0xA129CA6149BE45E5
+    names = {"siphash": siphash}
+    page = (ROOT / "Sources/Manual.docc/Verifying.md").read_text()
+    exec("\n".join(re.findall(r"(?s)```python\n(.*?)```", page)), names)
+    return names
+
+
+def grab(node, rain, users=USERS):
+    return wallets.retried(node, [["RAIN.GRAB", rain, user] for user in users])
+
+
+def reveal(node, rain):
+    command(node, "RAIN.CLOSE", rain)
+    seed = bytes.fromhex(eventually(lambda: command(node, "RAIN.INFO", rain)["seed"]))
+    assert command(node, "RAIN.INFO", rain)["commitment"] == hashlib.sha256(seed).hexdigest()
+    return seed
+
+
+def verdict(node, *words):
+    return json.loads(eventually(lambda: cli(node, *words, "--json")))
+
+
+@pytest.mark.parametrize("kind", ["equal", "spread", "luck"])
+@pytest.mark.parametrize("prizes", [[], [900, 50, 50]])
+def test_the_manual_gives_every_amount(shared, manual, kind, prizes):
+    rain = f"formula-{kind}-{len(prizes)}"
+    options = ["TIERS", "1x900,2x50", "MIN", 20, "MAX", 160] if prizes else []
+    command(shared, "RAIN.CREATE", rain, "AMOUNT", 5003, "COUNT", 37, "KIND", kind, *options)
+    won = {reply[2]: reply[1] for reply in grab(shared, rain, range(37))}
+    terms = map(command(shared, "RAIN.INFO", rain).get, ("amount", "count", "min", "max"))
+    amounts = manual["amounts"](manual[kind], reveal(shared, rain), *terms, prizes)
+    assert won == dict(enumerate(amounts))
+
+
+@pytest.mark.parametrize("seeded", [[], ["SEED", "5a" * 31 + "01"]])
+def test_the_manual_and_verify_give_every_rank(trio, room, manual, seeded):
+    node = trio[0]
+    command(node, "RAIN.CREATE", room, "AMOUNT", 900, "COUNT", 12, "DRAW", 600, *seeded)
+    assert {reply[0] for reply in grab(node, room, USERS * 2)} == {"entered"}
+    draw_now(node, "RAIN", room)
+    seed = reveal(node, room)
+    wait_for_lag(trio)
+    found = verdict(node, "rain", "verify", room, "--user", "张三")
+    assert (found["winners"], found["undrawn"], found["salted"]) == (12, 0, not seeded)
+    assert ("could know the result" in cli(node, "rain", "verify", room)) == bool(seeded)
+
+    entries = entries_of(node, "RAIN", room, count=7)
+    assert sorted(entry["user"] for entry in entries) == sorted(USERS)
+    [salt] = {bytes.fromhex(entry["salt"]) for entry in entries}
+    assert any(salt) != bool(seeded)
+    ranks = {user: manual["rank"](seed, salt, 1, user) for user in USERS}
+    slices = {}
+    for entry in sorted(entries, key=lambda entry: ranks[entry["user"]]):
+        slices.setdefault(entry["slice"], []).append(entry)
+    assert len(slices) > 1
+    for own in slices.values():
+        wins = [entry["outcome"] == "won" for entry in own]
+        assert wins == sorted(wins, reverse=True)
+        assert abs(sum(wins) - 12 * len(own) / len(USERS)) < 1
+    [shown] = found["userEntries"]
+    assert int(shown["rank"]) == ranks["张三"]
+    assert slices[shown["slice"]][shown["place"] - 1]["user"] == "张三"
+    assert "has no stored entry" in cli(node, "rain", "verify", room, "--user", "ann")
+
+
+@pytest.fixture(params=["sqlite", pytest.param("mariadb", marks=pytest.mark.long)])
+def store_settings(request, directory):
+    if request.param == "sqlite":
+        yield {}
+        return
+    server = MariaDB(directory / "maria", *free_ports(1)).start()
+    yield {"DOWNPOUR_STORE_URL": server.url}
+    server.kill()
+
+
+def test_an_export_and_an_erasure_touch_only_their_user_in_a_pack(start_node, store_settings):
+    node = start_node(env=store_settings)
+    command(node, "RAIN.CREATE", "bag", "AMOUNT", 5, "COUNT", 5, "DRAW", 600)
+    grab(node, "bag")
+    draw_now(node, "RAIN", "bag")
+    reveal(node, "bag")
+    wait_for_lag([node])
+    assert verdict(node, "rain", "verify", "bag")["entries"] == len(USERS)
+    exported = json.loads(cli(node, "user", "export", "a,b"))
+    assert [row["entrants"] for row in exported["drawPacks"]] == ["a,b"]
+    cli(node, "user", "erase", "a,b")
+    assert json.loads(cli(node, "user", "export", "a,b"))["drawPacks"] == []
+    assert sorted(entry["user"] for entry in entries_of(node, "RAIN", "bag")) == sorted(USERS[1:])
+    assert verdict(node, "rain", "verify", "bag")["undrawn"] == 0
+    eventually(lambda: cli(node, "audit"))
+
+
+@pytest.mark.parametrize("level", ["true", "0.4"])
+def test_the_newest_strict_level_rejects_a_draw_with_a_seed(start_node, level):
+    node = start_node(env={"DOWNPOUR_STRICT": level})
+    terms = ["--amount", "5", "--count", "1", "--seed", "ab" * 32]
+    cli(node, "rain", "create", "plain", *terms)
+    result = downpour("rain", "create", "r", *terms, "--draw", "9s", "--admin", node.ready["admin"])
+    reply = wallets.attempt(node, "STOCK.CREATE", "s", "UNITS", 1, "DRAW", 9, "SEED", "ab" * 32)
+    for text in (result.stderr, str(reply)):
+        assert ("leave SEED out" in text) == (level == "0.4")
+    if level == "true":
+        eventually(lambda: "at level 0.4 would reject" in node.log())
+
+
+@pytest.mark.long
+def test_draws_of_the_last_release_finish_and_verify_after_an_upgrade(directory, make_node):
+    cluster = Cluster(directory, make_node, replicas=2)
+    nodes = list(cluster.nodes.values())
+    for node in nodes:
+        node.binary = released("DOWNPOUR_FOURTH_BINARY")
+    cluster.start()
+    cluster.wait_settled()
+    first = nodes[0]
+    for rain in ("held", "done"):
+        command(first, "RAIN.CREATE", rain, "AMOUNT", 900, "COUNT", 9, "DRAW", 10)
+        assert {reply[0] for reply in grab(first, rain)} == {"entered"}
+        command(first, "ROOM.ATTACH", "hall", "RAIN", rain)
+        # The pause keeps this draw under way, however long the upgrade takes.
+        command(first, "RAIN.PAUSE", "held")
+    wait_for(lambda: command(first, "RAIN.INFO", "done")["granted"], 9, "the earlier draw")
+    for node in nodes:
+        assert node.stop() == 0
+        node.binary = None
+        node.start()
+        cluster.wait_linked()
+        cluster.wait_settled()
+    eventually(lambda: all(cluster.status(name)["protocol"] >= 21 for name in cluster.names), 60)
+    assert wallets.attempt(first, "RAIN.EXTEND", "held", "k", 60).code == "BADARG"
+    command(first, "RAIN.RESUME", "held")
+    wait_for(lambda: command(first, "RAIN.INFO", "held")["granted"], 9, "the draw")
+    command(first, "RAIN.CREATE", "new", "AMOUNT", 900, "COUNT", 9, "DRAW", 600)
+    grab(first, "new")
+    draw_now(first, "RAIN", "new")
+    for rain in ("done", "held", "new"):
+        reveal(first, rain)
+        found = verdict(first, "rain", "verify", rain)
+        assert (found["winners"], found["undrawn"], found["salted"]) == (9, 0, rain == "new")
+    eventually(lambda: cli(first, "audit"))

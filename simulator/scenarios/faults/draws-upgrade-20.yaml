@@ -1,0 +1,17 @@
+# Draws that keep only their best entries finish during a rolling upgrade from cluster protocol 20.
+kind: faults
+name: draws-upgrade-20
+nodes: 3
+cluster: true
+replicas: 2
+cores: 2
+shards: 8
+users: 4
+pools: 1
+opens: 1s
+crowd: 10s
+patience: 120s
+domains: [draws]
+upgrade: 20
+snapshots: 2500ms
+faults: {from: 1ms, until: 10s, most: 1}
