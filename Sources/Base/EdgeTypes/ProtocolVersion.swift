@@ -104,6 +104,8 @@ public enum ProtocolVersion {
     public static let namedDismissals: UInt16 = 21
     /// Healthy links are probed less often, and shard 0's node announces new revocations.
     public static let quietMesh: UInt16 = 21
+    /// Consumer groups and sinks have partitions, and the store shows schema 18.
+    public static let eventPartitions: UInt16 = 21
     public static let newest: UInt16 = 21
 }
 

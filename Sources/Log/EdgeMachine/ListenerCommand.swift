@@ -9,5 +9,6 @@ public enum ListenerCommand: Sendable {
     /// Any of the commands about an order's money.
     case order
     case walletHistory, walletFind, walletHoldInfo, walletStatement, walletReverse, walletFrozen
-    case eventsRead, eventsAck, eventsDrop
+    /// Any of the commands of consumer groups.
+    case events
 }

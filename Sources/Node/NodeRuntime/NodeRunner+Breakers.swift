@@ -9,7 +9,7 @@ import Sinks
 extension NodeRunner {
     func startEvents() async {
         let isUpgraded = { @Sendable [weak shared, options] in
-            shared?.spoken(options) ?? 0 >= ProtocolVersion.layouts
+            shared?.spoken(options) ?? 0 >= ProtocolVersion.eventPartitions
         }
         eventFeed?.attach(reconciler, isUpgraded: isUpgraded)
         await sinks.start(isUpgraded: isUpgraded)

@@ -15,7 +15,7 @@ extension NodeRunner {
             do {
                 let spoken = try await loops[0].eventLoop.submit { self.loops[0].core.spoken }.get()
                 let number =
-                    spoken >= ProtocolVersion.layouts
+                    spoken >= ProtocolVersion.eventPartitions
                     ? DeferredSchema.current
                     : spoken >= ProtocolVersion.draws
                         ? DeferredSchema.latest : DeferredSchema.previous

@@ -63,7 +63,7 @@ extension ServerLoop {
             case .walletHistory:
                 let history = try HistoryQuery(given)
                 read(history.query, reply: { .body(history.reply($0)) }, then: then)
-            case .eventsRead, .eventsAck, .eventsDrop:
+            case .events:
                 runEventCommand(command.spec, given, then: then)
             }
         } catch {

@@ -61,7 +61,7 @@ package enum EventCommand: CaseIterable, Sendable {
                     replyHelp: "1, or 0 if there was no such group.")
             }
         spec.isSafeToRepeat = self != .drop
-        spec.inListener = .eventsRead
+        spec.inListener = .events
         return spec
     }
 
