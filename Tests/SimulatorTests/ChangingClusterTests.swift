@@ -35,6 +35,13 @@ struct ChangingClusterTests {
         #expect(world.failure?.detail == defect.map { _ in "node 0 takes node 1 for absent" })
     }
 
+    @Test("a backup survives a leadership transfer to a node that it does not know yet")
+    func unknownPrimary() {
+        let world = run([(.arbiterCut, 1, 2...12), (.nodeAdded, 0, 3...3), (.nodeAdded, 0, 3...3)])
+        #expect(world.probes.contains(.nodeAdded))
+        #expect(world.failure == nil)
+    }
+
     @Test(
         "nodes that are newer than a restored dump keep their numbers",
         arguments: [nil, ClusterDefect.topologyNotReported])
@@ -60,6 +67,21 @@ struct ChangingClusterTests {
         #expect(world.probes.isSuperset(of: [.nodeRemoved, .storeFed]))
         #expect(
             world.failure?.oracle == defect.map { _ in "liveness" },
+            "\(world.failure?.detail ?? "")")
+    }
+
+    @Test(
+        "a crash of all copies hides no gap in a restored store",
+        arguments: [nil, ClusterDefect.jumpUnchecked])
+    func jumps(defect: ClusterDefect?) {
+        let steps: [Step] = [
+            (.storeRestored, 0, 1...14), (.crash, 1, 3...4), (.crash, 2, 8...9),
+            (.crash, 1, 13...15), (.crash, 2, 13...15),
+        ]
+        let world = run(steps, defect: defect)
+        #expect(world.probes.isSuperset(of: [.reopened, .storeRestored]))
+        #expect(
+            world.failure?.oracle == defect.map { _ in "short logs" },
             "\(world.failure?.detail ?? "")")
     }
 

@@ -90,7 +90,7 @@ public final class JournalDirectory: Sendable {
         }
         identity = boot.identity
         var configuration = JournalConfiguration()
-        configuration.isReplicated = SoleRecords.exist(in: path)
+        configuration.isReplicated = folder.exists(SoleRecords.fileName)
         self.configuration = configuration
         snapshots = SnapshotStore(reading: folder.folder("snapshots"), identity: boot.identity)
         dropped = Mutex(try JournalDirectory.readDropped(folder))

@@ -89,11 +89,13 @@ extension ReplicaNode {
         case .reopen(let row, let last, let isSealed):
             // The agent repeats it.
             guard spoken != nil else { return }
+            if isSealed { losses.update { $0.willJump(row, after: last) } }
             open(row, last: last)
             host.report(.reopens(row, isSealed: isSealed))
             let born = start.held.born[row.shard] ?? 0
             host.tell(.reopen(row, last: last, isSealed: isSealed, born: born), row.shard)
         case .openRebuilt(let row, let last):
+            losses.update { $0.willJump(row, after: last) }
             open(row, last: last)
             host.report(.rebuilds(row))
             host.tell(.openRebuilt(row, last: last), row.shard)

@@ -290,7 +290,7 @@ public final class NodeRunner: Sendable {
                 return try sources(directory, writers) { header in
                     // A fence counts here at once; its core publishes it only in its next step.
                     losses.isFenced(header.shard) ? .skip : verdict?(header) ?? .ship
-                }
+                }.map { $0.checkingJumps { jump in losses.update { $0.sequence(before: jump) } } }
             },
             openStore: {
                 let opened = try store.open(extraEvents: options.extraEvents)
@@ -329,7 +329,7 @@ public final class NodeRunner: Sendable {
     static func sources(
         _ directory: JournalDirectory, _ writers: [LoopWriter],
         verdict: ((EntryHeader) -> ShippingVerdict)? = nil
-    ) throws -> [any EntrySource] {
+    ) throws -> [JournalSource] {
         try directory.lanes().map { lane in
             guard let writer = writers.first(where: { $0.lane == lane }) else {
                 return JournalSource(directory: directory, lane: lane, verdict: verdict)

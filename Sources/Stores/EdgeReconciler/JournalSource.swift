@@ -26,6 +26,8 @@ public final class JournalSource: EntrySource {
     private let committed: (() -> UInt64)?
     /// Of a node with replicas: what is to be done with an entry.
     private let verdict: ((EntryHeader) -> ShippingVerdict)?
+    /// Gives the sequence that precedes an entry which skips sequences, or 0.
+    private var sequenceBefore: (EntryHeader) -> UInt64 = { _ in 0 }
     /// An entry waits: nothing after it is offered.
     private var isWaiting = false
     private var reader: ReaderBox?
@@ -56,6 +58,24 @@ public final class JournalSource: EntrySource {
         let node = directory.identity.node
         let place = node == 0 ? "" : String(node, radix: 16) + "-"
         self.lane = place + "\(lane.boot)-\(lane.core)"
+    }
+
+    /// Leaves out an entry that skips sequences, unless the store has reached the sequence before it.
+    /// A restored store would otherwise skip the entries that it lacks, and show no gap.
+    package func checkingJumps(by sequenceBefore: @escaping (EntryHeader) -> UInt64)
+        -> JournalSource
+    {
+        self.sequenceBefore = sequenceBefore
+        return self
+    }
+
+    private func verdict(on header: EntryHeader, _ batch: borrowing EntryBatch) -> ShippingVerdict {
+        if header.sequence == EntryHeader.afterLoss(epoch: header.epoch),
+            batch.marks[header.shard].sequence < sequenceBefore(header)
+        {
+            return .skip
+        }
+        return verdict?(header) ?? .ship
     }
 
     /// Every lane of a journal that nobody writes to.
@@ -154,7 +174,7 @@ public final class JournalSource: EntrySource {
         isWaiting = false
         while taken < overflow.count {
             let (header, entry) = overflow[taken]
-            switch verdict?(header) ?? .ship {
+            switch verdict(on: header, batch) {
             case .ship: break
             case .skip:
                 taken += 1
@@ -188,7 +208,7 @@ public final class JournalSource: EntrySource {
     private func offer(_ frame: JournalFrame, to batch: inout EntryBatch) throws {
         let header = frame.header
         if overflow.isEmpty {
-            switch verdict?(header) ?? .ship {
+            switch verdict(on: header, batch) {
             case .ship: break
             case .skip: return
             case .wait:

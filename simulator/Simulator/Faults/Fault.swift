@@ -200,6 +200,11 @@ extension FaultKind {
             || isWrongDisk || forgetsNodes || self == .arbiterCut || self == .databaseRestored
     }
 
+    /// Whether it is the subject of the scenarios that allow it, so that no seed leaves it out.
+    var isInEverySeed: Bool {
+        [.wrongClock, .nodeAdded, .databaseRestored, .regionCutOff].contains(self)
+    }
+
     var forgetsNodes: Bool { self == .regionLost || self == .regionCutOff }
 
     /// Whether it may end the process of its node.

@@ -17,7 +17,7 @@ public struct FaultPlan: Sendable, Hashable, Codable {
             let entity = kind.number
             // What a single node cannot survive ends most of what a run could find.
             let share = kind.isFatalAlone ? inclusion / 8 : inclusion
-            guard kind == .wrongClock || random.happens(share, .plan, entity) else { continue }
+            guard kind.isInEverySeed || random.happens(share, .plan, entity) else { continue }
             let times = 1 + random.below(scenario.mostFaultsPerKind, .plan, entity, 1)
             for time in 0..<times {
                 faults.append(one(kind, entity << 16 | time, window, scenario, random))

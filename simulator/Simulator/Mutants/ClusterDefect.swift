@@ -8,4 +8,6 @@ public enum ClusterDefect: Sendable, CaseIterable {
     case topologyNotReported
     /// A restored store is fed without the disks of removed nodes.
     case removedDisksSkipped
+    /// A restored store takes an entry that skips sequences, although it lacks earlier ones.
+    case jumpUnchecked
 }

@@ -2,6 +2,7 @@ import EdgeCore
 import EdgeJournal
 import EdgeLedger
 import EdgeReconciler
+import EdgeRecovery
 import EdgeReplica
 import EdgeTypes
 
@@ -16,7 +17,7 @@ extension SimulatedNode {
             configuration: configuration,
             openSources: { [unowned self] in
                 let terms = replicas?.shipping.terms ?? []
-                return try directory.lanes().map { lane in
+                return try directory.lanes().map { lane -> JournalSource in
                     let verdict: (EntryHeader) -> ShippingVerdict = { [unowned self] in
                         guard !isFenced($0.shard) else { return .skip }
                         let nowNs = now.monotonicNs
@@ -31,6 +32,11 @@ extension SimulatedNode {
                         committed: {
                             ships ? writer.submittedPosition : writer.committedPosition
                         }, verdict: verdict)
+                }.map { source in
+                    source.checkingJumps { [unowned self] jump in
+                        world.clusterDefect == .jumpUnchecked
+                            ? 0 : losses?.keeper.state.sequence(before: jump) ?? 0
+                    }
                 }
             }, openStore: { [unowned self] in StoreConnection(self) },
             publish: { [unowned self] change in change(&status) },

@@ -1,7 +1,7 @@
 import EdgeLedger
 import EdgeTypes
 
-/// `losses.json` in a data directory: at most one record of each kind for each shard.
+/// `losses.json` in a data directory. Each shard has at most one record of each kind but `jumps`.
 package struct LossFile: Codable, Hashable, Sendable {
     package var version = 1
     /// Shards that are not served.
@@ -13,6 +13,9 @@ package struct LossFile: Codable, Hashable, Sendable {
 
     /// Logs that a node with replicas has continued while the store was down; nil if there are none.
     var unconfirmed: [Opening]?
+    /// Logs that were continued after all their copies had crashed, and so skip sequences; nil if
+    /// there are none.
+    var jumps: [Opening]?
 
     /// True from the start at which a node with replicas has found a journal cut off, until its
     /// shards have their reports or wait; nil otherwise.

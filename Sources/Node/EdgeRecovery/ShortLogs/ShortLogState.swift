@@ -15,6 +15,8 @@ package struct ShortLogState: Sendable {
     private(set) var unverified: [ShardID: LossFile.Opening] = [:]
     /// Those of them that must still be compared after a restart.
     private var unconfirmed: [ShardID: LossFile.Opening]
+    /// See `LossFile.jumps`. The oldest comes first.
+    private var jumps: [ShardID: [LossFile.Opening]]
     /// See `LossFile.isCutUnreported`.
     private var isCutUnreported: Bool
     package private(set) var needsSaving: Bool
@@ -30,6 +32,7 @@ package struct ShortLogState: Sendable {
         unconfirmed = Dictionary((file.unconfirmed ?? []).map { ($0.shard, $0) }) { first, _ in
             first
         }
+        jumps = Dictionary(grouping: file.jumps ?? [], by: \.shard)
         isCutUnreported = file.isCutUnreported == true
         needsSaving = !file.waiting.isEmpty
     }
@@ -42,6 +45,7 @@ package struct ShortLogState: Sendable {
         if !unconfirmed.isEmpty {
             file.unconfirmed = unconfirmed.values.sorted { $0.shard < $1.shard }
         }
+        if !jumps.isEmpty { file.jumps = jumps.sorted { $0.key < $1.key }.flatMap(\.value) }
         if isCutUnreported { file.isCutUnreported = true }
         return file
     }
@@ -135,6 +139,26 @@ package struct ShortLogState: Sendable {
             diverged[one.shard] = nil
             needsSaving = true
         }
+    }
+
+    // MARK: Logs that skip sequences
+
+    private static let mostJumpsPerShard = 16
+
+    /// The epoch after this row's may begin with `EntryHeader.afterLoss`. That entry does not say what it
+    /// follows, and neither does the journal if the log came as a snapshot.
+    package mutating func willJump(_ row: ShardConfiguration, after last: UInt64) {
+        let jump = LossFile.Opening(shard: row.shard, epoch: row.epoch, last: last)
+        let known = jumps[row.shard] ?? []
+        guard known.last != jump else { return }
+        jumps[row.shard] =
+            known.filter { $0.epoch < row.epoch }.suffix(Self.mostJumpsPerShard - 1) + [jump]
+        needsSaving = true
+    }
+
+    /// The sequence that a store must have reached before it takes such an entry; 0 if it is unknown.
+    package func sequence(before jump: EntryHeader) -> UInt64 {
+        jumps[jump.shard]?.first { $0.epoch &+ 1 == jump.epoch }?.last ?? 0
     }
 
     // MARK: Reports
