@@ -362,10 +362,8 @@ if !coreOnly {
             ], swiftSettings: strict),
         .target(
             name: "EventQueues",
-            dependencies: [
-                "EdgeLedger", "EdgeMachine", "EdgeReconciler", "EdgeStores", "EdgeTypes",
-                "RedisSync",
-            ], swiftSettings: strict),
+            dependencies: ["EdgeLedger", "EdgeReconciler", "EdgeStores", "EdgeTypes", "RedisSync"],
+            swiftSettings: strict),
         .target(
             name: "Arbiters",
             dependencies: [
