@@ -1,6 +1,7 @@
 import EdgeCluster
 import EdgeCore
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 import Testing
 

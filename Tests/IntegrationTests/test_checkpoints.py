@@ -187,6 +187,8 @@ def test_an_earlier_log_is_converted_with_the_new_protocol(make_node, store, rel
     else:
         node.env = usual | OFTEN | {"DOWNPOUR_PROTOCOL": "16"}
     shop = Shop(node.start(), has_wallets=release != "FORMER")
+    # Earlier releases are ready before their store has its tables.
+    wait_for_lag([node])
     shop.serve(store)
     assert node.stop() == 0
     for table in () if release else ("log_batches", "checkpoints", "log_cuts"):

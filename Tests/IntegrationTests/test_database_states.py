@@ -24,6 +24,7 @@ from node import ROOT, clean_environment, downpour, eventually
 from resp import Failure
 from servers import ORACLE, MariaDB, program
 from store_fixtures import ReadSplitter, Relay, make_certificates
+from test_wallets_closings import await_closings
 
 FORMER = os.environ.get("DOWNPOUR_FORMER_BINARY")
 WAITS = "waits for the arbiter"
@@ -313,7 +314,8 @@ def test_an_identity_pinned_by_the_release_still_matches(make_database):
 
 
 def test_a_node_without_ddl_rights_starts_on_the_printed_sql(database, member):
-    database.restore(downpour("store", "migrate", "--print", "--store", database.url).stdout.encode())
+    printed = downpour("store", "migrate", "--print", "--store", database.url)
+    database.restore(printed.stdout.encode())
     database.sql("CREATE USER app@'127.0.0.1' IDENTIFIED BY 'x';"
                  "GRANT SELECT, INSERT, UPDATE, DELETE ON dp.* TO app@'127.0.0.1';"
                  "SET GLOBAL sql_safe_updates = 1")
@@ -364,7 +366,7 @@ def test_a_proxy_may_send_no_query_to_a_replica(database, member):
         node.options += ["--closing-interval", "1s"]
         grant(node.start(), database, 1)
         wallets.fund(node, 500, "user:1")
-        eventually(lambda: re.search("postings=2 .*closed the books", node.log()), 120, "a closing")
+        await_closings(node)
         assert any("FROM postings" in sql for sql in proxy.primary)
         assert proxy.replica == []
 
@@ -393,9 +395,9 @@ def test_a_new_node_has_its_tables_and_the_manuals_queries_use_an_index(database
         assert "claims_by_pool" in str(store.execute(f"EXPLAIN QUERY PLAN {claims}").fetchall())
     explain = "EXPLAIN FORMAT=TRADITIONAL"
     node = start_node(name="other", env={"DOWNPOUR_STORE_URL": database.url})
-    assert "claims_by_pool" in database.sql(f"{explain} {claims}", "dp")[0]
     wallets.fund(node, 5, *[f"user:{number}" for number in range(50)])
     eventually(lambda: database.number_of("SELECT count(*) FROM postings") == 100)
+    assert "claims_by_pool" in database.sql(f"{explain} {claims}", "dp")[0]
     [[first, end]] = database.sql("SELECT min(posted_at), max(posted_at) + 1 FROM dp.postings")
     assert len(database.sql(f"SET @from_ms = {first}, @to_ms = {end}; {postings}", "dp")) == 100
     plan = database.sql(f"SET @from_ms = 1, @to_ms = {first}; {explain} {postings}", "dp")
