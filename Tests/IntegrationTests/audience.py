@@ -22,7 +22,7 @@ class Fan(threading.Thread):
         self.path = "/v1/ws?" + found["route"] if is_hinted else "/v1/ws"
         self.own_node = found["node"]
         self.node, self.viewer, self.joins, self.rejections = None, None, 0, []
-        self.ends = threading.Event()
+        self.ends, self.problem = threading.Event(), None
 
     def run(self):
         while not self.ends.wait(0.1):
@@ -32,8 +32,8 @@ class Fan(threading.Thread):
                     self.watch()
             except Rejected as rejected:
                 self.rejections.append(rejected.status)
-            except (Ended, Refused, OSError):
-                pass
+            except (Ended, Refused, OSError, AssertionError) as problem:
+                self.problem = problem
             finally:
                 self.node = None
 
@@ -61,17 +61,20 @@ class Audience:
         # Numbers and texts are placed by different rules.
         added = [Fan(self.cluster, self.proxy, f"fan-{n}" if n % 2 else str(n + 1), room, is_hinted)
                  for n in numbers]
-        self.fans += added
-        for fan in added:
-            fan.start()
-        self.by_node()
+        # A few at a time, since hundreds of threads in TLS handshakes would starve each other.
+        for first in range(0, count, 20):
+            for fan in added[first:first + 20]:
+                self.fans.append(fan)
+                fan.start()
+            self.by_node()
         return added
 
     def by_node(self):
         """Waits until all are in their rooms, and counts them."""
         def counted():
             counts = collections.Counter(fan.node for fan in self.fans)
-            assert None not in counts, counts
+            assert None not in counts, collections.Counter(
+                (repr(fan.problem), *fan.rejections[-1:]) for fan in self.fans if not fan.node)
             return counts
         return eventually(counted, 60, "all viewers")
 

@@ -125,8 +125,16 @@ def test_viewers_take_only_their_part_of_the_ports_to_a_node(site, send, directo
 
 
 @pytest.mark.parametrize("site", ["nginx"], indirect=True)
-def test_a_node_gets_its_viewers_again_as_soon_as_it_is_back(site, send):
+@pytest.mark.parametrize("is_shop", [False, True])
+def test_a_node_gets_its_viewers_again_as_soon_as_it_is_back(site, send, is_shop):
     nodes, proxy = site
+    if is_shop:
+        shop = substituted("nginx-market.conf", None, {
+            "10.0.0.21": f"{proxy.network}.21", "shop.localhost": "localhost",
+            "listen 443": f"listen 127.0.0.1:{proxy.port}", "listen [::]:443 ssl http2;": "",
+            "/etc/nginx/tls/downpour.pem": str(proxy.cert),
+            "/etc/nginx/tls/downpour.key": str(proxy.key)})
+        proxy.edit({"include /etc/nginx/downpour.d/*.conf;": shop})
     at = proxy.start().port, proxy.cert
     for node, shard in zip(nodes, (0, 3, 1)):
         for node.is_broken in True, False:

@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import json
+import time
 
 import pytest
 
@@ -31,6 +32,7 @@ class Week:
             "DOWNPOUR_STORE_URL": self.database.start().url, "DOWNPOUR_ADMIN_TOKEN": "a" * 32}))
         self.proxy = make_proxy(program, directory, self.cluster.network)
         stack.callback(self.proxy.stop)
+        self.proxy.export(self.cluster.file)
         self.audience = Audience(self.cluster, self.proxy.start())
         stack.callback(self.audience.close)
         self.prometheus = Prometheus(
@@ -40,8 +42,10 @@ class Week:
         self.fullest = []
 
     def await_health(self):
-        for subject in "cluster", "topology":
-            eventually(lambda subject=subject: self.cluster.run(subject, "status"), 120, subject)
+        def is_healthy():
+            time.sleep(1)
+            return self.cluster.run("topology", "status") and self.cluster.run("cluster", "status")
+        eventually(is_healthy, 120, "a settled and healthy cluster")
 
     def apply(self):
         self.cluster.run("topology", "apply", self.cluster.file)
@@ -84,6 +88,8 @@ class Week:
         self.database.sql("SET GLOBAL read_only = 0")
         accepted = downpour("cluster", "arbiter", "accept", env=self.cluster.env)
         assert accepted.returncode == 0, accepted.stderr
+        eventually(lambda: not downpour(
+            "cluster", "arbiter", "status", env=self.cluster.env).returncode, what="all reports")
         disks = [word for name in ADDED for word in ("--data", self.cluster.nodes[name].data)]
         eventually(lambda: self.cluster.run("store", "feed", "--store", self.database.url, *disks),
                    120, "the feed")

@@ -21,6 +21,8 @@ extension NodeRunner {
         }
         var moved = 0
         for step in 1...Self.balanceSteps where order.count > 0 {
+            // A busy node moves fewer viewers instead of making the round longer.
+            if ContinuousClock.now - begun >= .milliseconds(ViewerBalance.roundMs) { break }
             let due = (order.count * step + Self.balanceSteps - 1) / Self.balanceSteps - moved
             if due > 0 { moved += try await visitViewers(part(count: due), firstLoop: step).moved }
             try await Task.sleep(
