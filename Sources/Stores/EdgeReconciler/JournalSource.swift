@@ -69,7 +69,7 @@ public final class JournalSource: EntrySource {
         return self
     }
 
-    private func verdict(on header: EntryHeader, _ batch: borrowing EntryBatch) -> ShippingVerdict {
+    private func judge(_ header: EntryHeader, _ batch: borrowing EntryBatch) -> ShippingVerdict {
         if header.sequence == EntryHeader.afterLoss(epoch: header.epoch),
             batch.marks[header.shard].sequence < sequenceBefore(header)
         {
@@ -174,7 +174,7 @@ public final class JournalSource: EntrySource {
         isWaiting = false
         while taken < overflow.count {
             let (header, entry) = overflow[taken]
-            switch verdict(on: header, batch) {
+            switch judge(header, batch) {
             case .ship: break
             case .skip:
                 taken += 1
@@ -208,7 +208,7 @@ public final class JournalSource: EntrySource {
     private func offer(_ frame: JournalFrame, to batch: inout EntryBatch) throws {
         let header = frame.header
         if overflow.isEmpty {
-            switch verdict(on: header, batch) {
+            switch judge(header, batch) {
             case .ship: break
             case .skip: return
             case .wait:
