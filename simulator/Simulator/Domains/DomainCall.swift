@@ -62,7 +62,7 @@ struct DomainCall {
             let cashier = SimulatedProvider.cashier(world)
             work = .procedure { try TransferReverse(arguments, cashier: cashier).flow }
         case .rainEntries, .stockEntries, .walletHistory, .walletStatement, .walletFrozen,
-            .eventsRead, .eventsAck, .eventsDrop:
+            .events:
             preconditionFailure("\(words[0]) is not simulated")
         }
     }
