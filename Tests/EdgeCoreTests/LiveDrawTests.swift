@@ -111,7 +111,8 @@ struct LiveDrawTests {
     func refills(slices: Int) throws {
         try core.pool("STOCK.CREATE s UNITS 1 DRAW 1 SLICES \(slices)")
         try ask("s", 1...90)
-        try core.pool("STOCK.REFILL s 9 a")
+        #expect(try core.pool("STOCK.WITHDRAW s 5 w") == .body(.integer(1)))
+        try core.pool("STOCK.REFILL s 10 a")
         pass(ms: 1_000)
         #expect(core.winners("s").count == 10)
         try core.pool("STOCK.REFILL s 70 b")

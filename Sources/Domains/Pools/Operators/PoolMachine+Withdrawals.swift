@@ -74,14 +74,7 @@ extension PoolMachine {
     )? {
         let name = treasuries.name(of: treasury)
         if treasuries[treasury].control.closing { return (.badArgument, PoolTexts.closed(name)) }
-        let (definition, terms) = (
-            treasuries[treasury].definition, treasuries[treasury].control.terms
-        )
-        if let draw = definition.draw, !definition.liesAtHome,
-            draw.keepsEveryEntry
-                ? treasuries[treasury].draws[treasuries[treasury].ownPart].progress.phase < .drawn
-                : log.now.wallMs < draw.lastDrawMs(startMs: draw.startMs(terms))
-        {
+        if keepsUnitsUntilDraw(treasuries[treasury], nowMs: log.now.wallMs) {
             return (
                 .badArgument, "the slices of SKU '\(name)' keep their units until its last draw"
             )
@@ -91,6 +84,17 @@ extension PoolMachine {
         }
         let isFull = treasuries[treasury].operatorRequests.count >= Limits.operatorRequestsPerPool
         return isFull && !isKnown ? (.full, PoolTexts.tooManyChanges(name)) : nil
+    }
+
+    /// True while a draw's units lie with slices or branches, which do not give them back.
+    private func keepsUnitsUntilDraw(_ home: Treasury, nowMs: UnixMs) -> Bool {
+        let definition = home.definition
+        guard let draw = definition.draw, !definition.liesAtHome else { return false }
+        guard draw.keepsEveryEntry else {
+            return nowMs < draw.lastDrawMs(startMs: draw.startMs(home.control.terms))
+        }
+        return (definition.hasBranches || definition.slices == 1)
+            && home.draws[home.ownPart].progress.phase < .drawn
     }
 
     /// A SKU's only slice ignores recalls. It lies on the home shard, so it returns units at once.
