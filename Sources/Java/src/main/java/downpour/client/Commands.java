@@ -14,7 +14,7 @@ public final class Commands {
 
     /**
      * EVENTS.ACK: Acknowledges events, so that they are not delivered again. It needs the role
-     * pay.
+     * events.
      *
      * @param group The consumer group's name.
      * @param id Up to 1000 events' ids, separated by commas.
@@ -55,7 +55,7 @@ public final class Commands {
 
     /**
      * EVENTS.EXTEND: Gives events that are taking long a new lease, counted from now. It needs
-     * the role pay.
+     * the role events.
      *
      * @param group The consumer group's name.
      * @param ids Up to 1000 events' ids, separated by commas.
@@ -83,7 +83,7 @@ public final class Commands {
 
     /**
      * EVENTS.NACK: Gives events back, to be delivered again or to become dead letters. It needs
-     * the role pay.
+     * the role events.
      *
      * @param group The consumer group's name.
      * @param ids Up to 1000 events' ids, separated by commas.
@@ -125,7 +125,7 @@ public final class Commands {
 
     /**
      * EVENTS.READ: Delivers events to a group, which its first read creates. It needs the role
-     * pay.
+     * events.
      *
      * @param group The consumer group's name.
      */
@@ -181,7 +181,7 @@ public final class Commands {
 
     /**
      * EVENTS.SET: Creates a group, or changes the options that are given. It needs the role
-     * pay.
+     * events.
      *
      * @param group The consumer group's name.
      */
@@ -1544,8 +1544,39 @@ public final class Commands {
     }
 
     /**
-     * RAIN.ENTRIES: Lists a page of the entries that a rain's draw has kept, from the store. It
-     * needs the role operator.
+     * RAIN.DRAW: Ends the open round of a rain's draw now. It needs the role operator.
+     *
+     * @param id The rain's id.
+     */
+    public static RainDrawCall rainDraw(String id) {
+        return new RainDrawCall(new String[] {Check.id("RAIN.DRAW", "id", id), Call.newRequestId(),
+                null});
+    }
+
+    /** A call of RAIN.DRAW. */
+    public static final class RainDrawCall extends Call<Void> {
+        private static final Signature<Void> SIGNATURE = new Signature<>("RAIN.DRAW", Retry.SAFE,
+                new String[] {null, null, "ROUND"}, 1, -1, reply -> null);
+
+        private RainDrawCall(String[] values) {
+            super(SIGNATURE, values);
+        }
+
+        /** An id that makes a retry safe. */
+        public RainDrawCall request(String request) {
+            return new RainDrawCall(with(1, Check.request("RAIN.DRAW", "request", request)));
+        }
+
+        /** Reject the command unless this round is open. */
+        public RainDrawCall round(long round) {
+            return new RainDrawCall(with(2, Check.number("RAIN.DRAW", "round", round, 1,
+                    1000000L)));
+        }
+    }
+
+    /**
+     * RAIN.ENTRIES: Lists a page of the entries of a rain's draw, from the store. It needs the
+     * role operator.
      *
      * @param id The rain's id.
      */
@@ -1572,6 +1603,39 @@ public final class Commands {
         public RainEntriesCall count(long count) {
             return new RainEntriesCall(with(2, Check.number("RAIN.ENTRIES", "count", count, 1,
                     1000L)));
+        }
+    }
+
+    /**
+     * RAIN.EXTEND: Extends the open round of a rain's draw. It needs the role operator.
+     *
+     * @param id The rain's id.
+     * @param seconds How much later the round ends.
+     */
+    public static RainExtendCall rainExtend(String id, long seconds) {
+        return new RainExtendCall(new String[] {Check.id("RAIN.EXTEND", "id", id),
+                Call.newRequestId(), Check.number("RAIN.EXTEND", "seconds", seconds, 1, 2592000L),
+                null});
+    }
+
+    /** A call of RAIN.EXTEND. */
+    public static final class RainExtendCall extends Call<Void> {
+        private static final Signature<Void> SIGNATURE = new Signature<>("RAIN.EXTEND", Retry.SAFE,
+                new String[] {null, null, null, "ROUND"}, 1, -1, reply -> null);
+
+        private RainExtendCall(String[] values) {
+            super(SIGNATURE, values);
+        }
+
+        /** An id that makes a retry safe. */
+        public RainExtendCall request(String request) {
+            return new RainExtendCall(with(1, Check.request("RAIN.EXTEND", "request", request)));
+        }
+
+        /** Reject the command unless this round is open. */
+        public RainExtendCall round(long round) {
+            return new RainExtendCall(with(3, Check.number("RAIN.EXTEND", "round", round, 1,
+                    1000000L)));
         }
     }
 
@@ -2598,8 +2662,39 @@ public final class Commands {
     }
 
     /**
-     * STOCK.ENTRIES: Lists a page of the entries that a SKU's draw has kept, from the store. It
-     * needs the role operator.
+     * STOCK.DRAW: Ends the open round of a SKU's draw now. It needs the role operator.
+     *
+     * @param id The SKU's id.
+     */
+    public static StockDrawCall stockDraw(String id) {
+        return new StockDrawCall(new String[] {Check.id("STOCK.DRAW", "id", id),
+                Call.newRequestId(), null});
+    }
+
+    /** A call of STOCK.DRAW. */
+    public static final class StockDrawCall extends Call<Void> {
+        private static final Signature<Void> SIGNATURE = new Signature<>("STOCK.DRAW", Retry.SAFE,
+                new String[] {null, null, "ROUND"}, 1, -1, reply -> null);
+
+        private StockDrawCall(String[] values) {
+            super(SIGNATURE, values);
+        }
+
+        /** An id that makes a retry safe. */
+        public StockDrawCall request(String request) {
+            return new StockDrawCall(with(1, Check.request("STOCK.DRAW", "request", request)));
+        }
+
+        /** Reject the command unless this round is open. */
+        public StockDrawCall round(long round) {
+            return new StockDrawCall(with(2, Check.number("STOCK.DRAW", "round", round, 1,
+                    1000000L)));
+        }
+    }
+
+    /**
+     * STOCK.ENTRIES: Lists a page of the entries of a SKU's draw, from the store. It needs the
+     * role operator.
      *
      * @param id The SKU's id.
      */
@@ -2626,6 +2721,39 @@ public final class Commands {
         public StockEntriesCall count(long count) {
             return new StockEntriesCall(with(2, Check.number("STOCK.ENTRIES", "count", count, 1,
                     1000L)));
+        }
+    }
+
+    /**
+     * STOCK.EXTEND: Extends the open round of a SKU's draw. It needs the role operator.
+     *
+     * @param id The SKU's id.
+     * @param seconds How much later the round ends.
+     */
+    public static StockExtendCall stockExtend(String id, long seconds) {
+        return new StockExtendCall(new String[] {Check.id("STOCK.EXTEND", "id", id),
+                Call.newRequestId(), Check.number("STOCK.EXTEND", "seconds", seconds, 1, 2592000L),
+                null});
+    }
+
+    /** A call of STOCK.EXTEND. */
+    public static final class StockExtendCall extends Call<Void> {
+        private static final Signature<Void> SIGNATURE = new Signature<>("STOCK.EXTEND", Retry.SAFE,
+                new String[] {null, null, null, "ROUND"}, 1, -1, reply -> null);
+
+        private StockExtendCall(String[] values) {
+            super(SIGNATURE, values);
+        }
+
+        /** An id that makes a retry safe. */
+        public StockExtendCall request(String request) {
+            return new StockExtendCall(with(1, Check.request("STOCK.EXTEND", "request", request)));
+        }
+
+        /** Reject the command unless this round is open. */
+        public StockExtendCall round(long round) {
+            return new StockExtendCall(with(3, Check.number("STOCK.EXTEND", "round", round, 1,
+                    1000000L)));
         }
     }
 

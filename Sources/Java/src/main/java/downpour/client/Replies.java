@@ -87,7 +87,7 @@ public final class Replies {
         }
     }
 
-    /** reply() has all that the node has sent. */
+    /** Null where they do not apply: salt. reply() has all that the node has sent. */
     public record DrawEntry(String user, long round, long slice, Outcome outcome, Reply reply) {
         static DrawEntry of(Reply reply) {
             return new DrawEntry(
@@ -104,6 +104,8 @@ public final class Replies {
 
             private static final Map<String, Outcome> byWord = words(values());
         }
+
+        public String salt() { return reply.get("salt").orNull(r0 -> r0.text()); }
     }
 
     /** reply() has all that the node has sent. */
@@ -560,9 +562,9 @@ public final class Replies {
     }
 
     /**
-     * Null where they do not apply: commitment, seed, draw, rounds, drawsAt, require, room,
-     * exclude, group, exportedBefore, layout, from, tiers. reply() has all that the node has
-     * sent.
+     * Null where they do not apply: commitment, seed, draw, rounds, drawsAt, round, roundState,
+     * entrants, salted, require, room, exclude, group, exportedBefore, layout, from, tiers.
+     * reply() has all that the node has sent.
      */
     public record Rain(String id, String kind, State state, long pending, long leased, long
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
@@ -617,6 +619,14 @@ public final class Replies {
 
             private static final Map<String, State> byWord = words(values());
         }
+
+        public Long round() { return reply.get("round").orNull(r0 -> r0.integer()); }
+
+        public String roundState() { return reply.get("round_state").orNull(r0 -> r0.text()); }
+
+        public Long entrants() { return reply.get("entrants").orNull(r0 -> r0.integer()); }
+
+        public Long salted() { return reply.get("salted").orNull(r0 -> r0.integer()); }
 
         public String layout() { return reply.get("layout").orNull(r0 -> r0.text()); }
     }
@@ -844,8 +854,9 @@ public final class Replies {
     }
 
     /**
-     * Null where they do not apply: commitment, seed, draw, rounds, drawsAt, require, room,
-     * exclude, group, exportedBefore, layout. reply() has all that the node has sent.
+     * Null where they do not apply: commitment, seed, draw, rounds, drawsAt, round, roundState,
+     * entrants, salted, require, room, exclude, group, exportedBefore, layout. reply() has all
+     * that the node has sent.
      */
     public record Stock(String id, String kind, State state, long pending, long leased, long
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
@@ -894,6 +905,14 @@ public final class Replies {
 
             private static final Map<String, State> byWord = words(values());
         }
+
+        public Long round() { return reply.get("round").orNull(r0 -> r0.integer()); }
+
+        public String roundState() { return reply.get("round_state").orNull(r0 -> r0.text()); }
+
+        public Long entrants() { return reply.get("entrants").orNull(r0 -> r0.integer()); }
+
+        public Long salted() { return reply.get("salted").orNull(r0 -> r0.integer()); }
 
         public String layout() { return reply.get("layout").orNull(r0 -> r0.text()); }
     }
@@ -1207,7 +1226,7 @@ public final class Replies {
         }
     }
 
-    /** Null where they do not apply: info. reply() has all that the node has sent. */
+    /** Null where they do not apply: info, prize. reply() has all that the node has sent. */
     public record Win(String user, long amount, long packet, long at, String info, Reply reply) {
         static Win of(Reply reply) {
             return new Win(
@@ -1218,6 +1237,8 @@ public final class Replies {
                     reply.get("info").orNull(r0 -> r0.text()),
                     reply);
         }
+
+        public String prize() { return reply.get("prize").orNull(r0 -> r0.text()); }
     }
 
     private static <E extends Enum<E>> Map<String, E> words(E[] constants) {
