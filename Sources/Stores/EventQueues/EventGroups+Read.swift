@@ -111,12 +111,15 @@ extension EventGroups {
         due: [QueuedEvent], fresh: [QueuedEvent], count: Int, leaseMs: Int64,
         _ turn: inout GroupTurn
     ) -> Page {
-        var page = Page()
+        var (page, count) = (Page(), count)
         func redeliver(_ events: [QueuedEvent]) {
             for event in events where page.hasRoom(within: count) {
-                if let number = turn.redeliver(event, leaseMs: leaseMs) {
-                    page.add(event, number: number)
-                }
+                let isAlone = turn.needsOwnPage(event)
+                guard page.deliveries.isEmpty || !isAlone,
+                    let number = turn.redeliver(event, leaseMs: leaseMs)
+                else { continue }
+                page.add(event, number: number)
+                if isAlone { count = 1 }
             }
         }
         func hasFailed(_ event: QueuedEvent) -> Bool { event.rejections > 0 && !event.isWithReader }

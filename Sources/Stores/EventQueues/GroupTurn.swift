@@ -50,6 +50,12 @@ struct GroupTurn {
         return event.attempts
     }
 
+    /// True if the event's lease has ended and one attempt is left. A neighbour in its page may have
+    /// crashed the reader, so it gets that attempt alone.
+    func needsOwnPage(_ event: QueuedEvent) -> Bool {
+        current(event).map { $0.isWithReader && $0.attempts + 1 == attemptLimit } ?? false
+    }
+
     /// Moves the end of a first delivery's lease, or with nil acknowledges the event.
     ///
     /// - Returns: false if the entry has no such lease.
