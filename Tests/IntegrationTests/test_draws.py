@@ -109,18 +109,19 @@ def test_a_ban_from_the_room_takes_a_user_out_of_its_draw(trio, join, room):
     users = {name: f"{room}-{name}" for name in ("ann", "bot", "pardoned")}
     viewers = [join(node, user, room) for node, user in zip(trio, users.values())]
     create = ["RAIN.CREATE", room, "AMOUNT", 0, "COUNT", 3, "TIERS", "3x0=cup", "ROOM", room]
-    command(trio[0], *create, "DRAW", 6)
+    command(trio[0], *create, "DRAW", 600)
     command(trio[0], "ROOM.ATTACH", room, "RAIN", room)
     for viewer in viewers:
         assert insisting(viewer.rpc, "rain.grab", id=room)["outcome"] == "entered"
     for verb, name in (("BAN", "bot"), ("BAN", "pardoned"), ("UNBAN", "pardoned")):
         command(trio[1], f"ROOM.{verb}", room, users[name])
 
-    def outcomes():
-        return {row["user"]: row["outcome"] for row in command(trio[2], "RAIN.ENTRIES", room)[1]}
+    def wins():
+        return {row["user"]: row["outcome"] == "won" for row in entries_of(trio[2], "RAIN", room)}
 
-    expected = dict(zip(users.values(), ("won", "passed", "won")))
-    rooms.wait_for(outcomes, expected, "the draw")
+    draw_now(trio[0], "RAIN", room)
+    rooms.wait_for(wins, dict(zip(users.values(), (True, False, True))), "the entries")
+    assert command(trio[0], "RAIN.INFO", room)["granted"] == 2
     command(trio[0], "RAIN.CLOSE", room)
     assert "the 2 winners of the draw" in cli(trio[0], "rain", "verify", room)
 

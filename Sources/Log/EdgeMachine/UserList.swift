@@ -42,7 +42,6 @@ public struct UserList: Sendable {
     }
 
     private mutating func append(id: [UInt8]) {
-        precondition(!id.isEmpty)
         for byte in id {
             if byte < 0x20 || byte == Self.comma || byte == Self.percent {
                 bytes += [Self.percent, Self.digits[Int(byte >> 4)], Self.digits[Int(byte & 15)]]
