@@ -60,18 +60,24 @@ struct EventQueueTests {
         }
         #expect(try groups.extend("g", entries: [4], leaseMs: 500, nowMs: 0) == 0)
         #expect(try groups.take(3, atMs: 49).numbers == [6: 1])
-        #expect(try groups.take(3, atMs: 150).numbers == [4: 2, 6: 2])
+        // After a lease has ended, the last attempt comes alone.
+        for page: [Int64: Int] in [[6: 2], [4: 2]] {
+            #expect(try groups.take(3, atMs: 150).numbers == page)
+        }
         #expect(try groups.giveBack("g", entries: [4], delayMs: 0, failure: "不行", nowMs: 150) == 1)
         let standing = try catalog.groups(nowMs: 200)[0]
         #expect(
             [standing.waiting, standing.leased, standing.retrying, standing.deadLetters] == [
                 0, 1, 1, 1,
             ])
-        #expect(standing.lagMs == 198)
+        #expect(standing.lagMs == 198 && standing.attemptLimit == 2)
 
         // There is no room for a second dead letter, so that event goes on.
         #expect(try groups.take(3, atMs: 300).entries == [])
-        #expect(try groups.take(3, atMs: 500).numbers == [2: 2, 6: 3])
+        for page: [Int64: Int] in [[2: 2], [6: 3]] {
+            #expect(try groups.take(3, atMs: 500).numbers == page)
+        }
+        try EventRetention.prune(store.url, retentionMs: 1, keepsOutbox: false) { 9_999 }
         let letters = try catalog.deadLetters()
         #expect(letters.map { "\($0.id) \($0.deliveries) \($0.reason)" } == ["0-4 2 不行"])
         #expect(try [catalog.replay(letters), catalog.replay(letters)] == [1, 0])

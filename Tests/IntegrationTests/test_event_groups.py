@@ -91,7 +91,7 @@ def test_an_operator_sees_and_replays_the_event_that_a_group_gave_up_on(start_no
         for result in (operate(node, "cluster", "status", check=False),
                        downpour("outbox", "groups", "--data", node.data)):
             row = result.stdout.splitlines()[-1].split()
-            assert (row[0], row[-3:]) == ("g", ["0", "0", "1"])
+            assert (row[:2], row[-3:]) == (["g", "timer.*"], ["0", "0", "1"])
         path = f"/v1/sinks/g/events/{key}/replay"
         assert node.request("POST", path, listener="admin").status == 200
         assert read(connection, "g") == {key: "bad"}

@@ -32,7 +32,8 @@ extension MetricsText {
                 .init("leased", .integer(Int64(group.leased))),
                 .init("retrying", .integer(Int64(group.retrying))),
                 .init("dead_letters", .integer(Int64(group.deadLetters))),
-                .init("lag_ms", .integer(group.lagMs)),
+                .init("lag_ms", .integer(group.lagMs)), .init("types", .text(group.types)),
+                .init("attempts", .integer(Int64(group.attemptLimit ?? 0))),
             ])
         }
         return Value.Field("consumer_groups", values.map { .array($0) } ?? .null)

@@ -8,6 +8,8 @@ import NodeBasics
 ///
 /// Every node runs a worker for each sink. Those that have one of its seats share its partitions.
 package actor SinkWorker {
+    private enum StoreUse: CaseIterable { case seat, page, commit, measure }
+
     private static let pollMs = 100
     private static let tickMs = 500
 
@@ -39,9 +41,8 @@ package actor SinkWorker {
     private var random = SystemRandomNumberGenerator()
     private var openSince: ContinuousClock.Instant?
     private var lastSend: ContinuousClock.Instant?
-    private var storeFailures = 0
-    private var storeError: String?
-    private var measureError: String?
+    /// The failures in a row of each use of the store. One can keep failing while the others work.
+    private var storeFailures: [StoreUse: (count: Int, error: String)] = [:]
     private var deliveredCount: UInt64 = 0
     private var deadCount: UInt64 = 0
     private var isStopping = false
@@ -73,7 +74,7 @@ package actor SinkWorker {
     package var status: BreakerStatus {
         var status = BreakerStatus(
             target: name, state: judge.breaker.state, failures: judge.breaker.failures,
-            error: judge.error ?? storeError ?? (seat?.number == 0 ? measureError : nil),
+            error: judge.error ?? storeError,
             lagMs: health.lagMs)
         for other in seats.others.map(\.health) where other.failures > status.failures {
             (status.failures, status.error) = (other.failures, other.error)
@@ -120,15 +121,19 @@ package actor SinkWorker {
         }
     }
 
-    private func noteStore(_ error: any Error) {
-        storeFailures += 1
-        // Failures are usual while another thread or node creates the store's tables.
-        guard storeFailures >= CircuitBreaker.threshold else { return }
-        if storeError == nil {
-            log.warning(
-                "a sink waits for the store", metadata: ["sink": "\(name)", "error": "\(error)"])
-        }
-        storeError = "\(error)"
+    /// A few failures are usual while another thread or node creates the store's tables.
+    private var storeError: String? {
+        StoreUse.allCases.compactMap { storeFailures[$0] }.first {
+            $0.count >= CircuitBreaker.threshold
+        }?.error
+    }
+
+    private func note(_ error: any Error, of use: StoreUse) {
+        let wasKnown = storeError != nil
+        storeFailures[use] = ((storeFailures[use]?.count ?? 0) + 1, "\(error)")
+        guard !wasKnown, storeError != nil else { return }
+        log.warning(
+            "a sink waits for the store", metadata: ["sink": "\(name)", "error": "\(error)"])
     }
 
     // MARK: The seat
@@ -139,10 +144,9 @@ package actor SinkWorker {
                 try await renew()
                 try await watch()
                 try await claim(limit: isUpgraded() ? sink.senderLimit : 1)
-                storeFailures = 0
-                storeError = nil
+                storeFailures[.seat] = nil
             } catch {
-                noteStore(error)
+                note(error, of: .seat)
             }
             await pause(Self.tickMs)
         }
@@ -165,7 +169,9 @@ package actor SinkWorker {
         isRegistered = true
         seats.observe(rows, at: .now)
         if seat?.number != 0 { health = rows[0].health }
-        if seat == nil { judge.adopt(seats.others.isEmpty ? rows[0].health : SinkHealth()) }
+        guard seat == nil else { return }
+        judge.adopt(seats.others.isEmpty ? rows[0].health : SinkHealth())
+        storeFailures = storeFailures.filter { $0.key == .seat }
     }
 
     private func claim(limit: Int) async throws {
@@ -212,9 +218,9 @@ package actor SinkWorker {
                     health.lagMs = standing.lagMs
                     health.retrying = Int64(standing.retrying)
                     health.deadLetters = Int64(standing.deadLetters)
-                    measureError = nil
+                    storeFailures[.measure] = nil
                 } catch {
-                    measureError = "the lag is unknown: \(error)"
+                    note(error, of: .measure)
                 }
             }
             await pause(
@@ -257,10 +263,12 @@ package actor SinkWorker {
                     keepsOrder: sink.keepsOrder, busy: Partitions(entries: pending))
             }
         } catch {
-            noteStore(error)
+            note(error, of: .page)
             return Self.tickMs
         }
+        storeFailures[.page] = nil
         if page.fresh.isEmpty, page.retries.isEmpty {
+            storeFailures[.commit] = nil
             // The events that this node has failed on are now another sender's.
             if !wasClosed, !seats.others.isEmpty, !page.isSkipped {
                 judge.adopt(SinkHealth())
@@ -291,6 +299,7 @@ package actor SinkWorker {
             let buried = try await store.run { [deadLimit] in
                 try $0.commit(progress, of: page, deadLimit: deadLimit, nowMs: self.nowMs)
             }
+            storeFailures[.commit] = nil
             guard let buried else { return false }
             judge.stored(progress, of: page)
             deadCount += UInt64(buried)
@@ -301,7 +310,7 @@ package actor SinkWorker {
             }
             return true
         } catch {
-            noteStore(error)
+            note(error, of: .commit)
             return false
         }
     }

@@ -2,7 +2,7 @@ import EdgeLedger
 import EdgeStores
 import EdgeTypes
 
-/// Deletes old events that every reader has passed, and old dead letters.
+/// Deletes old events that every reader has passed, and old dead letters of sinks.
 public enum EventRetention {
     /// A row that is further ahead of the node's time was stamped by a wrong clock.
     private static let skewMs: Int64 = 60_000
@@ -17,11 +17,7 @@ public enum EventRetention {
     ) throws {
         let connection = QueueConnection(try store.openForWriting())
         let engine = connection.engine
-        for tables in [QueueTables.sinks, .groups] {
-            while let nowMs = timeMs(),
-                try deleteLetters(tables, beforeMs: nowMs - retentionMs, engine)
-            {}
-        }
+        while let nowMs = timeMs(), try deleteLetters(beforeMs: nowMs - retentionMs, engine) {}
         var shards = keepsOutbox ? [] : Set(try LedgerReader(engine: engine).watermarks().shards)
         while !shards.isEmpty, let nowMs = timeMs() {
             let ranges = try passed(shards, connection)
@@ -74,9 +70,9 @@ public enum EventRetention {
     }
 
     private static func deleteLetters(
-        _ tables: QueueTables, beforeMs: UnixMs, _ engine: any SQLEngine
+        beforeMs: UnixMs, _ engine: any SQLEngine
     ) throws -> Bool {
-        let expired = "FROM \(tables.retries.name) WHERE due_at IS NULL AND failed_at < ?"
+        let expired = "FROM sink_retries WHERE due_at IS NULL AND failed_at < ?"
         var keys: [[SQLValue]] = []
         try engine.read("SELECT name, entry_id \(expired) LIMIT 256", [.integer(beforeMs)]) {
             keys.append([.text($0.text(0)), .integer($0.integer(1))])

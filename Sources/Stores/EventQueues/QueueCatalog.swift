@@ -26,7 +26,7 @@ package final class QueueCatalog {
             try reading.rows("SELECT name FROM event_groups ORDER BY name") { $0.text(0) }
         }
         return try names.all.map { EventQueue(connection: reading, tables: .groups, name: $0) }
-            .chunks(of: 32).flatMap { try QueueStanding.measure($0, hasLeases: true, nowMs: nowMs) }
+            .chunks(of: 32).flatMap { try QueueStanding.measure($0, areGroups: true, nowMs: nowMs) }
     }
 
     /// Oldest first.

@@ -16,20 +16,23 @@ package struct QueueStanding: Sendable {
     package let deadLetters: Int
     /// The age of the oldest event that is neither done nor a dead letter.
     package private(set) var lagMs: Int64 = 0
+    /// A group's options.
+    package private(set) var types = "*"
+    package private(set) var attemptLimit: Int?
 
     /// The events that count against `openLimit`.
     package var open: Int { leased + retrying }
     package static var openLimit: Int { EventQueue.openLimit }
 
     /// Takes three round trips, whatever the number of queues and shards.
-    static func measure(_ queues: [EventQueue], hasLeases: Bool, nowMs: UnixMs) throws -> [Self] {
+    static func measure(_ queues: [EventQueue], areGroups: Bool, nowMs: UnixMs) throws -> [Self] {
         guard let connection = queues.first?.connection else { return [] }
         let times = "SELECT time FROM outbox\(connection.engine.byKey) WHERE "
         let states = try connection.fetch {
             try queues.map { queue in
                 try (
-                    backlog: queue.backlog(), stored: hasLeases ? StoredLeases(queue) : nil,
-                    dead: queue.deadCount(),
+                    backlog: queue.backlog(), stored: areGroups ? StoredLeases(queue) : nil,
+                    dead: queue.deadCount(), options: areGroups ? queue.options() : nil,
                     retries: connection.rows(
                         "SELECT COUNT(*), MIN(happened_at) FROM \(queue.tables.retries.name) "
                             + "WHERE name = ? AND due_at >= 0", queue.key, tally)
@@ -54,6 +57,11 @@ package struct QueueStanding: Sendable {
                     retrying: state.retries.all[0].count,
                     deadLetters: state.dead.all[0])
                 standing.note(state.retries.all[0].oldestMs, nowMs: nowMs)
+                if let options = state.options?.all.first {
+                    (standing.types, standing.attemptLimit) = (
+                        options.filter.text, options.attemptLimit
+                    )
+                }
                 var long: [OutboxRange] = []
                 for (ranges, rows) in unread[index] {
                     standing.note(rows.all[0].oldestMs, nowMs: nowMs)

@@ -23,7 +23,7 @@ package final class SinkLedger {
     }
 
     package func measure(nowMs: UnixMs) throws -> QueueStanding {
-        try QueueStanding.measure([queue], hasLeases: false, nowMs: nowMs)[0]
+        try QueueStanding.measure([queue], areGroups: false, nowMs: nowMs)[0]
     }
 
     /// Takes and gives up partitions, and reads the next events of those that this node then holds.

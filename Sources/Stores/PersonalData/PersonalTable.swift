@@ -60,8 +60,8 @@ package struct PersonalTable: Sendable {
         Self("purchases", .renamed, .wallet, ["buyer", "payee"], by: .indexes),
         Self("room_events", .renamed, .event, ["data"]),
         Self("outbox", .renamed, .event, ["data"], by: .eventIndex),
-        Self("sink_retries", .renamed, .event, ["body"]),
-        Self("event_retries", .renamed, .event, ["body"]),
+        Self("sink_retries", .renamed, .event, ["body"], emptied: ["reason"]),
+        Self("event_retries", .renamed, .event, ["body"], emptied: ["reason"]),
         Self("operator_actions", .renamed, .event, ["data"]),
         wallets,
     ]

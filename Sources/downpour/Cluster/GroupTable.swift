@@ -6,7 +6,7 @@ enum GroupTable {
     static func lines(_ groups: [QueueStanding]) -> [String] {
         table(
             groups.map {
-                ($0.name, $0.lagMs, [$0.waiting, $0.leased, $0.retrying, $0.deadLetters])
+                ($0.name, $0.types, $0.lagMs, [$0.waiting, $0.leased, $0.retrying, $0.deadLetters])
             })
     }
 
@@ -20,20 +20,23 @@ enum GroupTable {
             let (name, lagMs) = (group["name"] as? String ?? "", Int64(number("lagMs")))
             if lagMs >= rows[name]?.lagMs ?? 0 {
                 rows[name] = (
-                    name, lagMs, ["waiting", "leased", "retrying", "deadLetters"].map(number)
+                    name, group["types"] as? String ?? "", lagMs,
+                    ["waiting", "leased", "retrying", "deadLetters"].map(number)
                 )
             }
         }
         return rows.isEmpty ? [] : table(rows.values.sorted { $0.name < $1.name })
     }
 
-    private typealias Row = (name: String, lagMs: Int64, counts: [Int])
+    private typealias Row = (name: String, types: String, lagMs: Int64, counts: [Int])
 
     private static func table(_ rows: [Row]) -> [String] {
-        var table = [["group", "oldest event", "waiting", "leased", "retrying", "dead letters"]]
+        var table = [
+            ["group", "types", "oldest event", "waiting", "leased", "retrying", "dead letters"]
+        ]
         for row in rows {
             let age = "\(Double(row.lagMs / 100) / 10) s"
-            table.append([row.name, age] + row.counts.map { String($0) })
+            table.append([row.name, row.types, age] + row.counts.map { String($0) })
         }
         return BreakerTable.aligned(table)
     }

@@ -32,7 +32,7 @@ const DESTINATION_COLUMNS = [
 ];
 
 const GROUP_COLUMNS = [
-  [t("Consumer group"), (row) => h("b", null, row.name), ".name"],
+  [t("Consumer group"), (row) => [h("b", null, row.name), row.types !== "*" && h("div", null, h("small", null, row.types))], ".name"],
   [t("Unread"), (row) => format.count(row.waiting), ".number"],
   [t("Being handled"), (row) => format.count(row.leased), ".number.wide"],
   [t("Retrying"), (row) => format.count(row.retrying), ".number.wide"],
