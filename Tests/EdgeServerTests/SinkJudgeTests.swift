@@ -48,6 +48,15 @@ struct SinkJudgeTests {
         #expect(chosen.map(\.entry) == [1, 2])
     }
 
+    @Test("the untried rest of a batch goes on while retries are paused")
+    mutating func restOfBatch() {
+        var untried = event(2)
+        untried.isRetry = true
+        let chosen = judge.choose(
+            from: SinkPage(retries: [event(1, failures: 1), untried]), .fresh)
+        #expect(chosen.map(\.entry) == [2])
+    }
+
     @Test("a sink that rejects everything is down until it accepts an event")
     mutating func rejectingEverything() {
         let verdicts = (1...8).map { send(SinkPage(fresh: [event($0)]), .rejected("87")) }

@@ -72,8 +72,10 @@ struct SinkJudge: Sendable {
             retries = retries.filter { seen.insert($0.subject).inserted }
             held.formUnion(seen)
         }
-        if scope == .fresh { retries = [] }
-        let fresh = page.fresh.filter {
+        // The untried rest of a batch is among the retries, but must not wait as they do.
+        let waiting = page.keepsOrder ? [] : retries.filter(\.isNew)
+        retries.removeAll { scope == .fresh || ($0.isNew && !page.keepsOrder) }
+        let fresh = (waiting + page.fresh).filter {
             needsSending($0) && !pending.contains($0.entry) && !held.contains($0.subject)
         }
         guard breaker.state != .closed else { return started + retries + fresh }
