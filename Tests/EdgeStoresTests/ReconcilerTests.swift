@@ -437,6 +437,26 @@ struct ReconcilerTests {
         #expect(reconciler.stop())
     }
 
+    @Test("A feed that ends before the gap was noticed moves the node's watermarks too")
+    func earlyFeed() throws {
+        let scratch = try Scratch()
+        let entries = History(seed: 9).lanes[0]
+        let last = try #require(entries.last).header
+        var status = ReconcilerStatus()
+        var cycle = ReconcilerCycle(
+            configuration: ReconcilerConfiguration(),
+            openSources: { [MemorySource(MemoryLane(name: "lane-0", entries: []))] },
+            openStore: { try SQLStore(path: scratch.file()) }, publish: { $0(&status) },
+            committed: { [(shard: last.shard, sequence: last.sequence)] })
+        defer { cycle.close() }
+        _ = cycle.step(nowMs: 0)
+        let feed = reconciler(scratch.file(), [MemoryLane(name: "other", entries: entries)])
+        feed.start()
+        #expect(feed.stop())
+        for nowMs: Int64 in [10_000, 20_000] { _ = cycle.step(nowMs: nowMs) }
+        #expect(status.watermarks[last.shard].sequence == last.sequence)
+    }
+
     @Test("A node that is never idle reports what the store lacks of a quiet shard")
     func missingWhileBusy() throws {
         let scratch = try Scratch()

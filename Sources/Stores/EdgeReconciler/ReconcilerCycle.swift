@@ -281,12 +281,14 @@ public struct ReconcilerCycle {
 
     /// All that was committed when the store was looked at last has been read since.
     private mutating func compare(_ found: WatermarkTable) {
-        // Another writer has brought what was missing. New copies wait for those watermarks.
-        if behind.contains(where: { found[$0] != batch.marks[$0] }) {
-            (isSynchronised, ignoresCursors) = (false, true)
-        }
         let now = committed()
         let shipped = Set(now.map(\.shard))
+        // Another writer has brought what was missing, perhaps before this node noticed the gap.
+        // New copies wait for those watermarks.
+        if behind.union(shipped).contains(where: { found[$0].sequence > batch.marks[$0].sequence })
+        {
+            (isSynchronised, ignoresCursors) = (false, true)
+        }
         behind = Set(
             verified.filter {
                 found[$0.shard].sequence < $0.sequence && shipped.contains($0.shard)
