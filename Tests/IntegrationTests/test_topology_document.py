@@ -17,12 +17,19 @@ from etcd_servers import Etcd
 from node import BINARY, clean_environment, downpour, eventually
 from servers import MariaDB, wait_for_lag
 from test_replicas import insist
+from test_upgrade_previous import released
+
+# `store feed` reads every journal file to its end.
+SMALL_SEGMENTS = {"DOWNPOUR_SEGMENT_BYTES": "262144"}
 
 
 class Fleet(Cluster):
     def __init__(self, directory, make_node, **options):
         super().__init__(directory, make_node, cores=1, replicas=2, shards=8, spare=["n4", "n5"],
                          **options)
+        for node in self.nodes.values():
+            node.env |= SMALL_SEGMENTS
+        self.env |= SMALL_SEGMENTS
         self.admin = f"127.0.0.1:{self.ports['n1']['admin']}"
 
     def topology(self, *words):
@@ -217,3 +224,22 @@ def test_a_restored_arbiter_gets_the_topology_from_the_nodes(restorable, directo
         assert fleet.document()["file"] == fleet.file_of(NAMES).read_text()
     nodes["n2"].kill()
     assert fleet.grab(range(80)) == told
+
+
+@pytest.mark.long
+def test_an_earlier_release_shares_the_arbiter_with_the_document(restorable):
+    fleet, _, _ = restorable
+    for name in ("n1", "n2"):
+        fleet.nodes[name].env["DOWNPOUR_PROTOCOL"] = "20"
+    fleet.nodes["n3"].binary = released("DOWNPOUR_FOURTH_BINARY")
+    fleet.start()
+    fleet.topology("apply", fleet.file)
+    assert fleet.document()["isRecorded"]
+    done = downpour("topology", "apply", fleet.file, "--admin", fleet.nodes["n3"].ready["admin"])
+    assert done.returncode == 0 and "runs another release" in done.stderr, done.stderr
+    assert "no applied file is recorded" in fleet.topology("show").stdout
+    fleet.topology("apply", fleet.file)
+    assert fleet.nodes["n3"].stop() == 0
+    fleet.nodes["n3"].start()
+    fleet.wait_whole()
+    assert fleet.document()["isRecorded"]

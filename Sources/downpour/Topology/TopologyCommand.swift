@@ -117,7 +117,7 @@ struct TopologyCommand: AsyncParsableCommand {
             if let from {
                 let old = try TopologyCommand.read(from)
                 map = try TopologyCommand.plan(from: nil, to: old.topology).target
-                difference = TopologyDifference(from: old, at: from, to: source)
+                difference = TopologyDifference(from: old, to: source)
             }
             var bytes = shardBytes?.bytes
             var pools: [RunningCluster.Pool] = []

@@ -9,10 +9,10 @@ struct TopologyDifference {
     let removals: [String]
     private let origin: String
 
-    init(from old: TopologyFile, at path: String, to file: TopologyFile) {
+    init(from old: TopologyFile, to file: TopologyFile) {
         changes = TopologyOutline(old).changes(to: TopologyOutline(file))
         removals = Set(old.addresses.map(\.node)).subtracting(file.addresses.map(\.node)).sorted()
-        origin = path
+        origin = "the file of --from"
     }
 
     init(from cluster: RunningCluster, to file: TopologyFile) async throws {
