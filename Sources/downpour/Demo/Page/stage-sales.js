@@ -5,6 +5,7 @@ import { t, yuan } from "./text.js";
 import { button, make, minutes, picture, setText } from "./ui.js";
 
 const RELOAD_MS = 700;
+const TOO_LATE = t("You were drawn, but the time to pay has ended", "你已中签，但付款时间已过");
 const OUTCOMES = {
   limit: t("You have reached this sale's limit", "已达到限购数量"), early: t("Not yet", "还没开始"),
   entered: t("You are in the draw", "已报名，等待抽签"),
@@ -72,7 +73,8 @@ export function addSales(stage, shop) {
   stage.on(":state", () => pools.clear());
   followDraws(stage, "stock");
   stage.on(":drawn", (win) => {
-    if (!win.sku || win.expiresAt <= stage.now()) return;
+    if (!win.sku) return;
+    if (win.expiresAt <= stage.now()) return stage.toast(TOO_LATE);
     stage.toast(t("You were drawn. Pay in time to keep it!", "恭喜中签，请及时付款"));
     shop.onReserved(rows.find(({ product }) => skusOf(product).includes(win.sku))?.product ?? { sku: win.sku }, win);
   });
@@ -116,6 +118,7 @@ function row(stage, shop, pools, product, properties, termsProperties = {}) {
     if (!stage.room) return shop.signIn();
     if (product.hasChoices) return shop.choose(product, { reserve, poolOf });
     const result = await reserve(product.sku, 1);
+    if (pools.get(product.sku)?.draw && result.expiresAt <= stage.now()) return stage.toast(TOO_LATE);
     // The outcome "limit" names the order that this viewer holds already, if there is one.
     if (result.order) await shop.onReserved(product, result);
     else stage.toast(OUTCOMES[result.outcome] ?? t("Not available", "暂时无法购买"));
