@@ -23,6 +23,7 @@ STATE = [
     "order_id, request, fen, restocked, payment FROM refunds",
     "* FROM wallets WHERE balance <> 0 OR held <> 0", "* FROM holds", "* FROM provider_payments",
     "wallet FROM frozen_wallets", "wallet, sum(fen) s FROM postings GROUP BY wallet HAVING s <> 0"]
+LOST = ["--without", "n2", "--without", "n3"]
 HISTORY = ["* FROM claims", "* FROM postings", "* FROM outbox"]
 
 
@@ -134,6 +135,7 @@ def test_a_restore_after_a_shrink_with_and_without_the_disks(directory, make_nod
     week.restore(dump)
     eventually(lambda: "removed nodes n2, n3" in week.run("cluster", "status", code=1))
     assert "--accept-gaps" in week.feed(code=1)
+    assert "nodes n3 may have" in week.feed("--accept-gaps", *LOST[:2], code=1)
     assert "not a readable data directory" in week.feed("--data", directory, code=78)
     disks = [word for name in ("n2", "n3") for word in ("--data", week.cluster.nodes[name].data)]
     assert json.loads(week.feed(*disks, "--accept-gaps", "--json"))["gaps"] == []
@@ -141,7 +143,7 @@ def test_a_restore_after_a_shrink_with_and_without_the_disks(directory, make_nod
     eventually(lambda: week.run("cluster", "status"))
 
     week.restore(dump)
-    assert "the store has a gap in shard" in week.feed("--accept-gaps")
+    assert "the store has a gap in shard" in week.feed("--accept-gaps", *LOST)
     assert week.rows(STATE) == state
     events = maria.sql("SELECT * FROM outbox", "dp")
     lost = {row[3] for row in history["* FROM outbox"] if row[2].startswith("order.")
@@ -203,7 +205,7 @@ def test_what_had_left_memory_is_named_as_a_gap_and_not_done_twice(directory, ma
     balances = week.rows(["* FROM wallets"])
 
     week.restore(dump)
-    week.feed("--accept-gaps")
+    week.feed("--accept-gaps", *LOST)
     for lines in groups:
         replies = {line: reply_or_gap(week, line) for line in lines}
         assert "gap" in replies.values()

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Audit
 import EdgeJournal
 import EdgeLedger
 import EdgeReconciler
@@ -55,6 +56,19 @@ struct StoreCommand: AsyncParsableCommand {
                 let committed = try Self.copy(journals, of: cluster)
                 let (store, directories) = (try StoreURL(text), try directories(journals))
                 let source = try ReplicatedJournals(directories, committed: committed)
+                let marks = (try? StoreAudit.watermarks(store: store)) ?? WatermarkTable()
+                if marks.shards.isEmpty {
+                    Console.note(
+                        "downpour store: this database has no entries yet; check that it is the nodes' own"
+                    )
+                }
+                // After all copies of a shard have crashed, its sequences jump. A jump looks the
+                // same whether or not a missing disk has entries from just before it.
+                if acceptGaps
+                    || source.jumps.contains(where: { $0.next > marks[$0.shard].sequence })
+                {
+                    try requireRemovedNodes(of: cluster, among: directories)
+                }
                 var status = try Self.feed(store, source, committed, events)
                 var gaps = GapAcceptance(store, shards: committed.count, isQuiet: options.json)
                 if acceptGaps, !status.incompleteShards.isEmpty {
@@ -92,6 +106,21 @@ struct StoreCommand: AsyncParsableCommand {
                 found.append(directory)
             }
             return found
+        }
+
+        private func requireRemovedNodes(
+            of cluster: AdminClient.Answer, among directories: [JournalDirectory]
+        ) throws {
+            let given = directories.map(\.identity.node)
+            let missing = (cluster["removed"] as? [[String: Any]] ?? []).compactMap {
+                $0["name"] as? String
+            }.filter { !without.contains($0) && !given.contains(Hash64.text(Text64($0)) | 1) }
+            if missing.isEmpty { return }
+            Console.note(
+                "downpour store: the removed nodes \(missing.joined(separator: ", ")) may have "
+                    + "entries that would be lost. For each, give --data DIRECTORY, or --without "
+                    + "NAME if its disk is gone or it was removed before the backup")
+            throw Exit.failed
         }
 
         private func report(_ status: ReconcilerStatus, _ gaps: GapAcceptance) {
