@@ -94,6 +94,8 @@ def test_changes_are_named_confirmed_and_remembered(directory, make_node):
         reply = fleet.nodes["n1"].request("POST", "/v1/topology", body=body, listener="admin")
         assert reply.status == 400
     assert fleet.apply_at_terminal(b"no\n", fewer) == 1
+    edited.write_text(fleet.file.read_text().replace("replicas: 2", "replicas: 1"))
+    assert fleet.apply_at_terminal(b"no\n", edited) == 1
     assert fleet.document()["version"] == 2
     fleet.topology("pause")
     assert "this removes n3. Keep" in fleet.topology("apply", fewer, "--no-wait").stderr
@@ -108,6 +110,12 @@ def test_changes_are_named_confirmed_and_remembered(directory, make_node):
     assert fleet.nodes["n3"].stop() == 0
     eventually(lambda: fleet.peers_in_metrics() == {"n2"}, 30, "metrics without n3")
     assert [one["name"] for one in fleet.seen_by("n1")["removed"]] == ["n3"]
+
+    # A placement that comes without a file outdates the recorded one.
+    body = {"version": fleet.document()["version"], "members": [["n1", "n2"]] * 8}
+    reply = fleet.nodes["n1"].request("POST", "/v1/topology", body=body, listener="admin")
+    assert reply.status == 200
+    assert "no applied file is recorded" in fleet.topology("plan", fewer).stdout
 
 
 @pytest.mark.long

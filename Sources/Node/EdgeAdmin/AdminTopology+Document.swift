@@ -63,6 +63,10 @@ extension AdminTopology {
             ).outline()
         }
         var lines = outlines.count == 2 ? outlines[0].changes(to: outlines[1]) : []
+        if next.topology.file == nil {
+            // Without a file, only the list of nodes is known.
+            lines = lines.filter { !$0.hasPrefix("~") }
+        }
         let moved = zip(held.members, next.members).count { $0 != $1 }
         if moved > 0 { lines.append("shards to move: \(moved)") }
         guard !lines.isEmpty || held.topology.file != next.topology.file else { return }

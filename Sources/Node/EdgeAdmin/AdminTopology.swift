@@ -79,6 +79,9 @@ enum AdminTopology {
             }
             if let file = decision.file {
                 next.topology.file = try storedText(file, for: next, cluster.plan)
+            } else if wanted != held.members {
+                // The recorded file may no longer describe the placement.
+                next.topology.file = nil
             }
             noteChange("apply", from: held, to: &next, cluster.plan)
             let absent = try await NodeForgetting.absent(from: next, cluster, replicas)

@@ -30,7 +30,7 @@ extension TopologyCommand {
         @Flag(help: "Move shards even while so many nodes are failing that moves are frozen.")
         var ignoreFreeze = false
         @Flag(help: "Do not wait for the end.") var noWait = false
-        @Flag(help: "At a terminal, do not ask before removing nodes.") var yes = false
+        @Flag(help: "At a terminal, do not ask before removing nodes or copies.") var yes = false
         @OptionGroup var options: AdminOptions
 
         func validate() throws {
@@ -60,7 +60,8 @@ extension TopologyCommand {
             }
             let difference = try await TopologyDifference(from: cluster, to: source)
             Console.note(difference.text)
-            try confirm(difference.removals)
+            try confirm(
+                difference.removals, dropsCopies: topology.replicas < cluster.wanted[0].count)
             let names = plan.target.nodes
             let isHeaded = try cluster.isHeaded(to: topology)
             let members =
@@ -82,11 +83,13 @@ extension TopologyCommand {
             tell(try await follow(decided), options, difference)
         }
 
-        private func confirm(_ removals: [String]) throws {
-            guard !removals.isEmpty, !yes, isatty(0) == 1, Console.isTerminal else { return }
-            if Console.confirms("Type yes to remove \(removals.joined(separator: ", ")):") {
-                return
-            }
+        /// `--json` and `--expect` mark a script, which may have been started from a terminal.
+        private func confirm(_ removals: [String], dropsCopies: Bool) throws {
+            let losses = removals + (dropsCopies ? ["copies of every shard"] : [])
+            guard !losses.isEmpty, !yes, !options.json, expect == nil, isatty(0) == 1,
+                Console.isTerminal
+            else { return }
+            if Console.confirms("Type yes to remove \(losses.joined(separator: ", ")):") { return }
             Console.note("downpour topology: nothing was changed")
             throw Exit.failed
         }

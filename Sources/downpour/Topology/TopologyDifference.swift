@@ -24,6 +24,10 @@ struct TopologyDifference {
         changes = try? document.outline().changes(to: TopologyOutline(file))
         removals = document.removals(by: file)
         followUps = document.followUps(for: file)
+        if !document.isRecorded {
+            followUps.append(
+                "check the weights: no applied file is recorded, so the node's own was compared")
+        }
     }
 
     var text: String {
