@@ -40,16 +40,17 @@ import Testing
         }
     }
 
-    @Test("a failed or unreadable event goes back alone, with a delay that doubles")
+    @Test("a failed, unreadable or unwanted event goes back alone, with a delay that doubles")
     func failures() async throws {
         let node = try await node(
             Self.event("a", deliveries: 4), ("b", "{"), Self.event("c", deliveries: 900),
             Self.event("d", type: "room.opened"), Self.event("e"))
         let consumer = try consumer(of: node, types: ["order.*"])
-        let task = Task { try await consumer.run { if $0.id != "e" { throw Broken() } } }
+        let task = Task { try await consumer.run { if $0.id < "d" { throw Broken() } } }
         try await wait(
             for: "EVENTS.SET g TYPES order.*", "EVENTS.NACK g a DELAY 8000 REASON Broken()",
-            "EVENTS.NACK g b DELAY 300000", "EVENTS.NACK g c DELAY 300000", "EVENTS.ACK g d,e",
+            "EVENTS.NACK g b DELAY 300000", "EVENTS.NACK g c DELAY 300000",
+            "EVENTS.NACK g d DELAY 1000", "EVENTS.ACK g e",
             at: node)
         task.cancel()
         try await task.value
@@ -69,6 +70,23 @@ import Testing
         task.cancel()
         try await task.value
         #expect(node.received.last == ["EVENTS.NACK", "g", "b", "UNTRIED", "yes"])
+    }
+
+    @Test("an event that fails after its lease is left to its next reader")
+    func lateFailure() async throws {
+        let node = try await node(Self.event("a"))
+        var consumer = try consumer(of: node)
+        (consumer.lease, consumer.longestHandling) = (.seconds(1), .zero)
+        let task = Task { [consumer] in
+            try await consumer.run { _ in
+                try await Task.sleep(for: consumer.lease)
+                throw Broken()
+            }
+        }
+        try await until { node.received.count >= 2 }
+        task.cancel()
+        try await task.value
+        #expect(node.received.map { $0[0] } == ["EVENTS.READ", "EVENTS.READ"])
     }
 
     @Test("a batch that throws is tried one by one", arguments: [false, true])

@@ -3,7 +3,19 @@
 import shutil
 
 from market import DAY_MS, User
-from market_shopping import DEPOSIT, check_out, key, money, path, shopper, stock, wait_for
+from market_shopping import (
+    DEPOSIT,
+    check_out,
+    edge,
+    key,
+    money,
+    path,
+    shopper,
+    stock,
+    store,
+    wait_for,
+)
+from node import eventually
 
 
 def paid_order(market, car):
@@ -32,6 +44,22 @@ def test_a_market_with_another_database_shares_nothing(marketplace):
     other_buyer.post(path(order, "completion"))
     assert stock(first, reserved_car) == (0, 1, 0) and stock(first, car) == (0, 0, 1)
     assert buyer.get("/v1/me/wallet") == {"balance": DEPOSIT, "held": DEPOSIT, "earnings": 0}
+
+
+def test_the_market_undoes_a_filter_on_its_consumer_group(marketplace):
+    market = marketplace.start()
+
+    def options():
+        return store(market, "SELECT name, types FROM event_options")
+
+    # This command waits until the store has its tables.
+    edge(market, "EVENTS.READ", "other")
+    ((group, _),) = eventually(options)
+    market.kill()
+    edge(market, "EVENTS.SET", group, "TYPES", "room.opened")
+    assert options() == [(group, "room.opened")]
+    market.start()
+    eventually(lambda: options() == [(group, "*")])
 
 
 def test_orders_that_the_edge_has_lost_can_be_ended(marketplace):

@@ -22,6 +22,8 @@ public final class Consumers {
             oneThrows(edge, orders);
             oneIsSlow(edge, orders);
             oneStops(edge, orders);
+            keepsWhatIsNotItsOwn();
+            Expect.failure("BADARG", () -> edge.consumer("g").types("order.payed").start(e -> { }));
             Expect.thrown(IllegalArgumentException.class, () -> edge.consumer("g").types("a, b"));
             Expect.thrown(IllegalArgumentException.class, () -> edge.consumer("g").attempts(-1));
         }
@@ -73,6 +75,24 @@ public final class Consumers {
             }
         }
         expectEachOnce(seen, orders);
+    }
+
+    /** It gives back an event of another type, but not one whose lease has ended. */
+    private static void keepsWhatIsNotItsOwn() throws Exception {
+        String page = "*1|*2|+1-1|+{\"id\":\"1-1\",\"type\":\"%s\"}|";
+        for (boolean isLate : List.of(false, true)) {
+            String reply = page.formatted(isLate ? "order.paid" : "refund.due");
+            try (var node = new ScriptedNode(":1|", reply);
+                    Downpour edge = Downpour.builder(node.address()).build()) {
+                edge.consumer("g").types("order.*").lease(Duration.ofSeconds(isLate ? 1 : 60))
+                        .longestHandling(Duration.ofMillis(1)).start(event -> {
+                            Thread.sleep(1_000);
+                            Expect.that(!isLate, "fails late");
+                        });
+                Expect.eventually("the next command", () -> node.commands.size() >= 3);
+                Expect.equal(node.commands.get(2).get(0), isLate ? "EVENTS.READ" : "EVENTS.NACK");
+            }
+        }
     }
 
     private static void oneStops(Downpour edge, List<String> orders) throws Exception {

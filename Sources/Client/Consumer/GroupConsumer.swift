@@ -71,10 +71,15 @@ public struct GroupConsumer: Sendable {
     /// After this long, the events of a page that have not been begun go back to the group.
     var pageTime: Duration { min(lease / 3, .seconds(2)) }
 
-    func wants(_ event: Event) -> Bool {
-        types?.contains {
+    /// Another consumer of the group may want a type that this one does not, so such an event fails.
+    func requireType(of event: Event) throws(DownpourError) {
+        let isWanted = types?.contains {
             $0.hasSuffix("*") ? event.type.hasPrefix($0.dropLast()) : $0 == event.type
-        } ?? true
+        }
+        guard isWanted == false else { return }
+        throw DownpourError(
+            .invalidConfiguration,
+            "the group gets \(event.type), but this consumer does not take it")
     }
 
     /// Waits out outages.

@@ -16,6 +16,8 @@ final class LeasedPage: Sendable {
         var running: [String] = []
         /// Handled, but not acknowledged yet.
         var done: [String] = []
+        /// The page's age when the lease of the running events began.
+        var leasedAt = Duration.zero
         var fittingCount: Int?
     }
 
@@ -39,7 +41,7 @@ final class LeasedPage: Sendable {
         async throws(DownpourError)
     {
         guard !deliveries.isEmpty else { return }
-        let events = await wantedEvents()
+        let events = await decodedEvents()
         var waiting = events.map { [$0] }
         if batches {
             var byType = Dictionary(grouping: events, by: \.type)
@@ -60,18 +62,14 @@ final class LeasedPage: Sendable {
     }
 
     /// An event that cannot be decoded fails alone.
-    private func wantedEvents() async -> [Event] {
+    private func decodedEvents() async -> [Event] {
         let decoder = JSONDecoder()
         var events: [Event] = []
         for (id, json) in deliveries {
             do {
                 let event = try decoder.decode(Event.self, from: Data(json.utf8))
                 consumer.client.apply(event)
-                if consumer.wants(event) {
-                    events.append(event)
-                } else {
-                    state.withLock { $0.done.append(id) }
-                }
+                events.append(event)
             } catch {
                 await fail(id, "unreadable", error, delay: consumer.retryDelay.upperBound)
             }
@@ -84,6 +82,7 @@ final class LeasedPage: Sendable {
         var count = 0
         while !Task.isCancelled, let batch = takeNext() {
             do {
+                try consumer.requireType(of: batch[0])
                 try await handler(batch)
                 state.withLock { $0.done += exchange(&$0.running, with: []) }
             } catch {
@@ -115,20 +114,22 @@ final class LeasedPage: Sendable {
 
     private func fail(_ id: String, _ about: String, _ error: any Error, delay: Duration) async {
         consumer.log("group \(group) failed to handle event \(id) (\(about)): \(error)")
+        // After the lease, giving the event back would take it from its next reader.
+        guard age < state.withLock({ $0.leasedAt }) + consumer.lease else { return }
         let reason = String("\(error)".unicodeScalars.prefix(200))
         await attempt(.eventsNack(group, ids: [id], delay: delay, reason: reason))
     }
 
     /// Runs beside a slow handler, so that it holds only the events that it is working on.
     private func keepLeases() async {
-        var extensionDue = consumer.lease / 3
         while (try? await Task.sleep(for: consumer.pageTime)) != nil {
             let (running, age) = (state.withLock { $0.running }, age)
+            let extensionDue = state.withLock { $0.leasedAt } + consumer.lease / 3
             let isOverdue = age >= consumer.longestHandling
             if age >= extensionDue, !running.isEmpty, !isOverdue,
                 await attempt(.eventsExtend(group, ids: running, lease: consumer.lease))
             {
-                extensionDue = age + consumer.lease / 3
+                state.withLock { $0.leasedAt = age }
             }
             await returnWaiting()
             await acknowledge()

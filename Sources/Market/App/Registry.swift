@@ -93,6 +93,10 @@ struct Registry {
                 try await events.run()
                 return false
             },
+            Loop(name: "resetting the consumer group", pause: .seconds(60)) {
+                await events.resetGroup()
+                return false
+            },
             Loop(name: "forgetting old events", pause: .seconds(600)) {
                 try await events.forgetOldEvents()
                 return false

@@ -19,6 +19,7 @@ struct EventConsumer: Sendable {
     /// Runs until the task is cancelled. An event that fails is retried until it succeeds, since
     /// orders and money depend on each.
     func run() async throws {
+        await resetGroup()
         var consumer = platform.edge.consumer(group: group)
         consumer.lease = .milliseconds(platform.leaseMs)
         consumer.retryDelay = .seconds(1)...consumer.lease
@@ -34,6 +35,13 @@ struct EventConsumer: Sendable {
                 }
             }
         }
+    }
+
+    /// Undoes a mistaken `EVENTS.SET`, which would make the market miss events. An edge that is older
+    /// or is being upgraded rejects the command, and has no such settings.
+    func resetGroup() async {
+        _ = try? await platform.edge.call(
+            .eventsSet(group, types: ["*"], attempts: 0), timeout: .seconds(3))
     }
 
     /// Handles events of one type in one transaction.

@@ -33,6 +33,7 @@ public final class GroupConsumer implements AutoCloseable {
     private final Downpour client;
     private final ConsumerSettings settings;
     private final Handler handler;
+    private final boolean isGroupSet;
     private final Thread worker;
     private final ScheduledExecutorService keeper;
     private volatile boolean isStopping;
@@ -42,6 +43,7 @@ public final class GroupConsumer implements AutoCloseable {
         this.client = client;
         this.settings = settings;
         this.handler = handler;
+        isGroupSet = settings.set() == null || trySet();
         worker = new Thread(this::run, "downpour consumer " + settings.group());
         keeper = Executors.newSingleThreadScheduledExecutor(
                 body -> new Thread(body, "downpour leases " + settings.group()));
@@ -70,9 +72,23 @@ public final class GroupConsumer implements AutoCloseable {
         worker.interrupt();
     }
 
+    /** Throws for a mistake that waiting cannot cure, such as a misspelt type. */
+    private boolean trySet() {
+        try {
+            client.call(settings.set(), Duration.ofSeconds(5));
+            return true;
+        } catch (DownpourException error) {
+            // ERR comes from a node that has yet to be upgraded.
+            if (error.isTemporary() || error.code().equals("ERR")) {
+                return false;
+            }
+            throw error;
+        }
+    }
+
     private void run() {
         try {
-            if (settings.set() != null) {
+            if (!isGroupSet) {
                 persist(() -> client.call(settings.set()));
             }
             // A small first page keeps an event that crashes the process from using up the
@@ -222,7 +238,11 @@ public final class GroupConsumer implements AutoCloseable {
             return this;
         }
 
-        /** Starts a consumer. To handle several events at once, start several. */
+        /**
+         * Starts a consumer. To handle several events at once, start several.
+         *
+         * @throws DownpourException if the cluster rejects its types or attempts within 5 s
+         */
         public GroupConsumer start(Handler handler) {
             var settings = new ConsumerSettings(group, types, attempts, startsAtNext, count,
                     leaseMs, firstDelayMs, longestDelayMs, longestHandlingMs);

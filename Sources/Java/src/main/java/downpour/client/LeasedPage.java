@@ -21,6 +21,8 @@ final class LeasedPage {
     private final BlockingQueue<String> done = new LinkedBlockingQueue<>();
     private volatile String running;
     private long extensionDueMs;
+    /** The page's age when the lease of the running event began. */
+    private long leasedAtMs;
 
     LeasedPage(Downpour client, ConsumerSettings settings, List<Delivery> deliveries) {
         this.client = client;
@@ -44,9 +46,12 @@ final class LeasedPage {
         running = delivery.id();
         try {
             event = Event.parse(delivery.json());
-            if (settings.wants(event)) {
-                handler.handle(event);
+            if (!settings.wants(event)) {
+                // Another consumer of the group may want it, so it must not be acknowledged.
+                throw new IllegalStateException(
+                        "the group gets " + event.type() + ", but this consumer does not take it");
             }
+            handler.handle(event);
             running = null;
             done.add(delivery.id());
         } catch (Throwable error) {
@@ -70,6 +75,7 @@ final class LeasedPage {
                 GroupConsumer.LOG.log(Level.ERROR, "group " + group + " has been handling event "
                         + id + " for " + ageMs + " ms; it will be delivered again");
             } else if (attempt(extend)) {
+                leasedAtMs = ageMs;
                 extensionDueMs = ageMs + settings.leaseMs() / 3;
             }
         }
@@ -105,6 +111,10 @@ final class LeasedPage {
         }
         GroupConsumer.LOG.log(Level.WARNING,
                 "group " + group + " failed to handle event " + id + " (" + about + ")", error);
+        if (ageMs() >= leasedAtMs + settings.leaseMs()) {
+            // Giving the event back would take it from its next reader.
+            return;
+        }
         String text = String.valueOf(error);
         String reason =
                 text.substring(0, Math.min(200, text.length())).replaceAll("[\\p{Cc}\\p{Cs}]", " ");
