@@ -2,6 +2,7 @@ import ArgumentParser
 import Audit
 import EdgeJournal
 import EdgeLedger
+import EdgeMemory
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
