@@ -36,6 +36,10 @@ def test_all_nodes_stop_with_their_shards_and_start_again(cluster):
     for path in "/v1/cluster/stop", "/v1/node/stop":
         for token, status in ("r" * 32, 403), ("route.1.99999999999999.0", 401), ("a" * 32, 400):
             assert cluster.get("n2", path, 7603, tokens.bearer(token), "POST").status == status
+    cluster.run("cluster", "stop", "--prepare")
+    assert "prepared to stop" in cluster.run("cluster", "status", code=1).stdout
+    cluster.run("cluster", "stop", "--cancel")
+    eventually(lambda: cluster.run("cluster", "status"))
     won, before = grabs(cluster), configurations(cluster)
     assert "stopping n1, n2, n3" in cluster.run("cluster", "stop").stdout
     assert [node.wait() for node in cluster.nodes.values()] == [0, 0, 0]
@@ -64,8 +68,6 @@ def test_no_node_stops_unless_all_that_run_agree(cluster):
     hidden.stop()
     eventually(lambda: is_replaced(cluster, "n3"), 30, "the usual hand-over")
 
-    cluster.run("cluster", "stop", "--prepare")
-    cluster.run("cluster", "stop", "--cancel")
     result = cluster.run("cluster", "stop")
     assert "stopping n1, n2;" in result.stdout and "down: n3" in result.stderr
     # As when the machine is shut down meanwhile.

@@ -27,7 +27,7 @@ struct ClusterStatus: AsyncParsableCommand {
             copies, none waits or may have lost entries, no clock is wrong, and no node finds that \
             the arbiter cannot decide a failover; 1: otherwise. It is also 1 while rows cannot \
             reach the store until an operator acts; an outage of the store or of a sink does not \
-            change it. A single node is no cluster, and gives 1.
+            change it. A single node gives 1, and so does a cluster that is prepared to stop.
             """)
 
     @OptionGroup var options: AdminOptions
@@ -77,6 +77,7 @@ struct ClusterStatus: AsyncParsableCommand {
             }
         }
         if lags.values.contains(where: { $0.blockage != nil }) { throw Exit.failed }
+        if answer.integer("stopPrepared") == 1 { throw Exit.failed }
         let isWhole = answer.integer("short") ?? 0 == 0 && Self.brokenLinks(answer).isEmpty
         if !members.allSatisfy(Self.isWell) || !isWhole || hasShortLogs { throw Exit.failed }
         if !clocks.isEmpty || failover.values.contains(where: \.isSuspended) { throw Exit.failed }
@@ -250,6 +251,11 @@ struct ClusterStatus: AsyncParsableCommand {
             let place = (global["region"] as? String).map { "is in \($0) (\(nodes))" }
             Console.say(
                 "shard 0, which all regions need, \(place ?? "has no primary that is heard")")
+        }
+        if answer.integer("stopPrepared") == 1 {
+            Console.say(
+                "the cluster is prepared to stop: for up to two minutes, no node takes over from "
+                    + "one that stops; `downpour cluster stop --cancel` ends that")
         }
         for ends in Self.brokenLinks(answer) {
             Console.say(

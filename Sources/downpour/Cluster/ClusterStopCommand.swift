@@ -38,7 +38,7 @@ struct ClusterStopCommand: AsyncParsableCommand {
         let members = (cluster["nodes"] as? [[String: Any]] ?? []).compactMap {
             $0["name"] as? String
         }
-        if step == nil, !yes, isatty(0) == 1, Console.isTerminal {
+        if step == nil, !yes, isatty(0) == 1 {
             Console.note(
                 "This stops all \(members.count) nodes of the cluster \(name). Type yes to go on.")
             guard readLine()?.trimmingCharacters(in: .whitespaces).lowercased() == "yes" else {

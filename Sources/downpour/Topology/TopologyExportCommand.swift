@@ -44,7 +44,13 @@ extension TopologyCommand {
             let export = TopologyExport(
                 cluster: source.topology.cluster, nodes: nodes, routes: routes)
             switch program {
-            case .nginx: try write(export.nginxFiles(viewersPerNode: viewersPerNode))
+            case .nginx:
+                try write(export.nginxFiles(viewersPerNode: viewersPerNode))
+                if viewersPerNode == TopologyExport.usualViewersPerNode {
+                    Console.note(
+                        "nginx will send each node at most \(viewersPerNode) viewers; if it has "
+                            + "more local ports than Linux's default, use --viewers-per-node")
+                }
             case .haproxy: try write(export.haproxyFiles)
             case .prometheus: try write(export.prometheusFiles)
             }

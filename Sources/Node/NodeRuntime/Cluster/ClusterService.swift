@@ -225,6 +225,7 @@ public final class ClusterService: Sendable {
         let plan = plan
         var shards = Array(repeating: 0, count: Limits.nodes)
         var copies = shards
+        let isStopPrepared = try await replicas?.withNode { $0.agent.isClusterStopping }
         let rows = try await replicas?.withNode { $0.agent.rows }
         let epochs = rows?.map { $0?.epoch ?? 0 }
         // Of the shards that a node serves, the newest: a recent one was taken over or moved.
@@ -272,6 +273,7 @@ public final class ClusterService: Sendable {
             .init("removed", .array(removed)),
             .init("globalShard", Self.place(of: held[Topology.globalShard].map { plan.nodes[$0] })),
             .init("brokenLinks", links.brokenLinks),
+            .init("stopPrepared", .boolean(isStopPrepared ?? false)),
             .init("failover", replicas?.failover.status ?? .null),
         ])
     }
