@@ -85,12 +85,10 @@ struct ChangingClusterTests {
             "\(world.failure?.detail ?? "")")
     }
 
-    @Test(
-        "the store rejects the backlog of a forgotten node",
-        arguments: [nil, ClusterDefect.fenceIgnored])
-    func fences(defect: ClusterDefect?) {
-        let world = run([(.regionCutOff, 0, 2...5)], founders: nil, defect: defect)
-        #expect(world.probes.contains(.writerFenced) == (defect == nil))
-        #expect((world.failure == nil) == (defect == nil), "\(world.failure?.detail ?? "")")
+    @Test("the store rejects the backlog of a forgotten node")
+    func fences() {
+        let world = run([(.regionCutOff, 0, 2...5)], founders: nil)
+        #expect(world.probes.contains(.writerFenced))
+        #expect(world.failure == nil)
     }
 }

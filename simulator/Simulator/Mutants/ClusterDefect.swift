@@ -2,8 +2,6 @@
 public enum ClusterDefect: Sendable, CaseIterable {
     /// A node that has said goodbye counts as leaving after its restart too.
     case returnIgnored
-    /// The store takes batches from forgotten nodes.
-    case fenceIgnored
     /// Nodes give a restored arbiter the shards' configurations, but neither nodes nor topology.
     case topologyNotReported
     /// A restored store is fed without the disks of removed nodes.

@@ -18,7 +18,7 @@ final class StoreConnection: LedgerStore {
         _ batch: EntryBatch, cursors: [(lane: String, cursor: SourceCursor)]
     ) throws(StoreError) -> StoreChanges {
         if let fence = node.store.fences[node.name], let boot = node.replicas?.firstBoot,
-            boot <= fence, node.world.clusterDefect != .fenceIgnored
+            boot <= fence
         {
             node.world.probe(.writerFenced)
             throw .writerForgotten

@@ -57,7 +57,7 @@ public final class World {
     var operatorSteps = 0
     /// The node that knew all of the arbiter's decisions at the last `databaseRestored`.
     var restoreWitness: Int?
-    /// A bug in gossip, the store's fence or a restore. Set it before `run`.
+    /// A bug in gossip or in a restore. Set it before `run`.
     public var clusterDefect: ClusterDefect?
     var arbiterQuestions: UInt64 = 0
     var replicationMutant: ReplicationMutant {
