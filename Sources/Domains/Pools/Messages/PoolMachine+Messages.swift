@@ -237,7 +237,12 @@ extension PoolMachine {
             {
                 return log.rejectFrame()
             }
-            if transfer.number == next {
+            // A shard that has lost a return may be allotted packets that it still has. No node could
+            // read the snapshot of a slice with more packets than its rain.
+            let totals = slices[place.slot].books
+            let kept = totals.held + totals.granted + totals.quarantined + totals.retired
+            if transfer.number == next, kept + transfer.units <= pools[place.pool].definition.units
+            {
                 log.append(.sliceCredited(transfer), to: shard, into: &effects)
                 credit(place.slot, transfer)
                 awaitDurability(place.local, &log, into: &effects)
