@@ -33,10 +33,11 @@ struct LiveDrawTests {
 
     @Test("a show that is late keeps its whole round", arguments: [1, 4], [false, true])
     func lateShow(slices: Int, fromSnapshots: Bool) throws {
-        try core.pool("STOCK.CREATE s UNITS 10 DRAW 3 OPENS +1s CLOSES +8s SLICES \(slices)")
+        try core.pool("STOCK.CREATE s UNITS 10 DRAW 3 OPENS +1s CLOSES +5s SLICES \(slices)")
         try core.pool("STOCK.PAUSE s")
         pass(ms: 7_000)
         try core.restart(fromSnapshots: fromSnapshots)
+        #expect(try ask("s", 1...2) == ["paused": 2])
         try core.pool("STOCK.RESUME s")
         #expect(try ask("s", 1...110) == ["entered": 110])
         try core.restart(fromSnapshots: fromSnapshots)
@@ -50,6 +51,8 @@ struct LiveDrawTests {
         #expect(try ask("s", 1...110) == ["repeat": 10, "soldout": 100])
         #expect(
             try standing("STOCK.INFO s") == [.integer(1), .text("drawn"), .integer(110), .null])
+        pass(ms: 1_000)
+        #expect(try ask("s", 1...110) == ["repeat": 10, "closed": 100])
     }
 
     @Test("what a paused round leaves goes to an extra round", arguments: [1, 4])
@@ -109,15 +112,26 @@ struct LiveDrawTests {
 
     @Test("a refill goes to the open round, or to the waiting list", arguments: [1, 4])
     func refills(slices: Int) throws {
-        try core.pool("STOCK.CREATE s UNITS 1 DRAW 1 SLICES \(slices)")
+        try core.pool("STOCK.CREATE s UNITS 4 DRAW 1 SLICES \(slices)")
         try ask("s", 1...90)
-        #expect(try core.pool("STOCK.WITHDRAW s 5 w") == .body(.integer(1)))
+        #expect(try core.pool("STOCK.WITHDRAW s 5 w") == .body(.integer(4)))
         try core.pool("STOCK.REFILL s 10 a")
         pass(ms: 1_000)
         #expect(core.winners("s").count == 10)
         try core.pool("STOCK.REFILL s 70 b")
         pass(ms: 100)
         #expect(try ask("s", 1...99) == ["repeat": 80, "soldout": 19])
+    }
+
+    @Test("a late payment between rounds takes a free unit", arguments: [1, 4])
+    func latePayment(slices: Int) throws {
+        try core.pool("STOCK.CREATE s UNITS 10 DRAW 2 ROUNDS 5 HOLD 1 SLICES \(slices)")
+        try ask("s", 1...1)
+        pass(ms: 4_600)
+        #expect(try core.word("ORDER.PAY " + core.order("STOCK.RESERVE s 1 1 k") + " p") == "late")
+        try ask("s", 2...40)
+        pass(ms: 1_400)
+        #expect(core.winners("s").count == 6)
     }
 
     @Test("banned entrants take no unit from people", arguments: [1, 4])
@@ -193,6 +207,8 @@ struct LiveDrawTests {
         pass(ms: 1_000)
         #expect(try Set(lines.map { try core.word($0) }) == ["repeat"])
         #expect(try core.order(lines[2]) == core.order(lines[3]))
+        for line in ["RAIN.CLOSE r", "STOCK.CLOSE s"] { try core.pool(line) }
+        #expect(try Set(lines.map { try core.word($0) }) == ["repeat"])
     }
 
     @Test("the host extends a round or draws it now, once for each request id")
@@ -214,6 +230,16 @@ struct LiveDrawTests {
         pass(ms: 10_000)
         #expect(try core.ask("rain.extend r d 5") == .text("badArgument"))
         #expect(try core.ask("stock.draw r e") == .text("noStock"))
+    }
+
+    @Test("a round that has ended is drawn although the pool is then paused and closed")
+    func closedWhileDrawing() throws {
+        try core.pool("RAIN.CREATE r AMOUNT 900 COUNT 150 DRAW 9 SLICES 2")
+        try ask("r", 1...200)
+        try core.delivered("rain.draw r a")
+        for line in ["RAIN.PAUSE r", "RAIN.CLOSE r"] { try core.pool(line) }
+        pass(ms: 500)
+        #expect(try ask("r", 1...200) == ["repeat": 150, "closed": 50])
     }
 
     @Test("an outage skips no round, and closing cancels the open one")
@@ -248,7 +274,8 @@ struct LiveDrawTests {
         ]
         core.step { $0.layout = ClusterLayout(layout, regions: regions) }
         for _ in 1...2 {
-            #expect(try core.word("RAIN.CREATE r AMOUNT 400 COUNT 10 DRAW 1") == "ok")
+            #expect(
+                try core.pool("RAIN.CREATE r AMOUNT 400 COUNT 10 DRAW 1", isSalted: true) == .ok)
         }
         try ask("r", 1...1_200)
         pass(ms: 1_000)

@@ -77,7 +77,7 @@ def test_the_manual_gives_every_amount(shared, manual, kind, prizes):
     assert won == dict(enumerate(amounts))
 
 
-@pytest.mark.parametrize("seeded", [[], ["SEED", "5a" * 31 + "01"]])
+@pytest.mark.parametrize("seeded", [[], ["SEED", "5a" * 31 + "01", "SLICES", 4]])
 def test_the_manual_and_verify_give_every_rank(trio, room, manual, seeded):
     node = trio[0]
     command(node, "RAIN.CREATE", room, "AMOUNT", 900, "COUNT", 12, "DRAW", 600, *seeded)

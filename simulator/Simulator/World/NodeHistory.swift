@@ -103,8 +103,13 @@ final class NodeHistory {
     /// What the store has of a shard.
     func stored(_ shard: ShardID) -> UInt64 { world.nodes[0].store.marks[shard].sequence }
 
+    /// True while the entries that a loss has left are given to the oracles a second time.
+    private(set) var isRetaking = false
+
     /// Takes back what a shard had committed after a sequence.
     func forgetCommitted(_ shard: ShardID, after last: UInt64) {
+        isRetaking = true
+        defer { isRetaking = false }
         let all = taken
         taken = []
         for index in shards.indices { shards[index] = Shard() }

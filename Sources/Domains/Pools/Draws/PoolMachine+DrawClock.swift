@@ -81,7 +81,7 @@ extension Treasury {
         let stoppedMs = next.drawClock.stoppedMs(startMs: rule.startMs(next.terms), nowMs: nowMs)
         next.drawClock.pausedAtMs = 0
         if stoppedMs > 0 { next.drawClock.wasStopped = true }
-        return shifting(next, byMs: stoppedMs, nowMs: nowMs)
+        return shifting(next, byMs: stoppedMs)
     }
 
     /// - Parameters:
@@ -108,25 +108,21 @@ extension Treasury {
         guard operatorRequests.count < Limits.operatorRequestsPerPool else {
             throw RoundError(code: .full, text: PoolTexts.tooManyChanges(name))
         }
-        if let addedMs { return shifting(control, byMs: addedMs, nowMs: nowMs) }
+        if let addedMs { return shifting(control, byMs: addedMs) }
         guard !control.paused, nowMs >= control.terms.opensMs else {
             throw RoundError(
                 text: "'\(name)' is paused or not open yet; let users enter before the draw")
         }
         let endMs = draws[ownPart].progress.endMs(of: openRound, rule, control, nowMs: nowMs)
-        return shifting(control, byMs: min(0, nowMs - endMs), nowMs: nowMs)
+        return shifting(control, byMs: min(0, nowMs - endMs))
     }
 
-    /// Moves all rounds that are not sealed, and `CLOSES` if it would cancel the last one.
-    private func shifting(_ control: PoolControl, byMs shiftMs: Int64, nowMs: UnixMs) -> PoolControl
-    {
+    /// Moves all rounds that are not sealed, and puts `CLOSES` off with them.
+    private func shifting(_ control: PoolControl, byMs shiftMs: Int64) -> PoolControl {
         var next = control
         next.drawClock.shiftMs += shiftMs
-        if next.terms.closesMs != 0, let lastMs = lastDrawMs(under: next, nowMs: nowMs),
-            lastMs > next.terms.closesMs
-        {
-            // Users keep the time between the draw and the closing that they had before.
-            next.terms.closesMs = max(lastMs, next.terms.closesMs + shiftMs)
+        if (1...EntryHeader.latestMs).contains(next.terms.closesMs) {
+            next.terms.closesMs += max(0, shiftMs)
         }
         return next
     }

@@ -103,11 +103,11 @@ extension PoolMachine {
         }
     }
 
-    /// True while a slice gets units only as its share of a draw, and so must not ask for any.
+    /// True while all free units belong to the last round's entrants, so a late payment must not ask for one.
     func awaitsShares(_ pool: Int, _ slice: UInt32) -> Bool {
-        pools[pool].keepsEveryEntry
-            && drawProgress(draws.find(SliceName(pool: pools[pool].key, slice: slice))).phase
-                != .inOrderOfArrival
+        guard let rule = pools[pool].draw, rule.keepsEveryEntry else { return false }
+        let progress = drawProgress(draws.find(SliceName(pool: pools[pool].key, slice: slice)))
+        return progress.openRound(rule) == nil && progress.phase != .inOrderOfArrival
     }
 
     /// Nil unless the slice takes part in a draw that keeps every entry.

@@ -171,12 +171,27 @@ extension PoolMachine {
     ) -> Ruling? {
         let isHidden = hidesExclusion(request, place.pool)
         if outcome == .closed || outcome == .paused, request.mayWin != false || isHidden,
-            let drawMs = awaitedDrawMs(request, user, name, place, log)
+            pools[place.pool].keepsEveryEntry
         {
-            return .reply(.entered, timeMs: drawMs)
+            if let drawMs = awaitedDrawMs(request, user, name, place, log) {
+                return .reply(.entered, timeMs: drawMs)
+            }
+            if control(of: place).suspendsClosing { return .reply(.paused, timeMs: 0) }
+            if outcome == .closed, mayHaveMissedWin(user, place) { return .repeatWin }
         }
         if outcome == .closed, isDrawingBounded(name, place) { return .underWay }
         return isHidden ? .reply(outcome, timeMs: timeMs) : nil
+    }
+
+    /// True if a user has an unpaid order, or a packet of the only round. A closing slice has dropped its
+    /// entries, so it cannot tell under which request ids the user has entered.
+    private func mayHaveMissedWin(_ user: UserID, _ place: SlicePlace) -> Bool {
+        if place.isStock {
+            return books[place.local].orders(slot: place.slot, user: user).max {
+                $0.order.number < $1.order.number
+            }?.state == .reserved
+        }
+        return pools[place.pool].draw?.rounds == 1 && !slices[place.slot].claims(of: user).isEmpty
     }
 
     /// Draws what is due before a request sees the slice.

@@ -46,7 +46,7 @@ extension PoolMachine {
         // The waiting list is told `closed` from the closing time on, before the home's control arrives.
         let timeMs = max(log.now.wallMs, log.shards[place.local].timeMs)
         let isOver = progress.phase == .drawn && control.state(nowMs: timeMs) == .closing
-        if awards, !control.paused, !isOver {
+        if awards, !control.paused || control.closing, !isOver {
             return draws.items[index].rounds[0].knowsBest ? .drawBest : .list(units: drawable)
         }
         if !awards {

@@ -123,17 +123,23 @@ extension Treasury {
         let endMs = progress.endMs(of: progress.round, rule, control, nowMs: nowMs)
         if control.closing, progress.phase != .ended {
             // A round that ended before the pool closed is still drawn, however late that is.
-            let isCancelled = progress.phase == .entering && endMs > control.terms.closesMs
-            if control.paused || isCancelled || progress.phase >= .drawn {
+            // During a pause, `endMs` keeps its distance from the present.
+            let isCancelled =
+                progress.phase == .entering
+                && endMs > (control.drawClock.pausedAtMs == 0 ? control.terms.closesMs : nowMs)
+            if isCancelled || progress.phase >= .drawn {
                 return .advance(progress.with(.ended))
             }
         }
-        let isRunning = progress.phase == .entering && !control.paused
+        let isRunning = progress.phase == .entering && (!control.paused || control.closing)
         if isRunning, nowMs >= endMs || control.closing {
             return .advance(sealing(progress, rule, nowMs: nowMs))
         }
         if let poll = draw.poll {
-            guard draw.tallies.count == parts[part].holders.count else { return .awaitTallies }
+            // A late payment may have caused an allotment, and a slice can have only one in flight.
+            guard draw.tallies.count == parts[part].holders.count, parts[part].inFlight == 0 else {
+                return .awaitTallies
+            }
             return conclude(poll, part, rule, nowMs: nowMs)
         }
         let hasUnits =

@@ -39,10 +39,10 @@ extension PoolMachine {
     /// A draw's load comes from its entrants, so it takes the layout however few its units are. One that
     /// would have a single slice stays in its home's region, where one treasury keeps chances equal.
     ///
-    /// - Returns: nil for any other pool.
+    /// - Returns: nil for any other pool, and if the creator chose the seed: that alone decides the winners.
     func withLayoutForCrowd(_ hashed: PoolDefinition, _ log: borrowing ShardLog) -> PoolDefinition?
     {
-        guard hashed.keepsEveryEntry, hashed.homeRegion == nil,
+        guard hashed.keepsEveryEntry, !hashed.seedWasGiven, hashed.homeRegion == nil,
             hashed.slices <= max(1, hashed.regions.count), let current = log.layout
         else { return nil }
         var placed = hashed

@@ -107,7 +107,9 @@ extension PoolMachine {
         if terms.opensMs != control.terms.opensMs {
             guard log.now.wallMs < draw.startMs(control.terms) else {
                 return "the draw of '\(treasuries.name(of: treasury))' has begun, so OPENS cannot "
-                    + "change; close the pool and create another"
+                    + "change; "
+                    + (draw.keepsEveryEntry
+                        ? "use PAUSE, RESUME or EXTEND" : "close the pool and create another")
             }
             terms.opensMs = max(terms.opensMs, log.now.wallMs)
         }
@@ -144,9 +146,11 @@ extension PoolMachine {
                     key, control, requestHash: requestHash, value: value, actor: actor),
                 to: placement.home(of: key), into: &effects)
         }
-        let closesMs = treasuries[treasury].control.terms.closesMs
+        let before = treasuries[treasury].control
         treasuries[treasury].apply(control, requestHash: requestHash, value: value)
-        if control.terms.closesMs != closesMs { watchClosing(treasury, log) }
+        if control.terms.closesMs != before.terms.closesMs || before.suspendsClosing {
+            watchClosing(treasury, log)
+        }
         if control.closing {
             commands.advanceWithdrawal(
                 treasury, &treasuries, pools, &messenger, &log, into: &effects)
@@ -164,6 +168,7 @@ extension PoolMachine {
         guard let pool = pools.home(key) else { return }
         let treasury = pools[pool].treasury
         var control = treasuries[treasury].control
+        if control.suspendsClosing { return }
         guard !control.closing, control.terms.closesMs == timeMs || has(.closesAtFormerTime)
         else { return }
         control.closing = true

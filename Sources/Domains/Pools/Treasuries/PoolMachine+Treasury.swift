@@ -112,7 +112,7 @@ extension PoolMachine {
     private mutating func relieve(
         _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if treasuries[treasury].keepsUnitsForDraws { return }
+        if treasuries[treasury].keepsUnitsForDraws, treasuries[treasury].parts.count > 1 { return }
         if has(.regionsApart) {
             let left = treasuries[treasury].parts[part].unallotted.count
             return certify(treasury, part, left: left, &log, into: &effects)

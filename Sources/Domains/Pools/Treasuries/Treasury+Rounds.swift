@@ -95,7 +95,9 @@ extension Treasury {
             place += 1
             let link = self[slice]
             guard link.isAsking, link.least <= count else { continue }
-            let block = max(link.wanted, count / Int64(parts[part].holders.count))
+            // During a draw, spare units would raise the chances of this slice's entrants.
+            let evenShare = keepsUnitsForDraws ? 0 : count / Int64(parts[part].holders.count)
+            let block = max(link.wanted, evenShare)
             return allotment(
                 slice,
                 parts[part].unallotted.front(min(count, block), most: Limits.rangesPerSlice))

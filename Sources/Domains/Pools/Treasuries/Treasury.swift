@@ -497,9 +497,14 @@ public struct Treasury: Sendable {
 }
 
 extension PoolControl {
+    /// True while a pause has stopped a draw's clock. Resuming moves the closing time.
+    var suspendsClosing: Bool { drawClock.pausedAtMs != 0 && !closing }
+
     /// The state of a pool under this control, assuming that it has not finished closing.
     public func state(nowMs: UnixMs) -> PoolState {
-        if closing || (terms.closesMs != 0 && nowMs >= terms.closesMs) { return .closing }
+        if closing || (terms.closesMs != 0 && nowMs >= terms.closesMs && !suspendsClosing) {
+            return .closing
+        }
         if nowMs < terms.opensMs { return .scheduled }
         return paused ? .paused : .open
     }

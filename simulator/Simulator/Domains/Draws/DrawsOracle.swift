@@ -116,7 +116,7 @@ final class DrawsOracle: Oracle {
     }
 
     func committed(_ world: World, _ node: Int, _ entry: Entry) {
-        guard !limits.isEmpty else { return }
+        guard !limits.isEmpty, !world.histories[node].isRetaking else { return }
         switch entry {
         case .poolCreated(let definition, _) where definition.keepsEveryEntry:
             pools[.of(definition.kind.family, definition.name), default: Pool()].model =

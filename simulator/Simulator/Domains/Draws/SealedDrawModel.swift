@@ -103,7 +103,9 @@ struct SealedDrawModel {
     ) -> String? {
         let last = exchange(&treasuries[part], with: next)
         switch next.phase {
-        case .sealed: return isAtHome && control.paused ? "a round is sealed during a pause" : nil
+        case .sealed:
+            return isAtHome && control.paused && !control.closing
+                ? "a round is sealed during a pause" : nil
         case .drawing:
             let open = parts[part].first {
                 !slices[Int($0)].isClosing && slices[Int($0)].progress != last
@@ -112,8 +114,9 @@ struct SealedDrawModel {
         case .ended:
             let endMs = rule.drawMs(of: last.round, control, nowMs: 0) + last.delayMs
             let isDue =
-                last.phase == .entering ? endMs <= control.terms.closesMs : last.phase < .drawn
-            return isDue && !control.paused
+                last.phase == .entering
+                ? endMs <= control.terms.closesMs && !control.paused : last.phase < .drawn
+            return isDue
                 ? "round \(last.round) ended before the closing, and is not drawn" : nil
         case .entering, .drawn, .awaitingExtraRound, .inOrderOfArrival:
             let losers = parts[part].filter { !lostSlices.contains($0) }.flatMap {
