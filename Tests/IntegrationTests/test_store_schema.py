@@ -17,7 +17,8 @@ from servers import ORACLE, MariaDB
 
 RELEASED = Path(__file__).with_name("released_schemas")
 NEWEST = 18
-ADDED_INDEXES = {"rains_by_age", "rains_by_amount", "stock_by_age", "stock_by_price",
+ADDED_INDEXES = {"claims_by_pool",
+                 "rains_by_age", "rains_by_amount", "stock_by_age", "stock_by_price",
                  "payments_by_id", "postings_by_transfer", "holds_by_state", "holds_by_wallet",
                  "holds_by_payee", "gifts_by_host", "provider_payments_by_wallet", "rooms_by_host",
                  "provider_payments_by_provider", "rooms_by_opened_at", "timers_by_next_at"}
