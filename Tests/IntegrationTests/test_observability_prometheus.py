@@ -83,6 +83,7 @@ def test_every_query_returns_series_from_a_real_cluster(request, directory, make
         pipeline(nodes[0], [f"RAIN.GRAB r {user}" for user in range(30)])
         join(nodes[1], "ann", "lobby").say("lobby", "hello")
         wallets.fund(nodes[2], 500, "user:ann")
+        eventually(lambda: rooms.command(nodes[0], "EVENTS.SET", "shipping") in (0, 1))
         unanswered = queries()
 
         def all_return_series():
