@@ -63,9 +63,9 @@ struct DiscardedBuildTests {
 
     @Test("The longer wait has a limit, and is not spent on a report that is open already")
     func openAlready() throws {
-        let last = try #require(MySQLSchema.store.migrations.last)
+        let step = try #require(MySQLSchema.store.migrations.first { $0.number == 17 })
         let report = try MySQLConnection.open(server.root(database))
-        let pending = try MySQLSchema.store.statements(last, as: 1, MySQLDialect(report), report)
+        let pending = try MySQLSchema.store.statements(step, as: 1, MySQLDialect(report), report)
         let sql = try #require(pending.first { $0.contains("ADD KEY") })
         let waits = (0..<5).map { _ in
             defer { DiscardedBuilds.shared.note("\(address) \(sql)") }
