@@ -91,7 +91,8 @@ final class OutboxScanner {
         var ranges = candidates(backlog)[...]
         if ranges.isEmpty || page.isFull { return }
         let (count, rate) = (Double(page.room), rowsPerEvent[reader] ?? 1)
-        let budget = min(Int((count * rate).rounded(.up)), Self.rowLimit)
+        // An eighth more, because a page that falls just short has to ask all other shards.
+        let budget = min(Int((count * rate * 1.125).rounded(.up)), Self.rowLimit)
 
         // First only as many ranges as could fill the page, so that it has few partitions.
         var (whole, left) = ([OutboxRange](), budget)
