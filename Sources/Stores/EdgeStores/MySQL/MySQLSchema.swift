@@ -122,6 +122,10 @@ package struct MySQLSchema: Sendable {
             ) { row in
                 (found, adding) = (Int(row.integer(0)), Int(row.integer(1)))
             }
+            // A transaction that has read a table does not wait for another node's change of the
+            // schema: MariaDB's catalog leaves the changing table out instead.
+            pipeline.add("COMMIT")
+            pipeline.add("START TRANSACTION")
         }
         let known = try columns(of: tables.map(\.name), connection, after: pipeline)
         // Steps of a later release that leave alone what this one writes.
