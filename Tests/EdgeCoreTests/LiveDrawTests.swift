@@ -73,7 +73,7 @@ struct LiveDrawTests {
         #expect(try ask("r", 1...20) == ["repeat": 5, "soldout": 15])
     }
 
-    @Test("no winner hears `closed` when the pool closes at the draw", arguments: [1, 4])
+    @Test("no winner gets `closed` when the pool closes at the draw", arguments: [1, 4])
     func closesAtDraw(slices: Int) throws {
         try core.pool("RAIN.CREATE r AMOUNT 5000 COUNT 300 DRAW 1 CLOSES +1s SLICES \(slices)")
         try ask("r", 1...400)

@@ -26,7 +26,7 @@ struct SinkSeats {
     }
 
     mutating func observe(_ rows: [SinkRow], at now: Instant) {
-        // While the store was away, nobody could renew a seat.
+        // No node could renew its seat while the store was unreachable.
         if let lastLook, now - lastLook >= Self.sendingTime { seen = [:] }
         (self.rows, lastLook) = (rows, now)
         for row in rows where seen[row.seat]?.beat != row.beat { seen[row.seat] = (row.beat, now) }

@@ -176,7 +176,7 @@ package actor SinkWorker {
 
     private func claim(limit: Int) async throws {
         let now = ContinuousClock.now
-        // A node that could not reach the sink stays away for a while, unless nobody else sends.
+        // A node that could not reach the sink waits longer if another node is sending.
         let absence = seats.others.isEmpty ? SinkSeats.renewalTime : (patience ?? .zero) * 10
         if releasedAt.map({ now - $0 >= absence }) ?? true,
             let row = seats.vacancy(holding: seat?.number, limit: limit),

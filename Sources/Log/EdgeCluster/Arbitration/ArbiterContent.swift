@@ -46,7 +46,7 @@ public struct ArbiterContent: Hashable, Sendable {
         let count = record.nodes.count
         try record.merge(known)
         unreported.formUnion((count..<record.nodes.count).map { UInt16($0) })
-        if let own, let number = record.number(of: own.name) { hear(own, number) }
+        if let own, let number = record.number(of: own.name) { noteReport(own, number) }
     }
 
     /// A node starts, and gets its number.
@@ -70,7 +70,7 @@ public struct ArbiterContent: Hashable, Sendable {
             try next.beginDeciding()
             next.record.nodes.append(own)
         }
-        next.hear(own, number)
+        next.noteReport(own, number)
         precondition(next.record.nodes.map(\.name).starts(with: record.nodes.map(\.name)))
         self = next
         return number
@@ -83,7 +83,7 @@ public struct ArbiterContent: Hashable, Sendable {
         unreported = []
     }
 
-    private mutating func hear(_ node: ClusterNode, _ number: UInt16) {
+    private mutating func noteReport(_ node: ClusterNode, _ number: UInt16) {
         precondition(record.nodes[Int(number)].name == node.name)
         record.nodes[Int(number)] = node
         unreported.remove(number)

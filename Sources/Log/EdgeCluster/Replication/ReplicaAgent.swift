@@ -551,7 +551,7 @@ public struct ReplicaAgent: Sendable {
         let summary = summarize()
         var (led, leading) = (summary.backups, summary.primaries)
         if isClusterStopping {
-            // A node that has left gossip hears no more goodbyes, so it excuses every silence.
+            // After leaving gossip, this node cannot tell a stop from a crash, so it assumes a stop.
             let hasLeft = isListening || isLeaving(me.node)
             led = led.filter { !hasLeft && !isLeaving($0.node) }
             leading = leading.filter {
