@@ -6,12 +6,10 @@ import Testing
 @Suite("The epoch of a log")
 struct LogEpochTests {
     /// Entries of the earlier epoch may still come, and must follow from a snapshot that is made now.
-    @Test(
-        "a copy keeps its epoch when it learns of a later configuration",
-        arguments: [Mutant.none, .logTakesEpoch])
-    func keptEpoch(mutant: Mutant) {
+    @Test("a copy keeps its epoch when it learns of a later configuration")
+    func keptEpoch() {
         let (me, other) = (ReplicaID(node: 0, boot: 1), ReplicaID(node: 1, boot: 1))
-        var node = EdgeNode(NodeConfiguration(shards: 1, nodes: 2, replica: me, mutant: mutant))
+        var node = EdgeNode(NodeConfiguration(shards: 1, nodes: 2, replica: me))
         var batch = RequestBatch(capacity: 1)
         var effects = EffectBuffer(capacity: 1)
         batch.replicas = [
@@ -19,6 +17,6 @@ struct LogEpochTests {
         ]
         node.step(batch, now: Instant(wallMs: 1), into: &effects)
         let epoch = node.epoch(of: 0)
-        #expect(epoch == (mutant == .none ? 1 : 5))
+        #expect(epoch == 1)
     }
 }

@@ -107,7 +107,7 @@ def test_a_bundle_of_a_patched_mutant_is_not_run_without_its_bug(command, bundle
 def test_lists_of_mutants_leave_patched_ones_out_and_keep_their_seeds(directory):
     listed = json.loads(downpour("simulate", "mutants", "--json").stdout)["mutants"]
     playable = {mutant["name"]: mutant["playable"] for mutant in listed}
-    assert playable["oversell"] and not playable["localShrink"]
+    assert playable["dedupOff"] and not playable["localShrink"]
     seeds = directory / "seeds.txt"
     seeds.write_text("localShrink replicas 1 liveness\n")
     result = downpour("simulate", "mutants", "--check", seeds)
@@ -115,10 +115,10 @@ def test_lists_of_mutants_leave_patched_ones_out_and_keep_their_seeds(directory)
     assert f"0 of {sum(playable.values())} mutants are caught" in result.stdout
     result = downpour("simulate", "mutants", "--check", seeds, "--only", "localShrink")
     assert result.returncode == 69
-    result = downpour("simulate", "mutants", "--record", seeds, "--only", "oversell")
+    result = downpour("simulate", "mutants", "--record", seeds, "--only", "dedupOff")
     assert result.returncode == 0, result.stdout + result.stderr
     found, kept = seeds.read_text().splitlines()
-    assert found.startswith("oversell - ") and kept == "localShrink replicas 1 liveness"
+    assert found.startswith("dedupOff - ") and kept == "localShrink replicas 1 liveness"
 
 
 def test_a_mutant_that_is_not_caught_again_keeps_its_recorded_seed(directory):
@@ -130,9 +130,9 @@ def test_a_mutant_that_is_not_caught_again_keeps_its_recorded_seed(directory):
     assert seeds.read_text() == "oldLogsShipped replicas 7 books\n"
 
 
-def test_the_journal_and_the_cluster_have_no_mutants():
+def test_the_product_has_no_mutants():
     sources = Path(ROOT) / "Sources"
-    files = [*sources.glob("Log/**/*.swift"), *sources.glob("Node/EdgeRecovery/**/*.swift")]
+    files = set(sources.glob("**/*.swift")) - set(sources.glob("downpour/Simulate/*.swift"))
     assert files and not [path for path in files if "mutant" in path.read_text().lower()]
 
 

@@ -30,7 +30,7 @@ import Testing
                 timeMs: 1)
         }
         var sink = ByteSink()
-        slice.writeHead(into: &sink, forgetsArchive: false)
+        slice.writeHead(into: &sink)
         for log in RainSlice.Log.allCases {
             slice.write(log, 0..<slice.count(of: log), into: &sink)
         }

@@ -62,7 +62,7 @@ struct WorldTests {
     @Test("a bundle is the run that it was made of, whatever it went through")
     func bundles() throws {
         let caught = (1...30 as ClosedRange<UInt64>).lazy
-            .map { RunBundle(Scenario(), seed: $0, mutant: .mismatchPaid) }
+            .map { RunBundle(Scenario(), seed: $0, mutant: .holdCutShort) }
             .first { $0.run().failure != nil }
         var bundle = try #require(caught)
         let world = bundle.run()
@@ -77,7 +77,7 @@ struct WorldTests {
     @Test("a failure shrinks to a few faults and a few users")
     func shrinking() throws {
         let caught = (1...30 as ClosedRange<UInt64>).lazy
-            .map { RunBundle(Scenario(), seed: $0, mutant: .refillTwice) }
+            .map { RunBundle(Scenario(), seed: $0, mutant: .reserveForgotten) }
             .first { $0.run().failure != nil }
         var bundle = try #require(caught)
         bundle.take(bundle.run())

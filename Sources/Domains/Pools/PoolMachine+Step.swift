@@ -118,7 +118,7 @@ extension PoolMachine {
         where log.shards[local].isServing && books[local].nextDeadlineMs <= log.now.wallMs {
             expireOrders(local, &log, into: &effects)
         }
-        let closeMs = has(.stockClosesLate) ? log.now.wallMs - 2_000 : log.now.wallMs
+        let closeMs = log.now.wallMs
         let due = Array(closings.prefix(Self.expiriesPerStep).prefix { $0.timeMs <= closeMs })
         closings.removeFirst(due.count)
         for closing in due {

@@ -2,7 +2,6 @@ import EdgeTypes
 
 /// The part of a core's configuration that pools need. `NodeConfiguration` describes the fields.
 package struct PoolSettings: Sendable {
-    package var mutant = Mutant.none
     package var isReplicated = false
     package var cores = 1
     package var core = 0
@@ -23,10 +22,6 @@ package struct PoolSettings: Sendable {
     var isArchiving: Bool { archiveAfterMs != .max || archivesOrders }
 
     package init() {}
-
-    /// True if a simulator has turned this deliberate bug on.
-    @inline(__always)
-    func has(_ mutant: Mutant) -> Bool { self.mutant == mutant }
 
     /// A number that differs between all cores of the cluster.
     var coreID: UInt64 { UInt64(node) << 32 | UInt64(core) }

@@ -519,8 +519,6 @@ extension EdgeNode {
                             tail.shard, epoch: log.shards[local].epoch, first: tail.first,
                             tail.bytes,
                             to: id))
-                } else if has(.learnerLeftBehind) {
-                    lose(id, local, now: now, into: &effects)
                 } else {
                     // Too far behind.
                     run(local, now: now, into: &effects) { $0.outran(id, into: &$1) }

@@ -14,7 +14,7 @@ extension EdgeNode {
         // A log is of the epoch that it was written at, whatever came since: entries of that epoch
         // may still be on their way, and have to follow from a snapshot of now. A primary's log
         // goes on at its own epoch, and so do the copies that it gives.
-        if known.isPrimary || has(.logTakesEpoch) {
+        if known.isPrimary {
             log.shards[local].epoch = max(log.shards[local].epoch, told.epoch)
         }
         forgetStrangers(local)

@@ -59,8 +59,7 @@ extension EdgeNode {
         }
         // A snapshot of another length could not be loaded.
         precondition(
-            snapshot.content.count == snapshot.totalBytes || snapshot.isBroken
-                || configuration.mutant != .none)
+            snapshot.content.count == snapshot.totalBytes || snapshot.isBroken)
         return true
     }
 

@@ -154,9 +154,6 @@ public struct EdgeNode: ~Copyable {
         log.owners[Int(shard)] = node
     }
 
-    @inline(__always)
-    func has(_ mutant: Mutant) -> Bool { configuration.mutant == mutant }
-
     /// Counts a message that no correct node sends. Nothing of it reaches the journal.
     mutating func refuseFrame() { log.counters.errors &+= 1 }
 }

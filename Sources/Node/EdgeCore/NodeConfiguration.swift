@@ -47,14 +47,12 @@ public struct NodeConfiguration: Sendable {
     public var recentBytes = 4 << 20
     /// The state machines beside the pools. A shell that has time zone rules passes them in here.
     public var domains = Domain.all()
-    /// A built-in bug; only simulators set one.
-    public var mutant: Mutant
     /// A faulty wrapper around the pools; only simulators set one.
     package var poolWrapper: (any PoolWrapper)?
 
     public init(
         shards: Int = 64, cores: Int = 1, core: Int = 0, node: Int = 0, nodes: Int = 1,
-        replica: ReplicaID? = nil, mutant: Mutant = .none
+        replica: ReplicaID? = nil
     ) {
         precondition(core >= 0 && core < cores)
         precondition(node >= 0 && node < nodes && nodes <= Limits.nodes)
@@ -64,12 +62,10 @@ public struct NodeConfiguration: Sendable {
         self.node = node
         self.nodes = nodes
         self.replica = replica
-        self.mutant = mutant
     }
 
     var poolSettings: PoolSettings {
         var settings = PoolSettings()
-        settings.mutant = mutant
         settings.isReplicated = replica != nil
         (settings.cores, settings.core, settings.node) = (cores, core, node)
         settings.archiveAfterMs = archiveAfterMs

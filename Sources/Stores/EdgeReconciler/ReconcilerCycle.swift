@@ -61,8 +61,6 @@ public struct ReconcilerCycle {
     private var behind: Set<ShardID> = []
     /// How far shards were committed when the store was last compared with its watermarks.
     private var verified: [(shard: ShardID, sequence: UInt64)] = []
-    /// A built-in bug: what the store has said once is believed for ever.
-    private let trustsStore: Bool
 
     /// - Parameters:
     ///   - openSources: called at first, and again after it or a source has failed.
@@ -82,12 +80,11 @@ public struct ReconcilerCycle {
         follow: @escaping (StoreChanges) -> Void = { _ in },
         committed: @escaping () -> [(shard: ShardID, sequence: UInt64)] = { [] },
         journaled: @escaping () -> [(shard: ShardID, sequence: UInt64)] = { [] },
-        witness: StoreWitness = StoreWitness(), trustsStore: Bool = false
+        witness: StoreWitness = StoreWitness()
     ) {
         self.witness = witness
         self.committed = committed
         self.journaled = journaled
-        self.trustsStore = trustsStore
         self.configuration = configuration
         self.openSources = openSources
         self.openStore = openStore
@@ -204,7 +201,8 @@ public struct ReconcilerCycle {
     /// be refused, but there may be none.
     private mutating func hasGoneBack() throws -> Bool {
         let elapsed = nowMs - verifiedMs
-        guard let store, !trustsStore, elapsed < 0 || elapsed >= Int64(configuration.verifyMs)
+        guard let store,
+            elapsed < 0 || elapsed >= Int64(configuration.verifyMs)
         else { return false }
         if try verifyServedShards(store) { return false }
         let found = try store.watermarks()

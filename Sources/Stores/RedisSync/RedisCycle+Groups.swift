@@ -54,7 +54,7 @@ extension RedisCycle {
             if hasStream, known.contains(name) {
                 try source.forget(eventGroup: name)
                 try connection.call("HDEL", connection.layout.groups, name)
-            } else if mutant != .groupsForgotten {
+            } else {
                 try make(name, connection)
                 present.insert(name)
             }

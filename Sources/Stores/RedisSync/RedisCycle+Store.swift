@@ -43,7 +43,7 @@ extension RedisCycle {
                 seen.map { seen in
                     seen.redis[shard] ?? .origin == mark && Self.isLater(seen.store[shard], mark)
                 } ?? false
-            if redis[shard] == nil || stoodStill, mutant != .mirrorNotRebuilt {
+            if redis[shard] == nil || stoodStill {
                 stale.insert(shard)
             }
         }
@@ -72,7 +72,7 @@ extension RedisCycle {
             seen.map { seen in
                 seen.published[shard] ?? 0 == reached && seen.store[shard].sequence > reached
             } ?? false
-        if published == nil || stoodStill, mutant != .outboxNotFed { unpublished.insert(shard) }
+        if published == nil || stoodStill { unpublished.insert(shard) }
     }
 
     private static func sequences(_ answer: RedisValue) -> [ShardID: UInt64] {

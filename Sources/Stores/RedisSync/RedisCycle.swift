@@ -44,8 +44,6 @@ package struct RedisCycle {
     private var lookedMs: Int64?
     private var sweptMs: Int64?
     private var cleanedMs: Int64?
-    /// A built-in bug.
-    let mutant: Mutant
 
     /// Marks as of the last look.
     struct Seen {
@@ -69,9 +67,8 @@ package struct RedisCycle {
         settings: RedisSettings,
         openRedis: @escaping () throws -> any RedisLink,
         openSource: @escaping () throws -> any RowsSource,
-        publish: @escaping ((inout RedisStatus) -> Void) -> Void, mutant: Mutant = .none
+        publish: @escaping ((inout RedisStatus) -> Void) -> Void
     ) {
-        self.mutant = mutant
         self.settings = settings
         self.openRedis = openRedis
         self.openSource = openSource

@@ -103,10 +103,17 @@ extension FaultyPools {
         case (.soldOutEarly, .reserve)
         where pools.books[local].totals(slot: slot).held == request.quantity:
             return Reply(ticket: request.ticket, shape: .reserve, outcome: .soldOut)
-        case (.reserveLimitIgnored, .answer(.limit, _, _)), (.oversell, .answer(.soldOut, _, _)):
-            entry = pools.books[local].reserveAnyway(
-                slot: slot, user: request.user, quantity: request.quantity,
-                requestHash: request.requestHash, nowMs: nowMs)
+        case (.reserveLimitIgnored, .answer(.limit, _, _)):
+            guard
+                case .reserve(let ofStranger) = pools.books[local].decideReserve(
+                    slot: slot, user: request.user ^ (1 << 40), quantity: request.quantity,
+                    requestHash: request.requestHash, nowMs: nowMs)
+            else { return nil }
+            entry = ofStranger
+            entry.user = request.user
+        case (.orderAppliedTwice, .reserve(let right)):
+            entry = right
+            pools.apply(.orderReserved(entry), local, &log, into: &effects)
         case (.holdHalved, .reserve(let right)), (.holdCutShort, .reserve(let right)):
             entry = right
         default: return nil

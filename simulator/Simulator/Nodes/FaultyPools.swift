@@ -17,7 +17,7 @@ struct FaultyPools: PoolWrapper {
         .grantsWhilePaused, .grantsQuarantined, .claimNotJournaled, .requestForgottenAtLimitOne,
         .replyOfAnotherAmount, .repeatDoesNotWait, .refusalsUncommitted, .claimsForgetOldest,
         .reserveForgotten, .stockClosesLate, .reserveLimitIgnored, .oversell, .holdHalved,
-        .holdCutShort, .ordersOfAnother, .servesUnleased, .timeGoesBack,
+        .holdCutShort, .ordersOfAnother, .servesUnleased, .timeGoesBack, .orderAppliedTwice,
     ]
 
     /// Nil if the mutant is none of this wrapper's.

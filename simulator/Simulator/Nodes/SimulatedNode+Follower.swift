@@ -21,8 +21,7 @@ extension SimulatedNode {
             settings: redis.settings,
             openRedis: { [unowned self] in try redis.connect(self) },
             openSource: { [store] in RowsModelSource(store) },
-            publish: { [unowned self] change in change(&follower.status) },
-            mutant: world.mutant)
+            publish: { [unowned self] change in change(&follower.status) })
     }
 
     func followerTakes(_ changes: StoreChanges) {

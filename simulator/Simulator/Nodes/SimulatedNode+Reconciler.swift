@@ -45,7 +45,7 @@ extension SimulatedNode {
                 replicas?.shipping.expectedInStore(nowNs: now.monotonicNs) ?? []
             },
             journaled: { [unowned self] in servedShards },
-            witness: storeWitness, trustsStore: world.mutant == .storeTrusted)
+            witness: storeWitness)
     }
 
     func scheduleReconciler(afterNs delayNs: UInt64) {

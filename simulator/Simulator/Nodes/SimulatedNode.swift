@@ -254,7 +254,6 @@ final class SimulatedNode {
             compactedRecords: 1,
             recentBytes: world.scenario.recentBytes,
             configure: {
-                $0.mutant = world.mutant
                 $0.takesLayoutAtAnySize = world.scenario.has(.layouts)
                 $0.poolWrapper = FaultyPools(world.mutant)
                 if let defect = world.poolDefect { $0.poolWrapper = DefectivePools(defect: defect) }

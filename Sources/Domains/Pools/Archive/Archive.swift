@@ -177,11 +177,10 @@ struct Archive: ~Copyable {
         {
             return false
         }
-        if settings.has(.archivedUnsealed) { return slices[slot].claimCount > 0 }
         guard slices[slot].canArchive,
             slices[slot].unacknowledgedReturn == nil
                 || pools[slices[slot].poolIndex].isClosedForGood(at: local, log),
-            stored[local] >= slices[slot].sealedAt || settings.has(.archivedUnstored)
+            stored[local] >= slices[slot].sealedAt
         else { return false }
         return log.ageMs(ofStampMs: slices[slot].sealedMs, local) >= settings.archiveAfterMs
     }
@@ -239,13 +238,9 @@ struct Archive: ~Copyable {
         guard log.shards[local].isServing, log.isLeased(log.shards[local].id),
             let pool = pools.find(stock: slot, local, books)
         else { return false }
-        if settings.has(.archivedOrderOpen) {
-            return !books[local].isArchived(slot: slot) && books[local].openOrders(slot: slot) > 0
-        }
         guard books[local].canArchive(slot: slot),
             books[local].isReturnTaken(slot: slot) || pools[pool].isClosedForGood(at: local, log),
             stored[local] >= books[local].touchedAt(slot: slot)
-                || settings.has(.archivedOrdersUnstored)
         else { return false }
         let nowMs = max(log.shards[local].timeMs, log.now.wallMs)
         return nowMs - books[local].touchedMs(slot: slot) >= settings.archiveOrdersAfterMs
@@ -259,12 +254,8 @@ struct Archive: ~Copyable {
             books[local].poolKey(slot: slot), slice: books[local].sliceNumber(slot: slot), first: 0)
         let held = books[local].orders(slot: slot)
         let header = log.append(entry, to: log.shards[local].id, into: &effects)
-        if settings.has(.archivedOrderOpen) {
-            books[local].archiveAnyway(slot: slot)
-        } else {
-            let applied = books[local].apply(entry, header)
-            precondition(applied, "a slice that can be archived is not")
-        }
+        let applied = books[local].apply(entry, header)
+        precondition(applied, "a slice that can be archived is not")
         noteArchivedOrders(local, slot, held, books, &unconfirmed, &log)
     }
 
@@ -296,11 +287,9 @@ struct Archive: ~Copyable {
             sparse.removeFirst()
             return nil
         }
-        if settings.has(.compactionForgets) { books[local].forgetChanges() }
         guard let former = books[local].compact(records: settings.compactedRecords) else {
             return nil
         }
-        if settings.has(.numbersReused) { books[local].reuseNumbers() }
         giveBack(former, log)
         log.counters.compactions &+= 1
         return local

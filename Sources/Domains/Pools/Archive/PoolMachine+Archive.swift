@@ -44,14 +44,14 @@ extension PoolMachine {
     {
         var isComplete = true
         // An entry is not written while some node could not read it.
-        if log.spoken >= ProtocolVersion.archive || has(.writesUnread) {
+        if log.spoken >= ProtocolVersion.archive {
             isComplete = archive.scanRains(
                 &slices, pools, retiresSmallRains: small.isOn, &messenger.unconfirmed, &log,
                 into: &effects)
         }
         if !retireSome(&log, into: &effects) { isComplete = false }
         if messenger.hasLocalFrames { settle(&log, into: &effects) }
-        if log.spoken >= ProtocolVersion.archiveOrders || has(.writesUnread),
+        if log.spoken >= ProtocolVersion.archiveOrders,
             !archive.scanOrders(&books, pools, &messenger.unconfirmed, &log, into: &effects)
         {
             isComplete = false
@@ -70,12 +70,6 @@ extension PoolMachine {
     ) {
         log.counters.archivedQuestions &+= 1
         let isGrab = request.operation == .grab
-        if isGrab, has(.archivedWinnerClosed) {
-            return effects.replies.append(
-                Reply(
-                    ticket: request.ticket, shape: .grab, outcome: outcome, waitsForJournal: false,
-                    timeMs: timeMs))
-        }
         let shard = slices[slot].shard
         let newest = log.shards[slices[slot].localShard].sequence
         let last = slices[slot].isSealed ? slices[slot].sealedAt : newest

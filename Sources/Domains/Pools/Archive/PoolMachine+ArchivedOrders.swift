@@ -18,7 +18,7 @@ extension PoolMachine {
         _ request: Request, _ payload: Payload?, stock slot: Int, _ local: Int,
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if request.operation == .reserve, request.requestHash == 0 || has(.archivedRepeatClosed) {
+        if request.operation == .reserve, request.requestHash == 0 {
             log.counters.orders[Int(Outcome.closed.rawValue)] &+= 1
             return effects.replies.append(
                 Reply(ticket: request.ticket, shape: .reserve, outcome: .closed))
@@ -46,9 +46,8 @@ extension PoolMachine {
         if case .namedRefund(let refund) = payload {
             (text, stored, named) = (refund.request, refund.recalled, refund)
         }
-        if var recalled = stored {
-            if has(.recalledLosesPayment), recalled.known == .bought { recalled.known = .new }
-            if books[local].believes(recalled, request.order) || has(.recalledStale) {
+        if let recalled = stored {
+            if books[local].believes(recalled, request.order) {
                 return decide(request, text, named, recalled, local, &log, into: &effects)
             }
             if books[local].touchedAt(order: request.order) <= recalled.asOf {
@@ -85,7 +84,6 @@ extension PoolMachine {
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         log.counters.recalledOrders &+= 1
-        if has(.evictionForgets) { books[local].forgetOldestTouch() }
         if request.operation == .orderPay {
             let decision = books[local].decidePay(
                 recalled, order: request.order, payment: text, amountFen: request.amountFen)

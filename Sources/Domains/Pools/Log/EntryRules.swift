@@ -57,7 +57,7 @@ extension PoolMachine {
         else {
             return "a slice of another shard"
         }
-        if pools.find(key, slice: slice) != nil || clashes(definition, key) {
+        if pools.find(key, slice: slice) != nil {
             return "a slice is opened twice"
         }
         guard definition.kind == .stock else { return nil }
@@ -77,7 +77,7 @@ extension PoolMachine {
         guard seat == 0 || definition.has(branch: seat),
             placement.shard(of: key, slice: seat, layout: definition.layout) == shard
         else { return "a treasury of another shard" }
-        return pools.treasury(key, seat: seat) == nil && !clashes(definition, key)
+        return pools.treasury(key, seat: seat) == nil
             ? nil : "a pool created twice"
     }
 }

@@ -36,7 +36,7 @@ extension PoolMachine {
         let hash = slices[slot].hash(claim.user)
         slices[slot].apply(
             claim.user, hash: hash,
-            requestHash: has(.replayForgetsRequests) ? 0 : claim.requestHash,
+            requestHash: claim.requestHash,
             packet: claim.packet, amountFen: claim.amountFen, timeMs: header.timeMs)
         if pools[pool].hasRules { observeGrant(slot, claim.user, claim.amountFen) }
         if pools[pool].isFunded {
@@ -193,14 +193,12 @@ extension PoolMachine {
             notifyResolving(slot, resolution, &log)
             slices[slot].resolve(resolution)
         case .sliceArchived(_, _, let first):
-            guard slices[slot].canArchive || has(.archivedUnsealed),
+            guard slices[slot].canArchive,
                 first == slices[slot].openedAt
             else {
                 throw ReplayError(header: header, reason: "a slice is archived that is not closed")
             }
-            if !has(.archivedReplicaKeeps) {
-                archive.dropClaims(slot, &slices, &messenger.unconfirmed, &log)
-            }
+            archive.dropClaims(slot, &slices, &messenger.unconfirmed, &log)
         default:
             guard !slices[slot].isSealed else {
                 throw ReplayError(header: header, reason: "a sealed slice holds nothing")

@@ -36,7 +36,7 @@ extension PoolMachine {
         for local in 0..<log.shards.count {
             winners.awaitEarlierFilters(local, &queues, pools, books, log)
         }
-        if !cleanStop && !has(.quarantineSkipped) {
+        if !cleanStop {
             for local in 0..<log.shards.count { unpackOpen(local, [.memory], log) }
             for slot in 0..<slices.count
             where log.isLocal(slices[slot].shard) && pools[slices[slot].poolIndex].isMemory {
@@ -68,7 +68,7 @@ extension PoolMachine {
         if messenger.unconfirmed.isPending { resend(&log, into: &effects) }
         // Set the timer now, because no request may arrive before the first deadline.
         deadlineMs = earliestDeadlineMs(log)
-        effects.nextDeadlineMs = has(.restartSleeps) ? .max : deadlineMs
+        effects.nextDeadlineMs = deadlineMs
         if archive.hasRemains || !holdScans.isEmpty || rulesDueMs != .max {
             effects.nextDeadlineMs = min(effects.nextDeadlineMs, log.now.wallMs)
         }

@@ -141,8 +141,7 @@ extension PoolMachine {
         _ local: Int, _ missing: LostEntries, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        if missing == .nothing || has(.takeoverKeepsMemory) { return }
-        if missing == .replicated, has(.sealedGrants) { return }
+        if missing == .nothing { return }
         // This must come first: stores may hold lost entries under the sequence numbers that the
         // quarantine entries would otherwise get.
         if missing != .memory { leaveOutNumbers(local, &log, into: &effects) }
@@ -181,7 +180,7 @@ extension PoolMachine {
         // A node that starts on an empty directory may not know the cluster version. Every release
         // supports this skip.
         let version = log.shards[local].hasLostEntries ? ProtocolVersion.lostSequences : log.spoken
-        guard version >= ProtocolVersion.lostOrders, !has(.lostNumbersReused),
+        guard version >= ProtocolVersion.lostOrders,
             let entry = books[local].afterLoss(
                 epoch: log.shards[local].epoch, nowMs: log.now.wallMs)
         else { return }

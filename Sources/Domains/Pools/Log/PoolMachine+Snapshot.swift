@@ -127,7 +127,7 @@ extension PoolMachine {
                 slices[slot].writeWhole(into: &sink)
                 continue
             }
-            slices[slot].writeHead(into: &sink, forgetsArchive: has(.archivedMarkForgotten))
+            slices[slot].writeHead(into: &sink)
             parts.append(.fixed(end: sink.count))
             for column in RainSlice.Log.allCases {
                 parts.append(
@@ -138,7 +138,7 @@ extension PoolMachine {
         }
         parts += [.fixed(end: sink.count), .book]
         let book = books[local].beginCopy(
-            isPlain: isPlain, forgetsArchive: has(.archivedOrdersForgotten))
+            isPlain: isPlain)
         return PoolSnapshot(
             local: local, version: version, fixed: sink, parts: parts, book: book, rules: rules)
     }
@@ -159,8 +159,7 @@ extension PoolMachine {
                 snapshot.copyFixed(count, into: &content)
                 room -= count
                 if snapshot.fixedDone == end { snapshot.part += 1 }
-            case .log(let slot, let pool, let column, let counted):
-                let count = has(.snapshotCopiesLater) ? slices[slot].count(of: column) : counted
+            case .log(let slot, let pool, let column, let count):
                 guard slices[slot].count(of: column) >= count,
                     count == 0 || slices[slot].pool == pool
                 else {
@@ -178,7 +177,7 @@ extension PoolMachine {
                 }
             case .book:
                 snapshot.copyBook(
-                    books[snapshot.local], bytes: room, isLate: has(.snapshotOrdersLater),
+                    books[snapshot.local], bytes: room,
                     into: &content)
                 room = 0
             }
@@ -223,7 +222,6 @@ extension PoolMachine {
         }
         swap(&books[local], &image.book)
         try adoptBook(local, log)
-        if has(.snapshotForgetsHolds) { books[local].forgetHolds() }
         try adopt(image.rules, local, shard)
         packIdle(atMost: .max)
     }

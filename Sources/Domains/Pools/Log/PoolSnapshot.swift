@@ -52,11 +52,9 @@ package struct PoolSnapshot: ~Copyable, Sendable {
         self.book = book
     }
 
-    /// - Parameter isLate: true only for an injected bug (see `Mutant`).
     mutating func copyBook(
-        _ source: borrowing StockBook, bytes: Int, isLate: Bool, into content: inout ByteSink
+        _ source: borrowing StockBook, bytes: Int, into content: inout ByteSink
     ) {
-        if isLate { book.forgetBeforeImages() }
         switch source.continueCopy(&book, bytes: bytes, into: &content) {
         case .partial: break
         case .whole: part += 1

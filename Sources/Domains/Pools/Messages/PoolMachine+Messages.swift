@@ -191,8 +191,7 @@ extension PoolMachine {
                 let applied = books[place.local].apply(entry, header)
                 precondition(applied)
             } else {
-                slices[place.slot].apply(
-                    configuration.mutant == .none ? control : mutated(control, known))
+                slices[place.slot].apply(control)
             }
             release(SliceName(pool: key, slice: slice), &log, into: &effects)
         }
@@ -223,8 +222,7 @@ extension PoolMachine {
                 let applied = books[place.local].apply(entry, header)
                 precondition(applied)
                 awaitDurability(place.local, &log, into: &effects)
-            case .known:
-                if has(.leaseTwice) { books[place.local].conjure(transfer.units, slot: place.slot) }
+            case .known: break
             case .wait: if awaitsEarlier { return }
             case .error: return
             }
@@ -246,8 +244,6 @@ extension PoolMachine {
                 log.append(.sliceCredited(transfer), to: shard, into: &effects)
                 credit(place.slot, transfer)
                 awaitDurability(place.local, &log, into: &effects)
-            } else if transfer.number < next, has(.leaseTwice) {
-                slices[place.slot].creditAgain(transfer)
             }
         }
         messenger.tellTreasury(
@@ -263,7 +259,6 @@ extension PoolMachine {
     mutating func awaitDurability(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        guard !has(.grantsUnsecured) else { return }
         log.awaitDurability(local, into: &effects)
     }
 
@@ -302,7 +297,7 @@ extension PoolMachine {
     mutating func returnAgain(
         _ key: PoolKey, _ slice: UInt32, _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
-        guard let place = place(key, slice, log), !has(.lostReturnForgotten) else { return }
+        guard let place = place(key, slice, log) else { return }
         let transfer =
             place.isStock
             ? books[place.local].unacknowledgedReturn(slot: place.slot)

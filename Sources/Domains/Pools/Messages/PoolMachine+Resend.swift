@@ -12,9 +12,7 @@ extension PoolMachine {
     /// Checks what is still unconfirmed, and resends it if the resend interval has passed.
     mutating func resend(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         treasuries.dropConfirmed(from: &messenger.unconfirmed, pools, log)
-        if messenger.unconfirmed.isResendDue(nowNs: log.now.monotonicNs),
-            !has(.unconfirmedForgotten)
-        {
+        if messenger.unconfirmed.isResendDue(nowNs: log.now.monotonicNs) {
             for treasury in messenger.unconfirmed.next(Self.resentPools)
             where treasuries.isServedHere(treasury, pools, log) {
                 treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)

@@ -116,7 +116,7 @@ struct PoolMessenger: ~Copyable {
             }
             return
         }
-        if source == shard || (settings.has(.framesOfOneCoreEarly) && log.isLocal(shard)) {
+        if source == shard {
             localFrames.append(frame)
         } else if let route = log.route(to: shard) {
             // Shards on the same core have different backups, so even a message between them must

@@ -45,18 +45,15 @@ struct Inquiry: Sendable {
 
     /// Records the report of a slice or branch. A duplicate report counts once.
     mutating func note(
-        _ slice: UInt32, _ told: SliceTotals, _ standing: SliceStanding, countsTwice: Bool
+        _ slice: UInt32, _ told: SliceTotals, _ standing: SliceStanding
     ) {
         if let place = branches.firstIndex(of: slice) {
             branches.remove(at: place)
             ofBranches.append((slice, told))
             missing -= 1
         }
-        guard Int(slice) < hasTold.count else { return }
-        let isNew = !hasTold[Int(slice)]
-        guard isNew || countsTwice else { return }
+        guard Int(slice) < hasTold.count, !hasTold[Int(slice)] else { return }
         totals.add(told)
-        guard isNew else { return }
         hasTold[Int(slice)] = true
         missing -= 1
         let named = QuarantinedSlice(slice: slice, quarantines: standing.quarantines)

@@ -52,8 +52,7 @@ struct PendingCommands: ~Copyable {
     /// that a created pool survives a power loss on all members.
     var stream: UInt8 {
         guard settings.isReplicated else { return CommitStream.disk }
-        return settings.has(.operatorsBeforeDisk)
-            ? CommitStream.all : CommitStream.all | CommitStream.andDisk
+        return CommitStream.all | CommitStream.andDisk
     }
 
     var count: Int { settling.count + inquiries.count + decisions.count + withdrawals.count }
@@ -145,10 +144,9 @@ struct PendingCommands: ~Copyable {
         guard let index = inquiries.firstIndex(where: { $0.id == id }),
             treasuries[inquiries[index].treasury].pool == key
         else { return nil }
-        let countsTwice = settings.has(.reportCountedTwice)
-        inquiries[index].note(slice, totals, standing, countsTwice: countsTwice)
+        inquiries[index].note(slice, totals, standing)
         guard inquiries[index].missing == 0 else { return nil }
-        return settings.has(.inquiryKept) ? inquiries[index] : inquiries.remove(at: index)
+        return inquiries.remove(at: index)
     }
 
     // MARK: Decisions

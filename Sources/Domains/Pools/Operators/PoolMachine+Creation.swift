@@ -16,7 +16,6 @@ extension PoolMachine {
                 from: treasuries[pools[known].treasury].createdMs)
             guard
                 pools[known].definition.matches(definition, shards: placement.shards)
-                    || has(.createOverwrites)
             else {
                 return rejectCreation(
                     request, of: definition, pools[known].definition, &log, into: &effects)

@@ -26,8 +26,7 @@ extension PoolMachine {
                 inquiry.ticket, inquiry.treasury, isAgain: true, treasuries, pools, &messenger, log,
                 into: &effects)
         }
-        var totals = inquiry.totals
-        if has(.infoFenShort) { totals.grantedFen -= 1 }
+        let totals = inquiry.totals
         effects.answer(
             inquiry.ticket,
             .map(

@@ -154,22 +154,17 @@ extension PoolMachine {
             let shard = placement.shard(of: key, slice: slice, pools)
             let entry = Entry.sliceResolved(
                 key, slice: slice, told.resolution, actor: told.actor)
-            if !has(.resolutionNotJournaled) || place.isStock {
+            if place.isStock {
                 let header = log.append(entry, to: shard, into: &effects)
-                if place.isStock {
-                    let applied = books[place.local].apply(entry, header)
-                    precondition(applied, "a decision that was looked at is refused")
-                }
-            }
-            if !place.isStock {
+                let applied = books[place.local].apply(entry, header)
+                precondition(applied, "a decision that was looked at is refused")
+            } else {
+                log.append(entry, to: shard, into: &effects)
                 notifyResolving(place.slot, told.resolution, &log)
-                slices[place.slot].resolve(
-                    has(.retiredGranted) && !slices[place.slot].isSealed
-                        ? .release : told.resolution)
+                slices[place.slot].resolve(told.resolution)
             }
             // Otherwise a crash could lose the release, and a packet could be granted twice.
             awaitDurability(place.local, &log, into: &effects)
-            if has(.resolvedTwice), told.resolution == .release { conjure(place) }
             cameBack(place, slice, &log, into: &effects)
             if place.isStock {
                 sealStock(place.local, place.slot, &log, into: &effects)
@@ -192,20 +187,5 @@ extension PoolMachine {
         return place.isStock
             ? books[place.local].canResolve(slot: place.slot, told.resolution)
             : slices[place.slot].canResolve(told.resolution)
-    }
-
-    /// Doubles a slice's held units. Only a deliberate bug calls this (see `Mutant`).
-    private mutating func conjure(_ place: SlicePlace) {
-        if place.isStock {
-            let held = books[place.local].holdings(slot: place.slot)
-            books[place.local].conjure(held, slot: place.slot)
-        } else {
-            let slot = place.slot
-            slices[slot].creditAgain(
-                UnitTransfer(
-                    pool: slices[slot].pool, slice: slices[slot].slice,
-                    number: slices[slot].creditedNumber, final: false,
-                    ranges: slices[slot].heldRanges))
-        }
     }
 }

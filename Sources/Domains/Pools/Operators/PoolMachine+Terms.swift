@@ -46,9 +46,6 @@ extension PoolMachine {
                 }
                 control.offer = offer
             }
-            if has(.openingNotMoved) {
-                control.terms.opensMs = treasuries[treasury].control.terms.opensMs
-            }
         case .poolPause, .poolResume:
             control = treasuries[treasury].pausing(
                 request.operation == .poolPause, nowMs: log.now.wallMs)
@@ -140,12 +137,9 @@ extension PoolMachine {
         var control = wanted
         control.version += 1
         let key = treasuries[treasury].pool
-        if !has(.controlNotJournaled) {
-            log.append(
-                .poolControlled(
-                    key, control, requestHash: requestHash, value: value, actor: actor),
-                to: placement.home(of: key), into: &effects)
-        }
+        log.append(
+            .poolControlled(key, control, requestHash: requestHash, value: value, actor: actor),
+            to: placement.home(of: key), into: &effects)
         let before = treasuries[treasury].control
         treasuries[treasury].apply(control, requestHash: requestHash, value: value)
         if control.terms.closesMs != before.terms.closesMs || before.suspendsClosing {
@@ -169,7 +163,7 @@ extension PoolMachine {
         let treasury = pools[pool].treasury
         var control = treasuries[treasury].control
         if control.suspendsClosing { return }
-        guard !control.closing, control.terms.closesMs == timeMs || has(.closesAtFormerTime)
+        guard !control.closing, control.terms.closesMs == timeMs
         else { return }
         control.closing = true
         change(
@@ -186,7 +180,7 @@ extension PoolMachine {
                 request.ticket, .badArgument,
                 "rain '\(definition.name)' cannot be refilled; create another")
         }
-        if let seen = treasuries[treasury].request(request.requestHash), !has(.refillTwice) {
+        if let seen = treasuries[treasury].request(request.requestHash) {
             guard seen.value == request.quantity else {
                 return fail(request, .mismatch, &log, into: &effects)
             }

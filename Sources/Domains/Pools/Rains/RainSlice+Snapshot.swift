@@ -41,15 +41,13 @@ extension RainSlice {
     }
 
     /// Appends the slice's mutable state, which precedes its logs in a snapshot.
-    ///
-    /// - Parameter forgetsArchive: true only for a deliberate bug (see `Mutant`).
-    public func writeHead(into sink: inout ByteSink, forgetsArchive: Bool = false) {
-        let marksArchived = isArchived && !forgetsArchive
+    public func writeHead(into sink: inout ByteSink) {
         sink.append(integer: creditedNumber)
         sink.append(integer: returnedNumber)
         sink.append(
             integer: UInt8(
-                (isSealed ? 1 : 0) | (isQuarantined ? 2 : 0) | (marksArchived ? 4 : 0)))
+                (isSealed ? 1 : 0) | (isQuarantined ? 2 : 0)
+                    | (isArchived ? 4 : 0)))
         sink.append(integer: openedAt)
         sink.append(integer: sealedAt)
         sink.append(integer: sealedMs)

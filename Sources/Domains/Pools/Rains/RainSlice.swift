@@ -376,12 +376,6 @@ extension RainSlice {
         return mark >= Self.leastMark && totals.held <= mark
     }
 
-    /// Applies an allotment a second time. Only a deliberate bug calls this (see `Mutant`).
-    public mutating func creditAgain(_ transfer: UnitTransfer) {
-        creditedNumber -= 1
-        credit(transfer, amountFen: 0)
-    }
-
     /// The held packets, or the quarantined packets of a quarantined slice, as ranges in order.
     public var heldRanges: [UnitRange] {
         var ranges: [UnitRange] = []

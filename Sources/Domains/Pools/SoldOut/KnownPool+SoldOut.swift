@@ -8,14 +8,13 @@ extension KnownPool {
     /// True if a slice that holds fewer than `units` units may still receive them. In that case the
     /// request must not get a `soldout` reply.
     func mayGetMore(
-        _ slice: UInt32, hasCredit: Bool, units: Int64, _ settings: PoolSettings,
+        _ slice: UInt32, hasCredit: Bool, units: Int64,
         _ log: borrowing ShardLog
     ) -> Bool {
         let part = self.part(of: slice)
         let soldOut = self.soldOut[part]
         if soldOut.stands, soldOut.left < units,
             log.now.monotonicNs &- soldOutNs[part] < PoolMachine.beliefNs
-                || settings.has(.soldOutBelieved)
         {
             return false
         }
@@ -25,11 +24,10 @@ extension KnownPool {
 
     /// True if the certificate allows local rejection: no units are left, and any units that can
     /// come back are held until the filters expire.
-    func allowsLocalRejection(_ soldOut: SoldOut, _ settings: PoolSettings) -> Bool {
+    func allowsLocalRejection(_ soldOut: SoldOut) -> Bool {
         // A unit that comes back to a draw goes to an entrant, whom no filter of winners has.
         soldOut.stands && soldOut.left == 0 && (draw == nil || soldOut.isFinal)
-            && (soldOut.isFinal || definition.kind == .stock
-                || settings.has(.doorsOfQuarantined))
+            && (soldOut.isFinal || definition.kind == .stock)
     }
 
     /// True if the sold-out slice would reply `soldout` to this request from a user who has won

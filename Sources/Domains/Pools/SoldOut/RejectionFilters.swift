@@ -100,7 +100,7 @@ struct RejectionFilters: ~Copyable {
         else { return nil }
         let part = pools[pool].part(of: slice)
         let soldOut = pools[pool].soldOut[part]
-        guard pools[pool].allowsLocalRejection(soldOut, settings),
+        guard pools[pool].allowsLocalRejection(soldOut),
             pools[pool].wouldReplySoldOut(to: request, log)
         else { return nil }
         return Target(
@@ -168,7 +168,7 @@ struct RejectionFilters: ~Copyable {
         let part = pools[pool].part(of: slice)
         let soldOut = pools[pool].soldOut[part]
         let door = Int(pools[pool].doors[Int(slice)])
-        guard pools[pool].allowsLocalRejection(soldOut, settings), door >= 0,
+        guard pools[pool].allowsLocalRejection(soldOut), door >= 0,
             now.monotonicNs &- pools[pool].soldOutNs[part] < PoolMachine.beliefNs,
             isGood(door, soldOut, now.monotonicNs, pools, log)
         else { return false }
@@ -254,7 +254,7 @@ struct RejectionFilters: ~Copyable {
             nowNs < door.validUntilNs && told.epoch == soldOut.epoch
             && told.generation == soldOut.generation
         let isOwners = !settings.isReplicated || log.epochs[Int(shard)] == told.shardEpoch
-        return (isCurrent || settings.has(.filterBelieved)) && isOwners
+        return isCurrent && isOwners
             && pools[door.pool].control.version == told.version
     }
 

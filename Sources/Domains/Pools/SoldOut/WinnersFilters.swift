@@ -117,7 +117,7 @@ struct WinnersFilters: ~Copyable {
             Int(asked.node) < log.nodes, Int(asked.back) < placement.shards
         else { return [] }
         let soldOut = pools[pool].soldOut[pools[pool].part(of: asked.slice)]
-        guard pools[pool].allowsLocalRejection(soldOut, settings), soldOut.epoch == asked.epoch,
+        guard pools[pool].allowsLocalRejection(soldOut), soldOut.epoch == asked.epoch,
             soldOut.generation == asked.generation,
             let index = filter(pool, asked.slice, soldOut, pools, slices, books, log)
         else { return [] }
@@ -151,7 +151,7 @@ struct WinnersFilters: ~Copyable {
             pool: pool, slice: slice, local: local, slot: slot, isStock: isStock,
             soldOut: soldOut, shardEpoch: log.shards[local].epoch,
             mark: Hash64.mix(time, Hash64.mix(builds, settings.coreID)) | 1,
-            count: settings.has(.filterWithoutLatest) ? max(0, count - 1) : count,
+            count: count,
             usedNs: log.now.monotonicNs)
         guard isExact(made, pools, slices, books, log),
             count <= (isStock ? Self.mostOrders : Self.mostWinners)
@@ -201,8 +201,7 @@ struct WinnersFilters: ~Copyable {
         }
         return slices[filter.slot].books.held == 0 && !slices[filter.slot].isSealed
             && !slices[filter.slot].isQuarantined
-            && (slices[filter.slot].claimCount == filter.count
-                || settings.has(.filterWithoutLatest))
+            && slices[filter.slot].claimCount == filter.count
     }
 
     /// Sends a complete filter to the core that asked for it. A SKU's slice then accepts no new user
@@ -352,7 +351,7 @@ struct WinnersFilters: ~Copyable {
         _ log: borrowing ShardLog
     ) {
         let untilNs = sinceNs &+ Self.holdNs
-        guard untilNs > log.now.monotonicNs, !settings.has(.doorsNotAwaited),
+        guard untilNs > log.now.monotonicNs,
             let tail = queues.tail(stock: slot, local, pools, books)
         else { return }
         queues.hold(tail, untilNs: untilNs)

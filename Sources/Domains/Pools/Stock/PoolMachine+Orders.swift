@@ -166,18 +166,13 @@ extension PoolMachine {
         let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
         let isDry = !mayGetMore(of: request.order, local, log)
         let mayBeLate = mayPayLate(request.order, local, &log, into: &effects)
-        var decision = books[local].decidePay(
+        let decision = books[local].decidePay(
             order: request.order, payment: payment,
-            amountFen: has(.mismatchPaid) ? -1 : request.amountFen, nowMs: nowMs,
+            amountFen: request.amountFen, nowMs: nowMs,
             treasuryIsDry: isDry, mayBeLate: mayBeLate)
-        if configuration.mutant != .none {
-            decision = mutated(
-                decision, isPaid: books[local].info(request.order)?.state == .paid)
-        }
         switch decision {
         case .pay(let entry):
             apply(.orderPaid(entry), local, &log, into: &effects)
-            if has(.latePaymentTakesNothing), entry.late { conjureUnits(of: request.order, local) }
             answer(request, entry.late ? .late : .paid, &log, into: &effects)
             sealIfDone(local, request.order, &log, into: &effects)
         case .refuse(let entry):
@@ -213,21 +208,18 @@ extension PoolMachine {
     ) {
         let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
         switch books[local].decideCancel(order: request.order, nowMs: nowMs) {
-        case .cancel where has(.cancelNotJournaled):
-            answer(request, .cancelled, &log, into: &effects)
         case .cancel(let order):
             apply(.orderCancelled(order), local, &log, into: &effects)
-            if has(.cancelReturnsTwice) { conjureUnits(of: order, local) }
             answer(request, .cancelled, &log, into: &effects)
             sealIfDone(local, order, &log, into: &effects)
             freed(order, local, &log, into: &effects)
         case .withdraw(let order):
-            if log.spoken >= ProtocolVersion.withdrawals, !has(.withdrawnSold) {
+            if log.spoken >= ProtocolVersion.withdrawals {
                 apply(.orderWithdrawn(order), local, &log, into: &effects)
             }
             answer(request, .cancelled, &log, into: &effects)
         case .answer(let outcome):
-            answer(request, has(.cancelsPaid) ? .cancelled : outcome, &log, into: &effects)
+            answer(request, outcome, &log, into: &effects)
         case .error(let code): fail(request, code, &log, into: &effects)
         }
     }
@@ -237,16 +229,13 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) {
         var request = request
-        if has(.restocksLess), request.amountFen > 0 {
-            request.quantity = max(0, request.quantity - 1)
-        }
         if payment == nil, isReported(request, id, local) {
             guard request.quantity > 0 else {
                 return answer(request, .refunded, &log, into: &effects)
             }
             request.amountFen = 0
         }
-        var decision =
+        let decision =
             if let payment {
                 books[local].decideRefund(
                     order: request.order, request: id, payment: payment,
@@ -256,15 +245,11 @@ extension PoolMachine {
                     order: request.order, request: id, amountFen: request.amountFen,
                     restock: request.quantity)
             }
-        if configuration.mutant != .none { decision = mutated(decision, request, local, log) }
         switch decision {
         case .refund(let entry):
             guard isCleared(entry, request, .refund(id, payment: payment), &log, into: &effects)
             else { return }
             apply(.orderRefunded(entry), local, &log, into: &effects)
-            if has(.restockTwice), let slot = books[local].slot(of: request.order) {
-                books[local].conjure(Int64(entry.restock), slot: slot)
-            }
             answer(request, .refunded, &log, into: &effects)
             freed(request.order, local, &log, into: &effects)
         case .answer(let outcome): answer(request, outcome, &log, into: &effects)
@@ -334,7 +319,6 @@ extension PoolMachine {
         for _ in 0..<Self.expiriesPerStep {
             guard let order = books[local].nextExpired(nowMs: log.now.wallMs) else { return }
             apply(.orderExpired(order), local, &log, into: &effects)
-            if has(.expiryReturnsTwice) { conjureUnits(of: order, local) }
             log.counters.expiredOrders &+= 1
             sealIfDone(local, order, &log, into: &effects)
             freed(order, local, &log, into: &effects)

@@ -82,14 +82,12 @@ extension StockBook {
     ///
     /// Complexity: O(slices + extended orders), plus one word per 128 orders.
     ///
-    /// - Parameters:
-    ///   - isPlain: true for the format that predates the archiving of orders. Earlier releases can
+    /// - Parameter isPlain: true for the format that predates the archiving of orders. Earlier releases can
     ///     read it, but it omits when each slice last changed.
-    ///   - forgetsArchive: true only for a deliberate bug (see `Mutant`).
     /// - Precondition: if `isPlain`, the book has no archived orders, text users, settlements or
     ///   corrections.
     public mutating func beginCopy(
-        isPlain: Bool = false, forgetsArchive: Bool = false
+        isPlain: Bool = false
     ) -> StockCopy {
         precondition(!isPlain || !hasArchived)
         precondition(!isPlain || !hasTextUsers)
@@ -99,7 +97,7 @@ extension StockBook {
         let slots = heldSlots
         var sliceIndices = [UInt32](repeating: 0, count: slices.count)
         for (index, slot) in slots.enumerated() { sliceIndices[slot] = UInt32(index) }
-        writeHead(slots: slots, isPlain: isPlain, forgetsArchive: forgetsArchive, into: &head)
+        writeHead(slots: slots, isPlain: isPlain, into: &head)
         var bodyBytes = head.count + liveOrders * StockSnapshot.orderBytes(isPlain: isPlain)
         bodyBytes += (ledger.count - archivedLedger) * StockSnapshot.ledgerBytes
         var wasArchived: [Bool] = []

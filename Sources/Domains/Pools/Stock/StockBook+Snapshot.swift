@@ -66,7 +66,7 @@ extension StockBook {
     }
 
     /// Appends the part of the snapshot that precedes the orders. O(slices).
-    func writeHead(slots: [Int], isPlain: Bool, forgetsArchive: Bool, into sink: inout ByteSink) {
+    func writeHead(slots: [Int], isPlain: Bool, into sink: inout ByteSink) {
         sink.append(integer: StockSnapshot.magic)
         var version = hasTextUsers ? StockSnapshot.textUsersVersion : StockSnapshot.version
         if hasSettlements { version = StockSnapshot.settlementsVersion }
@@ -83,14 +83,14 @@ extension StockBook {
             sink.append(integer: snapshotFloor)
         }
         for slot in slots {
-            write(slice: slot, isPlain: isPlain, forgetsArchive, into: &sink)
+            write(slice: slot, isPlain: isPlain, into: &sink)
             if hasCorrections { writeOffer(of: slot, into: &sink) }
         }
         if hasCorrections { writeExtensions(into: &sink) }
     }
 
     private func write(
-        slice slot: Int, isPlain: Bool, _ forgetsArchive: Bool, into sink: inout ByteSink
+        slice slot: Int, isPlain: Bool, into sink: inout ByteSink
     ) {
         let slice = slices[slot]
         Self.write(definition(slot: slot), into: &sink)
@@ -119,7 +119,9 @@ extension StockBook {
         if slice.isSealed { flags |= StockSnapshot.sealedFlag }
         if slice.isQuarantined { flags |= StockSnapshot.quarantinedFlag }
         if slice.lastReturnWasFinal { flags |= StockSnapshot.finalReturnFlag }
-        if slice.isArchived, !forgetsArchive { flags |= StockSnapshot.archivedFlag }
+        if slice.isArchived {
+            flags |= StockSnapshot.archivedFlag
+        }
         sink.append(integer: flags)
         if isPlain { return }
         sink.append(integer: slice.touchedAt)

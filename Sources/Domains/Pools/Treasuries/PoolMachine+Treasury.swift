@@ -84,12 +84,7 @@ extension PoolMachine {
         case .goesOn: return
         case _ where treasuries[treasury].isBranch:
             return serveAsks(treasury, part, &log, into: &effects)
-        case .over:
-            if has(.soldOutAtOnce) {
-                let left = treasuries[treasury].parts[part].unallotted.count
-                certify(treasury, part, left: left, &log, into: &effects)
-            }
-        case .soldOut: break
+        case .over, .soldOut: break
         }
         commands.advanceWithdrawal(treasury, &treasuries, pools, &messenger, &log, into: &effects)
         // A branch's spare units arrive before its reply, so they have already been passed on.
@@ -113,10 +108,6 @@ extension PoolMachine {
         _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         if treasuries[treasury].keepsUnitsForDraws, treasuries[treasury].parts.count > 1 { return }
-        if has(.regionsApart) {
-            let left = treasuries[treasury].parts[part].unallotted.count
-            return certify(treasury, part, left: left, &log, into: &effects)
-        }
         while true {
             switch treasuries[treasury].relief(of: part) {
             case .none(let left):
@@ -215,7 +206,6 @@ extension PoolMachine {
     mutating func withdraw(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        guard !has(.soldOutForGood) else { return }
         treasuries[treasury].forgetEmpty()
         // Withdraw them for all parts: requests that wait in another region may use the units.
         for part in treasuries[treasury].parts.indices

@@ -25,7 +25,7 @@ extension PoolMachine {
         !slices[slot].isSealed && slices[slot].books.held == 0
             && pools[slices[slot].poolIndex].mayGetMore(
                 slices[slot].slice,
-                hasCredit: slices[slot].creditedNumber > 0, units: 1, configuration, log)
+                hasCredit: slices[slot].creditedNumber > 0, units: 1, log)
     }
 
     func mayGetMore(stock slot: Int, _ local: Int, units: Int64, _ log: borrowing ShardLog) -> Bool
@@ -36,7 +36,7 @@ extension PoolMachine {
         else { return false }
         return pools[pool].mayGetMore(
             books[local].sliceNumber(slot: slot),
-            hasCredit: books[local].creditNumber(slot: slot) > 0, units: units, configuration, log)
+            hasCredit: books[local].creditNumber(slot: slot) > 0, units: units, log)
     }
 
     // MARK: Waiting
@@ -172,7 +172,6 @@ extension PoolMachine {
             let ready = queues.takeReady(tail, held: held)
             again(ready, &log, into: &effects)
         }
-        if has(.waiterForgotten), queues[tail].count == 1 { _ = queues.takeFirst(tail) }
         ask(tail, &log, into: &effects)
     }
 
@@ -316,8 +315,7 @@ extension PoolMachine {
             let keeps = pools[pool].definition.liesAtHome || hasDrawsLeft(pool, slice, local, log)
             let place = SlicePlace(pool: pool, local: local, slot: slot, isStock: isStock)
             let transfer = keeps ? nil : partialReturn(of: place)
-            let isForgotten = has(.recallForgetsSlice) && slice == part.last
-            if let transfer, !isForgotten {
+            if let transfer {
                 giveBack(transfer, from: place, &log, into: &effects)
                 askAnew(SliceName(pool: recall.pool, slice: slice), &log, into: &effects)
                 messenger.sendReturn(transfer, pools, log, into: &effects)
@@ -327,7 +325,7 @@ extension PoolMachine {
                     slice: slice,
                     returnNumber: isStock
                         ? books[local].returnNumber(slot: slot) : slices[slot].returnedNumber,
-                    isQuiet: isQuiet(slot, local, isStock, recall) || isForgotten,
+                    isQuiet: isQuiet(slot, local, isStock, recall),
                     isFinal: !isStock && slices[slot].books.quarantined == 0
                         && log.spoken >= ProtocolVersion.finalSoldOut))
         }

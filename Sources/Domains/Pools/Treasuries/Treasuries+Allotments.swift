@@ -37,9 +37,7 @@ extension Treasuries {
         _ treasury: Int, _ part: Int, _ pools: borrowing PoolTable,
         _ messenger: inout PoolMessenger, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        while !settings.has(.lastUnitKept) || list[treasury].parts[part].unallotted.count != 1,
-            let transfer = list[treasury].nextAllotment(part)
-        {
+        while let transfer = list[treasury].nextAllotment(part) {
             allotment(transfer, treasury, pools, &messenger, &log, into: &effects)
         }
     }
@@ -60,7 +58,6 @@ extension Treasuries {
     mutating func allotWhatIsLeft(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if settings.has(.unleasedForgotten) { return }
         record(list[treasury].dueAllotments(), treasury, &log, into: &effects)
         list[treasury].awaitAllotments()
     }
@@ -146,7 +143,7 @@ extension Treasuries {
                 return nil
             }
             taken = transfer
-        case nil: if settings.has(.returnTwice) { list[treasury].takeAgain(transfer) }
+        case nil: break
         }
         if let taken, list[treasury].isBranch {
             record(.tookBack(taken), treasury, &log, into: &effects)

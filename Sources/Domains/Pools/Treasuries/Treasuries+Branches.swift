@@ -76,7 +76,6 @@ extension Treasuries {
         _ messenger: inout PoolMessenger, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         guard allotment.number == list[treasury].uplink.creditNumber + 1 else {
-            if settings.has(.branchCreditedTwice) { list[treasury].credit(allotment) }
             return
         }
         guard follows(.credited(allotment), treasury) else { return log.rejectFrame() }
@@ -96,9 +95,6 @@ extension Treasuries {
     ) {
         if let answer = list[treasury].take(recall, wanted: wanted) {
             return messenger.tellHome(.swept(answer), pools, log, into: &effects)
-        }
-        if settings.has(.branchAnswersUnswept) {
-            answerRecall(treasury, pools, &messenger, &log, into: &effects)
         }
         serveBranch(treasury, pools, &messenger, &log, into: &effects)
     }
@@ -133,7 +129,7 @@ extension Treasuries {
         _ treasury: Int, _ pools: borrowing PoolTable, _ messenger: inout PoolMessenger,
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if list[treasury].isSettled || settings.has(.branchConfirmsEarly) {
+        if list[treasury].isSettled {
             for frame in list[treasury].confirmations() {
                 messenger.tellHome(frame, pools, log, into: &effects)
             }
@@ -160,7 +156,7 @@ extension Treasuries {
         _ treasury: Int, _ pools: borrowing PoolTable, _ messenger: inout PoolMessenger,
         _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
-        if let transfer = list[treasury].openReturn, !settings.has(.branchReturnForgotten) {
+        if let transfer = list[treasury].openReturn {
             messenger.tellHome(.returned(transfer), pools, log, into: &effects)
         }
         let soldOut = certificate(of: treasury, pools)

@@ -92,8 +92,7 @@ extension Treasury {
         }
     }
 
-    /// Credits an allotment without checking its number. Only `apply` and an injected bug (see
-    /// `Mutant`) call this.
+    /// Credits an allotment without checking its number.
     public mutating func credit(_ allotment: UnitTransfer) {
         let part = ownPart
         funded += allotment.units

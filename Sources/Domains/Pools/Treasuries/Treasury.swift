@@ -284,16 +284,6 @@ public struct Treasury: Sendable {
         return true
     }
 
-    /// Counts a duplicate return a second time. Only an injected bug calls this (see `Mutant`).
-    public mutating func takeAgain(_ transfer: UnitTransfer) {
-        if transfer.final {
-            returned += transfer.units
-        } else {
-            let part = part(of: transfer.slice)
-            for range in transfer.ranges { parts[part].unallotted.put(range) }
-        }
-    }
-
     /// True if the return has the holder's next number and no more units than it was allotted.
     public func canApplyReturn(_ transfer: UnitTransfer) -> Bool {
         guard has(transfer.slice) else { return false }

@@ -1,5 +1,4 @@
-/// The built-in bugs of replication, off by default: a simulator that does not find them is not
-/// one.
+/// A deliberate bug in replication, with which the simulator's oracles are tested.
 public enum ReplicationMutant: String, Sendable, CaseIterable {
     case none
     case epochCheckOff

@@ -1,5 +1,4 @@
-/// A bug in membership that is built in and switched off: what the gossip simulator's oracles are
-/// tested with. Only a simulator ever sets one.
+/// A deliberate bug in membership, with which the gossip simulator's oracles are tested.
 public enum MembershipMutant: String, Sendable, CaseIterable {
     /// No bug.
     case none

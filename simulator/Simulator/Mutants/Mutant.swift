@@ -1,6 +1,6 @@
-/// A bug that is built in and switched off: what the simulator's oracles are tested with.
+/// A deliberate bug, with which the simulator's oracles are tested.
 ///
-/// Only a simulator ever sets one. Names are part of what a recorded seed means: never reuse one.
+/// Names are part of what a recorded seed means: never reuse one.
 public enum Mutant: String, Sendable, CaseIterable {
     /// No bug.
     case none
@@ -23,6 +23,7 @@ public enum Mutant: String, Sendable, CaseIterable {
     // Orders.
     case reserveForgotten
     case reserveLimitIgnored
+    case orderAppliedTwice
     case oversell
     case holdCutShort
     case expiryReturnsTwice
@@ -201,6 +202,7 @@ public enum Mutant: String, Sendable, CaseIterable {
         case .claimsForgetOldest: "a list of claims leaves out the oldest"
         case .reserveForgotten: "a retried reservation makes another order"
         case .reserveLimitIgnored: "a user at the limit reserves more"
+        case .orderAppliedTwice: "a reservation is applied twice, which an assertion stops"
         case .oversell: "a sold-out SKU goes on selling"
         case .holdCutShort: "a reservation is held half as long as its user was told"
         case .expiryReturnsTwice: "an expired order returns its units twice"
