@@ -166,7 +166,7 @@ def test_draws_outlast_a_crash_and_verify_checks_their_winners(start_node, direc
         "  - {id: r, amount: 900, count: 6, draw: 5s, closes: +5s, from: 'merchant:shop',\n"
         "     tiers: 2x0=coupon}\n"
         "stock:\n"
-        "  - {sku: s, units: 4, draw: 5, hold: 1s, closes: +5s}\n"
+        "  - {sku: s, units: 4, draw: 5, hold: 1s, slices: 1, closes: +5s}\n"
     )
     wallets.fund(node, 900, "merchant:shop")
     cli(node, "pool", "apply", pools)
@@ -188,17 +188,19 @@ def test_draws_outlast_a_crash_and_verify_checks_their_winners(start_node, direc
     assert sorted(json.loads(row[0])["user"] for row in events) == coupons
     eventually(lambda: cli(node, "audit"))
 
-    # A winner and a loser change places in the store.
+    def verdict_with_a_lost_win(user):
+        change = "UPDATE draw_entries SET outcome = ? WHERE entrant = ?"
+        store = sqlite3.connect(node.data / "store.sqlite", timeout=20, isolation_level=None)
+        with contextlib.closing(store):
+            store.execute(change, ("entered", user))
+            result = downpour("stock", "verify", "s", "--admin", node.ready["admin"])
+            store.execute(change, ("won", user))
+        return result.returncode, "ranks before" in result.stdout
+
+    # Each winner but the last ranks before another one.
     _, listed = command(node, "STOCK.ENTRIES", "s")
-    loser = next(entry["user"] for entry in listed if entry["outcome"] == "entered")
-    store = sqlite3.connect(node.data / "store.sqlite", timeout=20)
-    with contextlib.closing(store), store:
-        store.execute(
-            "UPDATE draw_entries SET outcome = CASE entrant WHEN ? THEN 'won' ELSE 'entered' END",
-            (loser,),
-        )
-    result = downpour("stock", "verify", "s", "--admin", node.ready["admin"])
-    assert result.returncode == 1 and "ranks before" in result.stdout
+    winners = [entry["user"] for entry in listed if entry["outcome"] == "won"]
+    assert [verdict_with_a_lost_win(user) for user in winners].count((1, True)) == 3
 
 
 def test_a_prize_keeps_its_name_after_the_rain_has_left_memory(start_node):
