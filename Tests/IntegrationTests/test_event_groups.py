@@ -75,6 +75,8 @@ def test_an_operator_sees_and_replays_the_event_that_a_group_gave_up_on(start_no
     with node.resp() as connection:
         assert connection.call("EVENTS.SET g TYPES timer.* ATTEMPTS 2") == 1
         assert connection.call("EVENTS.SET g") == 0
+        with pytest.raises(Failure, match=r"^BADARG the group gets timer\.fired"):
+            connection.call("EVENTS.SET g TYPES rain.*")
         connection.call("RAIN.CREATE r AMOUNT 100 COUNT 2")
         connection.call("RAIN.CLOSE r")
         fire(connection, "bad")

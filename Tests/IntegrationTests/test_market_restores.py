@@ -56,7 +56,7 @@ def test_the_market_undoes_a_filter_on_its_consumer_group(marketplace):
     edge(market, "EVENTS.READ", "other")
     ((group, _),) = eventually(options)
     market.kill()
-    edge(market, "EVENTS.SET", group, "TYPES", "room.opened")
+    edge(market, "EVENTS.SET", group, "TYPES", "room.opened", "NARROW", "yes")
     assert options() == [(group, "room.opened")]
     market.start()
     eventually(lambda: options() == [(group, "*")])

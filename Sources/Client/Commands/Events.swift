@@ -75,11 +75,15 @@ extension Command<Bool> {
     /// - Parameters:
     ///   - types: such as `order.paid`, `refund.*` or `*`.
     ///   - attempts: the deliveries after which an event is a dead letter, or 0 for never.
+    ///   - narrow: lets `types` leave out a type that the group gets now.
     public static func eventsSet(
-        _ group: String, types: [String]? = nil, attempts: Int? = nil, start: EventStart? = nil
+        _ group: String, types: [String]? = nil, attempts: Int? = nil, start: EventStart? = nil,
+        narrow: Bool = false
     ) -> Self {
         let command = Request("EVENTS.SET", .idempotent).with(group)
-            .option("TYPES", types?.joined(separator: ",")).option("ATTEMPTS", attempts)
+            .option("TYPES", types?.joined(separator: ",")).option("ATTEMPTS", attempts).option(
+                "NARROW", narrow ? "yes" : nil
+            )
             .option("START", start?.rawValue)
         return Self(command) { try $0.integer() != 0 }
     }

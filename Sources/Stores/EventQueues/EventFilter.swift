@@ -40,6 +40,11 @@ package struct EventFilter: Sendable {
         }
     }
 
+    /// The types that this filter matches and `other` does not.
+    func types(missingFrom other: EventFilter) -> [String] {
+        Self.knownTypes.filter { matches($0) && !other.matches($0) }
+    }
+
     var text: String { Set(patterns).sorted().joined(separator: ",") }
 
     package func matches(_ type: String) -> Bool { patterns.contains { Self.matches(type, $0) } }

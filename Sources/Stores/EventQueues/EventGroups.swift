@@ -12,6 +12,12 @@ package final class EventGroups {
     /// Older nodes would ignore a group's options.
     package struct UpgradeInProgress: Error {}
 
+    /// The new filter would make a group pass over events that its other readers may need.
+    package struct WouldNarrow: Error {
+        /// One of the types that the group would lose.
+        package let type: String
+    }
+
     struct Options {
         var filter = EventFilter()
         var attemptLimit: Int?
@@ -76,13 +82,16 @@ package final class EventGroups {
     ///
     /// - Returns: true if the group is new.
     package func configure(
-        _ group: String, filter: EventFilter?, attempts: Int?, skipsHistory: Bool, nowMs: UnixMs
+        _ group: String, filter: EventFilter?, attempts: Int?, mayNarrow: Bool = false,
+        skipsHistory: Bool, nowMs: UnixMs
     ) throws -> Bool {
         let hasOptions = filter != nil || attempts != nil
         guard isUpgraded || !hasOptions else { throw UpgradeInProgress() }
         let queue = queue(group)
-        let isNew = try prepare(queue, skipsHistory: skipsHistory, nowMs: nowMs)
-        guard hasOptions else { return isNew }
+        let first = Options(filter: filter ?? EventFilter(), attemptLimit: attempts)
+        let isNew = try prepare(
+            queue, options: hasOptions ? first : nil, skipsHistory: skipsHistory, nowMs: nowMs)
+        guard hasOptions, !isNew else { return isNew }
         try connection.change {
             let (_, stored) = try connection.fetch {
                 try (queue.registration(locking: true), queue.options())
@@ -90,11 +99,12 @@ package final class EventGroups {
             guard let before = stored.all.first else {
                 throw StoreError.locked("\(group) was just dropped")
             }
-            try queue.engine.write(QueueTables.groupOptions, rows: 1) { _, sink in
-                sink.put(group)
-                sink.put((filter ?? before.filter).text)
-                sink.put(orNull: Int64(attempts ?? before.attemptLimit ?? 0))
+            let next = Options(
+                filter: filter ?? before.filter, attemptLimit: attempts ?? before.attemptLimit)
+            if !mayNarrow, let type = before.filter.types(missingFrom: next.filter).first {
+                throw WouldNarrow(type: type)
             }
+            try queue.store(options: next)
         }
         return isNew
     }
@@ -108,11 +118,14 @@ package final class EventGroups {
 
     /// Creates the group and its partitions, as far as they are missing. Returns true if it is new.
     @discardableResult
-    func prepare(_ queue: EventQueue, skipsHistory: Bool, nowMs: UnixMs) throws -> Bool {
+    func prepare(_ queue: EventQueue, options: Options? = nil, skipsHistory: Bool, nowMs: UnixMs)
+        throws -> Bool
+    {
         let creation = try queue.create(startMs: skipsHistory ? .max : 0, limit: Self.groupLimit) {
             try queue.engine.queue(
                 "INSERT INTO event_groups (name, created_at) VALUES (?, ?)",
                 queue.key + [.integer(nowMs)])
+            if let options { try queue.store(options: options) }
         }
         if creation == .tooMany { throw TooManyGroups() }
         if isUpgraded {
@@ -172,6 +185,14 @@ package final class EventGroups {
 }
 
 extension EventQueue {
+    fileprivate func store(options: EventGroups.Options) throws {
+        try engine.write(QueueTables.groupOptions, rows: 1) { _, sink in
+            sink.put(name)
+            sink.put(options.filter.text)
+            sink.put(orNull: Int64(options.attemptLimit ?? 0))
+        }
+    }
+
     /// A group's options; no row if it does not exist.
     func options() throws -> Rows<EventGroups.Options> {
         try connection.rows(

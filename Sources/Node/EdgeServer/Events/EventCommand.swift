@@ -100,6 +100,9 @@ package enum EventCommand: CaseIterable, Sendable {
             "attempts", .number(0...1_000_000), .option, value: "n",
             help: "The failed deliveries that make a dead letter. With 0, as at first, none do."),
         start,
+        .init(
+            "narrow", .choice(["yes", "no"]), .option, default: "no",
+            help: "Whether TYPES may leave out a type that the group gets now (no)."),
     ]
 
     private static let lease = CommandSpec.Argument(

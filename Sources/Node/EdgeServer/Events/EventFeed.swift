@@ -55,6 +55,11 @@ public final class EventFeed: Sendable {
             return .body(try await reply(to: command, given))
         } catch is EventGroups.UpgradeInProgress {
             return .error(.tryAgain, "a group can have options once every node is upgraded")
+        } catch let error as EventGroups.WouldNarrow {
+            return .error(
+                .badArgument,
+                "the group gets \(error.type), which these TYPES leave out; use another group, "
+                    + "or send EVENTS.SET with NARROW yes")
         } catch let error as EventFilter.UnknownType {
             return .error(.badArgument, error.description)
         } catch let error as ArgumentError {
@@ -100,6 +105,7 @@ public final class EventFeed: Sendable {
             count = try await withGroups {
                 try $0.configure(
                     group, filter: filter, attempts: given.number("attempts").map { Int($0) },
+                    mayNarrow: given.text("narrow") == "yes",
                     skipsHistory: given.text("start") == "next", nowMs: self.nowMs) ? 1 : 0
             }
         case .drop: count = try await withGroups { try $0.drop(group) ? 1 : 0 }

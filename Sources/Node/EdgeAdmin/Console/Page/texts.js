@@ -706,6 +706,7 @@ export const NAMES = {
   "ids": ["Event ids", "事件编号"],
   "counted": ["Count deliveries", "附带投递次数"],
   "delay": ["Delay", "延迟"],
+  "narrow": ["May drop types", "允许减少事件类型"],
   "untried": ["Not tried", "尚未处理"],
   "types": ["Event types", "事件类型"],
   "attempts": ["Attempts", "尝试次数"],
