@@ -93,12 +93,13 @@ struct ImportTests {
         return nil
     }
 
-    @Test("Sources has only the layers, the Java client and the manual, and no loose source files")
+    @Test("Sources has only the layers, the other clients and the manual, and no loose files")
     func layout() throws {
         let files = FileManager.default
         #expect(
             try Set(files.contentsOfDirectory(atPath: Self.sources))
-                == Set(Self.layers + ["Java", "Manual.docc", "README.md", "regenerate"]))
+                == Set(
+                    Self.layers + ["Java", "JavaScript", "Manual.docc", "README.md", "regenerate"]))
         #expect(
             try files.contentsOfDirectory(atPath: "\(Self.sources)/downpour")
                 .filter { $0.contains(".") } == [])

@@ -540,7 +540,8 @@ def test_events_missed_while_offline_are_recovered_once_on_another_node(demo, op
     demo.publish("before", "Event before the break")
     expect(lines(tab, "Event before")).to_have_count(1)
     tab.route("**/session", lambda route: route.abort())
-    tab.evaluate("lastSocket.close()")
+    # The code of a node that drains. After other breaks, the page returns to its user's node.
+    tab.evaluate("lastSocket.onclose({code: 3001})")
     expect_status(tab, "connecting")
     demo.publish("during", "Event during the break")
     expect(lines(witness, "Event during")).to_have_count(1)

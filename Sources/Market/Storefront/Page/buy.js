@@ -2,10 +2,10 @@
 // address and payment. The first step goes to the edge, and only a winner calls the market.
 
 import { addressPicker, chosenAddress } from "./addresses.js";
-import { Problem, get, me, newKey, post, put, signInLink } from "./api.js";
+import { Problem, get, me, post, put, signInLink } from "./api.js";
 import { addToCart } from "./cart-goods.js";
 import { action, explain, facts, field, fill, form, go, h, t, toast, yuan } from "./dom.js";
-import { rpc } from "./inbox.js";
+import { reserve } from "./inbox.js";
 import { photo } from "./photos.js";
 import { choicesOf, salePrice, shippingFee, shippingNote, shippingPromise } from "./sales.js";
 import { pay, providerName, providers } from "./top-up.js";
@@ -48,19 +48,7 @@ function openSheet() {
 const summary = (picture, title, ...lines) => h("div.media", photo(picture, ""), h("div", h("h3", title), lines));
 
 // The edge, for a page outside a room. It has no announcements, so it learns by trying.
-function edgeCounter() {
-  const keys = new Map(); // A request whose reply was lost is repeated with its key.
-  return {
-    poolOf: () => undefined,
-    async reserve(sku, qty) {
-      const request = `${sku} ${qty}`;
-      if (!keys.has(request)) keys.set(request, newKey());
-      const result = await rpc("stock.reserve", { sku, qty, key: keys.get(request) });
-      keys.delete(request);
-      return result;
-    },
-  };
-}
+const edgeCounter = () => ({ poolOf: () => undefined, reserve });
 
 // The first step. `counter` has `reserve(sku, qty)`, and `poolOf(sku)`, which gives the `state` of
 // a SKU and the `waitMs` until it opens if they are known. `onChange` is that of `showReservation`.

@@ -4,8 +4,8 @@
 
 import { accessToken, config, get, isBanned, me, nameOf, post, Problem, stored } from "./api.js";
 import { toast } from "./dom.js";
+import { Downpour } from "./downpour.js";
 import { BUSY, describe } from "./feedback.js";
-import { Room } from "./room.js";
 import { t } from "./text.js";
 import { prizeOf } from "./ui.js";
 
@@ -28,7 +28,7 @@ export const kept = () => (key && stored(key)) || [];
 export const conversations = () => listed;
 export const unreadNotices = () => kept().filter(({ peer, isUnread }) => peer === "notices" && isUnread).length;
 export const unread = () => unreadNotices() + listed.filter((conversation) => conversation.unread).length;
-export const isConnected = () => edge?.isConnected ?? false;
+export const isConnected = () => edge?.status === "live";
 // Resolves to nothing for a guest, and in a market without a public edge.
 export const connection = () => connecting.then(() => edge);
 
@@ -96,9 +96,10 @@ function connect(edgeURL) {
   const url = new URL(edgeURL);
   // An edge that listens on all addresses of the market's machine has the page's host.
   if (["0.0.0.0", "[::]"].includes(url.hostname)) url.hostname = location.hostname;
-  const nodes = [{ name: t("Connected", "已连接"), url }];
-  const session = async (options) => ({ token: await accessToken(options), nodes, isBalanced: true });
-  return new Room({ session, onInbox: receive, onConnection: changed, alwaysReconnects: true });
+  return new Downpour({
+    url: { name: t("Connected", "已连接"), url: url.href }, balanced: true, alwaysReconnect: true,
+    getToken: accessToken, onInbox: receive, onStatus: changed,
+  });
 }
 
 async function start(own) {
@@ -120,13 +121,19 @@ export function followSession() {
   if (user) sync();
 }
 
-// Calls a method of the edge. It retries, so a method that writes needs a `key` in its data.
-export async function rpc(method, data) {
-  const room = await connection();
-  if (!room) throw new Problem(503, { type: "unavailable", detail: "this market has no connection to the edge" });
-  return room.rpc(method, data, () => toast(BUSY))
+// Runs `send(client, options)`, and words its error for the user.
+async function withEdge(send) {
+  const client = await connection();
+  if (!client) throw new Problem(503, { type: "unavailable", detail: "this market has no connection to the edge" });
+  return send(client, { onWait: () => toast(BUSY) })
     .catch((error) => Promise.reject({ code: error.code, message: describe(error) }));
 }
+
+export const rpc = (method, data) => withEdge((client, options) => client.call(method, data, options));
+
+// An entry in a draw resolves at once. Its win comes as a notice.
+export const reserve = (sku, qty) => withEdge((client, options) => new Promise((resolve, reject) =>
+  client.reserve(sku, { ...options, qty, onEntered: () => resolve({ outcome: "entered" }) }).then(resolve, reject)));
 
 // A retry with the same `requestKey` sends nothing twice.
 export async function send(peer, text, requestKey) {

@@ -196,7 +196,7 @@ export function addPlayer(stage) {
 
   // A guest is not in the room, and so cannot wait to be told that the stream is back.
   function step() {
-    playback?.step(source.isPasted ? LATER_MS : state === "live" ? SOON_MS : stage.room ? LATER_MS : GUEST_MS);
+    playback?.step(source.isPasted ? LATER_MS : state === "live" ? SOON_MS : stage.client ? LATER_MS : GUEST_MS);
     draw();
   }
 

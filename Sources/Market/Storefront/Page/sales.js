@@ -1,9 +1,9 @@
 // A sale with its countdown and its button. The tap goes to the edge; only a winner calls the market.
 
-import { Problem, getPublic, me, newKey, signInLink } from "./api.js";
+import { Problem, getPublic, me, signInLink } from "./api.js";
 import { buyButtons, outcomeProblem } from "./buy.js";
 import { action, fen, fill, go, h, integer, moneyField, numberField, t, yuan } from "./dom.js";
-import { rpc } from "./inbox.js";
+import { reserve } from "./inbox.js";
 import { photo } from "./photos.js";
 
 const DAY_SECONDS = 86_400;
@@ -60,11 +60,9 @@ function buyButton(sale) {
   if (sale.state === "ready") return h("p.note", t("Coming soon", "即将开售"));
   if (sale.seller === me()?.id) return null;
   if (sale.product) return buyButtons(sale);
-  let key = newKey();
   return action(t("Buy now", "马上抢"), async () => {
     if (!me()) return go(signInLink());
-    const { outcome, order } = await rpc("stock.reserve", { sku: sale.sku, key, qty: 1 });
-    key = newKey();
+    const { outcome, order } = await reserve(sale.sku, 1);
     if (!order) throw outcomeProblem(outcome);
     return go(`#/reservations/${order}`);
   }, ".primary");

@@ -69,7 +69,7 @@ function addShow(stage, first, read) {
     // The market learns later of a room that was closed on the edge.
     if (state === "closed") reload(GUEST_POLL_MS);
   });
-  if (!stage.room) poll(GUEST_POLL_MS, () => read().then(draw), stage.signal);
+  if (!stage.client) poll(GUEST_POLL_MS, () => read().then(draw), stage.signal);
   draw(first);
   stage.emit(":note", t(`Welcome to ${first.title}. Pay only through your orders.`, `欢迎来到「${first.title}」。请理性消费，不要私下转账。`));
 }
@@ -82,8 +82,8 @@ async function addVerificationNote(stage) {
 
 // `read()` fetches the show again. The stage has its own styles, so it lives in a shadow root.
 export async function showStage(show, read, signal) {
-  const stage = new Stage({ room: await connection(), id: show.room, user: String(me()?.id), name: me()?.name, signal });
-  if (stage.room) {
+  const stage = new Stage({ client: await connection(), id: show.room, user: String(me()?.id), name: me()?.name, signal });
+  if (stage.client) {
     addChat(stage, { write: (user) => go(`#/messages/${encodeURIComponent(user)}`) });
     addRains(stage);
     addVerificationNote(stage);

@@ -1,7 +1,7 @@
 // The viewer's page: puts the stage together, and adds the live list and the inbox.
 
 import { keepMessage, openConversation } from "./messages.js";
-import { addressOf, inbox, isModerator, room, save, saved, session, stage } from "./session.js";
+import { addressOf, client, inbox, isModerator, save, saved, session, stage } from "./session.js";
 import { shop, topUp } from "./shop.js";
 import { addChat } from "./stage-chat.js";
 import { addGifts } from "./stage-gifts.js";
@@ -36,7 +36,7 @@ const roomsSheet = stage.sheet(t("Live now", "正在直播"), rooms, make("a", {
 
 // Reads the newest 100 rooms. An app with more passes the reply's `cursor` for the next page.
 async function loadRooms() {
-  rooms.replaceChildren(...(await room.rpc("room.list", { count: 100 })).rooms.map(roomRow));
+  rooms.replaceChildren(...(await client.call("room.list", { count: 100 })).rooms.map(roomRow));
 }
 
 function roomRow({ id, title, host, members }) {
@@ -49,7 +49,7 @@ function roomRow({ id, title, host, members }) {
 // No method lists a user's follows, so the tab remembers its own.
 async function toggleFollow(host) {
   const follows = !saved.follows.includes(host);
-  await room.rpc(follows ? "follow" : "unfollow", { host });
+  await client.call(follows ? "follow" : "unfollow", { host });
   saved.follows = saved.follows.filter((other) => other !== host).concat(follows ? [host] : []);
   save();
   await loadRooms();

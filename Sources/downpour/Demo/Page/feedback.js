@@ -1,6 +1,6 @@
 // The edge's errors, worded for the viewer.
 
-import { isOverload, REPEATED_TAP } from "./retries.js";
+import { REPEATED_TAP } from "./downpour.js";
 import { t } from "./text.js";
 
 const NOT_ALLOWED = "你没有权限这样操作";
@@ -12,10 +12,9 @@ const CHINESE = {
 export const NO_MONEY = t("Not enough money in your wallet", "余额不足");
 export const BUSY = t("It is very busy. Trying again…", "当前人数较多，正在自动重试…");
 
-export function describe(error) {
-  const { code, message = "" } = error;
-  if (error === REPEATED_TAP) return t("Your last tap is still waiting", "正在排队，无需重复点击");
-  if (isOverload(error)) return t("It is too busy. Please try again later", "人太多了，请稍后再试");
+export function describe({ code, message = "", waitMs }) {
+  if (code === REPEATED_TAP) return t("Your last tap is still waiting", "正在排队，无需重复点击");
+  if (code === 503 && waitMs) return t("It is too busy. Please try again later", "人太多了，请稍后再试");
   const seconds = Math.ceil(message.match(/slow mode; wait (\d+)/)?.[1] / 1000);
   if (seconds) return t(`Slow mode: wait ${seconds} s`, `慢速发言中，请 ${seconds} 秒后再发`);
   if (code === 111 || code === 429) return t("Not so fast", "操作太快了，歇一歇吧");

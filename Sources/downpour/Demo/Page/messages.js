@@ -1,8 +1,8 @@
 // Direct messages: the list of conversations, and the open one.
 
-import { room, save, saved, session, stage } from "./session.js";
+import { client, save, saved, session, stage } from "./session.js";
 import { t } from "./text.js";
-import { button, make, randomKey } from "./ui.js";
+import { button, make } from "./ui.js";
 
 const $ = (id) => document.getElementById(id);
 const { showError } = stage;
@@ -70,7 +70,7 @@ export function openConversation(user, name = user) {
 
 async function loadHistory() {
   const [shown, before, count] = [conversation, olderThan, 50];
-  const { messages } = await room.rpc("dm.history", { with: peer, before, count });
+  const { messages } = await client.call("dm.history", { with: peer, before, count });
   if (shown !== conversation) return;
   for (const message of messages) conversation.set(message.id, message);
   olderThan = messages.at(-1)?.id;
@@ -104,7 +104,7 @@ $("dm-composer").onsubmit = async (event) => {
   if (!text) return;
   $("dm-text").value = "";
   try {
-    const { id } = await room.rpc("dm.send", { to, text, key: randomKey() });
+    const { id } = await client.call("dm.send", { to, text });
     keepMessage({ id, from: session.user, to, name, text, at: stage.now() });
   } catch (error) {
     if (to === peer) $("dm-text").value ||= text;

@@ -1,8 +1,7 @@
 // The viewer's sign-in, connection, stage and saved state.
 
-import { Room } from "./room.js";
+import { Downpour } from "./downpour.js";
 import { Stage } from "./stage.js";
-import { randomKey } from "./ui.js";
 
 const KEPT_ENTRIES = 200;
 
@@ -27,14 +26,16 @@ export let session;
 
 // Replace this with your own login. The back end signs the token; its key never gets here.
 async function signIn() {
-  sessionStorage.visitor ??= randomKey();
+  sessionStorage.visitor ??= crypto.getRandomValues(new Uint32Array(4)).join("-").padEnd(16, "-");
+  const timeout = new AbortController();
+  setTimeout(() => timeout.abort(), 8000);
   const response = await fetch(isModerator ? "moderator/session" : "session", {
-    method: "POST", body: sessionStorage.visitor, signal: AbortSignal.timeout(8000),
+    method: "POST", body: sessionStorage.visitor, signal: timeout.signal,
   });
   if (!response.ok) throw new Error(`sign-in failed with status ${response.status}`);
   session = await response.json();
   session.room = query.get("room") || session.room;
-  return session;
+  return session.token;
 }
 
 // The demo's nodes may still be starting.
@@ -42,9 +43,10 @@ while (!(await signIn().catch(() => {}))) await new Promise((resolve) => setTime
 
 // Dispatches "message" with each message of the inbox as its `detail`.
 export const inbox = new EventTarget();
-export const room = new Room({ session: signIn, onInbox: (detail) => inbox.dispatchEvent(new CustomEvent("message", { detail })) });
+export const client = new Downpour({
+  url: session.nodes, getToken: signIn, onInbox: (detail) => inbox.dispatchEvent(new CustomEvent("message", { detail })),
+});
 
 // The stage's background stands in for your video player.
-export const stage = new Stage({ room, id: session.room, user: session.user, name: session.name, isModerator });
-stage.setClock(session.now);
+export const stage = new Stage({ client, id: session.room, user: session.user, name: session.name, isModerator });
 document.querySelector("main").append(stage.element);

@@ -1,32 +1,18 @@
 // The demo's products, the viewer's reservations, and payments through the edge's cashier.
 
-import { retryAfterMs } from "./retries.js";
-import { room, save, saved, session, stage } from "./session.js";
+import { client, save, saved, session, stage } from "./session.js";
 import { isChinese } from "./text.js";
-import { picture, randomKey } from "./ui.js";
+import { picture } from "./ui.js";
 
 const TOP_UP_FEN = 10_000;
 const CHECK_MS = 2000;
 
-async function request(path, body, key) {
-  const response = await fetch(room.urlOf(path), {
-    method: body ? "POST" : "GET", body: JSON.stringify(body), signal: AbortSignal.timeout(15_000),
-    headers: { Authorization: `Bearer ${session.token}`, ...(body && { "Content-Type": "application/json", "Idempotency-Key": key }) },
-  });
-  if (response.ok) return response.json();
-  // A proxy's error may not be JSON.
-  const { detail = response.statusText } = await response.json().catch(() => ({}));
-  const waitMs = retryAfterMs(response);
-  throw { code: response.status, message: detail, temporary: waitMs > 0, retryAfterMs: waitMs };
-}
-
 // The provider's page takes the money, and then comes back to this one.
 async function pay(payment) {
-  const [body, key] = [{ provider: "demo", method: "h5", return: location.href, ...payment }, randomKey()];
-  const { url } = await room.retries.repeat("cashier", { ...payment, key }, () => request("/v1/cashier", body, key));
+  const { url } = await client.request("/v1/cashier", { provider: "demo", method: "h5", return: location.href, ...payment });
   // The demo's provider is the node itself, which this browser may know by another name.
   const { pathname, hash } = new URL(url, location.href);
-  location.assign(room.urlOf(pathname + hash));
+  location.assign(client.urlOf(pathname) + hash);
 }
 
 export const topUp = () => pay({ fen: TOP_UP_FEN }).catch(stage.showError);
@@ -47,7 +33,7 @@ export const shop = {
   },
   pay: ({ sku, price }) => pay({ order: saved.reservations[sku].order, fen: price }),
   async cancel({ sku }) {
-    await room.rpc("order.cancel", { order: saved.reservations[sku].order });
+    await client.cancel(saved.reservations[sku].order);
     keep(sku);
   },
 };
@@ -55,8 +41,8 @@ export const shop = {
 // Only the edge knows whether a remembered order has been paid, or has ended.
 stage.every(CHECK_MS, async () => {
   for (const [sku, held] of Object.entries(saved.reservations)) {
-    if (held.isPaid || !room.isConnected) continue;
-    const { state } = await room.retries.once("order", () => request(`/v1/orders/${held.order}`))
+    if (held.isPaid || client.status !== "live") continue;
+    const { state } = await client.request(`/v1/orders/${held.order}`, undefined, { retry: false })
       .catch(({ code }) => ({ state: code === 404 ? "gone" : "reserved" }));
     if (state !== "reserved" && saved.reservations[sku] === held) keep(sku, state === "paid" && { ...held, isPaid: true });
   }

@@ -33,7 +33,6 @@ export function addLuckyBags(stage, showOutcome) {
   }
   stage.on("rain", (event) => {
     if (!isLuckyBag(event)) return;
-    stage.setClock(event.now);
     update(event);
   });
   stage.on(":state", ({ pools }) => {
@@ -91,7 +90,7 @@ export function addLuckyBags(stage, showOutcome) {
   join.onclick = async () => {
     isBusy = true;
     draw();
-    await enter(stage, bag, "rain.grab", { id: bag.id }).then((result) => result.outcome === "entered" || showOutcome(result), stage.showError);
+    await enter(stage, bag).then((result) => result.outcome === "entered" || showOutcome(result), stage.showError);
     isBusy = false;
     draw();
   };
@@ -99,7 +98,7 @@ export function addLuckyBags(stage, showOutcome) {
   // The list comes from the store, which lags, so it is read again while it is shown.
   async function loadWinners() {
     const asked = sheet.open && isDrawn() && bag;
-    const reply = asked && (await stage.room.rpcOnce("rain.top", { id: asked.id, count: WINNER_ROWS }).catch(() => {}));
+    const reply = asked && (await stage.client.call("rain.top", { id: asked.id, count: WINNER_ROWS }, { retry: false }).catch(() => {}));
     if (reply && asked === bag) winners.replaceChildren(...reply.top.map((win) => rankingRow(win, win.amount, stage.user)));
   }
   stage.every(DRAW_MS, draw);

@@ -53,7 +53,7 @@ function addLines(stage, openUser) {
 
   // The chat works without its history, so a failure is not shown.
   async function loadRecent() {
-    const page = await stage.room.rpcOnce("room.messages", { room: stage.id, count: RECENT_CHAT }).catch(() => {});
+    const page = await stage.client.call("room.messages", { room: stage.id, count: RECENT_CHAT }, { retry: false }).catch(() => {});
     for (const message of page?.messages.reverse() ?? []) onChat(message, lines().find((line) => line.dataset.at > message.at));
   }
 

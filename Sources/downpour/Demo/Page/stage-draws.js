@@ -1,27 +1,20 @@
 // What lucky bags, rains in waves and sales by draw share: their rounds, and this viewer's entries.
-// A result is shown only when the node has given it: in a notice, which the page emits as ":won",
-// or in its reply to a repeated request. Either way, each win is emitted once as ":drawn".
-
-import { randomKey } from "./ui.js";
+// The client finds out the results. A win that is not the reply to a tap is emitted once as ":awarded".
 
 /**
  * @typedef {import("./stage.js").Stage} Stage
  * @typedef {{id: string, state: string, opensAt: number, draw: number, rounds: number,
  *   round?: number, drawsAt?: number, paused?: boolean}} Pool An announcement.
- * @typedef {{rain?: string, sku?: string, packet?: number, order?: string}} Win
- * @typedef {{method: string, data: {key: string, id?: string, sku?: string}}} Call
+ * @typedef {{rain?: string, sku?: string, packet?: number, order?: string, isDrawn?: boolean}} Win
  * @typedef {"waiting" | "won" | "lost" | "listed"} Fate "listed" is the waiting list.
- * @typedef {{fate?: Fate, call?: Call, round?: number, drawsAt?: number, wins?: Win[]}} Entry
+ * @typedef {{fate?: Fate, round?: number, drawsAt?: number, wins?: Win[], unshown?: Win}} Entry
  */
 
 const KEPT_POOLS = 50;
 const CHECK_MS = 200;
-// A viewer asks after half to one and a half times as long, so that a crowd does not ask at once.
-const ASK_MS = { waiting: 2000, listed: 30_000 };
-const LOSSES = ["soldout", "closed", "limit", "lost", "denied"];
 
 /** @type {Map<string, Entry>} By user and pool. It outlives a reload. */
-const entries = new Map(JSON.parse(sessionStorage.draws ?? "[]"));
+const entries = new Map(JSON.parse(sessionStorage.entries ?? "[]"));
 
 /** @type {(stage: Stage, id: string) => Entry} */
 const entryOf = (stage, id) => entries.get(`${stage.user} ${id}`) ?? {};
@@ -30,7 +23,7 @@ const entryOf = (stage, id) => entries.get(`${stage.user} ${id}`) ?? {};
 function remember(stage, id, change) {
   entries.set(`${stage.user} ${id}`, { ...entryOf(stage, id), ...change });
   if (entries.size > KEPT_POOLS) entries.delete(entries.keys().next().value);
-  sessionStorage.draws = JSON.stringify([...entries]);
+  sessionStorage.entries = JSON.stringify([...entries]);
 }
 
 /**
@@ -67,79 +60,65 @@ export const fateOf = (stage, id) => entryOf(stage, id).fate;
 /** @type {(stage: Stage, id: string) => Win | undefined} */
 export const winOf = (stage, id) => entryOf(stage, id).wins?.[0];
 
-/** @type {(stage: Stage, id: string, win: Win) => boolean} False if the win was known. */
+/** @type {(stage: Stage, id: string) => boolean} */
+const isEntrant = (stage, id) => ["waiting", "listed"].includes(fateOf(stage, id));
+
+/** @type {(stage: Stage, id: string, win: Win) => void} */
 function keepWin(stage, id, win) {
   const { wins = [] } = entryOf(stage, id);
-  if (wins.some(({ packet, order }) => packet === win.packet && order === win.order)) return false;
-  remember(stage, id, { fate: "won", call: undefined, wins: [win, ...wins] });
-  return true;
+  const isKnown = wins.some(({ packet, order }) => packet === win.packet && order === win.order);
+  remember(stage, id, { fate: "won", ...(!isKnown && { wins: [win, ...wins], unshown: win }) });
 }
 
-/**
- * Sends a call of a draw, and remembers what its reply says. `win` is set if it is news.
- * @type {(stage: Stage, pool: Pool, call: Call) => Promise<{result: object, win?: Win}>}
- */
-async function send(stage, pool, call) {
-  const lastWin = winOf(stage, pool.id);
-  const result = await stage.room.rpc(call.method, call.data);
-  const hasWon = result.outcome === "granted" || Boolean(result.order);
-  const win = { ...result, rain: call.data.id, sku: call.data.sku };
-  if (hasWon && keepWin(stage, pool.id, win)) return { result, win };
-  // The notice of a win may have overtaken this reply.
-  if (winOf(stage, pool.id) !== lastWin) return { result };
-  if (result.outcome === "entered") {
-    remember(stage, pool.id, { fate: "waiting", call, round: roundOf(stage, pool)?.number, drawsAt: result.drawsAt });
-  } else if (hasWon) {
-    remember(stage, pool.id, { fate: "won", call: undefined });
-  } else if (result.waiting) {
-    remember(stage, pool.id, { fate: "listed", call });
-  } else if (entryOf(stage, pool.id).call && LOSSES.includes(result.outcome)) {
-    remember(stage, pool.id, { fate: "lost" });
-  }
-  return { result };
+/** @type {(stage: Stage, result: import("./downpour.js").Result) => void} */
+function keepResult(stage, result) {
+  const id = result.rain ?? result.sku;
+  const isDrawn = isEntrant(stage, id);
+  if (result.waiting) remember(stage, id, { fate: "listed" });
+  else if (hasWon(result) && (isDrawn || result.resumed)) keepWin(stage, id, { ...result, isDrawn });
+  else if (isDrawn) remember(stage, id, { fate: "lost" });
 }
 
-/**
- * Sends a grab or a reservation, and resolves to the reply. An entrant keeps one key until it wins.
- * @type {(stage: Stage, pool: Pool, method: string, data: object) => Promise<object>}
- */
-export async function enter(stage, pool, method, data) {
-  if (!pool.draw) return stage.room.rpc(method, { ...data, key: randomKey() });
-  const key = entryOf(stage, pool.id).call?.data.key ?? randomKey();
-  return (await send(stage, pool, { method, data: { ...data, key } })).result;
-}
+/** @type {(result: import("./downpour.js").Result) => boolean} */
+const hasWon = ({ outcome, order }) => outcome === "granted" || Boolean(order);
 
 /**
- * Finds out the results of the viewer's entries in one type of pool.
- * @type {(stage: Stage, type: "rain" | "stock") => void}
+ * Grabs, or with `qty` reserves. Resolves to the result, or to the outcome "entered" before that.
+ * @type {(stage: Stage, pool: Pool, qty?: number) => Promise<object>}
  */
-export function followDraws(stage, type) {
-  /** @type {Map<string, Pool & {askAt?: number}>} */
-  const pools = new Map();
-  stage.on(type, (pool) => pool.draw && pools.set(pool.id, { ...pool }));
-  // The pools that are still open are announced right after this.
-  stage.on(":state", () => pools.forEach((pool) => (pool.state = "closed")));
-
-  stage.on(":won", (win) => {
-    const id = type === "rain" ? win.rain : win.sku;
-    const { call } = entryOf(stage, id);
-    if (!id || !keepWin(stage, id, win)) return;
-    // The repeated call puts the viewer's name on a rain's list of winners, or marks an order as seen.
-    if (call && (win.rain || !document.hidden)) stage.room.rpc(call.method, call.data).catch(() => {});
-    stage.emit(":drawn", win);
+export async function enter(stage, pool, qty) {
+  const result = await new Promise((resolve, reject) => {
+    const onEntered = ({ drawsAt }) => resolve({ outcome: "entered", drawsAt });
+    const options = { oneRound: pool.rounds > 1, onEntered };
+    (qty ? stage.client.reserve(pool.id, { ...options, qty }) : stage.client.grab(pool.id, options)).then(resolve, reject);
   });
-
-  /** @type {(pool: Pool & {askAt?: number}) => Promise<void>} */
-  async function askIfDue(pool) {
-    const { fate, call } = entryOf(stage, pool.id);
-    // Before the last round has ended, the call would enter the next one.
-    if (!ASK_MS[fate] || !isOver(stage, pool)) return;
-    pool.askAt ??= Date.now() + ASK_MS[pool.state === "closed" ? "waiting" : fate] * (0.5 + Math.random());
-    if (Date.now() < pool.askAt) return;
-    pool.askAt = Infinity;
-    const { win } = await send(stage, pool, call).catch(() => ({}));
-    pool.askAt = undefined;
-    if (win) stage.emit(":drawn", win);
+  if (result.outcome === "entered") {
+    remember(stage, pool.id, { fate: "waiting", round: roundOf(stage, pool)?.number, drawsAt: result.drawsAt });
+  } else if (pool.draw && hasWon(result)) {
+    keepWin(stage, pool.id, result);
+    remember(stage, pool.id, { unshown: undefined });
   }
-  stage.every(CHECK_MS, () => document.hidden || pools.forEach(askIfDue));
+  return result;
+}
+
+/** @type {(() => void) | undefined} The listener outlives its stage, for a viewer who comes back. */
+let stopListening;
+
+/**
+ * Shows the viewer's wins in rains or in sales, by the field that names their pool.
+ * @type {(stage: Stage, field: "rain" | "sku") => void}
+ */
+export function followResults(stage, field) {
+  stage.on(":subscribed", () => {
+    stopListening?.();
+    stopListening = stage.client.onResult((result) => keepResult(stage, result));
+  });
+  // The inbox's notice of a win matters if the viewer has entered in another tab.
+  stage.on(":won", (win) => win[field] && !isEntrant(stage, win[field]) && keepWin(stage, win[field], { ...win, isDrawn: true }));
+  stage.every(CHECK_MS, () => entries.forEach((entry) => {
+    const id = entry.unshown?.[field];
+    if (!id || entry !== entryOf(stage, id)) return;
+    remember(stage, id, { unshown: undefined });
+    stage.emit(":awarded", entry.unshown);
+  }));
 }

@@ -3,7 +3,7 @@
 import { NO_MONEY } from "./feedback.js";
 import { watchBalance } from "./stage-wallet.js";
 import { isChinese, t } from "./text.js";
-import { button, make, money, nameOf, picture, randomKey, rankingRow } from "./ui.js";
+import { button, make, money, nameOf, picture, rankingRow } from "./ui.js";
 
 const PICTURES = ["rose", "tea", "lantern", "rocket"]; // In gifts.svg. Other gifts get a box.
 // A gift has one name on the edge. These are the demos' and the shop's starting set.
@@ -47,7 +47,7 @@ function addSheet(stage, names, topUp) {
   stage.composer.lastChild.before(button({ id: "open-gifts", ariaLabel: t("Gifts", "礼物"), onclick }, picture("box")));
 
   async function load() {
-    const { gifts } = await stage.room.rpc("gift.list", {});
+    const { gifts } = await stage.client.call("gift.list", {});
     for (const gift of gifts) names.set(gift.id, giftName(gift));
     catalogue.replaceChildren(...gifts.map(({ id, price }) =>
       button({ onclick: () => send(id, price) }, giftPicture(id), make("b", {}, names.get(id)), make("small", {}, money(price)))));
@@ -57,7 +57,7 @@ function addSheet(stage, names, topUp) {
   // With the price, the node rejects a gift that no longer costs what the viewer saw.
   async function send(gift, price) {
     try {
-      const { outcome, balance } = await stage.call("gift.send", { gift, price, count: 1, key: randomKey() });
+      const { outcome, balance } = await stage.call("gift.send", { gift, price, count: 1 });
       if (outcome === "closed") return stage.toast(t("This room is not live", "主播不在直播中"));
       wallet.show(balance);
       if (outcome === "insufficient") stage.toast(NO_MONEY);
@@ -69,7 +69,7 @@ function addSheet(stage, names, topUp) {
 
   async function sendPacket() {
     stage.closeSheets();
-    await stage.call("rain.send", { ...PACKET, key: randomKey() });
+    await stage.call("rain.send", PACKET);
     stage.toast(t("Your red packet is in the room", "红包已发出"));
     wallet.read();
   }
@@ -111,7 +111,7 @@ function addLeaderboard(stage) {
   let isStale = false;
   async function load() {
     isStale = false;
-    const reply = await stage.room.rpcOnce("gift.top", { room: stage.id, count: TOP_ROWS }).catch(() => {});
+    const reply = await stage.client.call("gift.top", { room: stage.id, count: TOP_ROWS }, { retry: false }).catch(() => {});
     if (!reply) return (isStale = true);
     const infos = new Map(Object.entries(reply.info ?? {}));
     list.replaceChildren(...reply.top.map(([user, fen]) => rankingRow({ user, info: infos.get(user) }, fen, stage.user)));

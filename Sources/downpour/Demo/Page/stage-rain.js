@@ -1,7 +1,7 @@
 // Rains of red packets, at once or in waves, the packets that viewers send, and their winners.
 
 import { addLuckyBags, isLuckyBag } from "./stage-bag.js";
-import { enter, followDraws, roundOf } from "./stage-draws.js";
+import { enter, followResults, roundOf } from "./stage-draws.js";
 import { t } from "./text.js";
 import { button, make, money, picture, prizeOf, rankingRow, spawn } from "./ui.js";
 
@@ -20,8 +20,8 @@ export function addRains(stage) {
   addViewersPackets(stage);
   addLuckyBags(stage, (result) => showOutcome(stage, result));
   addWinners(stage);
-  followDraws(stage, "rain");
-  stage.on(":drawn", (win) => {
+  followResults(stage, "rain");
+  stage.on(":awarded", (win) => {
     if (!win.rain) return;
     stage.emit(":credited");
     showOutcome(stage, { ...win, outcome: "granted" });
@@ -34,9 +34,8 @@ function showOutcome(stage, result) {
 }
 
 async function grab(stage, rain) {
-  const { id } = rain;
-  const result = await enter(stage, rain, "rain.grab", { id });
-  stage.emit(":grabbed", id);
+  const result = await enter(stage, rain);
+  stage.emit(":grabbed", rain.id);
   showOutcome(stage, result);
   return result;
 }
@@ -60,7 +59,6 @@ function addFallingRain(stage) {
 
   stage.on("rain", (event) => {
     if (isViewersPacket(event) || isLuckyBag(event)) return;
-    stage.setClock(event.now);
     if (event.id === rain?.id) Object.assign(rain, { drawsAt: undefined, paused: false }, event);
     else if (!rain || event.opensAt >= rain.opensAt) rain = { ...event, won: new Map(), isDone: false };
   });
@@ -68,7 +66,7 @@ function addFallingRain(stage) {
     if (rain && !pools.some(({ id }) => id === rain.id)) rain.state = "closed";
   });
 
-  stage.on(":drawn", (win) => rain && win.rain === rain.id && rain.won.set(win.packet, win.amount));
+  stage.on(":awarded", (win) => rain && win.rain === rain.id && rain.won.set(win.packet, win.amount));
 
   async function catchPacket(from) {
     const { outcome, amount, packet } = await grab(stage, from);
@@ -142,7 +140,7 @@ function addWinners(stage) {
   stage.on(":grabbed", (grabbed) => (id = grabbed));
   // The list comes from the store, which lags, so it is read again while it is shown.
   async function load() {
-    const reply = id && sheet.open && (await stage.room.rpcOnce("rain.top", { id, count: WINNER_ROWS }).catch(() => {}));
+    const reply = id && sheet.open && (await stage.client.call("rain.top", { id, count: WINNER_ROWS }, { retry: false }).catch(() => {}));
     if (reply) list.replaceChildren(...reply.top.map((win) => rankingRow(win, win.amount, stage.user)));
   }
   stage.every(WINNERS_MS, load);

@@ -1,6 +1,6 @@
 // The products that are on sale in the room: one on a card, and all of them on a sheet.
 
-import { enter, fateOf, followDraws, roundOf } from "./stage-draws.js";
+import { enter, fateOf, followResults, roundOf } from "./stage-draws.js";
 import { t, yuan } from "./text.js";
 import { button, make, minutes, picture, setText } from "./ui.js";
 
@@ -33,7 +33,7 @@ export function addSales(stage, shop) {
   const isPinned = ({ id }) => Boolean(pinned) && id === pinned;
 
   function draw() {
-    const stateOf = (product) => (stage.room ? pools.get(leadingSKU(stage, pools, product))?.state ?? "closed" : "open");
+    const stateOf = (product) => (stage.client ? pools.get(leadingSKU(stage, pools, product))?.state ?? "closed" : "open");
     const products = rows.map(({ product }) => product);
     const featured = products.find((product) => shop.reservationOf(product)?.isPaid === false)
       ?? products.find(isPinned) ?? products.find((product) => stateOf(product) !== "closed");
@@ -58,7 +58,6 @@ export function addSales(stage, shop) {
   }
 
   stage.on("stock", (event) => {
-    stage.setClock(event.now);
     // The shop's list may be cached, so it is read a moment later.
     if (!pools.has(event.id) || event.state === "closed") setTimeout(() => (isStale = true), RELOAD_MS);
     pools.set(event.id, event);
@@ -71,11 +70,11 @@ export function addSales(stage, shop) {
     draw();
   });
   stage.on(":state", () => pools.clear());
-  followDraws(stage, "stock");
-  stage.on(":drawn", (win) => {
+  followResults(stage, "sku");
+  stage.on(":awarded", (win) => {
     if (!win.sku) return;
-    if (win.expiresAt <= stage.now()) return stage.toast(TOO_LATE);
-    stage.toast(t("You were drawn. Pay in time to keep it!", "恭喜中签，请及时付款"));
+    if (win.expiresAt <= stage.now()) return win.isDrawn && stage.toast(TOO_LATE);
+    if (win.isDrawn) stage.toast(t("You were drawn. Pay in time to keep it!", "恭喜中签，请及时付款"));
     shop.onReserved(rows.find(({ product }) => skusOf(product).includes(win.sku))?.product ?? { sku: win.sku }, win);
   });
   stage.every(100, draw);
@@ -108,14 +107,14 @@ function row(stage, shop, pools, product, properties, termsProperties = {}) {
     draw();
   };
 
-  const reserve = (sku, qty) => enter(stage, pools.get(sku) ?? { id: sku }, "stock.reserve", { sku, qty });
+  const reserve = (sku, qty) => enter(stage, pools.get(sku) ?? { id: sku }, qty);
   const poolOf = (sku) => {
     const { state, opensAt } = pools.get(sku) ?? {};
     return { state, waitMs: state === "early" ? opensAt - stage.now() : 0 };
   };
 
   async function tap() {
-    if (!stage.room) return shop.signIn();
+    if (!stage.client) return shop.signIn();
     if (product.hasChoices) return shop.choose(product, { reserve, poolOf });
     const result = await reserve(product.sku, 1);
     if (pools.get(product.sku)?.draw && result.expiresAt <= stage.now()) return stage.toast(TOO_LATE);
@@ -136,7 +135,7 @@ function row(stage, shop, pools, product, properties, termsProperties = {}) {
   // The button's label, and whether it can be pressed.
   function offer(held, sku) {
     if (held) return held.isPaid ? [t("Paid", "已付款")] : [t("Pay", "去付款"), true];
-    const { state, opensAt, paused } = stage.room ? pools.get(sku) ?? {} : { state: "open" };
+    const { state, opensAt, paused } = stage.client ? pools.get(sku) ?? {} : { state: "open" };
     const waitMs = opensAt - stage.now();
     // A viewer can choose a size during the countdown.
     if (state === "early" && waitMs > 0) return [t(`In ${minutes(waitMs)}`, `${minutes(waitMs)} 开抢`), product.hasChoices];

@@ -23,7 +23,7 @@ export function watchBalance(stage, elements) {
   async function read() {
     const before = version;
     readAt = Date.now();
-    const wallet = await stage.room.rpcOnce("wallet.info", {}).catch(() => {});
+    const wallet = await stage.client.call("wallet.info", {}, { retry: false }).catch(() => {});
     // A top-up may still be on its way at the first read.
     if (!wallet || !before) expectCredit();
     if (wallet && version === before) show(wallet.balance);

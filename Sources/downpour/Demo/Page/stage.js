@@ -11,13 +11,12 @@ const BUSY_CHECK_MS = 200;
 
 export class Stage {
   #handlers = new Map();
-  #clockOffset;
   #toast = make("div", { id: "toast", role: "status" });
 
-  // `room` is the connection, which a guest lacks, and `id` the room's id. `user` and `name` are
+  // `client` is the connection, which a guest lacks, and `id` the room's id. `user` and `name` are
   // the viewer's. The stage stops when `signal` is aborted.
-  constructor({ room, id, user, name, isModerator = false, signal }) {
-    Object.assign(this, { room, id, user, name, isModerator, signal });
+  constructor({ client, id, user, name, isModerator = false, signal }) {
+    Object.assign(this, { client, id, user, name, isModerator, signal });
     this.header = make("header", {});
     this.nav = make("nav", {});
     this.shelf = make("div", { id: "shelf" });
@@ -31,16 +30,13 @@ export class Stage {
 
   // Call this once, after the parts have been added.
   enter() {
-    if (!this.room || this.signal?.aborted) return;
-    this.room.enter(this.id, {
+    if (!this.client || this.signal?.aborted) return;
+    this.room = this.client.join(this.id, {
       onStatus: (status, detail) => {
         this.emit(":status", { status, detail });
         if (status === "live") this.emit(":subscribed");
       },
-      onState: (state) => {
-        this.emit(":state", state);
-        for (const pool of state.pools) this.emit(pool.type, pool);
-      },
+      onState: (state) => this.emit(":state", state),
       onEvent: (event) => this.emit(event?.type, event),
       onGap: () => this.emit(":gap"),
     });
@@ -62,17 +58,12 @@ export class Stage {
 
   // Calls a method that is about this room.
   call(method, data) {
-    return this.room.rpc(method, { room: this.id, ...data });
+    return this.client.call(method, { room: this.id, ...data });
   }
 
-  // Countdowns follow the server's clock, because a phone's clock may be wrong. A timestamp is
-  // always late when it arrives, so the largest offset is the best estimate.
-  setClock(now) {
-    if (now) this.#clockOffset = Math.max(this.#clockOffset ?? -Infinity, now - Date.now());
-  }
-
+  // Countdowns follow the server's clock, because a phone's clock may be wrong.
   now() {
-    return Date.now() + (this.#clockOffset ?? 0);
+    return this.client?.now() ?? Date.now();
   }
 
   toast(text, className = "") {
@@ -103,9 +94,9 @@ export class Stage {
     this.title = make("h1", { id: "title" });
     this.avatar = make("span", { className: "avatar", ariaHidden: "true" });
     this.hostCard = make("div", { className: "pill host-card" }, this.avatar,
-      make("div", {}, this.title, make("small", { hidden: !this.room }, live, likes, t(" likes", " 点赞"))));
+      make("div", {}, this.title, make("small", { hidden: !this.client }, live, likes, t(" likes", " 点赞"))));
     this.header.append(this.hostCard,
-      make("div", { className: "counts", hidden: !this.room }, make("span", { className: "pill" }, members, t(" watching", " 人在看")), light));
+      make("div", { className: "counts", hidden: !this.client }, make("span", { className: "pill" }, members, t(" watching", " 人在看")), light));
     this.composer.before(ended);
 
     this.on(":status", ({ status, detail }) => {
@@ -138,7 +129,7 @@ export class Stage {
     const notice = make("p", { id: "busy", role: "status" });
     this.composer.before(notice);
     this.every(BUSY_CHECK_MS, () => {
-      const text = this.room?.isBusy ? BUSY : "";
+      const text = this.client?.isBusy ? BUSY : "";
       if (notice.textContent !== text) notice.textContent = text;
     });
   }
@@ -153,7 +144,7 @@ export class Stage {
     };
     this.composer.append(button({ id: "like", ariaLabel: t("Like", "点赞"), onclick }, picture("heart")));
     this.every(500, () => {
-      if (unsent) this.room?.rpcOnce("room.like", { room: this.id, count: unsent }).catch(() => {});
+      if (unsent) this.client?.call("room.like", { room: this.id, count: unsent }).catch(() => {});
       unsent = 0;
     });
   }

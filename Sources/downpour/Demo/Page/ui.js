@@ -1,7 +1,6 @@
 // Helpers that build the room's elements.
 
 export const money = (fen) => `¥${(fen / 100).toFixed(2)}`;
-export const randomKey = () => crypto.getRandomValues(new Uint32Array(4)).join("-").padEnd(16, "-");
 
 export function minutes(ms) {
   const seconds = Math.ceil(ms / 1000);

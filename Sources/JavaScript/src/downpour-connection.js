@@ -1,0 +1,252 @@
+// Keeps one WebSocket signed in, and speaks Centrifugo's JSON protocol over it.
+
+import { DownpourError, ENDED, ignore } from "./downpour-errors.js";
+import { Nodes } from "./downpour-nodes.js";
+import { backOffMs } from "./downpour-time.js";
+import { fetchToken, userOf } from "./downpour-token.js";
+
+// Time-outs count ticks, so that they stop while the phone sleeps.
+const TICK_MS = 1000;
+const REPLY_TICKS = 9;
+const QUIET_TICKS = 3;
+const PROBE_TICKS = 4; // Twice as long as an overloaded node lets a command wait.
+const STABLE_TICKS = 5;
+const INVALID_TOKEN = 3500;
+const TOKEN_CODES = [109, 3005, INVALID_TOKEN];
+const SILENT = 3012;
+const LEAVE_CODES = [3001, SILENT, 3013];
+
+export class Connection {
+  /**
+   * @param {Types.Options} options @param {Types.Platform} platform @param {Types.Clock} clock
+   * @param {Types.ConnectionOwner} owner
+   */
+  constructor(options, platform, clock, owner) {
+    this.options = options;
+    this.platform = platform;
+    this.clock = clock;
+    this.owner = owner;
+    this.nodes = new Nodes(options, platform, clock);
+    /** @type {Types.Status} */
+    this.status = "connecting";
+    this.detail = "";
+    this.token = "";
+    /** @type {Map<number, {ticks: number, settle: (reply: Types.Fields) => void}>} */
+    this.pending = new Map();
+    this.lastId = 0;
+    this.liveTicks = 0;
+    this.quietTicks = 0;
+    this.pingTicks = 0;
+    this.probeTicks = 0;
+    this.refreshAt = Infinity;
+    this.tickedAt = clock.steady();
+    this.isInRoom = false;
+    this.hasSlept = false;
+    this.wasTurnedAway = false;
+    /** @type {(cause: Types.Fields) => void} Gives the socket up. */
+    this.drop = ignore;
+    this.timer = setInterval(() => this.tick(), TICK_MS);
+    this.unwatch = platform.watch(() => this.wake());
+    Promise.resolve().then(() => this.run());
+  }
+
+  hasEnded() {
+    return this.status === "ended";
+  }
+
+  error() {
+    const message = `not connected${this.detail && `: ${this.detail}`}`;
+    return new DownpourError(this.hasEnded() ? { code: ENDED, message } : { message });
+  }
+
+  /** @type {(status: Types.Status, detail: string) => void} */
+  setStatus(status, detail) {
+    if (this.hasEnded()) return;
+    this.status = status;
+    this.detail = detail;
+    this.owner.onStatus();
+    if (status !== "connecting") this.clock.interrupt();
+  }
+
+  /** @param {string} reason */
+  end(reason) {
+    clearInterval(this.timer);
+    this.unwatch();
+    this.wasTurnedAway = false;
+    this.setStatus("ended", reason);
+    this.drop({});
+  }
+
+  async run() {
+    let [failures, renew, avoidsNode] = [0, false, false];
+    while (!this.hasEnded()) {
+      /** @type {Types.Fields} */
+      let cause = {};
+      this.liveTicks = 0;
+      try {
+        await this.updateToken(renew);
+        await this.nodes.choose(this.token, failures, avoidsNode);
+        if (this.hasEnded()) return;
+        cause = await this.serve();
+        // A break is mostly the phone's own, and then the user's node is still the best.
+        avoidsNode = this.liveTicks ? LEAVE_CODES.includes(cause.code) && !this.hasSlept
+          : !TOKEN_CODES.includes(cause.code);
+        const isFinal = cause.code === INVALID_TOKEN ? renew : cause.code > INVALID_TOKEN && cause.code < 4000;
+        renew = isFinal || TOKEN_CODES.includes(cause.code);
+        if (isFinal) cause = { code: ENDED, message: cause.message };
+      } catch (error) {
+        cause = error;
+        this.setStatus("connecting", error.message);
+      }
+      if (cause.code === ENDED && !this.options.alwaysReconnect) this.end(cause.message);
+      if (this.liveTicks > STABLE_TICKS) failures = 0;
+      await this.backOff(new DownpourError(cause).waitMs, failures++);
+    }
+  }
+
+  /** @type {(waitMs: number, failures: number) => Promise<void>} */
+  async backOff(waitMs, failures) {
+    const { clock } = this;
+    const until = clock.steady() + waitMs;
+    if (waitMs) this.wasTurnedAway = true;
+    while (!this.hasEnded() && clock.steady() < until) await clock.sleep(until - clock.steady());
+    // A page cannot read the Retry-After of a rejected upgrade, which is up to 10 s.
+    if (!this.hasEnded()) await clock.sleep(backOffMs(failures, 500, 10000));
+  }
+
+  /** @param {boolean} renew */
+  async updateToken(renew) {
+    const token = await fetchToken(this.options, renew);
+    if (this.token && userOf(token) !== userOf(this.token)) this.end("getToken returned another user's token");
+    if (this.hasEnded()) throw this.error();
+    if (token && !this.token) this.owner.onUser(userOf(token));
+    this.token = token;
+  }
+
+  /** @returns {Promise<Types.Fields>} The cause of the socket's end. */
+  serve() {
+    return new Promise((resolve) => {
+      const drop = (/** @type {Types.Fields} */ { code, reason, message = reason || "the connection failed" }) => {
+        if (socket !== this.socket) return;
+        this.socket = undefined;
+        socket.close();
+        this.setStatus("connecting", message);
+        this.pending.forEach(({ settle }) => settle({ error: this.error() }));
+        resolve({ code, message });
+      };
+      /** @type {Types.Socket} */
+      const socket = this.platform.connect(this.nodes.routed(this.nodes.current.socket), {
+        onOpen: () => this.send("connect", { token: this.token }, (result) => this.signedIn(result)).catch(drop),
+        onClose: drop,
+        onText: (text) => {
+          try {
+            for (const line of text.split("\n")) if (line && socket === this.socket) this.receive(JSON.parse(line));
+          } catch (error) {
+            drop(error);
+          }
+        },
+      });
+      /** @type {Types.Socket | undefined} */
+      this.socket = socket;
+      this.drop = drop;
+      this.quietTicks = this.pingTicks = this.probeTicks = 0;
+    });
+  }
+
+  /** @param {Types.Fields} result */
+  signedIn(result) {
+    this.liveTicks = 1;
+    this.pingTicks = result.ping || 25;
+    this.wasTurnedAway = false;
+    this.planRefresh(result);
+    this.setStatus("live", this.nodes.current.name);
+  }
+
+  /** @param {Types.Fields} result */
+  planRefresh({ expires, ttl = 0 }) {
+    this.refreshAt = expires ? this.clock.steady() + ttl * 800 : Infinity;
+  }
+
+  async refresh() {
+    const { token } = this;
+    this.refreshAt = Infinity;
+    try {
+      await this.updateToken(false);
+      if (token === this.token) await this.updateToken(true);
+      this.planRefresh(await this.send("refresh", { token: this.token }));
+    } catch (error) {
+      this.refreshAt = this.clock.steady() + backOffMs(0, 3000);
+    }
+  }
+
+  // The socket may be dead, and the user may have set the clock.
+  wake() {
+    this.hasSlept = true;
+    if (this.platform.isHidden()) return;
+    this.tickedAt = this.clock.steady();
+    this.clock.interrupt();
+    if (this.status !== "live") return;
+    this.probe();
+    this.nodes.list(this.nodes.current, this.token).catch(ignore);
+  }
+
+  // Any message counts as the reply.
+  probe() {
+    if (this.probeTicks || !this.socket) return;
+    this.probeTicks = 1;
+    this.socket.send(JSON.stringify({ id: ++this.lastId, ping: {} }));
+  }
+
+  tick() {
+    const now = this.clock.steady();
+    if (now - this.tickedAt > QUIET_TICKS * TICK_MS) this.wake();
+    this.tickedAt = now;
+    if (++this.quietTicks > this.pingTicks + REPLY_TICKS || (this.probeTicks && ++this.probeTicks > PROBE_TICKS)
+      || [...this.pending.values()].some((command) => ++command.ticks > REPLY_TICKS)) {
+      this.drop({ code: SILENT, message: "the node is silent" });
+    }
+    if (this.status !== "live") return;
+    this.liveTicks++;
+    // A rain would be over before the node's own ping is overdue.
+    if (this.quietTicks >= QUIET_TICKS && (this.isInRoom || this.pending.size)) this.probe();
+    if (now >= this.refreshAt) this.refresh();
+  }
+
+  /**
+   * `apply` gets the result at once, to keep its order with the pushes.
+   * @param {string} command @param {object} fields @param {(result: Types.Fields) => void} apply
+   * @returns {Promise<Types.Fields>}
+   */
+  send(command, fields, apply = ignore) {
+    return new Promise((resolve, reject) => {
+      if (!this.socket || (this.status !== "live" && command !== "connect")) throw this.error();
+      const id = ++this.lastId;
+      this.socket.send(JSON.stringify({ id, [command]: fields }));
+      const settle = (/** @type {Types.Fields} */ { error, [command]: result = {} }) => {
+        this.pending.delete(id);
+        if (error) return reject(new DownpourError(error));
+        resolve(result);
+        apply(result);
+      };
+      this.pending.set(id, { ticks: 0, settle });
+    });
+  }
+
+  /** @type {(method: string, data: object) => Promise<any>} */
+  async rpc(method, data) {
+    const sentAt = this.clock.steady();
+    const result = (await this.send("rpc", { method, data })).data || {};
+    this.clock.observe(result.now, sentAt);
+    return result;
+  }
+
+  /** @param {Types.Fields} message */
+  receive(message) {
+    this.quietTicks = this.probeTicks = 0;
+    this.hasSlept = false;
+    const command = this.pending.get(message.id);
+    if (command) command.settle(message);
+    else if (message.push) this.owner.onPush(message.push);
+    else if (this.socket && !Object.keys(message).length) this.socket.send("{}"); // A ping, and its reply.
+  }
+}

@@ -1,0 +1,88 @@
+// Finds the user's node, and sends HTTP requests.
+
+import { check, DownpourError, ignore, is } from "./downpour-errors.js";
+
+const LIST_TIMEOUT_MS = 3000;
+const HINTED_ATTEMPTS = 3; // After so many failures, any node will do.
+
+/** @type {(address: any) => Types.Node} */
+const nodeAt = (address) => {
+  const url = (address && address.url) || address;
+  check("url", url, is.url);
+  const base = url.replace(/^ws/, "http").replace(/\/+$/, "");
+  const [scheme, , host, path] = base.split("/");
+  const name = address.name || host;
+  if (path && url.startsWith("ws")) return { name, http: `${scheme}//${host}`, socket: url };
+  return { name, http: base, socket: `${base.replace(/^http/, "ws")}/v1/ws` };
+};
+
+export class Nodes {
+  /** @param {Types.Options} options @param {Types.Platform} platform @param {Types.Clock} clock */
+  constructor({ url, region, balanced }, platform, clock) {
+    this.platform = platform;
+    this.clock = clock;
+    this.region = region;
+    this.isBalanced = balanced;
+    this.seeds = (Array.isArray(url) && url.length ? url : [url]).map(nodeAt);
+    this.current = this.seeds[0];
+    /** @type {Types.Node[]} The best comes first. */
+    this.listed = [];
+    this.route = "";
+    this.usesHint = true;
+  }
+
+  /** @param {string} url Gets the query by which a balancer finds the user's node. */
+  routed(url) {
+    return this.route && this.usesHint ? `${url}${url.includes("?") ? "&" : "?"}${this.route}` : url;
+  }
+
+  /** @type {(token: string, failures: number, avoidsCurrent: boolean) => Promise<void>} */
+  async choose(token, failures, avoidsCurrent) {
+    const isUsable = (/** @type {Types.Node} */ node) => !avoidsCurrent || node.socket !== this.current.socket;
+    const known = [...this.seeds, ...this.listed].filter(isUsable);
+    const asked = known[Math.floor(Math.random() * known.length)] || this.current;
+    const listing = this.list(asked, token).then(ignore, (error) => error);
+    // A route stays valid, so a reconnect through a balancer does not wait for it.
+    const error = this.isBalanced && this.route ? undefined : await listing;
+    this.usesHint = failures < HINTED_ATTEMPTS;
+    this.current = (this.usesHint && this.listed.find(isUsable)) || asked;
+    if (error && error.waitMs && this.usesHint && this.current === asked) throw error;
+  }
+
+  /** @type {(asked: Types.Node, token: string) => Promise<void>} */
+  async list(asked, token) {
+    const query = this.region ? `?region=${encodeURIComponent(this.region)}` : "";
+    const { nodes, route, node } = await this.fetch(`${asked.http}/v1/nodes${query}`, token, LIST_TIMEOUT_MS);
+    this.route = route || this.route;
+    if (this.isBalanced) return;
+    if (nodes.length) {
+      this.region = this.region || nodes[0].region;
+      this.listed = Array.from(nodes, nodeAt).map((one) => this.seeds.find(({ http }) => http === one.http) || one);
+    } else {
+      // Nodes without a public address are not listed, but the app may know them by name.
+      this.listed = this.seeds.filter(({ name }) => name === node);
+    }
+  }
+
+  /** @param {string} url @param {string} token @param {number} timeoutMs @param {object} [body] */
+  async fetch(url, token, timeoutMs, body, key = "") {
+    /** @type {Types.Fields} */
+    const headers = body ? { "Content-Type": "application/json", "Idempotency-Key": key } : {};
+    if (token) headers.Authorization = `Bearer ${token}`;
+    const request = { method: body ? "POST" : "GET", headers, body: JSON.stringify(body) };
+    const sentAt = this.clock.steady();
+    const { status, text, retryAfter } = await this.platform.fetch(url, request, timeoutMs)
+      .catch(({ message }) => Promise.reject(new DownpourError({ message })));
+    let message = `unexpected reply with status ${status}`;
+    try {
+      const reply = JSON.parse(text);
+      this.clock.observe(reply.now, sentAt);
+      if (status < 300) return reply;
+      message = reply.detail || message;
+    } catch (error) {
+      // A proxy's reply may not be JSON.
+    }
+    const temporary = [408, 429, 502, 503, 504].includes(status);
+    throw new DownpourError({ code: status, message, temporary, waitMs: 1000 * Number(retryAfter) || 0 });
+  }
+}

@@ -1,0 +1,78 @@
+// Sends calls again after temporary errors, and never before the time that the node has named.
+
+import { DownpourError, notify, REPEATED_TAP } from "./downpour-errors.js";
+import { backOffMs } from "./downpour-time.js";
+
+const ALL_METHODS = "";
+const LONGEST_ATTEMPT_MS = 15000; // If one takes longer, the phone has slept.
+
+// A request id needs to be unique, not secret.
+export const newKey = () => [Date.now(), Math.random(), Math.random()]
+  .map((number) => number.toString(36).slice(-10).replace(".", "")).join("-");
+
+export class Retries {
+  /** @param {Types.Connection} connection */
+  constructor(connection, timeoutMs = 90000) {
+    this.connection = connection;
+    this.clock = connection.clock;
+    this.timeoutMs = timeoutMs;
+    /** @type {Map<string, {until: number, error: DownpourError}>} */
+    this.holds = new Map();
+    /** @type {Set<{tap?: string}>} The calls that have had to wait. */
+    this.waiting = new Set();
+  }
+
+  /** @param {string} method */
+  holdOf(method) {
+    this.holds.forEach(({ until }, scope) => until > this.clock.steady() || this.holds.delete(scope));
+    return this.holds.get(ALL_METHODS) || this.holds.get(method);
+  }
+
+  /** @type {(method: string, send: () => Promise<any>) => Promise<any>} */
+  async once(method, send) {
+    if (this.connection.hasEnded()) throw this.connection.error();
+    const hold = this.holdOf(method);
+    if (hold) throw hold.error;
+    try {
+      return await send();
+    } catch (error) {
+      // An overloaded node wants no call at all. A rate limit is about one method.
+      const scope = error.code === 503 && /wait \d+ ms$/.test(error.message) ? ALL_METHODS : method;
+      const [until, known] = [this.clock.steady() + error.waitMs, this.holds.get(scope)];
+      if (error.code && error.waitMs && !(known && known.until > until)) this.holds.set(scope, { until, error });
+      throw error;
+    }
+  }
+
+  /**
+   * A call with the `tap` of one that waits is rejected, so that an impatient user does not pay twice.
+   * @type {(method: string, send: () => Promise<any>, options: Types.CallOptions, tap?: string) => Promise<any>}
+   */
+  async run(method, send, { retry = true, onWait }, tap = "") {
+    if (tap && [...this.waiting].some((other) => other.tap === tap)) {
+      throw new DownpourError({ code: REPEATED_TAP, message: "the same call is waiting already" });
+    }
+    const call = { tap };
+    try {
+      for (let attempt = 0, spentMs = 0; ; attempt++) {
+        const sentAt = this.clock.steady();
+        try {
+          return await this.once(method, send);
+        } catch (error) {
+          const [hold, now] = [this.holdOf(method), this.clock.steady()];
+          const waitMs = (hold ? hold.until - now : 0) + backOffMs(attempt);
+          spentMs += Math.min(now - sentAt, LONGEST_ATTEMPT_MS);
+          if (!retry || !error.temporary || spentMs + waitMs > this.timeoutMs) throw error;
+          if (hold) {
+            this.waiting.add(call);
+            notify(onWait);
+          }
+          await this.clock.sleep(waitMs);
+          spentMs += Math.min(this.clock.steady() - now, waitMs);
+        }
+      }
+    } finally {
+      this.waiting.delete(call);
+    }
+  }
+}

@@ -1,0 +1,113 @@
+// A subscription to a room, which recovers the events that it missed.
+
+import { check, ignore, is, notify } from "./downpour-errors.js";
+import { backOffMs } from "./downpour-time.js";
+
+const ALREADY_SUBSCRIBED = 105;
+const SUBSCRIBE_AGAIN = 2500;
+
+export class Room {
+  /**
+   * @param {Types.Connection} connection @param {string} id @param {Types.RoomHandlers} handlers
+   * @param {() => void} onLeave
+   */
+  constructor(connection, id, handlers, onLeave) {
+    this.connection = connection;
+    this.id = id;
+    this.channel = `room:${id}`;
+    this.handlers = handlers;
+    this.onLeave = onLeave;
+    /** @type {Types.Status} */
+    this.status = "connecting";
+    this.generation = 0;
+    this.hasLeft = false;
+    /** @type {Map<string, Types.Announcement>} */
+    this.pools = new Map();
+  }
+
+  /** @type {Types.Room["say"]} */
+  async say(text, extra) {
+    check("text", text, is.text);
+    await this.connection.send("publish", { channel: this.channel, data: { text, extra } });
+  }
+
+  async members() {
+    return (await this.connection.send("presence_stats", { channel: this.channel })).num_clients || 0;
+  }
+
+  leave() {
+    if (this.hasLeft) return;
+    this.hasLeft = true;
+    this.handlers = {};
+    this.unsubscribe();
+    this.onLeave();
+  }
+
+  unsubscribe() {
+    this.connection.send("unsubscribe", { channel: this.channel }).catch(ignore);
+  }
+
+  /** @param {Types.Status} status @param {string} [detail] */
+  setStatus(status, detail) {
+    this.status = status;
+    if (status === "ended") this.pools.clear();
+    notify(this.handlers.onStatus, status, detail);
+  }
+
+  // Called whenever the connection's status changes.
+  async subscribe() {
+    const { connection, channel } = this;
+    const generation = ++this.generation;
+    const isCurrent = () => generation === this.generation && !this.hasLeft;
+    if (connection.hasEnded()) return this.setStatus("ended", connection.detail);
+    this.setStatus("connecting");
+    for (let attempt = 0; isCurrent() && connection.status === "live"; attempt++) {
+      try {
+        await connection.send("subscribe", { channel, ...this.position }, (result) => this.subscribed(result));
+        return;
+      } catch (error) {
+        if (!isCurrent()) return;
+        if (error.code === ALREADY_SUBSCRIBED) this.unsubscribe();
+        else if (!error.temporary) return this.setStatus("ended", error.message);
+        await connection.clock.sleep(error.waitMs + backOffMs(attempt));
+      }
+    }
+  }
+
+  /** @param {Types.Fields} result */
+  subscribed({ epoch, offset = 0, recovered, publications = [], data }) {
+    if (this.position && !recovered) notify(this.handlers.onGap);
+    this.position = { recover: true, epoch, offset };
+    for (const publication of publications) this.deliver(publication);
+    const state = { room: {}, pools: [], ...data };
+    this.pools.clear();
+    notify(this.handlers.onState, state);
+    for (const pool of state.pools) this.deliver({ data: pool });
+    this.setStatus("live", this.connection.detail);
+  }
+
+  /** @param {Types.Fields} push */
+  receive({ pub, unsubscribe }) {
+    if (this.status !== "live") return;
+    if (pub) this.deliver(pub);
+    if (!unsubscribe) return;
+    if (unsubscribe.code >= SUBSCRIBE_AGAIN) return this.subscribe();
+    this.setStatus("ended", unsubscribe.reason);
+    // A kick and a ban have the same code. Only a banned user is denied the history.
+    this.connection.rpc("room.messages", { room: this.id, count: 1 })
+      .catch(({ code, message }) => code === 403 && this.setStatus("ended", message));
+  }
+
+  /** @param {Types.Fields} publication */
+  deliver({ offset, data }) {
+    if (offset && this.position) this.position.offset = offset;
+    const type = data && data.type;
+    if (type === "rain" || type === "stock") {
+      this.connection.clock.observe(data.now);
+      if (data.draw) this.pools.set(`${type} ${data.id}`, { ...data });
+      notify(type === "rain" ? this.handlers.onRain : this.handlers.onStock, data);
+    }
+    if (type === "chat") notify(this.handlers.onChat, data);
+    notify(this.handlers.onEvent, data);
+  }
+}

@@ -1,0 +1,206 @@
+// Amounts are in fen, and times are Unix milliseconds by the server's clock.
+// Later releases may add fields, outcomes and events. The client passes them on unchanged.
+
+/** `https://live.example.com`, or a WebSocket's complete URL. `name` is the node's in the topology. */
+export type Address = string | { url: string; name?: string };
+
+/** Nothing follows "ended". */
+export type Status = "connecting" | "live" | "ended";
+
+export interface Options {
+  /** One address is enough: that node lists the others. */
+  url: Address | Address[];
+  /**
+   * Gets the user's token from your back end, or "" for a guest. With `renew`, do not return a
+   * cached one. If it fails or takes over 10 s, it is called again.
+   */
+  getToken(request: { renew: boolean }): string | Promise<string>;
+  /** Use only `url`, even if the nodes have public addresses. */
+  balanced?: boolean;
+  /** The region whose nodes come first. */
+  region?: string;
+  /** How long a call is retried: 90,000 by default. Sleep and the wait for a draw do not count. */
+  timeoutMs?: number;
+  /** Connect again even after a final close code, such as that of an invalid token or a ban. */
+  alwaysReconnect?: boolean;
+  /** `detail` is the node's name while "live", and otherwise the last problem. */
+  onStatus?(status: Status, detail: string): void;
+  /**
+   * Gets direct messages and notices, some more than once. A message is acknowledged when this
+   * returns or its promise resolves. Without it, messages stay in the inbox.
+   */
+  onInbox?(message: InboxMessage): unknown;
+  /** Replaces parts of the browser or of `wx`, for another runtime. */
+  platform?: Partial<Platform>;
+}
+
+export type Outcome =
+  | "granted" | "reserved" | "soldout" | "limit" | "early" | "paused" | "closed" | "denied" | "lost"
+  | (string & {});
+
+export interface Result {
+  outcome: Outcome;
+  /** The rain of a grab. */
+  rain?: string;
+  /** The SKU of a reservation. */
+  sku?: string;
+  /** With "granted". */
+  amount?: number;
+  packet?: number;
+  prize?: string;
+  /** With "reserved", and with "limit" if the user holds an order. It may have expired already. */
+  order?: string;
+  expiresAt?: number;
+  /** With "early". */
+  opensAt?: number;
+  /** With "soldout": the user is on the waiting list, and `onResult` will get a second result. */
+  waiting?: boolean;
+  /** True if no call waits for this result, as after a reload. */
+  resumed?: boolean;
+  now: number;
+  [field: string]: unknown;
+}
+
+export interface GrabOptions {
+  /** Called when the user has entered a draw, and again whenever the node confirms that. */
+  onEntered?(entry: { drawsAt: number }): void;
+  /** Called when the node asks for a wait. */
+  onWait?(): void;
+  /**
+   * Enter only the present round of a draw; call again to enter another. A loser's result comes
+   * after the last round. It takes effect only if a joined room announces the pool.
+   */
+  oneRound?: boolean;
+}
+
+export interface CallOptions {
+  /** False makes one attempt. */
+  retry?: boolean;
+  /** Called when the node asks for a wait. */
+  onWait?(): void;
+}
+
+export interface Announcement {
+  type: "rain" | "stock";
+  id: string;
+  state: "early" | "open" | "soldout" | "closed" | (string & {});
+  opensAt: number;
+  now: number;
+  /** The seconds of a round. It and the following fields belong to a draw. */
+  draw?: number;
+  rounds?: number;
+  round?: number;
+  drawsAt?: number;
+  paused?: boolean;
+}
+
+export interface Chat {
+  id: string;
+  user: string;
+  /** Another user's text: never show it as HTML. */
+  text: string;
+  at: number;
+  role?: string;
+  info?: any;
+  extra?: unknown;
+}
+
+export interface InboxMessage {
+  type: "dm" | "notice" | "live" | (string & {});
+  id: string;
+  seq: number;
+  [field: string]: any;
+}
+
+export interface RoomHandlers {
+  /** Gets each rain of the room after each subscription, and whenever it changes. */
+  onRain?(rain: Announcement): void;
+  /** The same for sales. */
+  onStock?(sale: Announcement): void;
+  onChat?(chat: Chat): void;
+  /** Gets all of the above, and every other message, such as your back end's own events. */
+  onEvent?(event: any): void;
+  /** Called after each subscription. A pool that is missing from `pools` has left the room. */
+  onState?(state: { room: Record<string, any>; pools: Announcement[] }): void;
+  /** `detail` is the node's name with "live", and the reason with "ended". */
+  onStatus?(status: Status, detail?: string): void;
+  /** Called when missed events could not be recovered. Load your own state again. */
+  onGap?(): void;
+}
+
+export interface Room {
+  /** Sends chat. It is not retried, because a retry could show it twice. */
+  say(text: string, extra?: unknown): Promise<void>;
+  /** Counts the room's connections on all nodes. */
+  members(): Promise<number>;
+  leave(): void;
+}
+
+export interface Socket {
+  send(text: string): void;
+  close(): void;
+}
+
+export interface Platform {
+  /** Opens a WebSocket. It must return before it calls a handler. */
+  connect(url: string, handlers: {
+    onOpen(): void;
+    onText(text: string): void;
+    onClose(event: { code?: number; reason?: string }): void;
+  }): Socket;
+  /** Rejects if there is no complete reply in time. */
+  fetch(url: string, request: { method: string; headers: Record<string, string>; body?: string }, timeoutMs: number):
+    Promise<{ status: number; text: string; retryAfter?: string | null }>;
+  load(key: string): string | null | undefined;
+  save(key: string, value: string): void;
+  isHidden(): boolean;
+  /** Calls `onWake` when the app or the network is back. Returns a function that stops that. */
+  watch(onWake: () => void): () => void;
+}
+
+/** The codes of the client's own errors. All other codes are the node's. */
+export const OFFLINE: 0, ENDED: 1, REPEATED_TAP: 2;
+
+export class DownpourError extends Error {
+  code: number;
+  /** True if a later call may succeed. This one may have been applied. */
+  temporary: boolean;
+  /** The wait that the node has asked for, or 0. */
+  waitMs: number;
+}
+
+/** One user's connection. A wrong argument is a `TypeError` that names it. */
+export class Downpour {
+  constructor(options: Options);
+  readonly status: Status;
+  /** True while a call or the connection waits because the node has asked for that. */
+  readonly isBusy: boolean;
+  /**
+   * Grabs a packet, and resolves to the final outcome, which is never "entered". Until a grab has
+   * its outcome, further calls for that rain share it, even after a time-out or a reload.
+   */
+  grab(rain: string, options?: GrabOptions): Promise<Result>;
+  /** Reserves `qty` units, 1 by default, in the same way. */
+  reserve(sku: string, options?: GrabOptions & { qty?: number }): Promise<Result>;
+  /** Cancels an unpaid order. */
+  cancel(order: string): Promise<{ outcome: string }>;
+  /**
+   * Reports the result of each grab and reservation once. While there is a listener, requests that
+   * a reload or a time-out interrupted go on by themselves. Returns a function that removes it.
+   */
+  onResult(listener: (result: Result) => void): () => void;
+  /** Stays in a room until `leave()`. Joining it again replaces the handlers. */
+  join(room: string, handlers?: RoomHandlers): Room;
+  /** The server's time; the phone's until a node has replied. */
+  now(): number;
+  /** Calls `onTick` with each second that is left, down to 0. Returns a function that stops it. */
+  countdown(until: number, onTick: (seconds: number) => void): () => void;
+  /** Calls any method of the WebSocket, such as "gift.send", and adds a `key` where one is needed. */
+  call(method: string, data?: Record<string, unknown>, options?: CallOptions): Promise<any>;
+  /** Calls an HTTP route, such as "/v1/cashier". With a body it is a POST with an idempotency key. */
+  request(path: string, body?: Record<string, unknown>, options?: CallOptions): Promise<any>;
+  /** The URL of a route on the node in use. */
+  urlOf(path: string): string;
+  /** Disconnects for good. Open calls fail with `ENDED`; the user's next client resumes grabs and reservations. */
+  close(): void;
+}

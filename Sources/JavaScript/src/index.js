@@ -1,0 +1,200 @@
+// Downpour's client for browsers and WeChat mini programs. index.d.ts describes it.
+
+import { Connection } from "./downpour-connection.js";
+import { check, checkOptions, DownpourError, ignore, is, notify, report } from "./downpour-errors.js";
+import { detectPlatform } from "./downpour-platform.js";
+import { Requests } from "./downpour-requests.js";
+import { newKey, Retries } from "./downpour-retries.js";
+import { Room } from "./downpour-room.js";
+import { Clock } from "./downpour-time.js";
+
+export { DownpourError, ENDED, OFFLINE, REPEATED_TAP } from "./downpour-errors.js";
+
+const { flag, handler } = is;
+const GRAB_OPTIONS = { onEntered: handler, onWait: handler, oneRound: flag };
+const CALL_OPTIONS = { retry: flag, onWait: handler };
+const KEYED_METHODS = ["rain.grab", "stock.reserve", "gift.send", "rain.send", "dm.send"];
+const HTTP_TIMEOUT_MS = 15000;
+const CLOCK_ERROR_MS = 500;
+
+/** @implements {Types.Downpour} */
+export class Downpour {
+  /** @param {Types.Options} options */
+  constructor(options) {
+    check("options", options, is.object);
+    checkOptions({ ...options, url: undefined }, {
+      url: is.url, getToken: handler, balanced: flag, region: is.id, timeoutMs: is.ms, alwaysReconnect: flag,
+      onStatus: handler, onInbox: handler, platform: is.object,
+    });
+    check("getToken", options.getToken, handler);
+    this._clock = new Clock();
+    /** @type {Map<string, Room>} */
+    this._rooms = new Map();
+    this._isInboxHandled = Promise.resolve(true);
+    /** @type {Connection} */
+    this._connection = new Connection(options, { ...detectPlatform(), ...options.platform }, this._clock, {
+      onUser: (user) => this._requests.restore(user),
+      onPush: (push) => this._receive(push),
+      onStatus: () => {
+        this._isInboxHandled = Promise.resolve(true);
+        for (const room of [...this._rooms.values()]) room.subscribe();
+        if (this.status === "live") this._requests.resume();
+        notify(options.onStatus, this.status, this._connection.detail);
+      },
+    });
+    this._retries = new Retries(this._connection, options.timeoutMs);
+    /** @type {Requests} */
+    this._requests = new Requests(this._connection, {
+      send: (saved, onWait) => this._retries.run(saved.type, () => this._attempt(saved), { onWait }),
+      announcementOf: ({ type, id }) =>
+        [...this._rooms.values()].map(({ pools }) => pools.get(`${type} ${id}`)).find(Boolean),
+    });
+  }
+
+  get status() {
+    return this._connection.status;
+  }
+
+  get isBusy() {
+    return this._retries.waiting.size > 0 || this._connection.wasTurnedAway;
+  }
+
+  /** @param {string} rain */
+  async grab(rain, options = {}) {
+    check("rain", rain, is.id);
+    checkOptions(options, GRAB_OPTIONS);
+    return this._requests.start("rain", rain, options);
+  }
+
+  /** @param {string} sku @param {Types.Fields} options */
+  async reserve(sku, options = {}) {
+    check("sku", sku, is.id);
+    checkOptions(options, { ...GRAB_OPTIONS, qty: is.qty });
+    return this._requests.start("stock", sku, { ...options, qty: options.qty || 1 });
+  }
+
+  /** @param {string} order */
+  async cancel(order) {
+    check("order", order, is.id);
+    return this.call("order.cancel", { order });
+  }
+
+  /** @param {(result: Types.Result) => void} listener */
+  onResult(listener) {
+    check("listener", listener, handler);
+    this._requests.listeners.add(listener);
+    this._requests.resume();
+    return () => this._requests.listeners.delete(listener);
+  }
+
+  /** @param {string} id */
+  join(id, handlers = {}) {
+    check("room", id, is.id);
+    checkOptions(handlers, {
+      onRain: handler, onStock: handler, onChat: handler, onEvent: handler, onState: handler, onStatus: handler,
+      onGap: handler,
+    }, "handlers");
+    const room = new Room(this._connection, id, handlers, () => {
+      this._rooms.delete(room.channel);
+      this._connection.isInRoom = this._rooms.size > 0;
+    });
+    const earlier = this._rooms.get(room.channel);
+    if (earlier) earlier.leave();
+    this._rooms.set(room.channel, room);
+    this._connection.isInRoom = true;
+    // No handler runs before the caller has the room.
+    Promise.resolve().then(() => room.generation || room.subscribe());
+    return room;
+  }
+
+  now() {
+    return this._clock.now();
+  }
+
+  /** @param {number} until @param {(seconds: number) => void} onTick */
+  countdown(until, onTick) {
+    check("until", until, is.ms);
+    check("onTick", onTick, handler);
+    let shown = -1;
+    const tick = () => {
+      if (this.status === "connecting" && !this._clock.isSet()) return;
+      const seconds = Math.max(Math.ceil((until - this.now()) / 1000), 0);
+      if (!seconds || this.status === "ended") clearInterval(timer);
+      if (seconds !== shown) notify(onTick, (shown = seconds));
+    };
+    const timer = setInterval(tick, 50);
+    return () => clearInterval(timer);
+  }
+
+  /** @param {string} method @param {Types.Fields} data */
+  async call(method, data = {}, options = {}) {
+    check("method", method, is.id);
+    check("data", data, is.object);
+    checkOptions(options, CALL_OPTIONS);
+    const key = data.key || (KEYED_METHODS.includes(method) ? newKey() : undefined);
+    const fields = { ...data, key };
+    return this._retries.run(method, () => this._connection.rpc(method, fields),
+      { retry: method !== "room.like", ...options }, key && JSON.stringify([method, { ...data, key: undefined }]));
+  }
+
+  /** @param {string} path @param {object} [body] */
+  async request(path, body, options = {}) {
+    check("path", path, is.path);
+    if (body !== undefined) check("body", body, is.object);
+    checkOptions(options, CALL_OPTIONS);
+    const [connection, key] = [this._connection, newKey()];
+    const send = async () => {
+      if (this.status !== "live") throw connection.error();
+      return connection.nodes.fetch(this.urlOf(path), connection.token, HTTP_TIMEOUT_MS, body, key);
+    };
+    const attempt = () => send()
+      .catch((error) => (error.code === 401 ? connection.updateToken(true).then(send) : Promise.reject(error)));
+    return this._retries.run(path, attempt, options, body && JSON.stringify([path, body]));
+  }
+
+  /** @param {string} path */
+  urlOf(path) {
+    check("path", path, is.path);
+    const { nodes } = this._connection;
+    return nodes.routed(nodes.current.http + path);
+  }
+
+  close() {
+    this._connection.end("the client is closed");
+  }
+
+  /** @param {Types.SavedRequest} saved */
+  async _attempt({ type, id, qty, key }) {
+    const isJoining = () => [...this._rooms.values()].some(({ status }) => status === "connecting");
+    const wasJoining = isJoining();
+    const reply = await (type === "rain" ? this._connection.rpc("rain.grab", { id, key })
+      : this._connection.rpc("stock.reserve", { sku: id, qty, key }));
+    // A pool may be for a room's viewers only, and the nodes' clocks differ a little.
+    if ((reply.outcome === "denied" && (wasJoining || isJoining()))
+      || (reply.outcome === "early" && reply.opensAt - reply.now < CLOCK_ERROR_MS)) {
+      throw new DownpourError({ message: `${id} is not open to the user yet` });
+    }
+    return reply;
+  }
+
+  /** @param {Types.Fields} push */
+  _receive(push) {
+    const room = this._rooms.get(push.channel);
+    if (room) room.receive(push);
+    if (push.channel !== "inbox" || !push.pub) return;
+    const [message, { onInbox }] = [push.pub.data, this._connection.options];
+    if (message.data && message.data.type === "won") this._requests.onWin(message.data);
+    if (!onInbox) return;
+    // An acknowledgement covers all earlier messages, so none follows a failure on this connection.
+    this._isInboxHandled = this._isInboxHandled.then(async (isHandled) => {
+      try {
+        await onInbox(message);
+      } catch (error) {
+        report(error);
+        return false;
+      }
+      if (isHandled) this._connection.rpc("inbox.ack", { seq: message.seq }).catch(ignore);
+      return isHandled;
+    });
+  }
+}

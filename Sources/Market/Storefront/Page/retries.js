@@ -1,1 +1,0 @@
-../../../downpour/Demo/Page/retries.js

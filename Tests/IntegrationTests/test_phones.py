@@ -1,0 +1,170 @@
+"""The JavaScript client, installed from `npm pack` outside the checkout, against real nodes.
+
+The scenarios for Node.js are in Tests/PhoneClient, and the two examples come from the manual.
+"""
+
+import functools
+import gzip
+import http.server
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from playwright.sync_api import expect
+
+import console
+import tokens
+from cluster import Cluster
+from node import ROOT, downpour, eventually
+from servers import program
+from test_cluster_layouts import call, is_as_planned, total
+
+browser = console.browser
+
+SOURCE = ROOT / "Sources/JavaScript"
+SIGNED = {"DOWNPOUR_TOKEN_KEY": tokens.KEY}
+WAIT_MS = 90_000
+
+
+def run(folder, name, *arguments, **env):
+    result = subprocess.run(
+        [program(name), *map(str, arguments)], cwd=folder, capture_output=True, text=True,
+        timeout=180, check=False, env={**os.environ, "NODE_PATH": "/usr/share/nodejs", **env})
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout
+
+
+@pytest.fixture(scope="module")
+def app(tmp_path_factory):
+    """A team's project, with the package installed."""
+    folder = tmp_path_factory.mktemp("app")
+    shutil.copytree(ROOT / "Tests/PhoneClient", folder, dirs_exist_ok=True)
+    (folder / "package.json").write_text("{}")
+    options = ["--offline", "--no-audit", "--no-update-notifier", "--cache", folder / "cache"]
+    package = run(folder, "npm", "pack", SOURCE, *options).strip()
+    run(folder, "npm", "install", f"./{package}", *options)
+    return folder
+
+
+def url_of(node):
+    return f"http://127.0.0.1:{node.port('http')}"
+
+
+def play(app, nodes, script, *arguments):
+    edge = {"key": tokens.KEY, "nodes": [
+        {"url": url_of(node), "resp": node.port("resp"), "pid": node.process.pid} for node in nodes
+    ]}
+    run(app, "node", "--experimental-vm-modules", f"{script}.mjs", *arguments,
+        EDGE=json.dumps(edge))
+
+
+def example(language, page="Phones.md"):
+    text = (ROOT / "Sources/Manual.docc" / page).read_text()
+    return re.search(rf"^```{language}\n(.*?)^```", text, re.DOTALL | re.MULTILINE)[1]
+
+
+def write_example(path, node):
+    path.write_text(example(path.suffix[1:]).replace("https://live.example.com", url_of(node)))
+
+
+def start_cluster(directory, make_node, spare=(), **env):
+    """Nodes with public addresses, once the first lists them all."""
+    cluster = Cluster(directory, make_node, replicas=2, spare=spare, env=SIGNED | env)
+    cluster.names += spare
+    cluster.file = cluster.file_of(cluster.names)
+    cluster.file.write_text(re.sub(
+        r"http: (\d+)", r'\g<0>, public: "http://127.0.0.1:\1"', cluster.file.read_text()))
+    cluster.nodes = {name: cluster.make(name, cores=1) for name in cluster.names}
+    first = cluster.start().nodes["n1"]
+    eventually(lambda: len(first.request("GET", "/v1/nodes").json()["nodes"]) == len(cluster.names))
+    return cluster
+
+
+def test_the_package_is_typed_small_and_of_this_version(app):
+    installed = app / "node_modules/downpour-client"
+    manifest = json.loads((installed / "package.json").read_text())
+    assert manifest["version"] == downpour("--version").stdout.strip()
+    assert "dependencies" not in manifest
+    # The size counts the code without its comments and type annotations, but not minified.
+    shutil.copytree(installed / "src", app / "copy", ignore=shutil.ignore_patterns("*.ts"))
+    run(app, "tsc", "typed.ts", "copy/index.js", "--strict", "--allowJs", "--removeComments",
+        "--target", "es2018", "--lib", "es2018", "--moduleResolution", "node", "--outDir", "out",
+        "--skipDefaultLibCheck")
+    code = b"".join((app / "out/copy" / file.name).read_bytes()
+                    for file in sorted(SOURCE.glob("src/*.js")))
+    size = len(gzip.compress(code))
+    print(f"{size} bytes gzipped")
+    assert size <= 12_000
+
+
+def test_the_examples_are_short_and_the_same_in_chinese():
+    assert example("html").count("\n") <= 20
+    assert (example("js") + example("xml")).count("\n") <= 20
+    for language in ("html", "js", "xml"):
+        chinese = re.sub("[一-鿿]+", "", example(language, "PhonesChinese.md"))
+        assert chinese == re.sub("No rain yet|Grab", "", example(language))
+
+
+def test_the_scenarios_and_the_manuals_mini_program(app, start_node):
+    node = start_node(env=SIGNED)
+    write_example(app / "page.js", node)
+    # They mostly wait, so they run side by side.
+    with ThreadPoolExecutor(4) as pool:
+        runs = [pool.submit(play, app, [node], script)
+                for script in ("requests", "connection", "sleep", "mini-program")]
+    failures = [str(one.exception()) for one in runs if one.exception()]
+    assert not failures, "\n".join(failures)
+
+
+@pytest.fixture
+def site(app):
+    """The origin of a web server for the project, whose user is Ann."""
+    (app / "token").write_text(tokens.user_token("ann", seconds=3600) + "\n")
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=app)
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}"
+        server.shutdown()
+
+
+def test_the_manuals_page_wins_once_through_a_kill(app, site, directory, make_node, browser):
+    nodes = list(start_cluster(directory, make_node, DOWNPOUR_CORS_ORIGINS=site).nodes.values())
+    write_example(app / "index.html", nodes[0])
+    for line in ("RAIN.CREATE gala AMOUNT 26640000 COUNT 30000 KIND equal LIMIT 5 OPENS +1s",
+                 "ROOM.ATTACH lobby RAIN gala"):
+        assert call(nodes[0], *line.split()) == "OK"
+    tab, sockets, errors = browser.new_page(), [], []
+    tab.on("websocket", lambda socket: sockets.append(socket.url))
+    tab.on("pageerror", lambda error: errors.append(error))
+    tab.goto(site)
+    expect(tab.locator("button")).to_have_text("Grab", timeout=WAIT_MS)
+    victim = next(node for node in nodes if f":{node.port('http')}/" in sockets[-1])
+    # Frozen first, so that it dies with the grab under way.
+    victim.signal(signal.SIGSTOP)
+    tab.locator("button").click()
+    victim.kill()
+    expect(tab.locator("output")).to_have_text("¥8.88", timeout=WAIT_MS)
+    nodes.remove(victim)
+    assert [claim[1] for claim in call(nodes[0], "RAIN.CLAIMS", "gala", "ann")] == [888]
+    assert not errors
+    tab.close()
+
+
+@pytest.mark.long
+def test_phones_use_their_own_of_six_nodes_and_leave_a_frozen_one(app, directory, make_node):
+    cluster, users = start_cluster(directory, make_node, ["n4", "n5", "n6"]), 200
+    nodes = list(cluster.nodes.values())
+    eventually(lambda: all(map(is_as_planned, nodes)))
+    rain = ("RAIN.CREATE", "gala", "AMOUNT", 900_000, "COUNT", 30_000, "LIMIT", 5)
+    assert call(nodes[0], *rain) == "OK"
+    play(app, nodes, "crowd", "steady", users)
+    forwarded = total(cluster, "downpour_grabs_forwarded_total")
+    print(f"{forwarded:.0f} of {2 * users} grabs were forwarded")
+    assert forwarded <= 0.02 * 2 * users
+    play(app, nodes, "crowd", "frozen", 30)

@@ -1,0 +1,79 @@
+// Runs the manual's mini program with a stand-in for `wx`. The page and the client get a context of
+// their own, which has timers but none of a browser's other globals.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { createContext, SourceTextModule } from "node:vm";
+import { backEnd, countOf, nodes, run, token, until, WebSocket } from "./phone.mjs";
+
+const [storage, listeners] = [new Map(), new Set()];
+let [failedConnects, losesWins, lostWins] = [0, true, 0];
+
+const wx = {
+  login: async () => ({ code: "mini" }),
+  getStorageSync: (key) => storage.get(key) ?? "",
+  setStorageSync: (key, value) => storage.set(key, value),
+  request({ url, method, header, data, dataType = "json", success, fail }) {
+    if (url === "https://shop.example.com/token") return success({ statusCode: 200, data: token(data.code) });
+    fetch(url, { method, headers: header, body: data }).then(async (reply) => success({
+      statusCode: reply.status, header: Object.fromEntries(reply.headers), data: await (dataType === "json" ? reply.json() : reply.text()),
+    }), () => fail({ errMsg: "request:fail" }));
+  },
+  // The first connection fails. As on a phone, it reports an error and no close.
+  connectSocket({ url }) {
+    const socket = new WebSocket(failedConnects++ ? url : `${nodes[0].url.replace("http", "ws")}/nowhere`);
+    const ifOpen = (step, fail) => (socket.readyState === WebSocket.OPEN ? step() : fail({ errMsg: "fail not open" }));
+    return {
+      onOpen: (call) => socket.on("open", () => call({})),
+      onError: (call) => socket.on("error", () => call({ errMsg: "connectSocket:fail" })),
+      onClose: (call) => socket.on("open", () => socket.on("close", (code, reason) => call({ code, reason: String(reason) }))),
+      onMessage: (call) => socket.on("message", (data) => (losesWins && data.includes("granted") ? lostWins++ : call({ data: String(data) }))),
+      send: ({ data, fail }) => ifOpen(() => socket.send(data), fail),
+      close: ({ fail }) => ifOpen(() => socket.close(1000), fail),
+    };
+  },
+};
+for (const type of ["AppShow", "AppHide", "NetworkStatusChange"]) {
+  wx[`on${type}`] = (listener) => listeners.add(listener);
+  wx[`off${type}`] = (listener) => listeners.delete(listener);
+}
+
+async function launch() {
+  const page = { data: {}, setData: (change) => Object.assign(page.data, change) };
+  const Page = (definition) => Object.assign(page, definition);
+  const context = createContext({ wx, Page, setTimeout, clearTimeout, setInterval, clearInterval });
+  const modules = {};
+  const load = (path) => (modules[path] ??= new SourceTextModule(readFileSync(path, "utf8"), { context }));
+  // "Build npm" copies the folder that the package names, and starts at its index.js.
+  const root = "node_modules/downpour-client";
+  const { miniprogram } = JSON.parse(readFileSync(`${root}/package.json`));
+  await load("page.js").link((name) => load(`${root}/${miniprogram}/${name.replace("downpour-client", "index.js")}`));
+  await load("page.js").evaluate();
+  page.onLoad();
+  return page;
+}
+
+await run({
+  async "the page counts down, and shows a win whose reply came while it was closed"() {
+    await backEnd("RAIN.CREATE mini AMOUNT 1776 COUNT 2 KIND equal LIMIT 2 OPENS +1h");
+    await backEnd("ROOM.ATTACH lobby RAIN mini");
+    let page = await launch();
+    try {
+      await until(() => page.data.left > 3000);
+      await backEnd("RAIN.ALTER mini soon OPENS +1s");
+      await until(() => page.data.left === 0);
+      page.grab();
+      await until(() => lostWins);
+      page.onUnload();
+      assert.equal(listeners.size, 0);
+      losesWins = false;
+      page = await launch();
+      await until(() => page.data.result);
+      assert.equal(page.data.result, "¥8.88");
+      assert.equal(await countOf("RAIN.CLAIMS mini mini"), 1);
+      assert.equal((await page.client.request("/v1/rains/mini/grab", {})).amount, 888);
+    } finally {
+      page.onUnload();
+    }
+  },
+});
