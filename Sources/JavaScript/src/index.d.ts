@@ -186,7 +186,8 @@ export class Downpour {
   cancel(order: string): Promise<{ outcome: string }>;
   /**
    * Reports the result of each grab and reservation once. While there is a listener, requests that
-   * a reload or a time-out interrupted go on by themselves. Returns a function that removes it.
+   * a reload or a time-out interrupted go on whenever the client connects. Returns a function that
+   * removes the listener.
    */
   onResult(listener: (result: Result) => void): () => void;
   /** Stays in a room until `leave()`. Joining it again replaces the handlers. */
