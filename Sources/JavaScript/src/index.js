@@ -103,7 +103,9 @@ export class Downpour {
     this._rooms.set(room.channel, room);
     this._connection.isInRoom = true;
     // No handler runs before the caller has the room.
-    Promise.resolve().then(() => room.generation || room.subscribe());
+    Promise.resolve().then(() => {
+      if (!room.generation) room.subscribe();
+    });
     return room;
   }
 
