@@ -15,10 +15,12 @@ extension DownpourClient {
         /// The name that certificates must have, if it is not the host of the address.
         public var tlsServerName: String?
 
+        /// Asks the cluster for its serving nodes, so that one address is enough.
+        public var discovers = false
         /// The region in which this process runs. If it is set, the client asks the cluster for its
         /// serving nodes, and prefers those of that region to all others, also to those in `nodes`.
         public var region: String?
-        /// How often the client asks for them while it is in use.
+        /// How often the client asks for them, and for the users' nodes, while it is in use.
         public var discoveryInterval = Duration.seconds(5)
 
         /// The time for all attempts of a call together. A command's own wait is added to it.
@@ -27,6 +29,8 @@ extension DownpourClient {
         public var connectTimeout = Duration.seconds(2)
         /// A connection that owes a reply and sends none for this long counts as broken.
         public var replyTimeout = Duration.seconds(3)
+        /// After this long, an idle connection is tested if calls share it, and otherwise closed.
+        public var heartbeatInterval = Duration.seconds(10)
         /// The most attempts of a command; 1 turns retries off.
         public var maxAttempts = Int.max
         /// The delay before the first retry. It doubles each time; up to half of it is left out at random.
@@ -41,6 +45,9 @@ extension DownpourClient {
 
         /// The connections to each node that calls share.
         public var connectionsPerNode = 2
+        /// The most connections to each node for each kind of command that may wait for the store or
+        /// a provider. Beyond them, such commands wait for others of their kind.
+        public var slowConnectionsPerNode = 32
         /// The most further connections to each node, each for one command that waits at the node.
         public var waitingConnectionsPerNode = 16
         /// The most commands in progress. A call beyond this limit fails with `overloaded`.
@@ -69,7 +76,7 @@ extension DownpourClient {
                 "breakerThreshold": breakerThreshold, "connectionsPerNode": connectionsPerNode,
                 "waitingConnectionsPerNode": waitingConnectionsPerNode,
                 "maxPendingCommands": maxPendingCommands, "maxPendingBytes": maxPendingBytes,
-                "cacheCapacity": cacheCapacity,
+                "cacheCapacity": cacheCapacity, "slowConnectionsPerNode": slowConnectionsPerNode,
             ]
             for (name, count) in counts where count < 1 {
                 throw DownpourError(.invalidConfiguration, "\(name) is \(count); use at least 1")
@@ -78,6 +85,7 @@ extension DownpourClient {
                 "timeout": timeout, "connectTimeout": connectTimeout, "replyTimeout": replyTimeout,
                 "firstBackoff": firstBackoff, "maxBackoff": maxBackoff,
                 "breakerCooldown": breakerCooldown, "discoveryInterval": discoveryInterval,
+                "heartbeatInterval": heartbeatInterval,
             ]
             for (name, duration) in durations where duration <= .zero {
                 throw DownpourError(.invalidConfiguration, "\(name) must be longer than 0")

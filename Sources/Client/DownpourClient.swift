@@ -32,6 +32,7 @@ public final class DownpourClient: Sendable {
     /// Runs one command, and retries it as far as that is safe.
     ///
     /// Cancelling the task ends the call with `cancelled`, but does not undo a command that was sent.
+    /// `lockRelease`, `walletVoid` and `orderCancel` run to their end all the same.
     ///
     /// - Parameter timeout: the time for all attempts together; by default the configuration's.
     @discardableResult
@@ -96,6 +97,7 @@ public final class DownpourClient: Sendable {
 
     private func run(_ requests: [Request], timeout: Duration?) async -> [Reply] {
         let job = Job(requests, timeout: timeout ?? configuration.timeout)
+        if job.isCleanup { return await withCheckedContinuation { dispatcher.submit(job, $0) } }
         if Task.isCancelled { return job.rejected(.cancellation) }
         return await withTaskCancellationHandler {
             await withCheckedContinuation { dispatcher.submit(job, $0) }

@@ -58,6 +58,11 @@ public struct DownpourError: Error, Hashable, Sendable, CustomStringConvertible 
             .contains(code)
     }
 
+    /// True for a reply to the handshake which says that the node has other accounts, or none.
+    var rejectsAccount: Bool {
+        code == .wrongPassword || code == .noAuth || (code == .syntax && message.hasPrefix("AUTH"))
+    }
+
     static let cancellation = DownpourError(.cancelled, "the task was cancelled")
     static let clientClosed = DownpourError(.closed, "the client is closed")
 }

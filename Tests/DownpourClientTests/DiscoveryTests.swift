@@ -39,4 +39,39 @@ struct DiscoveryTests {
         }
         await client.close()
     }
+
+    @Test("a grab goes to its user's node, follows a moved shard, and leaves a broken node")
+    func routes() async throws {
+        let first = try await FakeNode(.send("+first"))
+        let second = try await FakeNode { words, _ in
+            words[1] == "last" ? .hangUp : .send("+second")
+        }
+        let client = try first.client(and: second) { $0.discoveryInterval = .milliseconds(5) }
+        func node(_ rain: String) async throws -> String {
+            try await client.call(Command.rainGrab(rain, user: "42").untyped).text()
+        }
+        for (owner, name) in [(first, "first"), (second, "second")] {
+            let table = "*1\r\n*4\r\n+shard\r\n:0\r\n+resp\r\n+\(owner.address)"
+            for node in [first, second] { node.fixed.withLock { $0["SHARDS"] = table } }
+            var streak = 0
+            try await until {
+                streak = try await node("r") == name ? streak + 1 : 0
+                return streak == 30
+            }
+        }
+        #expect(try await node("last") == "first")
+    }
+
+    @Test("a user with a region is served there")
+    func regionalRoutes() {
+        let routes = Routes(
+            primaries: ["far", "b", "a", "far"],
+            regions: ["a": "here", "b": "here", "far": "there"])
+        func table(_ region: String?) -> [String?] {
+            (UInt64(0)..<4).map { routes.address(ofUser: $0 << 62, region: region) }
+        }
+        #expect(table("here") == ["b", "b", "a", "a"])
+        #expect(table("unknown") == ["far", "b", "a", "far"])
+        #expect(Command.rainGrab("r@here", user: "1").request.userKey == nil)
+    }
 }

@@ -24,6 +24,9 @@ final class FakeNode: Sendable {
     let handshakes = Mutex<[[String]]>([])
     /// What the server does with `PING` and `AUTH`.
     let greeting = Mutex(Action.send("+OK"))
+    /// Replies by command, which bypass the script and the record.
+    let fixed = Mutex<[String: String]>([:])
+    let accepted = Mutex<[any Channel]>([])
     private let script: Script
     private let listener = Mutex<(any Channel)?>(nil)
 
@@ -33,6 +36,7 @@ final class FakeNode: Sendable {
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelInitializer { [weak self] channel in
                 guard let self else { return channel.close() }
+                accepted.withLock { $0.append(channel) }
                 return channel.eventLoop.makeCompletedFuture {
                     try channel.pipeline.syncOperations.addHandler(Handler(self))
                 }
@@ -54,6 +58,10 @@ final class FakeNode: Sendable {
     func client(
         and others: FakeNode..., adjust: (inout DownpourClient.Configuration) -> Void = { _ in }
     ) throws -> DownpourClient {
+        // A client of several nodes asks for its routes.
+        for node in [self] + others where !others.isEmpty {
+            node.fixed.withLock { $0 = ["NODES": "*0", "SHARDS": "*0"] }
+        }
         var configuration = DownpourClient.Configuration(nodes: ([self] + others).map(\.address))
         (configuration.timeout, configuration.replyTimeout) = (.seconds(60), .seconds(60))
         configuration.connectTimeout = .seconds(60)
@@ -68,6 +76,7 @@ final class FakeNode: Sendable {
             handshakes.withLock { $0.append(words) }
             return greeting.withLock { $0 }
         }
+        if let reply = fixed.withLock({ $0[words[0]] }) { return .send(reply) }
         arrivals.withLock { $0.append(.now) }
         let number = commands.withLock {
             $0.append(words)

@@ -11,7 +11,7 @@ final class RealNode {
     private var processID: pid_t = 0
     private(set) var address = ""
 
-    init() async throws {
+    init(options: [String] = []) async throws {
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         let openssl = try spawn(
             ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
@@ -28,7 +28,7 @@ final class RealNode {
             [executable, "node", "--data", path("data"), "--shards", "4", "--drain", "0s"]
                 + ["--http", "--resp", "--admin"].flatMap { [$0, "127.0.0.1:0"] }
                 + ["--tls-cert", path("cert.pem"), "--tls-key", path("key.pem")]
-                + ["--ready-file", path("ready.json")])
+                + ["--ready-file", path("ready.json")] + options)
         try await until {
             if waitpid(processID, nil, WNOHANG) != 0 {
                 processID = 0

@@ -38,6 +38,20 @@ import Testing
         try await checkRejections(by: node)
     }
 
+    @Test("the client finds the same shard for a user as the node")
+    func userShards() async throws {
+        // With a loop for each shard, each shard has the slice of its own users.
+        let node = try await RealNode(options: ["--cores", "4"])
+        defer { withExtendedLifetime(node) {} }
+        let client = try DownpourClient(node.configuration)
+        try await client.call(.rainCreate("r", fen: 900_000, count: 30_000))
+        let odd = ["0", "007", "+7", "-0", "张三", "18446744073709551615", "18446744073709551616"]
+        for user in odd + (1...40).flatMap({ ["\($0)", String(repeating: "x", count: $0) + "y"] }) {
+            let found = try await client.call(.shard(of: "r", user: user))
+            #expect(found.shard == Int(Routes.key(ofUser: user) >> 62), "\(user)")
+        }
+    }
+
     private func checkRejections(by node: RealNode) async throws {
         func code(_ adjust: (inout DownpourClient.Configuration) -> Void) async -> DownpourError? {
             var configuration = node.configuration

@@ -8,8 +8,9 @@ import sys
 import pytest
 
 from cluster import Cluster
-from node import BINARY, ROOT, downpour
+from node import BINARY, ROOT, downpour, eventually
 from test_proxies_tls import certificate
+from test_retired import metric
 
 CLIENT = ROOT / "Sources/Java"
 PROGRAMS = ROOT / "Tests/JavaClient"
@@ -45,7 +46,7 @@ def java(tmp_path_factory):
             (folder / f"{name[1]}.java").write_text(SPRING.sub("", code))
     run("javac", *(f"-J{flag}" for flag in QUICK), "-encoding", "UTF-8", "-cp", jar, "-d", folder,
         *folder.glob("*.java"), *PROGRAMS.glob("*.java"), *ROOT.glob("bench/Java/*.java"))
-    return ["java", *QUICK, "-cp", f"{jar}:{folder}"]
+    return ["env", f"DOWNPOUR_BINARY={BINARY}", "java", *QUICK, "-cp", f"{jar}:{folder}"]
 
 
 def test_the_generated_calls_and_records_are_not_stale():
@@ -58,9 +59,33 @@ def test_the_pom_has_this_version_and_no_dependencies():
     assert "<dependency>" not in pom
 
 
-def test_retries_limits_and_replies_of_newer_nodes(java):
-    declared = re.findall(r"public void (\w+)\(\)", (PROGRAMS / "WithScripts.java").read_text())
-    assert sorted(run(*java, "WithScripts").split()) == sorted(declared)
+@pytest.mark.parametrize("program", ["WithScripts", "InAService"])
+def test_every_method_of(program, java, directory):
+    hosts = directory / "hosts"
+    hosts.write_text("".join(f"127.0.0.{last} edge.test\n" for last in (3, 2, 1)))
+    source = (PROGRAMS / f"{program}.java").read_text()
+    passed = run(*java, f"-Djdk.net.hosts.file={hosts}", program).split()
+    assert sorted(passed) == sorted(re.findall(r"public void (\w+)\(\)", source))
+
+
+def test_grabs_go_to_their_users_nodes(java, make_node, directory):
+    cluster = Cluster(directory, make_node, regions={"n3": "there"}).start()
+    with subprocess.Popen(
+            [*java, "Routed", cluster.nodes["n1"].ready["resp"]], text=True, stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE) as program:
+        def forwarded():
+            return metric(cluster.nodes.values(), "downpour_grabs_forwarded_total")
+
+        def is_a_round_local():
+            before = forwarded()
+            print(file=program.stdin, flush=True)
+            assert program.stdout.readline() == "174\n"
+            return forwarded() == before
+
+        try:
+            eventually(is_a_round_local, 60)
+        finally:
+            program.kill()
 
 
 def test_typed_calls_and_events_over_tls(java, start_node, directory):
@@ -80,14 +105,16 @@ def test_nothing_is_lost_or_doubled_when_a_node_is_killed(java, make_node, direc
     victim = cluster.nodes["n1"]
     with subprocess.Popen(
             [*java, "ThroughAKill", victim.ready["resp"]], text=True, stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as program:
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE) as program:
         try:
             first = program.stdout.readline()
             victim.kill()
-            rest, _ = program.communicate(timeout=240)
+            _, log = program.communicate(timeout=240)
         finally:
             program.kill()
-    assert (program.returncode, first + rest) == (0, "kill\n")
+    assert program.returncode == 0, log
+    assert first == "kill\n"
+    assert f"node {victim.ready['resp']} has failed" in log
 
 
 def test_the_examples_of_the_manual_work(java, start_node):

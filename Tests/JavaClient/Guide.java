@@ -1,6 +1,7 @@
 import downpour.client.Commands;
 import downpour.client.Downpour;
 import downpour.client.Replies.Order;
+import downpour.client.TestNode;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Set;
@@ -9,6 +10,12 @@ import java.util.concurrent.ConcurrentHashMap;
 /** Wires the classes of the manual's guide as Spring would, and runs a show through them. */
 public final class Guide {
     public static void main(String[] arguments) throws Exception {
+        try (var open = TestNode.start();
+                var plain = new EdgeConfiguration().downpour(new String[] {open.address()}, "", "");
+                var signed = Downpour.builder(open.address()).account("shop", "secret").build()) {
+            Expect.equal(plain.call(Commands.walletInfo("user:1")).balance(), 0L);
+            Expect.failure("ERR", () -> signed.call(Commands.walletInfo("user:1")));
+        }
         try (Downpour edge = new EdgeConfiguration().downpour(arguments, "shop", "s-secret")) {
             var rains = new RainService(edge);
             rains.start("lunch", 1000, 1, Instant.now().minusSeconds(60));
@@ -18,19 +25,25 @@ public final class Guide {
 
             var sales = new SaleService(edge);
             sales.start("tea", 1, 1990);
-            String order = sales.buy("tea", "42", "tap-3").orElseThrow();
-            Expect.equal(sales.buy("tea", "42", "tap-3").orElseThrow(), order);
-            Expect.that(sales.buy("tea", "43", "tap-4").isEmpty(), "sold out");
+            String order = sales.buy("tea", "42", "tap-3").order();
+            Expect.equal(sales.buy("tea", "42", "tap-3").order(), order);
+            Expect.equal(sales.buy("tea", "43", "tap-4").status(), "soldout");
+            edge.call(Commands.stockCreate("dress", 1).draw("1h"));
+            var entry = sales.buy("dress", "42", "tap-6");
+            Expect.that(entry.status().equals("entered") && entry.askAgainAt() > 0, entry);
 
             // A payment that the service has not taken is due, as the cashier's may be.
             sales.start("cups", 1, 500);
-            String cancelled = sales.buy("cups", "42", "tap-5").orElseThrow();
+            String cancelled = sales.buy("cups", "42", "tap-5").order();
             edge.call(Commands.orderCancel(cancelled));
             edge.call(Commands.orderPay(cancelled, "not-ours"));
 
             var payments = new PaymentService(edge);
+            Expect.equal(payments.paid(order, "wx-0", 1), PaymentService.Result.NOT_RECORDED);
+            Expect.equal(payments.paid("none", "wx-0", 1), PaymentService.Result.NOT_RECORDED);
             for (String payment : new String[] {"wx-1", "wx-1", "wx-2"}) {
-                Expect.equal(payments.paid(order, payment, 1990), payment.equals("wx-1"));
+                String result = payment.equals("wx-1") ? "PAID" : "REFUND_DUE";
+                Expect.equal(payments.paid(order, payment, 1990).name(), result);
             }
             Expect.equal(edge.call(Commands.orderInfo(order)).state(), Order.State.PAID);
 

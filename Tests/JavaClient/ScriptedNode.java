@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** A server on loopback that gives the next reply of its script to each command. */
 final class ScriptedNode implements AutoCloseable {
@@ -20,6 +21,12 @@ final class ScriptedNode implements AutoCloseable {
     final List<Long> arrivals = new CopyOnWriteArrayList<>();
     /** While true, it hangs up at the handshake. */
     volatile boolean isDown;
+    /** If it is set, a handshake needs it. */
+    volatile String password;
+    final AtomicInteger pings = new AtomicInteger();
+    /** The connections that get no reply any more, as if a balancer had forgotten them. */
+    final List<Socket> forgotten = new CopyOnWriteArrayList<>();
+    final List<Socket> sockets = new CopyOnWriteArrayList<>();
 
     private final ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
     private final Queue<String> script;
@@ -30,6 +37,7 @@ final class ScriptedNode implements AutoCloseable {
         inBackground(() -> {
             while (true) {
                 Socket socket = listener.accept();
+                sockets.add(socket);
                 inBackground(() -> serve(socket));
             }
         });
@@ -50,7 +58,13 @@ final class ScriptedNode implements AutoCloseable {
                     words.add(lines.readLine());
                 }
                 String reply = isDown ? HANG_UP : "%0|";
-                if (!words.get(0).equals("HELLO")) {
+                if (forgotten.contains(socket)) {
+                    reply = SILENCE;
+                } else if (words.get(0).equals("HELLO")) {
+                    reply = password == null || words.contains(password) ? reply : "-WRONGPASS no|";
+                } else if (words.get(0).equals("PING")) {
+                    pings.incrementAndGet();
+                } else {
                     arrivals.add(System.nanoTime());
                     commands.add(words);
                     reply = script.isEmpty() ? SILENCE : script.poll();

@@ -36,6 +36,7 @@ public final class WithNode {
                 Expect.eventually("the failure", () -> edge.healthyNodes().isEmpty());
                 var error = Expect.failure("circuit-open", () -> edge.call(rainInfo("r")));
                 Expect.that(error.detail().contains("SSLHandshakeException"), error);
+                edge.close(Duration.ZERO);
             }
         }
     }
@@ -97,7 +98,7 @@ public final class WithNode {
         Expect.eventually("the waiter", () -> edge.call(lockInfo("l")).waiters() == 1);
         var inCallback = bob.thenApply(reply -> edge.call(lockInfo("l")));
         edge.send(lockRelease("l", "ann", token));
-        Expect.thrown(IllegalStateException.class, inCallback::join);
+        Expect.equal(inCallback.join().owner(), "bob");
         Expect.equal(bob.join().outcome(), LockAcquireReply.Outcome.ACQUIRED);
     }
 

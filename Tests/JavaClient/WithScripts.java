@@ -17,8 +17,11 @@ public final class WithScripts {
     private static final Duration SHORT = Duration.ofMillis(100);
 
     public static void main(String[] arguments) throws Exception {
-        WithScripts tests = new WithScripts();
-        for (Method test : WithScripts.class.getDeclaredMethods()) {
+        run(new WithScripts());
+    }
+
+    static void run(Object tests) throws Exception {
+        for (Method test : tests.getClass().getDeclaredMethods()) {
             if (test.getParameterCount() == 0 && test.getModifiers() == 1) {
                 test.invoke(tests);
                 System.out.println(test.getName());
@@ -27,7 +30,7 @@ public final class WithScripts {
     }
 
     /** Patient, so that a slow machine causes no further attempt. */
-    private static Downpour.Builder client(String... nodes) {
+    static Downpour.Builder client(String... nodes) {
         Duration patience = Duration.ofSeconds(40);
         return Downpour.builder(nodes).timeout(patience).replyTimeout(patience)
                 .connectTimeout(patience);
@@ -132,7 +135,7 @@ public final class WithScripts {
             var open = full.send(rainGrab("r", "1"));
             Expect.eventually("the grab", () -> node.commands.toString().contains("GRAB"));
             Expect.failure("overloaded", () -> full.call(rainGrab("r", "2")));
-            full.close();
+            full.close(Duration.ZERO);
             Expect.that(Expect.failure("closed", open::join).mayHaveApplied(), "it was sent");
             Expect.failure("closed", () -> full.call(rainInfo("r")));
             Expect.eventually("the threads' end", () -> Thread.getAllStackTraces().keySet().stream()
@@ -188,7 +191,8 @@ public final class WithScripts {
     public void anEventHasItsKey() {
         Event event = Event.parse("""
                 {"id":"1-2","type":"timer.fired","subject":"t\\u4e00","new":[1e3,null,true],
-                 "data":{"scheduled":9007199254740993}}""");
+                 "data":{"scheduled":9007199254740993,"late":true}}""");
+        Expect.equal(event.data().get("late").flag(), true);
         Expect.equal(event.deduplicationKey(), "timer.fired/t一/9007199254740993");
     }
 }

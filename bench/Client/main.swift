@@ -5,8 +5,9 @@ import Foundation
 
 let usage = """
     usage: downpour-client-bench HOST:PORT [GRABS [BATCH [TASKS [memory|journal|replicated]]]]
+           downpour-client-bench HOST:PORT RAIN payments|queries (see bench/slow-calls)
     The defaults are 2000000 grabs, batches of 256, 16 tasks and memory. BATCH 1 uses single calls.
-    DOWNPOUR_USER and DOWNPOUR_PASSWORD name an operator's account.
+    DOWNPOUR_USER and DOWNPOUR_PASSWORD name an operator's account. DISCOVER=1 uses all nodes.
     """
 
 func stop(_ message: String, status: Int32) -> Never {
@@ -41,6 +42,11 @@ func measure(_ arguments: [String]) async throws {
         guard let given = Int32(arguments[index]), given > 0 else { stop(usage, status: 64) }
         return Int(given)
     }
+    if arguments.count == 3, ["payments", "queries"].contains(arguments[2]) {
+        return try await Beside(
+            address: arguments[0], rain: arguments[1], isPayments: arguments[2] == "payments"
+        ).run()
+    }
     guard (1...5).contains(arguments.count), !arguments[0].hasPrefix("-"),
         let durability = Durability(rawValue: arguments.count == 5 ? arguments[4] : "memory")
     else { stop(usage, status: 64) }
@@ -51,7 +57,9 @@ func measure(_ arguments: [String]) async throws {
     var configuration = DownpourClient.Configuration(
         nodes: [arguments[0]], username: environment["DOWNPOUR_USER"] ?? "default",
         password: environment["DOWNPOUR_PASSWORD"])
-    configuration.maxPendingCommands = batchSize * tasks
+    configuration.discovers = environment["DISCOVER"] == "1"
+    // The client's own queries of nodes and shards count too.
+    configuration.maxPendingCommands = batchSize * tasks + 16
     let client = try DownpourClient(configuration)
     let rain = "bench-\(UInt32.random(in: 0 ... .max))"
     try await client.call(

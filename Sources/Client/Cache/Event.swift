@@ -92,4 +92,8 @@ public enum JSON: Decodable, Hashable, Sendable {
 
     public var text: String? { if case .text(let value) = self { value } else { nil } }
     public var integer: Int64? { if case .integer(let value) = self { value } else { nil } }
+    /// A boolean, or whether an integer is other than 0.
+    public var flag: Bool? {
+        if case .bool(let value) = self { value } else { integer.map { $0 != 0 } }
+    }
 }

@@ -7,19 +7,11 @@ import NIOSSL
 final class Connection: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
 
-    enum Purpose {
-        /// Carries any number of jobs at a time.
-        case shared
-        /// Carries one job that waits at the node, which would delay the replies behind it.
-        case exclusive
-        /// Tests a node whose breaker is half open, and closes after the handshake.
-        case probe
-    }
-
     enum State { case connecting, ready, closed }
 
     let node: Node
-    let purpose: Purpose
+    /// Nil for a probe, which tests a node whose breaker is half open.
+    let lane: Lane?
     private let dispatcher: Dispatcher
     private(set) var state = State.connecting
     /// The number of commands that have no reply yet.
@@ -31,12 +23,13 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     private var output = ByteBuffer()
     private var input = ByteBuffer()
     private var replies: [Reply] = []
-    /// When the latest reply came, or the connection stopped being idle.
-    private var progressAt = NIODeadline.distantPast
+    /// When the latest reply came, or the connection was begun or stopped being idle.
+    private(set) var progressAt = NIODeadline.now()
+    private var remoteAddress: SocketAddress?
 
-    init(to node: Node, for purpose: Purpose, dispatcher: Dispatcher) {
+    init(to node: Node, for lane: Lane?, dispatcher: Dispatcher) {
         self.node = node
-        self.purpose = purpose
+        self.lane = lane
         self.dispatcher = dispatcher
     }
 
@@ -60,9 +53,12 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         channel?.writeAndFlush(bytes, promise: nil)
     }
 
-    func isStalled(now: NIODeadline, timeout: TimeAmount) -> Bool {
+    var isIdle: Bool { state == .ready && jobs.isEmpty }
+
+    func isStalled(now: NIODeadline, timeout: Duration) -> Bool {
         guard let oldest = jobs.first else { return false }
-        return now - progressAt > timeout + oldest.wait
+        return now - progressAt > max(timeout, oldest.lane.leastReplyTimeout).timeAmount
+            + oldest.wait
     }
 
     // MARK: Receiving
@@ -113,7 +109,9 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         // TLS does not allow an IP address as a server name. NIOSSL then checks the peer's address.
         let name = configuration.tlsServerName ?? node.host
         let serverName = (try? SocketAddress(ipAddress: name, port: 0)) == nil ? name : nil
+        let names = NIORandomizedDNSResolver(loop: dispatcher.loop)
         ClientBootstrap(group: dispatcher.loop)
+            .resolver(AvoidingResolver(base: names, avoided: node.failedAddress))
             .connectTimeout(timeout)
             .channelOption(.socketOption(.so_keepalive), value: 1)
             .connect(host: node.host, port: node.port)
@@ -130,6 +128,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     ) throws {
         guard state == .connecting else { return channel.close(promise: nil) }
         self.channel = channel
+        remoteAddress = channel.remoteAddress
         if let tls {
             try channel.pipeline.syncOperations.addHandler(
                 NIOSSLClientHandler(context: tls, serverHostname: serverName))
@@ -155,7 +154,8 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     /// - Parameter rejection: the node's reply to the handshake, if that is the reason.
     func fail(_ reason: String, rejection: DownpourError? = nil) {
         guard state != .closed else { return }
-        let wasIdle = state == .ready && jobs.isEmpty
+        let wasIdle = isIdle
+        if !wasIdle { node.failedAddress = remoteAddress }
         let message = "\(node.address): \(reason)"
         close(message)
         if !wasIdle { dispatcher.connectionFailed(self, message, rejection: rejection) }

@@ -4,44 +4,83 @@ import NIOCore
 extension Dispatcher {
     /// Sends the queued jobs that can be sent, and opens the connections that are missing.
     func dispatch() {
-        guard !isClosed, !(sharedQueue.isEmpty && exclusiveQueue.isEmpty) else { return }
+        guard !isClosed, queues.contains(where: { !$0.isEmpty }) else { return }
         let now = NIODeadline.now()
         firstNode = (firstNode + 1) % nodes.count
-        if !sharedQueue.isEmpty { openSharedConnections(now: now) }
-        send(&sharedQueue, on: .shared, now: now)
-        send(&exclusiveQueue, on: .exclusive, now: now)
-        if !exclusiveQueue.isEmpty { openExclusiveConnections(now: now) }
+        for lane in Lane.allCases where !queues[lane.rawValue].isEmpty {
+            if lane == .shared {
+                openSharedConnections(now: now)
+                send(lane, to: nodes, mayShare: true, now: now)
+            } else {
+                dispatchApart(lane, now: now)
+            }
+        }
         for node in nodes {
             for connection in node.connections { connection.flush() }
         }
     }
 
-    private func send(
-        _ queue: inout CircularBuffer<Job>, on purpose: Connection.Purpose, now: NIODeadline
-    ) {
-        while let job = queue.first {
-            if !job.isFinished {
-                guard let connection = connection(for: job, purpose) else { return }
-                connection.send(job, now: now)
+    /// Gives each job a connection to itself, as far as the lane may have more connections.
+    private func dispatchApart(_ lane: Lane, now: NIODeadline) {
+        let prompt = nodes.indices.map { nodes[(firstNode + $0) % nodes.count] }
+            .filter { $0.isAvailable && $0.isPrompt(now: now) }
+        let near = prompt.filter(\.isNear)
+        let staysNear = !near.isEmpty && lane != .waiting
+        send(lane, to: staysNear ? near : nodes, mayShare: false, now: now)
+
+        let most =
+            lane == .waiting
+            ? configuration.waitingConnectionsPerNode : configuration.slowConnectionsPerNode
+        var connecting = prompt.lazy.flatMap(\.connections).count {
+            $0.lane == lane && $0.state == .connecting
+        }
+        for node in staysNear ? near : near + prompt.filter({ !$0.isNear }) {
+            while connecting < queues[lane.rawValue].count, node.count(of: lane) < most {
+                open(lane, to: node)
+                connecting += 1
             }
-            queue.removeFirst()
+        }
+        if connecting == 0, lane != .waiting {
+            let full = (staysNear ? near : nodes).filter { node in
+                node.reconnectAt > now
+                    || node.connections.count { $0.lane == lane && $0.state == .ready } >= most
+            }
+            send(lane, to: full, mayShare: true, now: now)
         }
     }
 
-    /// The ready connection with the least load, of a near node if there is one. A retry prefers
-    /// another node than its last one.
-    private func connection(for job: Job, _ purpose: Connection.Purpose) -> Connection? {
+    private func send(_ lane: Lane, to nodes: [Node], mayShare: Bool, now: NIODeadline) {
+        while let job = queues[lane.rawValue].first {
+            if !job.isFinished {
+                guard let connection = connection(for: job, among: nodes, mayShare: mayShare) else {
+                    return
+                }
+                connection.send(job, now: now)
+            }
+            queues[lane.rawValue].removeFirst()
+        }
+    }
+
+    /// The best ready connection. In this order, it prefers another node than that of the last
+    /// attempt, a near node, the user's node, and the least load.
+    private func connection(for job: Job, among nodes: [Node], mayShare: Bool) -> Connection? {
+        let home = job.requests[0].userKey.flatMap {
+            routes.address(ofUser: $0, region: job.requests[0].userRegion)
+        }
         var best: Connection?
         var bestCost = Int.max
         for offset in nodes.indices {
             let node = nodes[(firstNode + offset) % nodes.count]
             guard node.isAvailable else { continue }
+            var rank = node === job.lastNode ? 4 : 0
+            if !node.isNear { rank += 2 }
+            if node.address != home { rank += 1 }
             for connection in node.connections
-            where connection.purpose == purpose && connection.state == .ready {
-                if purpose == .exclusive, connection.load > 0 { continue }
-                var cost = connection.load + (node === job.lastNode ? Int.max / 2 : 0)
-                if !node.isNear { cost += Int.max / 4 }
-                if cost < bestCost { (best, bestCost) = (connection, cost) }
+            where connection.lane == job.lane && connection.state == .ready {
+                let cost = (rank << 32) + connection.load
+                if cost < bestCost, mayShare || connection.isIdle {
+                    (best, bestCost) = (connection, cost)
+                }
             }
         }
         return best
@@ -55,30 +94,27 @@ extension Dispatcher {
         }
     }
 
-    private func openExclusiveConnections(now: NIODeadline) {
-        let connecting = nodes.lazy.flatMap(\.connections).count {
-            $0.purpose == .exclusive && $0.state == .connecting
-        }
-        var missing = exclusiveQueue.count - connecting
-        let inTurn = nodes.indices.map { nodes[(firstNode + $0) % nodes.count] }
-        for node in inTurn.filter(\.isNear) + inTurn.filter({ !$0.isNear }) {
-            guard node.isAvailable, node.reconnectAt <= now else { continue }
-            while missing > 0, node.count(of: .exclusive) < configuration.waitingConnectionsPerNode
-            {
-                open(.exclusive, to: node)
-                missing -= 1
-            }
-        }
-    }
-
-    private func open(_ purpose: Connection.Purpose, to node: Node) {
-        let connection = Connection(to: node, for: purpose, dispatcher: self)
+    private func open(_ lane: Lane?, to node: Node) {
+        let connection = Connection(to: node, for: lane, dispatcher: self)
         node.connections.append(connection)
         connection.open(tls: tls)
+        startHeartbeats()
+    }
+
+    /// Outside the shared lane, silence may be the fault of the store or a provider, so it does not
+    /// count against the node. If the node itself is silent, its next new connection shows that.
+    func closeStalled(_ connection: Connection) {
+        let (node, reason) = (connection.node, "no reply within \(configuration.replyTimeout)")
+        for other in node.connections where other.isIdle && other.lane != .shared {
+            other.close(reason)
+        }
+        if connection.lane == .shared { return connection.fail(reason) }
+        connection.close("\(node.address): \(reason)")
     }
 
     func connectionOpened(_ connection: Connection) {
-        guard connection.purpose == .probe else { return }
+        connection.node.rejectsAccount = false
+        guard connection.lane == nil else { return }
         connection.close("the probe has ended")
         connection.node.breaker.probeEnded(succeeded: true)
         connection.node.reconnectAt = .distantPast
@@ -87,21 +123,26 @@ extension Dispatcher {
     func connectionFailed(_ connection: Connection, _ reason: String, rejection: DownpourError?) {
         let node = connection.node
         lastFailure = reason
-        if connection.purpose == .probe {
+        node.rejectsAccount = rejection?.rejectsAccount ?? false
+        if connection.lane == nil {
             node.breaker.probeEnded(succeeded: false)
             scheduleProbe(of: node)
-        } else if node.breaker.connectionFailed() {
-            scheduleProbe(of: node)
+        } else if connection.lane == .shared || connection.progressAt > node.failedAt {
+            // The many connections of other lanes that one fault breaks count once.
+            node.failedAt = .now()
+            if node.breaker.connectionFailed() { scheduleProbe(of: node) }
         }
         let backoff = configuration.backoff(
             afterFailures: max(node.breaker.failures, 1), jitter: .random(in: 0...1))
         node.reconnectAt = .now() + backoff.timeAmount
 
         // Waiting does not correct a password, so callers get that error unless another node may work.
-        guard let rejection, rejection.code == .wrongPassword || rejection.code == .noAuth,
-            nodes.allSatisfy(\.connections.isEmpty)
+        guard let rejection, node.rejectsAccount,
+            nodes.allSatisfy({ $0.rejectsAccount || $0.breaker.failures > 0 || $0.isUnlisted })
         else { return }
-        for job in Array(sharedQueue) + Array(exclusiveQueue) { abandon(job, rejection) }
+        for lane in Lane.allCases where nodes.allSatisfy({ $0.count(of: lane) == 0 }) {
+            for job in queues[lane.rawValue] { abandon(job, rejection) }
+        }
     }
 
     /// The probe is a handshake on a new connection, so no caller's command is put at risk.
@@ -111,7 +152,7 @@ extension Dispatcher {
         ) { [weak self] in
             guard let self, !isClosed, nodes.contains(where: { $0 === node }) else { return }
             node.breaker.cooldownEnded()
-            open(.probe, to: node)
+            open(nil, to: node)
         }
     }
 }

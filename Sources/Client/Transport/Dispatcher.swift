@@ -24,20 +24,22 @@ final class Dispatcher: @unchecked Sendable {
     var nodes: [Node]
     let tls: NIOSSLContext?
     private let inbox = Mutex(Inbox())
-    /// The latest list of nodes, until the next call takes it.
-    let discovered = Mutex<[NodeInfo]?>(nil)
+    /// The latest nodes and routes, until the next call takes them.
+    let discovered = Mutex<(nodes: [NodeInfo]?, routes: Routes?)>((nil, nil))
     var discoverAt = NIODeadline.distantPast
+    var routes = Routes()
+    var routesAskedAt: NIODeadline?
 
     /// Every job between admission and release, in no order.
     private var active: [Job] = []
-    /// Jobs that wait for a shared connection, and for one of their own.
-    var sharedQueue = CircularBuffer<Job>()
-    var exclusiveQueue = CircularBuffer<Job>()
+    /// By lane, the jobs that wait for a connection.
+    var queues = Lane.allCases.map { _ in CircularBuffer<Job>() }
     /// The node at which the search for a connection starts; it rotates.
     var firstNode = 0
     /// Why a connection last failed, for error messages.
     var lastFailure: String?
     private var isTicking = false
+    private var heartbeats: RepeatedTask?
     private(set) var isClosed = false
 
     init(_ configuration: DownpourClient.Configuration, loop: any EventLoop) throws(DownpourError) {
@@ -103,6 +105,7 @@ final class Dispatcher: @unchecked Sendable {
         if inbox.withLock({ exchange(&$0.isClosed, with: true) }) { return done() }
         loop.execute { [self] in
             isClosed = true
+            heartbeats.take()?.cancel()
             for job in active { abandon(job, .clientClosed) }
             for node in nodes {
                 for connection in node.connections { connection.close("the client is closed") }
@@ -116,11 +119,12 @@ final class Dispatcher: @unchecked Sendable {
 
     private func admitJobs() {
         let jobs = inbox.withLock { exchange(&$0.jobs, with: []) }
-        if jobs.contains(where: { !$0.isDiscovery }) { discover() }
+        if jobs.contains(where: { !$0.isDiscovery }) {
+            discover(needsRoutes: jobs.contains { $0.requests[0].userKey != nil })
+        }
         let isAvailable = nodes.contains { $0.isAvailable }
         for job in jobs {
-            job.slot = active.count
-            active.append(job)
+            activate(job)
             if isClosed {
                 abandon(job, .clientClosed)
             } else if job.isCancelled {
@@ -136,9 +140,14 @@ final class Dispatcher: @unchecked Sendable {
         startTicking()
     }
 
+    private func activate(_ job: Job) {
+        job.slot = active.count
+        active.append(job)
+    }
+
     private func enqueue(_ job: Job) {
         job.place = .queued
-        if job.needsOwnConnection { exclusiveQueue.append(job) } else { sharedQueue.append(job) }
+        queues[job.lane.rawValue].append(job)
     }
 
     /// Finishes a job whose attempt has all its replies, or schedules its retry.
@@ -169,7 +178,7 @@ final class Dispatcher: @unchecked Sendable {
         case .released: return
         case .sent(let connection):
             job.abandon(error)
-            if connection.purpose == .exclusive { connection.close("the call was abandoned") }
+            if connection.lane == .waiting { connection.close("the call was abandoned") }
             return
         case .backingOff(let timer): timer.cancel()
         case .new, .queued: break
@@ -184,6 +193,7 @@ final class Dispatcher: @unchecked Sendable {
         active.swapAt(job.slot, active.count - 1)
         active.removeLast()
         job.place = .released
+        guard !job.isHeartbeat else { return }
         inbox.withLock {
             $0.commandCount -= job.requests.count
             $0.byteCount -= job.byteCount
@@ -191,6 +201,34 @@ final class Dispatcher: @unchecked Sendable {
     }
 
     // MARK: Time
+
+    func startHeartbeats() {
+        guard heartbeats == nil else { return }
+        let pause = (configuration.heartbeatInterval / 4).timeAmount
+        heartbeats = loop.scheduleRepeatedTask(initialDelay: pause, delay: pause) { _ in
+            self.tendIdleConnections()
+        }
+    }
+
+    /// A balancer may forget an idle connection without telling either end.
+    private func tendIdleConnections() {
+        let now = NIODeadline.now()
+        for connection in nodes.flatMap(\.connections)
+        where connection.isIdle
+            && now - connection.progressAt >= configuration.heartbeatInterval.timeAmount
+        {
+            guard connection.lane == .shared else {
+                connection.close("the connection is idle")
+                continue
+            }
+            let ping = Job([Request("PING", .readOnly)], timeout: configuration.timeout)
+            ping.isHeartbeat = true
+            activate(ping)
+            connection.send(ping, now: now)
+            connection.flush()
+        }
+        startTicking()
+    }
 
     private func startTicking() {
         guard !isTicking, !isClosed, !active.isEmpty else { return }
@@ -210,11 +248,10 @@ final class Dispatcher: @unchecked Sendable {
         }
         let timeout = configuration.replyTimeout
         for connection in nodes.flatMap(\.connections)
-        where connection.isStalled(now: now, timeout: timeout.timeAmount) {
-            connection.fail("no reply within \(timeout)")
+        where connection.isStalled(now: now, timeout: timeout) {
+            closeStalled(connection)
         }
-        sharedQueue.removeAll { $0.isFinished }
-        exclusiveQueue.removeAll { $0.isFinished }
+        for lane in queues.indices { queues[lane].removeAll { $0.isFinished } }
         dispatch()
         isTicking = false
         startTicking()

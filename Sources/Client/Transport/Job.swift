@@ -14,6 +14,7 @@ final class Job: @unchecked Sendable {
 
     let requests: [Request]
     let byteCount: Int
+    let lane: Lane
     /// How long the node may hold replies back on purpose.
     let wait: TimeAmount
     let deadline: NIODeadline
@@ -25,6 +26,8 @@ final class Job: @unchecked Sendable {
     var isCancelled = false
     /// True for the client's own query of the list of nodes.
     var isDiscovery = false
+    /// True for a `PING` on an idle connection. It has no caller, and counts against no limit.
+    var isHeartbeat = false
     /// The job's index in the dispatcher's list of active jobs.
     var slot = 0
     /// The node of the latest attempt, which a retry avoids.
@@ -44,13 +47,18 @@ final class Job: @unchecked Sendable {
 
     init(_ requests: [Request], timeout: Duration) {
         var (byteCount, waitMs, hasDefect) = (0, Int64(0), false)
+        var lane = Lane.shared
         for index in requests.indices {
+            if let own = requests[index].declaration?.lane, own.rawValue > lane.rawValue {
+                lane = own
+            }
             byteCount += requests[index].bytes.count
             waitMs = min(waitMs + max(requests[index].waitMs, 0), 86_400_000)
             hasDefect = hasDefect || requests[index].defect != nil
         }
         self.requests = requests
         self.byteCount = byteCount
+        self.lane = waitMs > 0 ? .waiting : lane
         wait = .milliseconds(waitMs)
         deadline = .now() + max(timeout, .zero).timeAmount + wait
         replies = Array(repeating: .null, count: requests.count)
@@ -62,7 +70,7 @@ final class Job: @unchecked Sendable {
     }
 
     var isFinished: Bool { continuation == nil }
-    var needsOwnConnection: Bool { wait > .zero }
+    var isCleanup: Bool { requests.allSatisfy { $0.declaration?.isCleanup == true } }
     var needsRetry: Bool { !toRetry.isEmpty }
     /// The number of requests in the current attempt.
     var attemptSize: Int { selected?.count ?? requests.count }

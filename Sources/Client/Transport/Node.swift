@@ -14,6 +14,11 @@ final class Node {
     var isNear = false
     /// True if it was discovered, and is no longer listed as serving.
     var isUnlisted = false
+    /// True if its latest handshake ended in a rejection of the account.
+    var rejectsAccount = false
+    var failedAt = NIODeadline.distantPast
+    /// The address of its name at which a connection failed last.
+    var failedAddress: SocketAddress?
 
     init(_ address: String, breakerThreshold: Int) throws(DownpourError) {
         let colon = address.lastIndex(of: ":") ?? address.endIndex
@@ -35,7 +40,13 @@ final class Node {
 
     var isAvailable: Bool { breaker.state == .closed && !isUnlisted }
 
-    func count(of purpose: Connection.Purpose) -> Int {
-        connections.count { $0.purpose == purpose }
+    /// False if it has just failed, or is slow to accept a connection.
+    func isPrompt(now: NIODeadline) -> Bool {
+        reconnectAt <= now
+            && !connections.contains {
+                $0.state == .connecting && now - $0.progressAt > .milliseconds(250)
+            }
     }
+
+    func count(of lane: Lane) -> Int { connections.count { $0.lane == lane } }
 }

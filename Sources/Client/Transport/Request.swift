@@ -3,14 +3,16 @@ import Synchronization
 
 /// A command's arguments in RESP, and what the client has to know to send and retry it.
 struct Request: Sendable {
-    /// Such a command would harm the other calls on its connection.
+    /// Why a command is not sent.
     enum Defect {
+        indirect case wrongArgument(String)
         case changesConnection
         /// The node closes a connection that exceeds its limits for a command.
         case tooLarge
 
         var error: DownpourError {
             switch self {
+            case .wrongArgument(let message): DownpourError(.badArgument, message)
             case .changesConnection:
                 DownpourError(
                     .unsupported,
@@ -32,14 +34,25 @@ struct Request: Sendable {
     private(set) var safety: RetrySafety
     /// Why the command must not be sent, if there is a reason.
     var defect: Defect?
+    /// Nil for a command that this client does not know.
+    let declaration: Declaration?
+    /// Set if the command should go to a user's node.
+    private(set) var userKey: UInt64?
+    private(set) var userRegion: String?
+    private var isRouted: Bool
 
     init(_ name: String, _ safety: RetrySafety) {
         self.safety = safety
+        declaration = Declaration.byName[name]
+        isRouted = declaration?.isRouted ?? false
         bytes.reserveCapacity(112)
         add(name)
     }
 
     mutating func add(_ text: String) {
+        // A pool with a region in its name lies in that region, whoever the user is.
+        if isRouted, argumentCount == 1 { isRouted = !text.utf8.contains(UInt8(ascii: "@")) }
+        if isRouted, argumentCount == 2 { userKey = Routes.key(ofUser: text) }
         var text = text
         let length = text.utf8.count
         if length < 100 {
@@ -61,13 +74,26 @@ struct Request: Sendable {
         }
         argumentCount += 1
         if length > 65_536 || argumentCount > 64 || bytes.count > (1 << 20) - 8 {
-            defect = .tooLarge
+            defect = defect ?? .tooLarge
         }
+    }
+
+    private mutating func check(_ text: String, as argument: Declaration.Argument) {
+        guard let rule = argument.ruleBroken(by: text), let declaration, defect == nil else {
+            return
+        }
+        let shown = String(text.unicodeScalars.prefix(40)).debugDescription
+        defect = .wrongArgument(
+            "\(declaration.name): \(argument.name) must be \(rule), not \(shown)")
     }
 
     /// Adds an argument, unless it is nil.
     consuming func with(_ text: String?) -> Request {
-        if let text { add(text) }
+        guard let text else { return self }
+        if let declaration, argumentCount <= declaration.leading.count {
+            check(text, as: declaration.leading[argumentCount - 1])
+        }
+        add(text)
         return self
     }
 
@@ -78,6 +104,8 @@ struct Request: Sendable {
     /// Adds a keyword and its value, unless the value is nil.
     consuming func option(_ keyword: String, _ text: String?) -> Request {
         guard let text else { return self }
+        if let argument = declaration?.options[keyword] { check(text, as: argument) }
+        if keyword == "REGION" { userRegion = text }
         return with(keyword).with(text)
     }
 
@@ -87,11 +115,13 @@ struct Request: Sendable {
 
     /// Adds the caller's request id, or a new one.
     consuming func requestID(_ given: String?) -> Request {
+        if let given { check(given, as: .request("request")) }
         let id = given ?? RequestID.make()
         // Some commands take "-" to mean that there is no id, and would then run twice.
         if id == "-" { safety = .atMostOnce }
         self.id = id
-        return with(id)
+        add(id)
+        return self
     }
 
     consuming func waiting(_ duration: Duration?) -> Request {

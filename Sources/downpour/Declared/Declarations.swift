@@ -5,7 +5,7 @@ import EdgeWire
 import NodeRuntime
 import Pools
 
-/// Prints the commands' arguments and replies in RESP, from which the Java client is generated.
+/// Prints the commands' arguments and replies in RESP, from which the clients are generated.
 struct Declarations: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Print the declarations of the commands as JSON.", shouldDisplay: false)
@@ -30,6 +30,8 @@ struct Declarations: ParsableCommand {
         return object([
             "name": .text(spec.title), "identifier": .text(spec.identifier),
             "help": .text(spec.help), "role": .text("\(spec.role)"), "retry": .text(retry),
+            "lane": .text(spec.lane.rawValue), "routed": .boolean(spec.isRouted),
+            "cleanup": .boolean(spec.isCleanup),
             "arguments": .array(arguments), "reply": reply(of: spec),
         ])
     }

@@ -2,6 +2,7 @@ package downpour.client;
 
 import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
@@ -36,7 +37,14 @@ public class Call<T> {
      */
     record Signature<T>(
             String name, Retry retry, String[] keywords, int request, int waiting,
-            Function<Reply, T> decode) {}
+            Function<Reply, T> decode, Declaration declaration) {
+        Signature(
+                String name, Retry retry, String[] keywords, int request, int waiting,
+                Function<Reply, T> decode) {
+            this(name, retry, keywords, request, waiting, decode,
+                    Declaration.of(name.toUpperCase(Locale.ROOT)));
+        }
+    }
 
     private static final Set<String> CONNECTION_COMMANDS =
             Set.of("AUTH", "HELLO", "QUIT", "RESET", "MULTI", "EXEC", "DISCARD");
@@ -90,6 +98,17 @@ public class Call<T> {
     final long waitMs() {
         String text = signature.waiting < 0 ? null : values[signature.waiting];
         return text == null ? 0 : Long.parseLong(text);
+    }
+
+    /** The user whose node should get it, or null. A pool with a region lies in that region. */
+    final String routedUser() {
+        boolean isRouted = signature.declaration.isRouted() && values.length > 1;
+        return isRouted && values[0].indexOf('@') < 0 ? values[1] : null;
+    }
+
+    final String region() {
+        int place = Arrays.asList(signature.keywords).indexOf("REGION");
+        return place < 0 ? null : values[place];
     }
 
     /** A copy of the values, with others from {@code place} on. */

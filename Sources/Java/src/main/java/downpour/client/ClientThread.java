@@ -3,32 +3,33 @@ package downpour.client;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A thread of the client. Callbacks run on it, so they must not wait for a reply. */
+/** A thread of the client. It can put off waking other threads until it has more for them. */
 final class ClientThread extends Thread {
-    /** True for a reader. What its callbacks send is written once it has run out of replies. */
-    boolean gathersWrites;
-    private final List<Connection> toWake = new ArrayList<>();
+    private boolean gathers;
+    private final List<Runnable> wakeUps = new ArrayList<>();
 
     ClientThread(String job, Runnable body) {
         super(body, "downpour " + job);
         setDaemon(true);
     }
 
-    /** Returns true if the current thread will wake the connection's writer later. */
-    static boolean wakesLater(Connection connection) {
-        if (!(Thread.currentThread() instanceof ClientThread thread) || !thread.gathersWrites) {
-            return false;
-        }
-        if (!thread.toWake.contains(connection)) {
-            thread.toWake.add(connection);
-        }
-        return true;
+    /** From now on the current thread puts wake-ups off, until it calls {@link #wakeOthers}. */
+    static void gather() {
+        ((ClientThread) Thread.currentThread()).gathers = true;
     }
 
-    /** Wakes the writers that the current thread, which must be a ClientThread, has put off. */
-    static void wakeWriters() {
-        List<Connection> toWake = ((ClientThread) Thread.currentThread()).toWake;
-        toWake.forEach(Connection::wakeWriter);
-        toWake.clear();
+    static void wake(Runnable wakeUp) {
+        if (!(Thread.currentThread() instanceof ClientThread thread) || !thread.gathers) {
+            wakeUp.run();
+        } else if (!thread.wakeUps.contains(wakeUp)) {
+            thread.wakeUps.add(wakeUp);
+        }
+    }
+
+    static void wakeOthers() {
+        if (Thread.currentThread() instanceof ClientThread thread) {
+            thread.wakeUps.forEach(Runnable::run);
+            thread.wakeUps.clear();
+        }
     }
 }

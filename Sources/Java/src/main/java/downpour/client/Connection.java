@@ -4,8 +4,10 @@ import downpour.client.DownpourException.Failure;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,32 +23,32 @@ final class Connection {
     /** How often a reader that gets no bytes looks at the clock. */
     private static final int POLL_MS = 200;
     /** Errors of the handshake that are no fault of the node, so the calls fail with them. */
-    private static final List<String> FINAL_REJECTIONS =
-            List.of("WRONGPASS", "NOAUTH", "NOPROTO", "THROTTLED");
+    private static final List<String> FINAL_REJECTIONS = List.of("NOPROTO", "THROTTLED");
 
     final Node node;
-    /** True if it serves one call at a time, which may wait at the node. */
-    final boolean isForWaiting;
+    final Lane lane;
 
     private final Dispatcher dispatcher;
     private final Settings settings;
     /** Closing this one, and not the TLS socket above it, also ends a write that is blocked. */
     private final Socket socket = new Socket();
+    private final Runnable wakeUp = this::wakeWriter;
 
     // Guarded by this.
     private final ArrayDeque<Job<?>> unsent = new ArrayDeque<>();
     private final ArrayDeque<Job<?>> sent = new ArrayDeque<>();
     private long owedSince = System.nanoTime();
-    private boolean isReady;
 
+    private volatile InetAddress remote;
+    private volatile boolean isReady;
     private volatile boolean isClosed;
     private volatile int load;
 
-    Connection(Dispatcher dispatcher, Node node, boolean isForWaiting) {
+    Connection(Dispatcher dispatcher, Node node, Lane lane) {
         this.dispatcher = dispatcher;
         this.settings = dispatcher.settings;
         this.node = node;
-        this.isForWaiting = isForWaiting;
+        this.lane = lane;
     }
 
     void start() {
@@ -66,8 +68,13 @@ final class Connection {
         return isClosed;
     }
 
-    synchronized boolean isConnecting() {
+    boolean isConnecting() {
         return !isReady && !isClosed;
+    }
+
+    /** True if it owes no reply, and its latest call began at least that long ago. */
+    synchronized boolean isIdleFor(long nanos) {
+        return isReady && !isClosed && load == 0 && System.nanoTime() - owedSince >= nanos;
     }
 
     /** Returns false if the connection is closed, and has not taken the jobs. */
@@ -79,9 +86,7 @@ final class Connection {
             unsent.add(job);
         }
         load += jobs.size();
-        if (!ClientThread.wakesLater(this)) {
-            notify();
-        }
+        ClientThread.wake(wakeUp);
         return true;
     }
 
@@ -99,16 +104,16 @@ final class Connection {
             output.write(Call.encode(settings.handshake()));
             output.flush();
             if (reader.read() instanceof Failure rejection) {
-                if (!FINAL_REJECTIONS.contains(rejection.code())) {
+                if (!rejection.rejectsAccount() && !FINAL_REJECTIONS.contains(rejection.code())) {
                     throw new IOException(rejection.toString());
                 }
-                node.succeeded();
-                close(rejection);
+                if (!rejection.rejectsAccount()) {
+                    node.succeeded();
+                }
+                close(rejection, rejection.rejectsAccount());
                 return;
             }
-            synchronized (this) {
-                isReady = true;
-            }
+            isReady = true;
             node.succeeded();
             new ClientThread("read " + node.address, () -> read(reader)).start();
             List<Job<?>> jobs = new ArrayList<>();
@@ -128,8 +133,8 @@ final class Connection {
         int timeoutMs = (int) Math.min(settings.connectTimeout().toMillis(), Integer.MAX_VALUE);
         socket.setTcpNoDelay(true);
         socket.setKeepAlive(true);
-        // The name is resolved for each connection, since a node may come back at another address.
-        socket.connect(new InetSocketAddress(node.host, node.port), timeoutMs);
+        remote = node.resolve();
+        socket.connect(new InetSocketAddress(remote, node.port), timeoutMs);
         Socket channel = socket;
         if (settings.tls() != null) {
             String name = settings.tlsServerName() == null ? node.host : settings.tlsServerName();
@@ -155,9 +160,9 @@ final class Connection {
             owedSince = System.nanoTime();
         }
         for (Job<?> job = unsent.poll(); job != null; job = unsent.poll()) {
-            if (job.result.isDone()) {
+            if (job.isOver()) {
                 load--;
-                dispatcher.release(job);
+                dispatcher.fail(job, Dispatcher.CANCELLED);
             } else {
                 job.isSent = true;
                 sent.add(job);
@@ -168,7 +173,7 @@ final class Connection {
     }
 
     private void read(ReplyReader reader) {
-        ((ClientThread) Thread.currentThread()).gathersWrites = true;
+        ClientThread.gather();
         try {
             while (true) {
                 Object reply = reader.read();
@@ -184,7 +189,7 @@ final class Connection {
             }
         } catch (IOException | RuntimeException | Error error) {
             broke(error);
-            ClientThread.wakeWriters();
+            ClientThread.wakeOthers();
         }
     }
 
@@ -195,13 +200,13 @@ final class Connection {
         }
         Job<?> first = sent.peek();
         long silence = Math.min(now - silentSince, now - owedSince);
-        return first != null && silence > settings.replyTimeout().toNanos() + first.waitNanos;
+        return first != null && silence > lane.replyTimeoutNanos(settings) + first.waitNanos;
     }
 
     /** Gives the jobs whose time is over to {@code expire}, which must not run user code. */
     synchronized void forEachExpired(long now, Consumer<Job<?>> expire) {
         for (Job<?> job : sent) {
-            if (job.isExpired(now) && !job.result.isDone()) {
+            if (job.isExpired(now) && !job.isOver()) {
                 expire.accept(job);
             }
         }
@@ -218,19 +223,28 @@ final class Connection {
 
     /** Also for a lack of memory or threads: without both of its threads it would serve no call. */
     private void broke(Throwable error) {
-        close(new Failure(DownpourException.CONNECTION_LOST, node.address + ": " + error));
+        boolean isSilent = isReady && error instanceof SocketTimeoutException;
+        if (isSilent) {
+            node.closeIdle(0);
+        }
+        // Outside the shared lane, silence may be the fault of the store or a provider. If the node
+        // itself is silent, its next new connection shows that.
+        var failure = new Failure(DownpourException.CONNECTION_LOST, node.address + ": " + error);
+        close(failure, !isSilent || lane == Lane.SHARED);
     }
 
     /** Ends the attempts of all its jobs. Only the first call has an effect. */
-    void close(Failure failure) {
+    void close(Failure failure, boolean blamesNode) {
         List<Job<?>> jobs;
         boolean wasIdle;
+        long since;
         synchronized (this) {
             if (isClosed) {
                 return;
             }
             isClosed = true;
             wasIdle = isReady && load == 0;
+            since = owedSince;
             jobs = new ArrayList<>(sent);
             jobs.addAll(unsent);
             sent.clear();
@@ -243,8 +257,8 @@ final class Connection {
         } catch (IOException alreadyBroken) {
             // The socket is released all the same.
         }
-        if (!wasIdle && failure.code().equals(DownpourException.CONNECTION_LOST)) {
-            node.failed(failure);
+        if (blamesNode && !wasIdle) {
+            node.failed(failure, remote, lane, since);
         }
         for (Job<?> job : jobs) {
             dispatcher.attemptFailed(job, failure, job.isSent);

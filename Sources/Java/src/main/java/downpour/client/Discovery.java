@@ -3,14 +3,18 @@ package downpour.client;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 
-/** Follows the cluster's list of serving nodes. After a failure the known nodes stay. */
+/** Follows the cluster's serving nodes and its routes. After a failure the known ones stay. */
 final class Discovery {
     /** The most nodes that are used beside the configured ones, in the region and outside it. */
-    private static final int MOST_NEAR = 8;
+    private static final int MOST_NEAR = 64;
     private static final int MOST_FAR = 2;
 
     private record Listed(String address, String region, boolean isServing) {
@@ -24,16 +28,42 @@ final class Discovery {
 
     private final Dispatcher dispatcher;
     private final Settings settings;
+    private final AtomicLong routesDueAt = new AtomicLong(System.nanoTime());
+    private volatile Routes routes = Routes.NONE;
 
     Discovery(Dispatcher dispatcher) {
         this.dispatcher = dispatcher;
         this.settings = dispatcher.settings;
     }
 
-    void ask() {
-        var job = new Job<>(Call.raw(Call.Retry.READ, "NODES"), settings.timeout().toNanos());
-        job.result.thenAccept(reply -> follow(reply.list(Listed::of)));
-        dispatcher.submit(List.of(job));
+    void askNodes() {
+        ask("NODES").thenAccept(reply -> follow(reply.list(Listed::of)));
+    }
+
+    /** The address of the node of a job's user, or null. An old table is renewed meanwhile. */
+    String home(Job<?> job) {
+        String user = job.call.routedUser();
+        if (user == null) {
+            return null;
+        }
+        long due = routesDueAt.get();
+        long next = job.startedAt + routes.lifetime() * settings.discoveryInterval().toNanos();
+        if (job.startedAt - due >= 0 && routesDueAt.compareAndSet(due, next)) {
+            ask("NODES").thenAcceptBoth(ask("SHARDS"), this::route);
+        }
+        return routes.address(user, job.call.region());
+    }
+
+    private void route(Reply nodes, Reply shards) {
+        Map<String, String> regions = new HashMap<>();
+        nodes.list(Listed::of).forEach(node -> regions.put(node.address(), node.region()));
+        routes = new Routes(shards.list(shard -> shard.get("resp").orNull(Reply::text)), regions);
+    }
+
+    private CompletableFuture<Reply> ask(String command) {
+        Job<Reply> job = dispatcher.ownJob(Call.Retry.READ, command);
+        dispatcher.begin(List.of(job));
+        return job.result;
     }
 
     private synchronized void follow(List<Listed> listed) {

@@ -1,23 +1,25 @@
 package downpour.client;
 
 import downpour.client.DownpourException.Failure;
-import java.util.ArrayList;
+import java.lang.System.Logger.Level;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 
 /** Chooses a node for each attempt, and decides what is sent again and when. */
 final class Dispatcher {
     static final Failure CLOSED = new Failure(DownpourException.CLOSED, "the client is closed");
+    static final Failure CANCELLED =
+            new Failure(DownpourException.INTERRUPTED, "the caller was interrupted, or gave up");
 
     /** How often deadlines and breakers are looked at. */
     private static final long SWEEP_MS = 50;
@@ -27,18 +29,21 @@ final class Dispatcher {
 
     private final ScheduledThreadPoolExecutor timer =
             new ScheduledThreadPoolExecutor(1, body -> new ClientThread("timer", body));
-    /** Runs the callbacks of calls that time out, since one that waits would stop the timer. */
-    private final ExecutorService timeouts =
-            Executors.newCachedThreadPool(body -> new ClientThread("timeouts", body));
+    private final Callbacks callbacks = new Callbacks(this::wakeWriters);
+    private final Discovery discovery;
     private final Set<Job<?>> backingOff = ConcurrentHashMap.newKeySet();
     private final AtomicInteger pendingCalls = new AtomicInteger();
     private final AtomicLong pendingBytes = new AtomicLong();
+    /** The jobs without a result for which {@link #close} waits. */
+    private final AtomicInteger toDrain = new AtomicInteger();
     /** Where ties between nodes are broken. It is random, so that processes spread out. */
     private final int firstNode = ThreadLocalRandom.current().nextInt(1 << 16);
+    private volatile boolean isClosing;
     private volatile boolean isClosed;
 
     Dispatcher(Settings settings) {
         this.settings = settings;
+        discovery = new Discovery(this);
         settings.nodes().stream().distinct().forEach(one -> nodes.add(new Node(this, one)));
     }
 
@@ -46,8 +51,7 @@ final class Dispatcher {
         timer.scheduleWithFixedDelay(this::sweep, SWEEP_MS, SWEEP_MS, TimeUnit.MILLISECONDS);
         if (settings.discovers()) {
             long interval = settings.discoveryInterval().toNanos();
-            timer.scheduleWithFixedDelay(
-                    new Discovery(this)::ask, 0, interval, TimeUnit.NANOSECONDS);
+            timer.scheduleWithFixedDelay(discovery::askNodes, 0, interval, TimeUnit.NANOSECONDS);
         }
     }
 
@@ -55,49 +59,70 @@ final class Dispatcher {
         return isClosed;
     }
 
-    /** Starts the first attempt of the jobs, in their order and on one connection. */
+    int pendingCalls() {
+        return pendingCalls.get();
+    }
+
+    /** A command of the client itself, which counts against no limit. */
+    Job<Reply> ownJob(Call.Retry retry, String command) {
+        return new Job<>(Call.raw(retry, command), settings.timeout().toNanos(), Job.Caller.CLIENT);
+    }
+
+    /** Takes the application's jobs, unless the client is closing or full. */
     void submit(List<? extends Job<?>> jobs) {
         long bytes = 0;
         for (Job<?> job : jobs) {
             bytes += job.bytes.length;
+            toDrain.addAndGet(job.isDrained() ? 1 : 0);
         }
         boolean isFull = pendingCalls.addAndGet(jobs.size()) > settings.maxPendingCalls();
         isFull |= pendingBytes.addAndGet(bytes) > settings.maxPendingBytes();
-        Node node = choose(null);
-        if (isClosed) {
+        if (isClosing) {
             jobs.forEach(job -> fail(job, CLOSED));
         } else if (isFull) {
             String detail = "the calls in progress exceed maxPendingCalls or maxPendingBytes";
             jobs.forEach(job -> fail(job, new Failure(DownpourException.OVERLOADED, detail)));
-        } else if (node == null) {
-            jobs.forEach(job -> fail(job, allBreakersOpen()));
         } else {
-            attempt(jobs, node);
+            begin(jobs);
         }
     }
 
-    private void attempt(List<? extends Job<?>> jobs, Node node) {
-        boolean waits = false;
+    /** Starts the first attempt of the jobs, in their order and on one connection. */
+    void begin(List<? extends Job<?>> jobs) {
+        Lane lane = Lane.SHARED;
+        for (Job<?> job : jobs) {
+            lane = job.lane().compareTo(lane) > 0 ? job.lane() : lane;
+        }
+        Node node = choose(jobs.get(0), lane);
+        if (node == null) {
+            jobs.forEach(job -> fail(job, allBreakersOpen()));
+        } else {
+            attempt(jobs, node, lane);
+        }
+    }
+
+    private void attempt(List<? extends Job<?>> jobs, Node node, Lane lane) {
         for (Job<?> job : jobs) {
             job.lastNode = node;
-            waits |= job.waitNanos > 0;
         }
-        if (!node.add(jobs, waits)) {
+        if (!node.add(jobs, lane)) {
             String detail = node.address + " has no free connection; see waitingConnectionsPerNode";
             jobs.forEach(job -> backOff(job, new Failure(DownpourException.OVERLOADED, detail)));
         }
     }
 
     /** The best node whose breaker is closed; null if there is none. */
-    private Node choose(Node avoided) {
+    private Node choose(Job<?> job, Lane lane) {
         Object[] all = nodes.toArray();
+        String home = all.length == 1 ? null : discovery.home(job);
         Node best = null;
         long bestCost = Long.MAX_VALUE;
         for (int i = 0; i < all.length; i++) {
             Node node = (Node) all[(firstNode + i) % all.length];
-            int rank = (node.isSuspect() ? 8 : 0) + (node.isListed ? 0 : 4)
-                    + (node == avoided ? 2 : 0) + (node.isNear ? 0 : 1);
-            long cost = ((long) rank << 32) + (all.length == 1 ? 0 : node.load());
+            int rank = (node.isSuspect() ? 16 : 0) + (node.isListed ? 0 : 8)
+                    + (node == job.lastNode ? 4 : 0) + (node.isNear ? 0 : 2)
+                    + (node.address.equals(home) ? 0 : 1);
+            long cost = ((long) rank << 32) + (all.length == 1 ? 0 : node.load(lane));
             if (!node.isBreakerOpen() && cost < bestCost) {
                 best = node;
                 bestCost = cost;
@@ -112,13 +137,21 @@ final class Dispatcher {
         return new Failure(DownpourException.CIRCUIT_OPEN, "no node can be reached; " + last);
     }
 
-    void replied(Job<?> job, Object reply) {
+    <T> void replied(Job<T> job, Object reply) {
         if (reply instanceof Failure failure) {
             attemptFailed(job, failure, failure.code().equals("UNKNOWN"));
-        } else {
-            release(job);
-            job.succeed(reply);
+            return;
         }
+        T value;
+        try {
+            value = job.call.signature.decode().apply(new Reply(reply));
+        } catch (RuntimeException error) {
+            String detail = job.call + ": " + error.getMessage();
+            fail(job, new Failure(DownpourException.UNEXPECTED_REPLY, detail));
+            return;
+        }
+        release(job);
+        settle(job, value, null);
     }
 
     void attemptFailed(Job<?> job, Failure failure, boolean mayHaveApplied) {
@@ -130,7 +163,9 @@ final class Dispatcher {
             case "TRYAGAIN", "THROTTLED", "UNKNOWN", DownpourException.CONNECTION_LOST -> true;
             // Discovery closes the connections to a node that no longer serves.
             case DownpourException.CLOSED -> !isClosed;
-            default -> false;
+            // Behind a balancer, the same address may lead to another node the next time.
+            default -> failure.rejectsAccount() && (job.attempts < 2 || nodes.stream()
+                    .anyMatch(node -> node.isListed && !node.isSuspect()));
         };
         if (isTemporary && (!mayHaveApplied || job.call.retry() != Call.Retry.UNSAFE)) {
             backOff(job, failure);
@@ -164,59 +199,110 @@ final class Dispatcher {
         if ((!isClosed && job.isExpired(System.nanoTime())) || !backingOff.remove(job)) {
             return;
         }
-        Node node = choose(job.lastNode);
+        Node node = choose(job, job.lane());
         if (isClosed) {
             fail(job, CLOSED);
-        } else if (job.result.isDone()) {
-            release(job);
+        } else if (job.isOver()) {
+            fail(job, CANCELLED);
         } else if (node == null) {
             backOff(job, allBreakersOpen());
         } else {
-            attempt(List.of(job), node);
+            attempt(List.of(job), node, job.lane());
         }
     }
 
-    private void fail(Job<?> job, Failure failure) {
+    void fail(Job<?> job, Failure failure) {
         release(job);
-        job.fail(failure);
+        settle(job, null, job.exception(failure));
     }
 
     /** Called once for each job, when it leaves its last queue. */
     void release(Job<?> job) {
-        pendingCalls.decrementAndGet();
-        pendingBytes.addAndGet(-job.bytes.length);
+        if (job.caller != Job.Caller.CLIENT) {
+            pendingCalls.decrementAndGet();
+            pendingBytes.addAndGet(-job.bytes.length);
+        }
+    }
+
+    /** Gives a job its result, unless it has one. No code of the application runs here. */
+    private <T> void settle(Job<T> job, T value, DownpourException error) {
+        if (!job.settle()) {
+            return;
+        }
+        // Before its first attempt, a job's future has not been handed out.
+        if (job.caller == Job.Caller.FUTURE && job.lastNode != null) {
+            callbacks.add(() -> job.complete(value, error));
+        } else {
+            job.complete(value, error);
+        }
+        Listener listener = settings.listener();
+        if (listener != null && job.caller != Job.Caller.CLIENT) {
+            Duration time = Duration.ofNanos(System.nanoTime() - job.startedAt);
+            callbacks.add(() -> listener.callEnded(job.call.toString(), time, job.attempts, error));
+        }
+        if (job.isDrained()) {
+            toDrain.decrementAndGet();
+        }
+    }
+
+    /** @param failure null if the node works again */
+    void nodeChanged(String address, Failure failure) {
+        callbacks.add(() -> {
+            if (failure == null) {
+                Downpour.LOG.log(Level.INFO, "node " + address + " works again");
+            } else {
+                Downpour.LOG.log(Level.WARNING, "node " + address + " has failed: " + failure);
+            }
+            if (settings.listener() != null) {
+                settings.listener().nodeChanged(address, failure == null);
+            }
+        });
+    }
+
+    /** A slow callback must not hold back what it, or one before it, has sent. */
+    private void wakeWriters() {
+        nodes.forEach(node -> node.connections.forEach(Connection::wakeWriter));
     }
 
     private void sweep() {
         long now = System.nanoTime();
-        List<Job<?>> expired = new ArrayList<>();
         for (Node node : nodes) {
-            node.probe(now);
-            // A slow callback must not hold back what it, or one before it, has sent.
-            node.connections.forEach(Connection::wakeWriter);
-            node.connections.forEach(one -> one.forEachExpired(now, expired::add));
+            node.tend(now);
+            for (Connection one : node.connections) {
+                one.forEachExpired(now, job -> settle(job, null, job.exception(job.timeout())));
+            }
         }
         for (Job<?> job : backingOff) {
             if (job.isExpired(now) && backingOff.remove(job)) {
-                release(job);
-                expired.add(job);
+                fail(job, job.timeout());
             }
         }
-        if (expired.isEmpty()) {
-            return;
+        wakeWriters();
+        callbacks.start();
+    }
+
+    private void drain(Duration patience) {
+        long deadline = System.nanoTime() + patience.toNanos();
+        boolean isCallback = Thread.currentThread() instanceof ClientThread;
+        boolean wasInterrupted = false;
+        while (!isClosed && (toDrain.get() > 0 || !(isCallback || callbacks.isIdle()))
+                && System.nanoTime() - deadline < 0) {
+            wasInterrupted |= Thread.interrupted();
+            LockSupport.parkNanos(1_000_000);
         }
-        Runnable timeOut = () -> expired.forEach(Job::timeOut);
-        try {
-            timeouts.execute(timeOut);
-        } catch (RejectedExecutionException | OutOfMemoryError noThread) {
-            timeOut.run();
+        if (wasInterrupted) {
+            Thread.currentThread().interrupt();
         }
     }
 
-    void close() {
+    void close(Duration patience) {
+        isClosing = true;
+        drain(patience);
+        if (toDrain.get() > 0) {
+            Downpour.LOG.log(Level.WARNING, "the client closes with calls in progress: " + toDrain);
+        }
         isClosed = true;
         timer.shutdownNow();
-        timeouts.shutdown();
         nodes.forEach(Node::close);
         backingOff.forEach(this::retry);
     }

@@ -1,13 +1,14 @@
 package downpour.client;
 
-import downpour.client.DownpourException.Failure;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import javax.net.ssl.SSLContext;
 
@@ -21,6 +22,8 @@ import javax.net.ssl.SSLContext;
  * }</pre>
  */
 public final class Downpour implements AutoCloseable {
+    static final System.Logger LOG = System.getLogger("downpour.client");
+
     private final Dispatcher dispatcher;
     private final Duration timeout;
 
@@ -36,7 +39,8 @@ public final class Downpour implements AutoCloseable {
     }
 
     /**
-     * Sends a call, with retries, and waits for its reply.
+     * Sends a call, with retries, and waits for its reply. An interrupt ends the call, except for
+     * {@code lockRelease}, {@code walletVoid} and {@code orderCancel}, which run to their end.
      *
      * @throws DownpourException if it fails
      */
@@ -46,28 +50,29 @@ public final class Downpour implements AutoCloseable {
 
     /** As {@link #call(Call)}, with another time for all attempts. */
     public <T> T call(Call<T> call, Duration timeout) {
-        if (Thread.currentThread() instanceof ClientThread) {
-            throw new IllegalStateException(
-                    "a callback of send must not wait for a reply; use send, or thenApplyAsync");
+        Job<T> job = new Job<>(call, positive("timeout", timeout).toNanos(), Job.Caller.THREAD);
+        boolean isCleanup = call.signature.declaration().isCleanup();
+        if (!isCleanup && Thread.currentThread().isInterrupted()) {
+            throw job.exception(Dispatcher.CANCELLED, false);
         }
-        Job<T> job = start(call, timeout);
+        dispatcher.submit(List.of(job));
+        ClientThread.wakeOthers();
         try {
-            return job.result.get();
-        } catch (ExecutionException failed) {
+            return isCleanup ? job.result.join() : job.result.get();
+        } catch (ExecutionException | CompletionException failed) {
             throw (DownpourException) failed.getCause().fillInStackTrace();
         } catch (InterruptedException interrupted) {
             job.result.cancel(false);
             Thread.currentThread().interrupt();
-            String detail = "the thread was interrupted";
-            throw job.exception(new Failure(DownpourException.INTERRUPTED, detail), true);
+            throw job.exception(Dispatcher.CANCELLED, true);
         }
     }
 
     /**
      * Sends a call without waiting. The future fails with a {@link DownpourException}.
      *
-     * <p>Its callbacks run on a thread of the client, and hold up other replies; give slow ones an
-     * executor. Cancelling it ends the retries, but takes back no attempt.
+     * <p>Its callbacks run on threads of the client, and one that waits takes a thread for that
+     * time. Cancelling it ends the retries, but takes back no attempt.
      */
     public <T> CompletableFuture<T> send(Call<T> call) {
         return send(call, timeout);
@@ -75,13 +80,9 @@ public final class Downpour implements AutoCloseable {
 
     /** As {@link #send(Call)}, with another time for all attempts. */
     public <T> CompletableFuture<T> send(Call<T> call, Duration timeout) {
-        return start(call, timeout).result;
-    }
-
-    private <T> Job<T> start(Call<T> call, Duration timeout) {
-        Job<T> job = new Job<>(call, positive("timeout", timeout).toNanos());
+        Job<T> job = new Job<>(call, positive("timeout", timeout).toNanos(), Job.Caller.FUTURE);
         dispatcher.submit(List.of(job));
-        return job;
+        return job.result;
     }
 
     /**
@@ -90,7 +91,7 @@ public final class Downpour implements AutoCloseable {
      */
     public <T> List<CompletableFuture<T>> batch(List<? extends Call<T>> calls) {
         List<Job<T>> jobs = new ArrayList<>(calls.size());
-        calls.forEach(call -> jobs.add(new Job<>(call, timeout.toNanos())));
+        calls.forEach(call -> jobs.add(new Job<>(call, timeout.toNanos(), Job.Caller.FUTURE)));
         if (!jobs.isEmpty()) {
             dispatcher.submit(jobs);
         }
@@ -125,10 +126,23 @@ public final class Downpour implements AutoCloseable {
                 .map(node -> node.address).sorted().toList();
     }
 
-    /** Fails the calls in progress with the code {@code closed}, and ends the client's threads. */
+    /** The calls in progress, which {@code maxPendingCalls} limits. */
+    public int pendingCalls() {
+        return dispatcher.pendingCalls();
+    }
+
+    /** As {@link #close(Duration)}, with the client's {@code timeout}. */
     @Override
     public void close() {
-        dispatcher.close();
+        close(timeout);
+    }
+
+    /**
+     * Rejects new calls, and waits up to that long for those in progress and their callbacks, but
+     * not for calls with {@code waitMs}. What is left fails with the code {@code closed}.
+     */
+    public void close(Duration patience) {
+        dispatcher.close(patience.isZero() ? patience : positive("patience", patience));
     }
 
     private static Duration positive(String field, Duration value) {
@@ -148,7 +162,9 @@ public final class Downpour implements AutoCloseable {
     public static final class Builder {
         private final List<String> nodes;
         private String username;
-        private String password;
+        private Supplier<String> password;
+        private Listener listener;
+        private Duration heartbeatInterval = Duration.ofSeconds(10);
         private SSLContext tls;
         private String tlsServerName;
         private boolean discovers;
@@ -162,6 +178,7 @@ public final class Downpour implements AutoCloseable {
         private int breakerThreshold = 5;
         private Duration breakerCooldown = Duration.ofSeconds(1);
         private int connectionsPerNode = 2;
+        private int slowConnectionsPerNode = 32;
         private int waitingConnectionsPerNode = 16;
         private int maxPendingCalls = 65_536;
         private long maxPendingBytes = 64L << 20;
@@ -175,11 +192,22 @@ public final class Downpour implements AutoCloseable {
 
         /** An account of {@code DOWNPOUR_RESP_USERS}, or {@code default}. */
         public Builder account(String username, String password) {
-            this.username = Check.text("account", "username", username);
             if (password == null || Check.utf8Length(password) < 1) {
                 throw new IllegalArgumentException("account: password must be a text");
             }
-            this.password = password;
+            return account(username, () -> password);
+        }
+
+        /** An account whose password can be replaced: each new connection asks for it. */
+        public Builder account(String username, Supplier<String> password) {
+            this.username = Check.text("account", "username", username);
+            this.password = Objects.requireNonNull(password, "password");
+            return this;
+        }
+
+        /** Gets each call's end and each change of a node's health. */
+        public Builder listener(Listener listener) {
+            this.listener = Objects.requireNonNull(listener, "listener");
             return this;
         }
 
@@ -207,7 +235,7 @@ public final class Downpour implements AutoCloseable {
             return discover();
         }
 
-        /** How often it asks for the serving nodes (5 s). */
+        /** How often it asks for the serving nodes, and for the users' nodes (5 s). */
         public Builder discoveryInterval(Duration interval) {
             discoveryInterval = positive("discoveryInterval", interval);
             return this;
@@ -231,6 +259,12 @@ public final class Downpour implements AutoCloseable {
             return this;
         }
 
+        /** When an idle connection is tested if calls share it, and otherwise closed (10 s). */
+        public Builder heartbeatInterval(Duration interval) {
+            heartbeatInterval = positive("heartbeatInterval", interval);
+            return this;
+        }
+
         /** The wait before the first retry (20 ms), and the most that it doubles to (1 s). */
         public Builder backoff(Duration first, Duration max) {
             firstBackoff = positive("backoff", first);
@@ -246,10 +280,17 @@ public final class Downpour implements AutoCloseable {
             return this;
         }
 
-        /** The connections to each node that all calls share (2). */
+        /** The connections to each node that grabs and other quick calls share (2). */
         public Builder connectionsPerNode(int count) {
             requirePositive("connectionsPerNode", count);
             connectionsPerNode = count;
+            return this;
+        }
+
+        /** The most for each kind of call that may wait for the store or a provider (32). */
+        public Builder slowConnectionsPerNode(int count) {
+            requirePositive("slowConnectionsPerNode", count);
+            slowConnectionsPerNode = count;
             return this;
         }
 
@@ -277,10 +318,11 @@ public final class Downpour implements AutoCloseable {
         /** Creates the client. It does not fail if the nodes are down. */
         public Downpour build() {
             return new Downpour(new Settings(
-                    nodes, username, password, tls, tlsServerName, discovers, region,
-                    discoveryInterval, timeout, connectTimeout, replyTimeout, firstBackoff,
-                    maxBackoff, breakerThreshold, breakerCooldown, connectionsPerNode,
-                    waitingConnectionsPerNode, maxPendingCalls, maxPendingBytes));
+                    nodes, username, password, tls, tlsServerName, listener, heartbeatInterval,
+                    discovers, region, discoveryInterval, timeout, connectTimeout, replyTimeout,
+                    firstBackoff, maxBackoff, breakerThreshold, breakerCooldown, connectionsPerNode,
+                    slowConnectionsPerNode, waitingConnectionsPerNode, maxPendingCalls,
+                    maxPendingBytes));
         }
     }
 }

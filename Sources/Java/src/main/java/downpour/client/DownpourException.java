@@ -14,7 +14,7 @@ public final class DownpourException extends RuntimeException {
     public static final String CIRCUIT_OPEN = "circuit-open";
     /** The client has too many calls in progress, so nothing was sent. */
     public static final String OVERLOADED = "overloaded";
-    /** The calling thread was interrupted while it waited. */
+    /** The calling thread was interrupted. */
     public static final String INTERRUPTED = "interrupted";
     /** The client is closed. */
     public static final String CLOSED = "closed";
@@ -83,6 +83,12 @@ public final class DownpourException extends RuntimeException {
                 return new Failure(line, "");
             }
             return new Failure(line.substring(0, space), line.substring(space + 1));
+        }
+
+        /** True if the node has other accounts, or none. */
+        boolean rejectsAccount() {
+            return code.equals("WRONGPASS") || code.equals("NOAUTH")
+                    || (code.equals("ERR") && detail.startsWith("AUTH"));
         }
 
         long waitMs() {

@@ -28,8 +28,6 @@ public final class GroupConsumer implements AutoCloseable {
         void handle(Event event) throws Exception;
     }
 
-    static final System.Logger LOG = System.getLogger("downpour.client");
-
     private final Downpour client;
     private final ConsumerSettings settings;
     private final Handler handler;
@@ -153,7 +151,7 @@ public final class GroupConsumer implements AutoCloseable {
                     isStopping = true;
                 } else if (System.nanoTime() - reportDueNs >= 0) {
                     reportDueNs = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
-                    LOG.log(error.isTemporary() ? Level.WARNING : Level.ERROR,
+                    Downpour.LOG.log(error.isTemporary() ? Level.WARNING : Level.ERROR,
                             "the consumer of group " + settings.group()
                                     + " waits for the cluster: " + error.getMessage());
                 }

@@ -1,6 +1,7 @@
 package downpour.client;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
@@ -8,8 +9,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
-/** Parses JSON (RFC 8259) into the values that a {@link Reply} holds. */
+/** Converts between JSON (RFC 8259) and the values that a {@link Reply} holds. */
 final class Json {
     private static final int MOST_DEPTH = 256;
     private static final Pattern NUMBER =
@@ -29,6 +31,44 @@ final class Json {
         parser.skipSpace();
         parser.require(parser.at == text.length());
         return value;
+    }
+
+    /** Throws IllegalArgumentException for a value that JSON does not have. */
+    static String write(Object value) {
+        if (value instanceof String text) {
+            StringBuilder quoted = new StringBuilder("\"");
+            for (char c : text.toCharArray()) {
+                boolean isPlain = c >= 0x20 && c != '"' && c != '\\';
+                quoted.append(isPlain ? String.valueOf(c) : "\\u" + HexFormat.of().toHexDigits(c));
+            }
+            return quoted + "\"";
+        } else if (value instanceof Map<?, ?> fields) {
+            return fields.entrySet().stream()
+                    .map(one -> write(String.valueOf(one.getKey())) + ":" + write(one.getValue()))
+                    .collect(Collectors.joining(",", "{", "}"));
+        } else if (value instanceof Collection<?> items) {
+            return items.stream().map(Json::write).collect(Collectors.joining(",", "[", "]"));
+        } else if (value == null || value instanceof Boolean
+                || (value instanceof Number && NUMBER.matcher(value.toString()).matches())) {
+            return String.valueOf(value);
+        }
+        throw new IllegalArgumentException("JSON has no such " + value.getClass().getName());
+    }
+
+    /** The texts of an array's items; of any other value, that value's. */
+    static List<String> items(String text) {
+        Json parser = new Json(text);
+        if (!(parse(text) instanceof List<?> values)) {
+            return List.of(text);
+        }
+        List<String> items = new ArrayList<>();
+        while (items.size() < values.size()) {
+            parser.take(items.isEmpty() ? "[" : ",");
+            int start = parser.at;
+            parser.value(1);
+            items.add(text.substring(start, parser.at));
+        }
+        return items;
     }
 
     private Object value(int depth) {

@@ -72,7 +72,7 @@ final class LeasedPage {
             var extend = Commands.eventsExtend(group, id).lease(settings.leaseMs());
             if (ageMs >= settings.longestHandlingMs()) {
                 extensionDueMs = Long.MAX_VALUE;
-                GroupConsumer.LOG.log(Level.ERROR, "group " + group + " has been handling event "
+                Downpour.LOG.log(Level.ERROR, "group " + group + " has been handling event "
                         + id + " for " + ageMs + " ms; it will be delivered again");
             } else if (attempt(extend)) {
                 leasedAtMs = ageMs;
@@ -109,7 +109,7 @@ final class LeasedPage {
             about = event.type() + " of " + event.subject() + ", delivery " + number;
             delayMs = settings.delayMs(number);
         }
-        GroupConsumer.LOG.log(Level.WARNING,
+        Downpour.LOG.log(Level.WARNING,
                 "group " + group + " failed to handle event " + id + " (" + about + ")", error);
         if (ageMs() >= leasedAtMs + settings.leaseMs()) {
             // Giving the event back would take it from its next reader.

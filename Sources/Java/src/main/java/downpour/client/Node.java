@@ -1,7 +1,11 @@
 package downpour.client;
 
 import downpour.client.DownpourException.Failure;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /** A node's address, its connections and its circuit breaker. */
@@ -20,6 +24,11 @@ final class Node {
     private volatile int failures;
     private volatile Failure lastFailure;
     private long probedAt = System.nanoTime();
+    private long failedAt = probedAt;
+    private boolean isReportedHealthy = true;
+    /** The addresses of its name, and those that have failed since all of them last did. */
+    private List<InetAddress> resolved = List.of();
+    private final Set<InetAddress> avoided = new HashSet<>();
 
     Node(Dispatcher dispatcher, String address) {
         int colon = address == null ? -1 : address.lastIndexOf(':');
@@ -38,88 +47,139 @@ final class Node {
         return failures > 0;
     }
 
+    /** A wrong password opens no breaker, so that callers get the node's own error. */
     boolean isBreakerOpen() {
-        return failures >= dispatcher.settings.breakerThreshold();
+        return failures >= dispatcher.settings.breakerThreshold() && !rejectsAccount();
     }
 
     Failure lastFailure() {
         return lastFailure;
     }
 
-    synchronized void failed(Failure failure) {
-        failures = Math.min(failures + 1, dispatcher.settings.breakerThreshold());
+    boolean rejectsAccount() {
+        return isSuspect() && lastFailure.rejectsAccount();
+    }
+
+    /** The name is resolved for each connection, since a node may come back at another address. */
+    InetAddress resolve() throws UnknownHostException {
+        List<InetAddress> all = List.of(InetAddress.getAllByName(host));
+        synchronized (this) {
+            resolved = all;
+            avoided.retainAll(all);
+            return all.stream().filter(one -> !avoided.contains(one)).findFirst()
+                    .orElse(all.get(0));
+        }
+    }
+
+    /**
+     * Counts against the node once no other address is left.
+     *
+     * @param remote null if the name has no address
+     * @param since when the connection was begun, or last became busy
+     */
+    synchronized void failed(Failure failure, InetAddress remote, Lane lane, long since) {
+        // The many connections of other lanes that one fault breaks count once.
+        if (lane != Lane.SHARED && since - failedAt < 0) {
+            return;
+        }
+        if (remote != null) {
+            avoided.add(remote);
+            if (!avoided.containsAll(resolved)) {
+                return;
+            }
+            avoided.clear();
+        }
         lastFailure = failure;
+        failures = Math.min(failures + 1, dispatcher.settings.breakerThreshold());
         probedAt = System.nanoTime();
+        failedAt = probedAt;
+        report(failure);
     }
 
     synchronized void succeeded() {
         failures = 0;
+        report(null);
+    }
+
+    private void report(Failure failure) {
+        if (isReportedHealthy != (failure == null)) {
+            isReportedHealthy = failure == null;
+            dispatcher.nodeChanged(address, failure);
+        }
     }
 
     /** Keeps calls away from a node that the cluster has named until a connection works. */
     synchronized void awaitFirstConnection() {
-        failures = 1;
         lastFailure = new Failure(DownpourException.CONNECTION_LOST, address + ": not connected");
-        open();
+        failures = 1;
+        open(Lane.SHARED, List.of());
     }
 
-    /** Tries a new connection to a suspect node, once its cooldown is over. */
-    synchronized void probe(long now) {
+    /** Looks after idle connections, and tries a new one if the node is suspect. */
+    synchronized void tend(long now) {
+        // A balancer may forget an idle connection without telling either end.
+        long interval = dispatcher.settings.heartbeatInterval().toNanos();
+        closeIdle(interval);
         connections.removeIf(Connection::isClosed);
-        if (!isSuspect() || now - probedAt < dispatcher.settings.breakerCooldown().toNanos()) {
-            return;
+        for (Connection one : connections) {
+            if (one.lane == Lane.SHARED && one.isIdleFor(interval)) {
+                one.add(List.of(dispatcher.ownJob(Call.Retry.UNSAFE, "PING")));
+            }
         }
-        probedAt = now;
-        List<Connection> shared = connections.stream().filter(one -> !one.isForWaiting).toList();
-        if (shared.stream().anyMatch(Connection::isConnecting)) {
-            return;
-        }
-        if (shared.size() >= dispatcher.settings.connectionsPerNode()) {
-            shared.stream().filter(one -> one.load() == 0).findFirst()
-                    .ifPresent(one -> one.close(Dispatcher.CLOSED));
-        }
-        if (shared.size() <= dispatcher.settings.connectionsPerNode()) {
-            open();
+        if (isSuspect() && now - probedAt >= dispatcher.settings.breakerCooldown().toNanos()
+                && connections.stream().noneMatch(Connection::isConnecting)) {
+            probedAt = now;
+            // Not in the shared lane, so that it is closed if no call needs it.
+            open(Lane.ARCHIVE, List.of());
         }
     }
 
-    /** The calls without a reply on its shared connections. */
-    int load() {
+    /** Closes the connections outside the shared lane that have been idle for that long. */
+    synchronized void closeIdle(long nanos) {
+        for (Connection one : connections) {
+            if (one.lane != Lane.SHARED && one.isIdleFor(nanos)) {
+                one.close(Dispatcher.CLOSED, false);
+            }
+        }
+    }
+
+    /** The calls of a lane that have no reply. */
+    int load(Lane lane) {
         int load = 0;
         for (Connection connection : connections) {
-            load += connection.isForWaiting ? 0 : connection.load();
+            load += connection.lane == lane ? connection.load() : 0;
         }
         return load;
     }
 
     /** Puts the jobs on one connection. Returns false if none can take them now. */
-    synchronized boolean add(List<? extends Job<?>> jobs, boolean waits) {
+    synchronized boolean add(List<? extends Job<?>> jobs, Lane lane) {
         Connection best = null;
         int count = 0;
         for (Connection one : connections) {
-            if (one.isForWaiting == waits && !one.isClosed()) {
+            if (one.lane == lane && !one.isClosed()) {
                 count++;
                 best = best == null || one.load() < best.load() ? one : best;
             }
         }
-        Settings settings = dispatcher.settings;
-        int most = waits ? settings.waitingConnectionsPerNode() : settings.connectionsPerNode();
-        if ((best == null || best.load() > 0) && count < most && !dispatcher.isClosed()) {
-            Connection fresh = new Connection(dispatcher, this, waits);
-            connections.add(fresh);
-            fresh.add(jobs);
-            fresh.start();
-            return true;
+        boolean fits = best != null && (lane != Lane.WAITING || best.load() == 0);
+        // A connection that has signed in outlives a change of the password.
+        boolean wantsMore = !fits || (best.load() > 0 && !rejectsAccount());
+        if (wantsMore && count < lane.mostConnections(dispatcher.settings)) {
+            return open(lane, jobs);
         }
-        return best != null && (!waits || best.load() == 0) && best.add(jobs);
+        return fits && best.add(jobs);
     }
 
-    private void open() {
-        if (!dispatcher.isClosed()) {
-            Connection connection = new Connection(dispatcher, this, false);
-            connections.add(connection);
-            connection.start();
+    private boolean open(Lane lane, List<? extends Job<?>> jobs) {
+        if (dispatcher.isClosed()) {
+            return false;
         }
+        Connection connection = new Connection(dispatcher, this, lane);
+        connections.add(connection);
+        connection.add(jobs);
+        connection.start();
+        return true;
     }
 
     void close() {
@@ -127,6 +187,6 @@ final class Node {
         synchronized (this) {
             all = List.copyOf(connections);
         }
-        all.forEach(connection -> connection.close(Dispatcher.CLOSED));
+        all.forEach(connection -> connection.close(Dispatcher.CLOSED, false));
     }
 }

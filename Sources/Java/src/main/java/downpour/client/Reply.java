@@ -39,9 +39,9 @@ public record Reply(Object value) {
         return as(Long.class, "an integer");
     }
 
-    /** False for the integer 0. */
+    /** A boolean, or whether an integer is other than 0. */
     public boolean flag() {
-        return integer() != 0;
+        return value instanceof Boolean flag ? flag : as(Long.class, "a flag") != 0;
     }
 
     /** The items of an array. */

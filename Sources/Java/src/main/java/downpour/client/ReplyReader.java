@@ -158,9 +158,8 @@ final class ReplyReader {
         }
     }
 
-    /** Time counts only here, so that a slow callback does not look like a silent node. */
     private int receive() throws IOException {
-        ClientThread.wakeWriters();
+        ClientThread.wakeOthers();
         long since = System.nanoTime();
         while (true) {
             try {

@@ -1,0 +1,115 @@
+package downpour.client;
+
+import java.lang.System.Logger.Level;
+import java.util.ArrayDeque;
+import java.util.concurrent.Executor;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Runs the application's code: the callbacks of futures, the listener and the logger.
+ *
+ * <p>One worker does it all while that is quick, because waking a thread costs more than a grab.
+ * Each millisecond in which the queue hardly moves adds a worker. Their number has no limit, since
+ * a callback may wait for a future that is behind it in the queue.
+ */
+final class Callbacks {
+    private static final long WATCH_NANOS = 1_000_000;
+    /** Fewer tasks than this between two looks count as a stall. */
+    private static final int LEAST_PROGRESS = 8;
+    private static final int TASKS_PER_WRITE = 512;
+
+    private final Executor threads = new ThreadPoolExecutor(
+            0, Integer.MAX_VALUE, 1, TimeUnit.SECONDS, new SynchronousQueue<>(),
+            body -> new ClientThread("callbacks", body));
+    private final Runnable wakeUp = this::start;
+    private final Runnable wakeWriters;
+
+    // Guarded by this.
+    private final ArrayDeque<Runnable> queue = new ArrayDeque<>();
+    private int workers;
+    private int progress;
+    private boolean isWatched;
+
+    /** @param wakeWriters sends the calls that a stalled callback has made */
+    Callbacks(Runnable wakeWriters) {
+        this.wakeWriters = wakeWriters;
+    }
+
+    void add(Runnable task) {
+        synchronized (this) {
+            queue.add(task);
+        }
+        ClientThread.wake(wakeUp);
+    }
+
+    synchronized boolean isIdle() {
+        return workers == 0 && queue.isEmpty();
+    }
+
+    synchronized void start() {
+        if (!queue.isEmpty()) {
+            if (workers == 0 && spawn(this::work)) {
+                workers++;
+            }
+            isWatched = isWatched || spawn(this::watch);
+        }
+    }
+
+    private boolean spawn(Runnable body) {
+        try {
+            threads.execute(body);
+            return true;
+        } catch (OutOfMemoryError noThread) {
+            // The dispatcher's sweep tries again.
+            return false;
+        }
+    }
+
+    private void work() {
+        ClientThread.gather();
+        int count = 0;
+        for (Runnable task = next(); task != null; task = next()) {
+            try {
+                task.run();
+            } catch (RuntimeException | Error error) {
+                Downpour.LOG.log(Level.WARNING, "the client's listener has failed", error);
+            }
+            // An interrupt that one callback has left must not reach the next.
+            Thread.interrupted();
+            if (++count % TASKS_PER_WRITE == 0) {
+                ClientThread.wakeOthers();
+            }
+        }
+        ClientThread.wakeOthers();
+    }
+
+    private synchronized Runnable next() {
+        progress++;
+        workers -= queue.isEmpty() ? 1 : 0;
+        return queue.poll();
+    }
+
+    private void watch() {
+        while (true) {
+            LockSupport.parkNanos(WATCH_NANOS);
+            boolean isStalled;
+            synchronized (this) {
+                if (isIdle()) {
+                    isWatched = false;
+                    return;
+                }
+                isStalled = progress < LEAST_PROGRESS;
+                progress = 0;
+                if (isStalled && !queue.isEmpty() && spawn(this::work)) {
+                    workers++;
+                }
+            }
+            if (isStalled) {
+                wakeWriters.run();
+            }
+        }
+    }
+}

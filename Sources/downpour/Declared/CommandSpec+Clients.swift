@@ -1,0 +1,40 @@
+import EdgeMachine
+import Pools
+import Rooms
+
+/// What the Java and Swift clients need to know about a command, beyond its syntax.
+extension CommandSpec {
+    /// What a reply may wait for. A connection's replies keep their order, so clients give each lane
+    /// its own connections.
+    enum Lane: String {
+        /// Only the cluster's own nodes.
+        case shared
+        /// The store, if the pool, order or trade has left memory.
+        case archive
+        case store
+        case provider
+    }
+
+    var lane: Lane {
+        switch inListener {
+        case .giftSend: .shared
+        case .rainTop, .rainEntries, .stockEntries, .events, .walletHistory, .walletFind,
+            .walletHoldInfo, .walletStatement, .walletReverse, .walletFrozen:
+            .store
+        case .cashier: isPaged ? .store : isReadOnly ? .archive : .provider
+        case .order: group == "refund" ? .provider : .archive
+        case nil where isOfPools: isPaged ? .store : isRouted && !isReadOnly ? .shared : .archive
+        case nil:
+            [RoomCommand.messages, .pin].contains { $0.spec.name == name } ? .store : .shared
+        }
+    }
+
+    /// True if the first arguments are a pool and a user, whose node decides it in a large pool.
+    var isRouted: Bool { isOfPools && arguments.dropFirst().first?.kind == .user }
+
+    /// True if it gives back what the caller holds, so that a cancelled caller must still send it.
+    var isCleanup: Bool { ["lock.release", "wallet.void", "order.cancel"].contains(name) }
+
+    private var isOfPools: Bool { PoolCommand.allCases.contains { $0.spec.name == name } }
+    private var isPaged: Bool { arguments.contains { $0.name == "cursor" } }
+}

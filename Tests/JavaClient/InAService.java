@@ -1,0 +1,269 @@
+import static downpour.client.Commands.*;
+
+import com.sun.net.httpserver.HttpServer;
+import downpour.client.*;
+import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URI;
+import java.security.SignatureException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.UnaryOperator;
+import java.util.logging.Logger;
+
+/** What a service with many threads needs of the client. Each public method is a test. */
+public final class InAService {
+    private static final String GRANTED = "*4|+granted|:500|:0|:1|";
+    private static final String SILENCE = ScriptedNode.SILENCE;
+    private static final Call<Reply> ECHO = Call.raw(Call.Retry.UNSAFE, "ECHO");
+    private static final Duration SHORT = Duration.ofMillis(50);
+    private static final Duration SECOND = Duration.ofSeconds(1);
+
+    public static void main(String[] arguments) throws Exception {
+        WithScripts.run(new InAService());
+    }
+
+    private static Downpour.Builder client(String... nodes) {
+        return WithScripts.client(nodes).connectionsPerNode(1);
+    }
+
+    private static ScriptedNode granting() throws Exception {
+        return new ScriptedNode(Collections.nCopies(20_000, GRANTED).toArray(String[]::new));
+    }
+
+    /** On a shared connection, a reply would go to the earlier call. */
+    public void aCallThatWaitsForAProviderOrTheStoreHoldsUpNoOther() throws Exception {
+        for (var slow : List.of(paymentCreate("wx", 1), walletHistory("user:1"), orderInfo("o"))) {
+            try (var node = new ScriptedNode(
+                    SILENCE, SILENCE, "-FULL x|", SILENCE, SILENCE, GRANTED)) {
+                var edge = client(node.address()).slowConnectionsPerNode(2).build();
+                edge.batch(List.of(ECHO, Call.raw(Call.Retry.SAFE, slow.toString())));
+                Expect.eventually("the batch", () -> node.commands.size() == 2);
+                Expect.equal(node.commands.get(0), List.of("ECHO"));
+                Expect.failure("FULL", () -> edge.call(slow));
+                edge.send(slow);
+                edge.send(slow);
+                Expect.eventually("a full lane", () -> node.commands.size() == 5);
+                Expect.equal(edge.call(rainGrab("r", "1")).fen(), 500L);
+                Expect.equal(node.sockets.size(), 3);
+                edge.close(Duration.ZERO);
+            }
+        }
+    }
+
+    public void aSilentStoreDoesNotCountAgainstItsNode() throws Exception {
+        try (var node = new ScriptedNode(SILENCE, "-NOORDER no|", "-NOORDER no|", "-NOORDER no|");
+                var edge = client(node.address()).replyTimeout(SECOND.dividedBy(2))
+                        .breaker(1, Duration.ofHours(1)).build()) {
+            Expect.failure("NOORDER", () -> edge.call(orderInfo("o")));
+        }
+    }
+
+    public void slowCallsThatBreakTogetherOpenNoBreaker() throws Exception {
+        String[] script = {SILENCE, SILENCE, SILENCE, GRANTED};
+        try (var node = new ScriptedNode(script);
+                var edge = client(node.address()).breaker(2, Duration.ofHours(1)).build()) {
+            var slow = Call.raw(Call.Retry.UNSAFE, "PAYMENT.CREATE");
+            var calls = List.of(edge.send(slow), edge.send(slow), edge.send(slow));
+            Expect.eventually("the calls", () -> node.commands.size() == 3);
+            for (Socket socket : node.sockets) {
+                socket.close();
+            }
+            calls.forEach(call -> Expect.failure("connection-lost", call::join));
+            Expect.equal(edge.call(rainGrab("r", "1")).fen(), 500L);
+        }
+    }
+
+    public void callbacksThatWaitStopNoReply() throws Exception {
+        try (var node = granting(); var edge = client(node.address()).breaker(99, SHORT).build()) {
+            node.isDown = true;
+            var mayEnd = new CompletableFuture<Void>();
+            var waiting = new AtomicInteger();
+            for (int i = 0; i < 20; i++) {
+                edge.send(ECHO).thenRun(() -> {
+                    edge.send(ECHO).join();
+                    waiting.incrementAndGet();
+                    mayEnd.join();
+                });
+            }
+            node.isDown = false;
+            Expect.eventually("all callbacks", () -> waiting.get() == 20);
+            Expect.equal(edge.send(rainGrab("r", "1")).join().fen(), 500L);
+            mayEnd.complete(null);
+        }
+    }
+
+    public void aNodeWithAnotherPasswordIsAvoidedAndReported() throws Exception {
+        List<String> reports = new CopyOnWriteArrayList<>();
+        Logger log = Logger.getLogger("downpour.client");
+        log.setFilter(line -> reports.add(line.getMessage()));
+        var password = new AtomicReference<>("old");
+        try (var first = granting(); var second = granting();
+                var edge = client(first.address(), second.address()).account("a", password::get)
+                        .breaker(1, SHORT).listener(recording(reports)).build()) {
+            first.password = "old";
+            second.password = "new";
+            Expect.eventually("the failure", () -> {
+                CompletableFuture.allOf(edge.send(ECHO), edge.send(ECHO)).join();
+                return edge.healthyNodes().equals(List.of(first.address()));
+            });
+            password.set("new");
+            Expect.eventually("the reports", () -> reports.containsAll(List.of(
+                    "node " + second.address() + " has failed: WRONGPASS: no",
+                    second.address() + " false", second.address() + " true")));
+        }
+        log.setFilter(null);
+    }
+
+    /** The test's hosts file gives the name a closed, a silent and a working address. */
+    public void everyAddressOfANameIsTried() throws Exception {
+        try (var node = granting()) {
+            int port = Integer.parseInt(node.address().split(":")[1]);
+            try (var silent = new ServerSocket(port, 5, InetAddress.getByName("127.0.0.2"));
+                    var edge = client("edge.test:" + port).connectTimeout(SECOND).build()) {
+                Expect.equal(edge.call(rainGrab("r", "1")).fen(), 500L);
+            }
+        }
+    }
+
+    public void aHeartbeatFindsAForgottenConnection() throws Exception {
+        try (var node = granting(); var edge = client(node.address()).heartbeatInterval(SHORT)
+                .replyTimeout(SECOND).build()) {
+            edge.call(rainGrab("r", "1"));
+            Expect.eventually("heartbeats", () -> node.pings.get() >= 2);
+            node.forgotten.addAll(node.sockets);
+            Expect.eventually("its end", () -> node.forgotten.stream().allMatch(Socket::isClosed));
+            Expect.equal(edge.call(rainGrab("r", "1")).fen(), 500L);
+        }
+    }
+
+    public void anInterruptedThreadReleasesItsLockAndTakesNoNewOne() throws Exception {
+        try (var node = new ScriptedNode("-TRYAGAIN moving|", "*1|+released|");
+                var edge = client(node.address()).build()) {
+            Thread.currentThread().interrupt();
+            var error = Expect.failure("interrupted", () -> edge.call(lockAcquire("l", "o", 1)));
+            edge.call(lockRelease("l", "o", 1));
+            Expect.that(Thread.interrupted() && !error.mayHaveApplied(), error);
+            Expect.equal(
+                    node.commands, Collections.nCopies(2, List.of("LOCK.RELEASE", "l", "o", "1")));
+        }
+    }
+
+    public void closeWaitsForCallsAndTheirCallbacks() throws Exception {
+        List<String> reports = new CopyOnWriteArrayList<>();
+        try (var node = new ScriptedNode(SILENCE, "-THROTTLED 200|", GRANTED)) {
+            var edge = client(node.address()).listener(recording(reports)).build();
+            var waiter = edge.send(lockAcquire("l", "o", 1).waitMs(30_000));
+            Expect.eventually("the waiter", () -> node.commands.size() == 1);
+            edge.send(rainGrab("r", "1")).thenAccept(grab -> reports.add("won " + grab.fen()));
+            edge.close();
+            Expect.that(reports.containsAll(List.of("won 500", "RAIN.GRAB 1 null")), reports);
+            Expect.failure("closed", waiter::join);
+            Expect.equal(edge.pendingCalls(), 0);
+        }
+    }
+
+    private static Listener recording(List<String> reports) {
+        return new Listener() {
+            @Override
+            public void callEnded(
+                    String name, Duration time, int retries, DownpourException error) {
+                reports.add(name + " " + retries + " " + error);
+            }
+
+            @Override
+            public void nodeChanged(String address, boolean isHealthy) {
+                reports.add(address + " " + isHealthy);
+                throw new IllegalStateException("a failing listener harms nothing");
+            }
+        };
+    }
+
+    public void aNodeAcceptsTheTokens() throws Exception {
+        String text = "k".repeat(32);
+        String binary = "base64:" + "+/+/".repeat(11);
+        String user = "张\"三\\\n😀";
+        try (var node = TestNode.start(Map.of("DOWNPOUR_TOKEN_KEY", "a:" + text + ",b:" + binary));
+                var edge = client(node.address()).build()) {
+            edge.call(rainCreate("r", 1000, 1).require("vip"));
+            for (String key : List.of(text, text + "\n", "a:" + text, binary, "b:" + binary, "x")) {
+                String token = new Tokens(key)
+                        .sign(user, Duration.ofHours(1), Map.of("tags", List.of("vip")));
+                var grab = (HttpURLConnection)
+                        URI.create(node.url() + "/v1/rains/r/grab").toURL().openConnection();
+                grab.setRequestMethod("POST");
+                grab.setRequestProperty("Authorization", "Bearer " + token);
+                Expect.equal(grab.getResponseCode(), key.equals("x") ? 401 : 200);
+            }
+            Expect.equal(edge.call(rainClaims("r", user)).size(), 1);
+            Expect.thrown(IllegalArgumentException.class, () -> new Tokens(node.tokenKey()));
+            Expect.thrown(IllegalArgumentException.class,
+                    () -> new Tokens(text).sign("1", SECOND, Map.of("sub", "2")));
+        }
+        Expect.equal(ProcessHandle.current().children().count(), 0L);
+        var error = Expect.thrown(
+                UncheckedIOException.class, () -> TestNode.start(Map.of("DOWNPOUR_SHARDS", "x")));
+        Expect.that(error.getMessage().toLowerCase().contains("shards"), error);
+    }
+
+    private record Request(UnaryOperator<String> headers, byte[] body) {
+        Request with(String header, String value) {
+            return new Request(name -> name.equals(header) ? value : headers.apply(name), body);
+        }
+
+        /** The subjects of its events, or why it is rejected. */
+        String readBy(Webhooks webhooks) {
+            try {
+                return webhooks.verify(headers, body).stream().map(Event::subject).toList() + "";
+            } catch (SignatureException error) {
+                return error.getMessage();
+            }
+        }
+    }
+
+    public void aNodesWebhooksAreVerified() throws Exception {
+        String secret = "whsec_" + "+/ab".repeat(11);
+        String other = "whsec_" + "abcd".repeat(11);
+        List<Request> requests = new CopyOnWriteArrayList<>();
+        var server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        server.createContext("/", exchange -> {
+            byte[] body = exchange.getRequestBody().readAllBytes();
+            requests.add(new Request(exchange.getRequestHeaders()::getFirst, body));
+            exchange.sendResponseHeaders(204, -1);
+            exchange.close();
+        });
+        server.start();
+        String hook = " http://127.0.0.1:" + server.getAddress().getPort() + "/ " + secret;
+        try (var node = TestNode.start(
+                        Map.of("DOWNPOUR_WEBHOOKS", "one" + hook + "\nmany" + hook + " batch=9"));
+                var edge = client(node.address()).build()) {
+            edge.batch(List.of(timerSet("t").at("+1s"), timerSet("u").at("+1s")))
+                    .forEach(CompletableFuture::join);
+            Expect.eventually("an event and a batch", () ->
+                    requests.stream().map(one -> one.body()[0]).distinct().count() == 2);
+        } finally {
+            server.stop(0);
+        }
+        var webhooks = new Webhooks(other, secret);
+        for (Request request : requests) {
+            Map.of(request, "\\[[tu](, [tu])?]",
+                    request.with("webhook-id", "another"), ".*fits no secret.*",
+                    request.with("webhook-signature", null), ".*lacks the header.*",
+                    request.with("webhook-timestamp", "1700000000"), ".*five minutes.*",
+                    new Request(request.headers(), "{}".getBytes()), ".*fits no secret.*")
+                    .forEach((one, result) -> Expect.that(
+                            one.readBy(webhooks).matches(result), one.readBy(webhooks)));
+            Expect.that(request.readBy(new Webhooks(other)).contains("no secret"), "accepted");
+        }
+    }
+}
