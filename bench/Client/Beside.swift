@@ -7,6 +7,8 @@ struct Beside {
     let isPayments: Bool
 
     func run() async throws {
+        // The first round warms the rain and the node up.
+        _ = try await round(false)
         var rates: [Double] = []
         for isShared in [true, false, false, true] { rates.append(try await round(isShared)) }
         print(Int(rates[0] + rates[3]) / 2, Int(rates[1] + rates[2]) / 2)

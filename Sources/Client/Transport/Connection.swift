@@ -92,7 +92,9 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         dispatcher.attemptEnded(job)
     }
 
-    func channelReadComplete(context: ChannelHandlerContext) { dispatcher.dispatch() }
+    func channelReadComplete(context: ChannelHandlerContext) {
+        if let lane { dispatcher.dispatch(lane) }
+    }
 
     func channelInactive(context: ChannelHandlerContext) { fail("the connection was closed") }
 

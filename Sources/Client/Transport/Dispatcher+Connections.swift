@@ -2,21 +2,19 @@ import NIOCore
 
 /// Chooses connections for jobs, opens them, and keeps the nodes' circuit breakers.
 extension Dispatcher {
-    /// Sends the queued jobs that can be sent, and opens the connections that are missing.
-    func dispatch() {
-        guard !isClosed, queues.contains(where: { !$0.isEmpty }) else { return }
+    /// Sends a lane's queued jobs that can be sent, and opens the connections that are missing.
+    func dispatch(_ lane: Lane) {
+        guard !isClosed, !queues[lane.rawValue].isEmpty else { return }
         let now = NIODeadline.now()
         firstNode = (firstNode + 1) % nodes.count
-        for lane in Lane.allCases where !queues[lane.rawValue].isEmpty {
-            if lane == .shared {
-                openSharedConnections(now: now)
-                send(lane, to: nodes, mayShare: true, now: now)
-            } else {
-                dispatchApart(lane, now: now)
-            }
+        if lane == .shared {
+            openSharedConnections(now: now)
+            send(lane, to: nodes, mayShare: true, now: now)
+        } else {
+            dispatchApart(lane, now: now)
         }
         for node in nodes {
-            for connection in node.connections { connection.flush() }
+            for connection in node.connections(of: lane) { connection.flush() }
         }
     }
 
@@ -31,8 +29,8 @@ extension Dispatcher {
         let most =
             lane == .waiting
             ? configuration.waitingConnectionsPerNode : configuration.slowConnectionsPerNode
-        var connecting = prompt.lazy.flatMap(\.connections).count {
-            $0.lane == lane && $0.state == .connecting
+        var connecting = prompt.flatMap { $0.connections(of: lane) }.count {
+            $0.state == .connecting
         }
         for node in staysNear ? near : near + prompt.filter({ !$0.isNear }) {
             while connecting < queues[lane.rawValue].count, node.count(of: lane) < most {
@@ -43,7 +41,7 @@ extension Dispatcher {
         if connecting == 0, lane != .waiting {
             let full = (staysNear ? near : nodes).filter { node in
                 node.reconnectAt > now
-                    || node.connections.count { $0.lane == lane && $0.state == .ready } >= most
+                    || node.connections(of: lane).count { $0.state == .ready } >= most
             }
             send(lane, to: full, mayShare: true, now: now)
         }
@@ -75,8 +73,7 @@ extension Dispatcher {
             var rank = node === job.lastNode ? 4 : 0
             if !node.isNear { rank += 2 }
             if node.address != home { rank += 1 }
-            for connection in node.connections
-            where connection.lane == job.lane && connection.state == .ready {
+            for connection in node.connections(of: job.lane) where connection.state == .ready {
                 let cost = (rank << 32) + connection.load
                 if cost < bestCost, mayShare || connection.isIdle {
                     (best, bestCost) = (connection, cost)

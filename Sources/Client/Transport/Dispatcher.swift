@@ -136,7 +136,7 @@ final class Dispatcher: @unchecked Sendable {
                 enqueue(job)
             }
         }
-        dispatch()
+        for lane in Lane.allCases where jobs.contains(where: { $0.lane == lane }) { dispatch(lane) }
         startTicking()
     }
 
@@ -162,7 +162,7 @@ final class Dispatcher: @unchecked Sendable {
                     loop.scheduleTask(deadline: retryAt) {
                         guard !job.isFinished else { return }
                         self.enqueue(job)
-                        self.dispatch()
+                        self.dispatch(job.lane)
                     })
                 return
             }
@@ -251,8 +251,10 @@ final class Dispatcher: @unchecked Sendable {
         where connection.isStalled(now: now, timeout: timeout) {
             closeStalled(connection)
         }
-        for lane in queues.indices { queues[lane].removeAll { $0.isFinished } }
-        dispatch()
+        for lane in Lane.allCases {
+            queues[lane.rawValue].removeAll { $0.isFinished }
+            dispatch(lane)
+        }
         isTicking = false
         startTicking()
     }

@@ -7,7 +7,11 @@ final class Node {
     let port: Int
     var breaker: CircuitBreaker
     /// Open connections, and those that are still connecting.
-    var connections: [Connection] = []
+    var connections: [Connection] = [] {
+        didSet { byLane = Lane.allCases.map { lane in connections.filter { $0.lane == lane } } }
+    }
+    /// Kept apart, so that a grab costs no more while slow calls have many connections.
+    private var byLane = Lane.allCases.map { _ in [Connection]() }
     /// After a failure, no connection is opened before this time.
     var reconnectAt = NIODeadline.distantPast
     /// True if the cluster lists it as serving in the client's region.
@@ -48,5 +52,7 @@ final class Node {
             }
     }
 
-    func count(of lane: Lane) -> Int { connections.count { $0.lane == lane } }
+    func connections(of lane: Lane) -> [Connection] { byLane[lane.rawValue] }
+
+    func count(of lane: Lane) -> Int { connections(of: lane).count }
 }

@@ -3,8 +3,10 @@ package downpour.client;
 import downpour.client.DownpourException.Failure;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.util.EnumMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 
@@ -21,6 +23,8 @@ final class Node {
     volatile boolean isListed = true;
 
     private final Dispatcher dispatcher;
+    /** Kept apart, so that a grab costs no more while slow calls have many connections. */
+    private final Map<Lane, List<Connection>> byLane = new EnumMap<>(Lane.class);
     private volatile int failures;
     private volatile Failure lastFailure;
     private long probedAt = System.nanoTime();
@@ -39,6 +43,9 @@ final class Node {
         }
         this.dispatcher = dispatcher;
         this.address = address;
+        for (Lane lane : Lane.values()) {
+            byLane.put(lane, new CopyOnWriteArrayList<>());
+        }
         host = address.substring(0, colon).replaceAll("^\\[|]$", "");
     }
 
@@ -121,8 +128,9 @@ final class Node {
         long interval = dispatcher.settings.heartbeatInterval().toNanos();
         closeIdle(interval);
         connections.removeIf(Connection::isClosed);
-        for (Connection one : connections) {
-            if (one.lane == Lane.SHARED && one.isIdleFor(interval)) {
+        byLane.values().forEach(lane -> lane.removeIf(Connection::isClosed));
+        for (Connection one : byLane.get(Lane.SHARED)) {
+            if (one.isIdleFor(interval)) {
                 one.add(List.of(dispatcher.ownJob(Call.Retry.UNSAFE, "PING")));
             }
         }
@@ -146,8 +154,8 @@ final class Node {
     /** The calls of a lane that have no reply. */
     int load(Lane lane) {
         int load = 0;
-        for (Connection connection : connections) {
-            load += connection.lane == lane ? connection.load() : 0;
+        for (Connection connection : byLane.get(lane)) {
+            load += connection.load();
         }
         return load;
     }
@@ -156,8 +164,8 @@ final class Node {
     synchronized boolean add(List<? extends Job<?>> jobs, Lane lane) {
         Connection best = null;
         int count = 0;
-        for (Connection one : connections) {
-            if (one.lane == lane && !one.isClosed()) {
+        for (Connection one : byLane.get(lane)) {
+            if (!one.isClosed()) {
                 count++;
                 best = best == null || one.load() < best.load() ? one : best;
             }
@@ -177,6 +185,7 @@ final class Node {
         }
         Connection connection = new Connection(dispatcher, this, lane);
         connections.add(connection);
+        byLane.get(lane).add(connection);
         connection.add(jobs);
         connection.start();
         return true;
