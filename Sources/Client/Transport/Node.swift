@@ -7,13 +7,22 @@ final class Node {
     let port: Int
     var breaker: CircuitBreaker
     /// Open connections, and those that are still connecting.
-    var connections: [Connection] = []
+    var connections: [Connection] = [] {
+        didSet { byLane = Lane.allCases.map { lane in connections.filter { $0.lane == lane } } }
+    }
+    /// Kept apart, so that a grab costs no more while slow calls have many connections.
+    private var byLane = Lane.allCases.map { _ in [Connection]() }
     /// After a failure, no connection is opened before this time.
     var reconnectAt = NIODeadline.distantPast
     /// True if the cluster lists it as serving in the client's region.
     var isNear = false
     /// True if it was discovered, and is no longer listed as serving.
     var isUnlisted = false
+    /// True if its latest handshake ended in a rejection of the account.
+    var rejectsAccount = false
+    var failedAt = NIODeadline.distantPast
+    /// The address of its name at which a connection failed last.
+    var failedAddress: SocketAddress?
 
     init(_ address: String, breakerThreshold: Int) throws(DownpourError) {
         let colon = address.lastIndex(of: ":") ?? address.endIndex
@@ -35,7 +44,15 @@ final class Node {
 
     var isAvailable: Bool { breaker.state == .closed && !isUnlisted }
 
-    func count(of purpose: Connection.Purpose) -> Int {
-        connections.count { $0.purpose == purpose }
+    /// False if it has just failed, or is slow to accept a connection.
+    func isPrompt(now: NIODeadline) -> Bool {
+        reconnectAt <= now
+            && !connections.contains {
+                $0.state == .connecting && now - $0.progressAt > .milliseconds(250)
+            }
     }
+
+    func connections(of lane: Lane) -> [Connection] { byLane[lane.rawValue] }
+
+    func count(of lane: Lane) -> Int { connections(of: lane).count }
 }
