@@ -71,7 +71,7 @@ select_domain() {
             ;;
         admin)
             domain_units=(EdgeAdminTests)
-            domain_files=('console*' 'observability*' operators command_line)
+            domain_files=('console*' 'observability*' operators command_line admin_replies)
             ;;
         client)
             domain_units=(DownpourClientTests)

@@ -70,8 +70,8 @@ class Contract:
 
     def __init__(self, node, path, listener):
         self.node, self.listener, self.sent = node, listener, set()
-        document = yaml.safe_load(node.request("GET", path, listener="admin").body)
-        openapi_spec_validator.validate(document)
+        text = node.request("GET", path, listener="admin").body
+        self.document = document = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
         self.components = closed(document["components"])
         self.operations = {
             operation["operationId"]: (method.upper(), path, operation)
@@ -81,6 +81,12 @@ class Contract:
         (media,) = content["content"].values()
         schema = {**closed(media["schema"]), "components": self.components}
         jsonschema.Draft202012Validator(schema).validate(value)
+
+    def check_required(self, method, path, headers, given, body):
+        for key in body["content"]["application/json"]["schema"]["required"]:
+            others = {name: value for name, value in given.items() if name != key}
+            reply = self.node.request(method, path, headers, others, listener=self.listener)
+            assert reply.status == 400, f"{path} does not need {key}"
 
     def send(self, name, given, headers=None):
         """Returns None for an error."""
@@ -93,6 +99,8 @@ class Contract:
             path, given = f"{path}?{urllib.parse.urlencode(given)}", None
         elif "requestBody" in operation:
             self.check(given, operation["requestBody"])
+            if name not in self.sent:
+                self.check_required(method, path, headers, given, operation["requestBody"])
         reply = self.node.request(method, path, headers, given or None, listener=self.listener)
         if reply.status != 200:
             self.check(reply.json(), self.components["responses"]["problem"])
@@ -132,6 +140,8 @@ class OverHTTP:
     def __init__(self, node, declared):
         self.admin = Contract(node, "/openapi.yaml", "admin")
         self.client = Contract(node, "/openapi-client.yaml", "http")
+        for contract in self.admin, self.client:
+            openapi_spec_validator.validate(contract.document)
         self.declared = declared
 
     @property

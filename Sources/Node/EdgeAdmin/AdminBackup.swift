@@ -8,8 +8,15 @@ import NodeRuntime
 
 /// `/v1/backup`: the steps of `downpour backup` on one node. See `BackupSession` for their order.
 enum AdminBackup {
-    static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
-        router.post("v1/backup") { request, _ in
+    static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
+        routes.post(
+            "/v1/backup", "Begins a backup, and pins the node's files.",
+            query: [.optional("store", .choice(["with", "without"]))],
+            body: [
+                .required("id", .text(upTo: 32), "Hexadecimal digits."),
+                .optional("lease", .count(1...600), "Seconds."),
+            ]
+        ) { request, _ in
             let body = try await AdminBody(request, keys: ["id", "lease"])
             guard let id = try body.text("id"), (1...32).contains(id.utf8.count),
                 id.allSatisfy({ $0.isASCII && $0.isHexDigit })
@@ -20,55 +27,63 @@ enum AdminBackup {
                 throw AdminProblem.badRequest("store must be with or without")
             }
             return try await translating {
-                try json(
-                    try await BackupSession.begin(
-                        runner, id: id, lease: lease, withoutStore: store == "without"))
+                try await BackupSession.begin(
+                    runner, id: id, lease: lease, withoutStore: store == "without")
             }
         }
-        router.delete("v1/backup/:id") { _, context in
-            runner.backups.end(try context.parameters.require("id"))
-            return done
-        }
-        step(router, runner, .get, "") { _, _, _ in done }
-        step(router, runner, .post, "/pause") { session, _, _ in
-            try await session.pause()
-            return done
-        }
-        step(router, runner, .post, "/freeze") { session, _, _ in
-            try json(try await session.freezeStore())
-        }
-        step(router, runner, .post, "/resume") { session, _, _ in
-            try session.resume()
-            return done
-        }
-        step(router, runner, .get, "/files") { session, _, _ in
-            try json(try await session.listing())
-        }
-        step(router, runner, .get, "/files/:index") { session, request, context in
-            let index = try context.parameters.require("index", as: Int.self)
-            return bytes(try await session.readFile(index, from: try start(request)))
-        }
-        step(router, runner, .get, "/rows") { session, request, _ in
-            bytes(try await session.readRows(from: try start(request)))
-        }
+        addSteps(to: routes, runner)
     }
 
-    private static func step(
-        _ router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner,
-        _ method: HTTPRequest.Method, _ path: String,
-        _ body:
-            @escaping @Sendable (BackupSession, Hummingbird.Request, BasicRequestContext)
-            async throws -> Response
-    ) {
-        router.on(RouterPath("v1/backup/:id" + path), method: method) { request, context in
+    private static func addSteps(to routes: AdminRoutes, _ runner: NodeRunner) {
+        @Sendable func step<Reply>(
+            _ context: BasicRequestContext, _ body: (BackupSession) async throws -> Reply
+        ) async throws -> Reply {
             let id = try context.parameters.require("id")
-            return try await translating {
-                try await body(try runner.backups.session(id), request, context)
+            return try await translating { try await body(try runner.backups.session(id)) }
+        }
+        let (path, from) = ("/v1/backup/{id}", Schema.Field.optional("from", .integer(atLeast: 0)))
+        routes.add(
+            .init(
+                method: "DELETE", path: path, summary: "Ends the backup.", reply: .json(Done.schema)
+            )
+        ) { _, context in
+            runner.backups.end(try context.parameters.require("id"))
+            return try Done().response()
+        }
+        routes.get(path, "Renews the backup's lease, as each of its requests does.") { _, context in
+            try await step(context) { _ in Done() }
+        }
+        routes.post(path + "/pause", "Stops the node for at most 500 ms.") { _, context in
+            try await step(context) { try await $0.pause() }
+            return Done()
+        }
+        routes.post(path + "/freeze", "Fixes the store's state, during the pause.") { _, context in
+            try await step(context) { try await $0.freezeStore() }
+        }
+        routes.post(path + "/resume", "Ends the pause. Fails if it has expired.") { _, context in
+            try await step(context) { try $0.resume() }
+            return Done()
+        }
+        routes.get(path + "/files", "Lists the data directory as of the pause.") { _, context in
+            try await step(context) { try await $0.listing() }
+        }
+        let file = APIOperation(
+            method: "GET", path: path + "/files/{index}",
+            summary: "Up to 4 MiB of a listed file; nothing at its end.", reply: .bytes,
+            pathParameters: [.required("index", .count(0...Int32.max))], query: [from])
+        routes.add(file) { request, context in
+            try await step(context) { session in
+                let index = try context.parameters.require("index", as: Int.self)
+                return bytes(try await session.readFile(index, from: try start(request)))
             }
+        }
+        routes.get(path + "/rows", "The next rows of the store.", query: [from], reply: .bytes) {
+            request, context in
+            try await step(context) { bytes(try await $0.readRows(from: try start(request))) }
         }
     }
 
-    private static func translating(_ body: () async throws -> Response) async throws -> Response {
+    private static func translating<Reply>(_ body: () async throws -> Reply) async throws -> Reply {
         do {
             return try await body()
         } catch let error as BackupError {
@@ -95,17 +110,10 @@ enum AdminBackup {
         return start
     }
 
-    private static var done: Response { AdminJSON.response(.map([.init("ok", .boolean(true))])) }
-
-    private static func json(_ value: some Encodable) throws -> Response {
-        bytes(Array(try JSONEncoder().encode(value)), type: "application/json")
-    }
-
-    private static func bytes(
-        _ content: [UInt8], type: String = "application/octet-stream"
-    ) -> Response {
+    private static func bytes(_ content: [UInt8]) -> Response {
         Response(
-            status: .ok, headers: [.contentType: type, .cacheControl: "no-store"],
+            status: .ok,
+            headers: [.contentType: "application/octet-stream", .cacheControl: "no-store"],
             body: .init(byteBuffer: ByteBuffer(bytes: content)))
     }
 }

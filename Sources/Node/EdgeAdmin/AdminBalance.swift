@@ -4,8 +4,15 @@ import Rooms
 
 /// `/v1/cluster/balance`: one round of moving viewers. Nodes keep no state between rounds.
 enum AdminBalance {
-    static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
-        router.post("v1/cluster/balance") { request, _ in
+    private static let fields: [Schema.Field] = [
+        .optional("goal", .choice(["own", "even"])),
+        .optional("count", .count(0...5_000_000), "The most viewers to move."),
+        .optional("olderThanMs", .integer), .optional("force", .boolean, "Also during a rain."),
+    ]
+
+    static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
+        routes.post("/v1/cluster/balance", "Makes viewers reconnect over 5 s.", body: fields) {
+            request, _ in
             let peers = try AdminPeers(runner)
             let order = try await read(request)
             func run(_ quotas: [String: Int]) async throws -> [String: ViewerBalance.Census] {
@@ -21,16 +28,17 @@ enum AdminBalance {
             let before = try await run([:])
             let quotas = ViewerBalance.quotas(before, for: order.goal, limit: order.count)
             let after = quotas.values.contains { $0 > 0 } ? try await run(quotas) : before
-            return try AdminPeers.response(["nodes": after])
+            return BalanceReply(nodes: after)
         }
-        router.post("v1/node/balance") { request, _ in
+        routes.post("/v1/node/balance", "One node's part of /v1/cluster/balance.", body: fields) {
+            request, _ in
             AdminDeadline.allow(waitMs: ViewerBalance.roundMs)
-            return try AdminPeers.response(try await runner.balanceViewers(read(request)))
+            return try await runner.balanceViewers(read(request))
         }
     }
 
     private static func read(_ request: Hummingbird.Request) async throws -> ViewerBalance.Order {
-        let body = try await AdminBody(request, keys: ["goal", "count", "olderThanMs", "force"])
+        let body = try await AdminBody(request, fields)
         guard let goal = ViewerBalance.Goal(rawValue: try body.text("goal") ?? "own") else {
             throw AdminProblem.badRequest("goal must be own or even")
         }
@@ -39,40 +47,4 @@ enum AdminBalance {
             olderThanMs: try body.integer("olderThanMs", in: 0...(1 << 40)) ?? 0,
             force: try body.flag("force"))
     }
-
-    /// The routes' part of the OpenAPI document, indented as entries of `paths`.
-    static let contract = """
-          /v1/cluster/balance:
-            post:
-              summary: Makes viewers reconnect over 5 s, and counts them on each node.
-              requestBody:
-                content:
-                  application/json:
-                    schema:
-                      type: object
-                      properties:
-                        goal: {type: string, enum: [own, even]}
-                        count: {type: integer, description: The most viewers to move.}
-                        olderThanMs: {type: integer, format: int64}
-                        force: {type: boolean, description: Also during a rain.}
-              responses:
-                "200": {$ref: "#/components/responses/done"}
-                default: {$ref: "#/components/responses/problem"}
-          /v1/node/balance:
-            post:
-              summary: One node's part of /v1/cluster/balance. Nodes call it on each other.
-              requestBody:
-                content:
-                  application/json:
-                    schema:
-                      type: object
-                      properties:
-                        goal: {type: string, enum: [own, even]}
-                        count: {type: integer, description: The most viewers to move.}
-                        olderThanMs: {type: integer, format: int64}
-                        force: {type: boolean, description: Also during a rain.}
-              responses:
-                "200": {$ref: "#/components/responses/done"}
-                default: {$ref: "#/components/responses/problem"}
-        """
 }

@@ -46,6 +46,10 @@ struct AdminBody {
         values = fields.filter { $0.value != .null }
     }
 
+    init(_ request: Hummingbird.Request, _ fields: [Schema.Field]) async throws {
+        try await self.init(request, keys: Set(fields.map(\.name)))
+    }
+
     /// For the parameters of a query, which are all strings.
     init(texts: [String: String]) { values = texts.mapValues { .text($0) } }
 

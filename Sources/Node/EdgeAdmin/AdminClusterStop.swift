@@ -15,15 +15,16 @@ enum AdminClusterStop {
         let step: Step
     }
 
-    private struct Outcome: Codable {
-        var nodes: [String]
-        var holdMs = AdminClusterStop.holdMs
-    }
+    private static let fields: [Schema.Field] = [
+        .required("cluster", .text, "The name of the cluster."),
+        .optional("step", .choice(["stop", "prepare", "cancel"])),
+    ]
 
     private static let holdMs: Int64 = 120_000
 
-    static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
-        router.post("v1/cluster/stop") { request, _ in
+    static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
+        routes.post("/v1/cluster/stop", "Stops all nodes without moving a shard.", body: fields) {
+            request, _ in
             let peers = try AdminPeers(runner)
             let order = try await read(request, runner)
             func run(_ step: Step, orElse consequence: String) async throws -> [String] {
@@ -35,8 +36,7 @@ enum AdminClusterStop {
                 }.keys.sorted()
             }
             if order.step == .cancel {
-                return try AdminPeers.response(
-                    Outcome(nodes: try await run(.cancel, orElse: "try again"), holdMs: 0))
+                return StopReply(nodes: try await run(.cancel, orElse: "try again"), holdMs: 0)
             }
             let nodes: [String]
             do {
@@ -49,15 +49,16 @@ enum AdminClusterStop {
                 defer { terminate() }
                 _ = try await run(.stop, orElse: "the others stop, so send these SIGTERM now")
             }
-            return try AdminPeers.response(Outcome(nodes: nodes))
+            return StopReply(nodes: nodes, holdMs: holdMs)
         }
-        router.post("v1/node/stop") { request, _ in
-            try AdminPeers.response(try await take(read(request, runner).step, runner))
+        routes.post("/v1/node/stop", "One node's part of /v1/cluster/stop.", body: fields) {
+            request, _ in
+            try await take(read(request, runner).step, runner)
         }
     }
 
     private static func read(_ request: Request, _ runner: NodeRunner) async throws -> Order {
-        let body = try await AdminBody(request, keys: ["cluster", "step"])
+        let body = try await AdminBody(request, fields)
         guard let name = try body.text("cluster"), name == runner.cluster?.plan.name else {
             throw AdminProblem.badRequest("cluster must be the name of this node's cluster")
         }
@@ -68,11 +69,11 @@ enum AdminClusterStop {
         return Order(cluster: name, step: step)
     }
 
-    private static func take(_ step: Step, _ runner: NodeRunner) async throws -> Outcome {
+    private static func take(_ step: Step, _ runner: NodeRunner) async throws -> StopReply {
         let ms = step == .cancel ? 0 : holdMs
         try await runner.expectClusterStop(withinMs: ms)
         if step == .stop { terminate() }
-        return Outcome(nodes: [runner.options.name], holdMs: ms)
+        return StopReply(nodes: [runner.options.name], holdMs: ms)
     }
 
     /// Begins the usual clean stop. The delay lets the reply leave a node that has no drain time.
@@ -82,38 +83,4 @@ enum AdminClusterStop {
             kill(getpid(), SIGTERM)
         }
     }
-
-    /// The routes' part of the OpenAPI document, indented as entries of `paths`.
-    static let contract = """
-          /v1/cluster/stop:
-            post:
-              summary: Stops all running nodes without moving a shard.
-              requestBody:
-                content:
-                  application/json:
-                    schema:
-                      type: object
-                      required: [cluster]
-                      properties:
-                        cluster: {type: string, description: The name of the cluster.}
-                        step: {type: string, enum: [stop, prepare, cancel]}
-              responses:
-                "200": {$ref: "#/components/responses/done"}
-                default: {$ref: "#/components/responses/problem"}
-          /v1/node/stop:
-            post:
-              summary: One node's part of /v1/cluster/stop. Nodes call it on each other.
-              requestBody:
-                content:
-                  application/json:
-                    schema:
-                      type: object
-                      required: [cluster]
-                      properties:
-                        cluster: {type: string, description: The name of the cluster.}
-                        step: {type: string, enum: [stop, prepare, cancel]}
-              responses:
-                "200": {$ref: "#/components/responses/done"}
-                default: {$ref: "#/components/responses/problem"}
-        """
 }

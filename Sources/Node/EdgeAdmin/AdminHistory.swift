@@ -12,25 +12,34 @@ import StoreQueries
 /// `seen=SHARD-SEQUENCE`, as events and claims are named, may be given several times: the answer is
 /// not older than what the caller has seen.
 enum AdminHistory {
-    static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
-        router.get("v1/users/:user/claims") { request, context in
+    static let seen = Schema.Field.optional(
+        "seen", .list(.text), "Entries, as SHARD-SEQUENCE, that the reply must include.")
+    private static let count = Schema.Field.optional("count", .count(1...10_000))
+
+    static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
+        routes.get(
+            "/v1/users/{id}/claims", "A user's claims, from the store.",
+            query: [.optional("rain"), count, seen]
+        ) { request, context in
             let user = try AdminUser.inPath(context)
             let pool = request.uri.queryParameters["rain"].map(String.init)
             let limit = try limit(request)
-            let (rows, exported) = try await readNotingExports(request, runner) { history in
+            let (rows, exportedMs, gaps) = try await readNotingExports(request, runner) { history in
                 try history.claims(of: user.storedNumber, text: user.text, pool: pool, limit: limit)
             }
-            return AdminJSON.response(.map([.init("claims", .array(rows.map(value)))] + exported))
+            return ClaimHistory(claims: rows.map(reply), exportedBefore: exportedMs, gaps: gaps)
         }
-        router.get("v1/users/:user/orders") { request, context in
+        routes.get(
+            "/v1/users/{id}/orders", "A user's orders, from the store.", query: [count, seen]
+        ) { request, context in
             let user = try AdminUser.inPath(context)
             let limit = try limit(request)
-            let (rows, exported) = try await readNotingExports(request, runner) { history in
+            let (rows, exportedMs, gaps) = try await readNotingExports(request, runner) { history in
                 try history.orders(of: user.storedNumber, text: user.text, limit: limit)
             }
-            return AdminJSON.response(
-                .map([.init("orders", .array(rows.map { value($0, namesUser: false) }))] + exported)
-            )
+            return OrderHistory(
+                orders: rows.map { reply($0, namesUser: false) }, exportedBefore: exportedMs,
+                gaps: gaps)
         }
     }
 
@@ -39,7 +48,7 @@ enum AdminHistory {
         -> Response
     {
         let after = try AdminBody.count(inQuery: "cursor", of: request) ?? 0
-        let (rows, exported) = try await readNotingExports(request, runner) { history in
+        let (rows, exportedMs, gaps) = try await readNotingExports(request, runner) { history in
             try history.claims(ofPool: rain.description, after: after)
         }
         let values = rows.map { row in
@@ -48,25 +57,24 @@ enum AdminHistory {
                 .integer(row.amountFen), .integer(row.grantedMs),
             ])
         }
-        return AdminJSON.response(
-            .map(
-                [
-                    .init("cursor", rows.last.map { .integer($0.grantID) } ?? .null),
-                    .init("claims", .array(values)),
-                ] + exported))
+        // The command's declaration describes this reply.
+        var fields: [Value.Field] = [
+            .init("cursor", (rows.last?.grantID).value), .init("claims", .array(values)),
+            .init("exported_before", exportedMs.value),
+        ]
+        if let gaps { fields.append(.init("gaps", gaps.value)) }
+        return AdminJSON.response(.map(fields))
     }
 
     /// As `read`, with the fields that say which rows may be in export files, or lost in gaps.
     static func readNotingExports<T: Sendable>(
         _ request: Request, _ runner: NodeRunner,
         _ body: @escaping @Sendable (StoreHistory) throws -> T
-    ) async throws -> (T, [Value.Field]) {
+    ) async throws -> (T, exportedBeforeMs: UnixMs?, gaps: [String]?) {
         let (found, beforeMs, gaps) = try await read(request, runner) {
             (try body($0), try $0.exportedBeforeMs(), try $0.gaps())
         }
-        var notes = [Value.Field("exported_before", beforeMs.map(Value.integer) ?? .null)]
-        if !gaps.isEmpty { notes.append(.init("gaps", .array(gaps.map { .text($0.description) }))) }
-        return (found, notes)
+        return (found, beforeMs, gaps.isEmpty ? nil : gaps.map(\.description))
     }
 
     /// Asks the store, in a thread that may block.
@@ -101,31 +109,21 @@ enum AdminHistory {
         return count
     }
 
-    private static func value(_ row: StoreHistory.ClaimRow) -> Value {
-        .map([
-            .init("rain", .text(row.pool)), .init("packet", .integer(row.packet)),
-            .init("fen", .integer(row.amountFen)), .init("ms", .integer(row.grantedMs)),
-            .init(
-                "entry",
-                .text("\(EntryID.shard(of: row.grantID))-\(EntryID.sequence(of: row.grantID))")),
-        ])
+    private static func reply(_ row: StoreHistory.ClaimRow) -> ClaimHistory.Claim {
+        .init(
+            rain: row.pool, packet: row.packet, fen: row.amountFen, ms: row.grantedMs,
+            entry: "\(EntryID.shard(of: row.grantID))-\(EntryID.sequence(of: row.grantID))")
     }
 
-    static func value(_ stored: StoredOrder, namesUser: Bool) -> Value {
+    static func reply(_ stored: StoredOrder, namesUser: Bool) -> ListedOrder {
         let row = stored.record
-        func orNull(_ value: Int64) -> Value { value == 0 ? .null : .integer(value) }
-        let fields: [Value.Field] = [
-            .init("order", .text(OrderIDText.text(row.order))),
-            .init("sku", .text(stored.sku.description)),
-            .init("state", .text(row.state.word)),
-            .init("qty", .integer(Int64(row.quantity))), .init("price", .integer(row.priceFen)),
-            .init("reserved_at", .integer(row.reservedMs)),
-            .init("expires_at", .integer(row.expiresMs)), .init("paid_at", orNull(row.paidMs)),
-            .init("ended_at", orNull(row.endedMs)), .init("paid_fen", .integer(row.paidFen)),
-            .init("refunded_fen", .integer(row.refundedFen)),
-            .init("payment", row.payment.isEmpty ? .null : .text(row.payment.description)),
-        ]
-        return .map(
-            fields + (namesUser ? [.init("user", .text(row.userText ?? String(row.user)))] : []))
+        func time(_ ms: UnixMs) -> UnixMs? { ms == 0 ? nil : ms }
+        return ListedOrder(
+            order: OrderIDText.text(row.order), sku: stored.sku.description, state: row.state.word,
+            qty: Int(row.quantity), price: row.priceFen, reservedAt: row.reservedMs,
+            expiresAt: row.expiresMs, paidAt: time(row.paidMs), endedAt: time(row.endedMs),
+            paidFen: row.paidFen, refundedFen: row.refundedFen,
+            payment: row.payment.isEmpty ? nil : row.payment.description,
+            user: namesUser ? row.userText ?? String(row.user) : nil)
     }
 }

@@ -17,23 +17,28 @@ enum AdminJournal {
     /// What an audit needs beside the segments.
     private static let smallFiles = ["boot", "sole", "dropped", LossFile.name]
 
-    static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
+    static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
         let folder = URL(fileURLWithPath: runner.options.dataDirectory, isDirectory: true)
-        router.get("v1/journal") { _, _ in
+        routes.get("/v1/journal", "The files of the node's journal, for an audit elsewhere.") {
+            _, _ in
             // Before the files: they have all of that then.
             let committed = await runner.durableShards()
             let snapshots = runner.directory.snapshots
             let nowMs = runner.shared.time.now().wallMs
-            return AdminJSON.response(
-                try await onThread {
-                    try list(
-                        folder, committed, try snapshots.coveredSequences(keeping: 1).all,
-                        nowMs: nowMs)
-                })
+            return try await onThread {
+                try list(
+                    folder, committed, try snapshots.coveredSequences(keeping: 1).all,
+                    nowMs: nowMs)
+            }
         }
-        router.get("v1/store") { _, _ in AdminJSON.response(try store(runner)) }
-        router.get("v1/journal/:file") { request, context in
-            let name = try context.parameters.require("file")
+        routes.get("/v1/store", "The path of the node's SQLite store; null for another store.") {
+            _, _ in try store(runner)
+        }
+        routes.get(
+            "/v1/journal/{id}", "Up to 4 MiB of one of these files, without zeros at the end.",
+            query: [.optional("from", .integer(atLeast: 0))], reply: .bytes
+        ) { request, context in
+            let name = try context.parameters.require("id")
             guard let place = place(of: name, in: folder) else {
                 throw AdminProblem(
                     status: .notFound, code: "not-found", detail: "no file of a journal: \(name)")
@@ -48,11 +53,11 @@ enum AdminJournal {
 
     /// `/v1/store`: where a SQLite store is, for an audit on the same machine. The URL of another
     /// store is a secret, and is not shown.
-    private static func store(_ runner: NodeRunner) throws -> Value {
+    private static func store(_ runner: NodeRunner) throws -> StorePath {
         guard case .sqlite(let path)? = try NodeRunner.storeURL(runner.options) else {
-            return .map([.init("sqlite", .null)])
+            return StorePath()
         }
-        return .map([.init("sqlite", .text(URL(fileURLWithPath: path).path))])
+        return StorePath(sqlite: URL(fileURLWithPath: path).path)
     }
 
     /// Disks may be slow: neither a loop nor a task waits for one.
@@ -68,31 +73,25 @@ enum AdminJournal {
     /// committed; up to where snapshots hold each; and the node's time.
     private static func list(
         _ folder: URL, _ committed: Places, _ snapshots: Places, nowMs: UnixMs
-    ) throws -> Value {
+    ) throws -> JournalListing {
         let segments = try FileManager.default.contentsOfDirectory(
             atPath: folder.appendingPathComponent("journal").path)
         let saved = try FileManager.default.contentsOfDirectory(
             atPath: folder.appendingPathComponent("snapshots").path)
-        func file(_ name: String) -> Value? {
+        func file(_ name: String) -> JournalListing.File? {
             guard let place = place(of: name, in: folder),
                 let size = try? FileManager.default.attributesOfItem(atPath: place.path)[.size]
                     as? NSNumber
             else { return nil }
-            return .map([
-                .init("name", .text(name)), .init("bytes", .integer(size.int64Value)),
-            ])
+            return .init(name: name, bytes: size.uint64Value)
         }
-        return .map([
-            .init("files", .array((smallFiles + segments.sorted()).compactMap(file))),
-            .init("snapshot_files", .array(saved.sorted().compactMap(file))),
-            .init("committed", value(committed)),
-            .init("snapshots", value(snapshots)), .init("now", .integer(nowMs)),
-        ])
-    }
-
-    private static func value(_ places: Places) -> Value {
-        .array(
-            places.map { .array([.integer(Int64($0.shard)), .integer(Int64($0.sequence))]) })
+        func pairs(_ places: Places) -> [[UInt64]] {
+            places.map { [UInt64($0.shard), $0.sequence] }
+        }
+        return JournalListing(
+            files: (smallFiles + segments.sorted()).compactMap(file),
+            snapshotFiles: saved.sorted().compactMap(file), committed: pairs(committed),
+            snapshots: pairs(snapshots), now: nowMs)
     }
 
     /// nil: it is none of the journal's files.

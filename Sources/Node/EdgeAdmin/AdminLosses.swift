@@ -9,8 +9,9 @@ import NodeRuntime
 /// `/v1/losses`: this node's shards that wait because their log is short, and those that may have
 /// lost entries.
 enum AdminLosses {
-    static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
-        router.get("v1/losses") { _, _ in
+    static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
+        routes.get("/v1/losses", "This node's shards that wait, or may have lost entries.") {
+            _, _ in
             var file = runner.losses.file
             var unrestorable: [ShardID] = []
             if !file.waiting.isEmpty, let store = try NodeRunner.storeURL(runner.options) {
@@ -32,17 +33,15 @@ enum AdminLosses {
                 }
             }
             let suspended = try await BooksRepair(runner).suspendedShards()
-            return AdminJSON.response(
-                .map([
-                    .init("node", .text(runner.options.name)),
-                    .init("waiting", .array(file.waiting.map(value))),
-                    .init("unrestorable", .array(unrestorable.map { .integer(Int64($0)) })),
-                    .init("report", .text(ShortShard.id(of: file.reports))),
-                    .init("possible_losses", .array(file.reports.map(value))),
-                    .init("debits_waiting", .array(suspended.map { .integer(Int64($0)) })),
-                ]))
+            return LossReport(
+                node: runner.options.name, waiting: file.waiting.map(reply),
+                unrestorable: unrestorable, report: ShortShard.id(of: file.reports),
+                possibleLosses: file.reports.map(reply), debitsWaiting: suspended.map { Int($0) })
         }
-        router.post("v1/losses/dismiss") { request, _ in
+        routes.post(
+            "/v1/losses/dismiss", "Removes this node's reports of losses, and lets debits go on.",
+            query: [.optional("report")]
+        ) { request, _ in
             // In the query, because earlier releases ignore any body.
             let shown = request.uri.queryParameters["report"].map(String.init)
             guard let reports = runner.losses.update({ $0.dismiss(shown: shown) }) else {
@@ -55,26 +54,15 @@ enum AdminLosses {
             // Shards that no node serves make it wait up to three times.
             AdminDeadline.allow(waitMs: 20_000)
             let resumed = try await BooksRepair(runner).resume(dismissed: reports)
-            return AdminJSON.response(
-                .map([
-                    .init("dismissed", .integer(Int64(reports.count))),
-                    .init("resumed", .integer(Int64(resumed))),
-                ]))
+            return Dismissal(dismissed: reports.count, resumed: resumed)
         }
     }
 
-    private static func value(_ shard: ShortShard) -> Value {
-        .map([
-            .init("shard", .integer(Int64(shard.shard))),
-            .init("reason", .text(shard.reason.rawValue)),
-            .init("cause", .text(shard.cause)),
-            .init("journal_entries", .integer(Int64(clamping: shard.entries))),
-            .init("store_entries", .integer(Int64(clamping: shard.stored))),
-            .init("since_ms", .integer(shard.sinceMs)),
-            .init("since", .text(shard.since)),
-            .init("pools", .array(shard.pools.map { .text($0) })),
-            .init("quarantined", .boolean(shard.isAccepted)),
-        ])
+    private static func reply(_ shard: ShortShard) -> LossReport.Shard {
+        .init(
+            shard: shard.shard, reason: shard.reason.rawValue, cause: shard.cause,
+            journalEntries: shard.entries, storeEntries: shard.stored, sinceMs: shard.sinceMs,
+            since: shard.since, pools: shard.pools, quarantined: shard.isAccepted)
     }
 }
 

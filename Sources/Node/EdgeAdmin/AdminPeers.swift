@@ -3,7 +3,6 @@ import EdgeTypes
 import Foundation
 import HTTPCalls
 import Hummingbird
-import NIOCore
 import NodeRuntime
 import OutboundHTTP
 
@@ -92,12 +91,10 @@ struct AdminPeers {
                 description: reply.status == 404
                     ? "it needs an upgrade" : "\(address) replied \(reply.status)")
         }
-        return try JSONDecoder().decode(Reply.self, from: Data(reply.body))
-    }
-
-    static func response(_ reply: some Encodable) throws -> Response {
-        Response(
-            status: .ok, headers: [.contentType: "application/json"],
-            body: .init(byteBuffer: ByteBuffer(bytes: try JSONEncoder().encode(reply))))
+        let json = try JSONSerialization.jsonObject(with: Data(reply.body))
+        guard let read = RecordReader.read(Reply.self, from: json) else {
+            throw Failure(description: "the reply of \(address) is not that of a node")
+        }
+        return read
     }
 }

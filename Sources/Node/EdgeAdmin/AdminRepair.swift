@@ -7,48 +7,29 @@ import Wallets
 
 /// `/v1/losses/repair`: the corrections that make the wallets' books add up, for the whole cluster.
 enum AdminRepair {
-    /// The routes' part of the OpenAPI document, indented as an entry of `paths`.
-    static let contract = """
-          /v1/losses/repair:
-            get:
-              summary: The plan that makes the books of all wallets add up. It changes no wallet.
-              responses:
-                "200": {$ref: "#/components/responses/done"}
-                default: {$ref: "#/components/responses/problem"}
-            post:
-              summary: Journals that plan, and lets debits go on. Fails if the plan has changed.
-              requestBody:
-                content:
-                  application/json:
-                    schema:
-                      type: object
-                      required: [plan]
-                      properties:
-                        plan: {type: string, description: The id of the plan that was shown.}
-              responses:
-                "200": {$ref: "#/components/responses/done"}
-                default: {$ref: "#/components/responses/problem"}
-
-        """
-
     /// A plan reads all postings and names wallets, so the read token does not open these routes.
-    static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
-        router.get("v1/losses/repair") { _, _ in
-            AdminJSON.response(value(try await plan(runner), isJournaled: false))
+    static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
+        routes.get("/v1/losses/repair", "The plan that makes the books of all wallets add up.") {
+            _, _ in
+            reply(try await plan(runner), isJournaled: false)
         }
-        router.post("v1/losses/repair") { request, _ in
+        routes.post(
+            "/v1/losses/repair",
+            "Journals that plan, and lets debits go on. Fails if it has changed.",
+            body: [.required("plan", .text, "The id of the plan that was shown.")]
+        ) { request, _ in
             guard let id = try await AdminBody(request, keys: ["plan"]).text("plan") else {
                 throw AdminProblem.badRequest("plan is required; GET /v1/losses/repair shows it")
             }
             AdminAction.describe(subject: id)
             let current = try await plan(runner)
             // The retry of a repair that is complete.
-            if current.isEmpty { return AdminJSON.response(value(current, isJournaled: false)) }
+            if current.isEmpty { return reply(current, isJournaled: false) }
             guard current.id == id else {
                 throw changed("the plan is now \(current.id), and nothing was journaled")
             }
             try await journal(current, runner)
-            return AdminJSON.response(value(current, isJournaled: true))
+            return reply(current, isJournaled: true)
         }
     }
 
@@ -86,27 +67,15 @@ enum AdminRepair {
         }
     }
 
-    private static func value(_ plan: RepairPlan, isJournaled: Bool) -> Value {
-        .map([
-            .init("plan", .text(plan.id)),
-            .init("corrections", .array(plan.corrections.map { value($0) })),
-            .init("shards", .array(plan.shards.map { .integer(Int64($0)) })),
-            .init("loss_wallet", .text(WalletName.loss.description)),
-            .init("loss_fen", .integer(plan.lossFen)),
-            .init("journaled", .boolean(isJournaled)),
-        ])
-    }
-
-    private static func value(_ correction: Correction) -> Value {
-        .map([
-            .init("wallet", .text(correction.wallet.description)),
-            .init("reason", .text(correction.reason.name)),
-            .init("fen", .integer(correction.balanceFen)),
-            .init("held_fen", .integer(correction.heldFen)),
-            .init("loss_fen", .integer(correction.lossFen)),
-            .init("returnedFen", .integer(correction.returnedFen)),
-            .init("order", correction.order.map { Value.text($0.text) } ?? .null),
-            .init("peer", correction.peer.map { Value.text($0.description) } ?? .null),
-        ])
+    private static func reply(_ plan: RepairPlan, isJournaled: Bool) -> RepairReply {
+        let corrections = plan.corrections.map {
+            RepairReply.Correction(
+                wallet: $0.wallet.description, reason: $0.reason.name, fen: $0.balanceFen,
+                heldFen: $0.heldFen, lossFen: $0.lossFen, returnedFen: $0.returnedFen,
+                order: $0.order?.text, peer: $0.peer?.description)
+        }
+        return RepairReply(
+            plan: plan.id, corrections: corrections, shards: plan.shards.map { Int($0) },
+            lossWallet: WalletName.loss.description, lossFen: plan.lossFen, journaled: isJournaled)
     }
 }

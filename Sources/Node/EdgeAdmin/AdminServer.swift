@@ -30,16 +30,23 @@ package final class AdminServer: AdminListener {
         router.addMiddleware { AdminErrors() }
         let sessions = AdminSessions(runner)
         let log = AdminActionLog<BasicRequestContext>(runner: runner, queue: ActionQueue(runner))
-        let guarded = router.group().add(middleware: AdminGuard(runner: runner, sessions: sessions))
-            .add(middleware: log)
-        AdminHealth.add(to: router, guarded: guarded, runner)
-        AdminTopology.addReading(to: guarded, runner)
+        let contract = AdminContract()
+        func routes(isSecret: Bool) -> AdminRoutes {
+            let check = AdminGuard<BasicRequestContext>(
+                runner: runner, sessions: sessions, isSecret: isSecret)
+            return AdminRoutes(
+                router: router.group().add(middleware: check).add(middleware: log),
+                contract: contract)
+        }
+        let (guarded, secret) = (routes(isSecret: false), routes(isSecret: true))
+        AdminHealth.add(to: AdminRoutes(router: router.group(), contract: contract), runner)
+        AdminStatus.add(to: guarded, runner)
         sessions.add(to: guarded)
         AdminApprovals(runner: runner).add(to: guarded)
         SearchRoutes(runner: runner).add(to: guarded)
         ShowRoutes(runner).add(to: guarded)
-        AdminPools.add(to: guarded, runner)
-        AdminCommands.add(to: guarded, runner)
+        AdminPools.add(to: guarded.router, runner)
+        AdminCommands.add(to: guarded.router, runner)
         AdminStore.add(to: guarded, runner)
         AdminSinks.add(to: guarded, runner)
         AdminLosses.add(to: guarded, runner)
@@ -50,9 +57,10 @@ package final class AdminServer: AdminListener {
         AdminTopology.add(to: guarded, runner)
         ConsoleRoutes.add(to: guarded, runner)
         ConsolePage.add(to: router)
-        let secret = router.group()
-            .add(middleware: AdminGuard(runner: runner, sessions: sessions, isSecret: true))
-            .add(middleware: log)
+        contract.add(
+            .init(
+                method: "GET", path: "/", summary: "The console's page.",
+                reply: .text(mediaType: "text/html"), id: "getConsole"))
         AdminJournal.add(to: secret, runner)
         AdminBackup.add(to: secret, runner)
         AdminUserData.add(to: secret, runner)
@@ -127,10 +135,16 @@ struct AdminProblem: Error {
     }
 
     static func json(status: Int, title: String, code: String, detail: String) -> Value {
-        .map([
-            .init("type", .text("urn:downpour:problem:" + code)), .init("title", .text(title)),
-            .init("status", .integer(Int64(status))), .init("detail", .text(detail)),
-        ])
+        let type = "urn:downpour:problem:" + code
+        return Problem(type: type, title: title, status: UInt16(status), detail: detail).value
+    }
+}
+
+extension ReplyPart {
+    func response() throws -> Response {
+        Response(
+            status: .ok, headers: [.contentType: "application/json", .cacheControl: "no-store"],
+            body: .init(byteBuffer: ByteBuffer(string: try json())))
     }
 }
 
@@ -146,7 +160,7 @@ enum AdminJSON {
     /// What a core answered, as the API says it.
     static func response(_ answer: CoreAnswer) throws -> Response {
         switch answer {
-        case .ok: return response(.map([.init("ok", .boolean(true))]))
+        case .ok: return response(Done().value)
         case .body(let value): return response(value)
         case .outcome(let outcome):
             return response(.map([.init("outcome", .text("\(outcome)".lowercased()))]))

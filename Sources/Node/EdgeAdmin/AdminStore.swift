@@ -8,9 +8,13 @@ import NodeRuntime
 
 /// `/v1/audit`: the journal against the store, while the node runs.
 enum AdminStore {
-    static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
+    static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
         let auditor = ClusterAuditor(runner)
-        router.post("v1/audit") { request, _ in
+        let audit = APIOperation(
+            method: "POST", path: "/v1/audit", summary: "Compares the journal with the store.",
+            reply: .json(AuditReply.schema),
+            query: [.optional("full", .boolean), .optional("cluster", .boolean)])
+        routes.add(audit) { request, _ in
             let isFull = request.uri.queryParameters["full"] == "true"
             guard let store = try NodeRunner.storeURL(runner.options) else {
                 throw AdminProblem(
@@ -45,47 +49,27 @@ enum AdminStore {
 /// An audit's report as a value.
 public enum AuditJSON {
     public static func of(_ report: AuditReport) -> Value {
-        .map([
-            .init("clean", .boolean(report.isClean)),
-            .init("claims", .integer(report.claims)),
-            .init("claims_fen", .integer(report.claimsFen)),
-            .init("orders", .integer(report.orders)),
-            .init("payments", .integer(report.payments)),
-            .init("refunds", .integer(report.refunds)),
-            .init("pools", .integer(report.pools)),
-            .init("slices", .integer(report.slices)),
-            .init("wallets", .integer(report.wallets)),
-            .init("postings", .integer(report.postings)),
-            .init("transit_fen", .integer(report.transitFen)),
-            .init("credits_in_transit", .boolean(report.hasCreditsInTransit)),
-            .init("awaited_fen", .integer(report.awaitedFen)),
-            .init("early_fen", .integer(report.earlyFen)),
-            .init("awaited_shards", .array(report.awaitedShards.map { .integer(Int64($0)) })),
-            .init("unchecked_shards", .array(report.uncheckedShards.map { .integer(Int64($0)) })),
-            .init("wallet_fault_count", .integer(report.walletFaultCount)),
-            .init("wallet_faults", .array(report.walletFaults.map { of($0) })),
-            .init("settled_rains", .integer(report.settledRains)),
-            .init("mirrored_pools", .integer(report.mirroredPools)),
-            .init("mirrored_slices", .integer(report.mirroredSlices)),
-            .init("entries", .integer(report.entries)),
-            .init("unstored_entries", .integer(report.unstored)),
-            .init("unstored_fen", .integer(report.unstoredFen)),
-            .init("rows_beyond_journal", .integer(report.beyondJournal)),
-            .init("pools_beyond_journal", .integer(report.poolsBeyondJournal)),
-            .init("closing", report.closingMs.map(Value.integer) ?? .null),
-            .init("exported_before", report.exportedBeforeMs.map(Value.integer) ?? .null),
-            .init("gaps", .array(report.gaps.map { .text($0.description) })),
-            .init("summary", .text(report.description)),
-            .init("findings", .array(report.findings.map { .text($0.description) })),
-        ])
-    }
-
-    private static func of(_ fault: WalletFault) -> Value {
-        func shard(_ id: ShardID?) -> Value { id.map { .integer(Int64($0)) } ?? .null }
-        return .map([
-            .init("wallet", .text(fault.wallet)), .init("kind", .text(fault.kind)),
-            .init("fen", .integer(fault.fen)), .init("sender", shard(fault.sender)),
-            .init("receiver", shard(fault.receiver)),
-        ])
+        let faults = report.walletFaults.map {
+            AuditReply.Fault(
+                wallet: $0.wallet, kind: $0.kind, fen: $0.fen, sender: $0.sender,
+                receiver: $0.receiver)
+        }
+        return AuditReply(
+            clean: report.isClean, claims: report.claims, claimsFen: report.claimsFen,
+            orders: report.orders, payments: report.payments, refunds: report.refunds,
+            pools: report.pools, slices: report.slices, wallets: report.wallets,
+            postings: report.postings, transitFen: report.transitFen,
+            creditsInTransit: FlagOrCount(value: .boolean(report.hasCreditsInTransit)),
+            awaitedFen: report.awaitedFen, earlyFen: report.earlyFen,
+            awaitedShards: report.awaitedShards, uncheckedShards: report.uncheckedShards,
+            walletFaultCount: report.walletFaultCount, walletFaults: faults,
+            settledRains: report.settledRains, mirroredPools: report.mirroredPools,
+            mirroredSlices: report.mirroredSlices, entries: report.entries,
+            unstoredEntries: report.unstored, unstoredFen: report.unstoredFen,
+            rowsBeyondJournal: report.beyondJournal, poolsBeyondJournal: report.poolsBeyondJournal,
+            closing: .some(report.closingMs), exportedBefore: .some(report.exportedBeforeMs),
+            gaps: report.gaps.map(\.description), summary: report.description,
+            findings: report.findings.map(\.description)
+        ).value
     }
 }

@@ -2,8 +2,6 @@ import EdgeCluster
 import EdgeServer
 import EdgeTypes
 import Foundation
-import Hummingbird
-import NIOCore
 import NodeBasics
 import NodeRuntime
 import StrictYAML
@@ -11,9 +9,9 @@ import TopologyFiles
 
 /// The applied topology file and its history.
 extension AdminTopology {
-    static func documentResponse(
+    static func document(
         _ runner: NodeRunner, _ cluster: ClusterService, _ replicas: ReplicaService
-    ) async throws -> Response {
+    ) async throws -> TopologyDocument {
         let (target, isInEtcd) = (
             try await replicas.standing().target, try await replicas.isArbiterInEtcd()
         )
@@ -26,11 +24,7 @@ extension AdminTopology {
             document.nodes[number].running["cores"] = loops.map { "\($0)" }
             document.nodes[number].running["public"] = cluster.view.publicURL(of: number)
         }
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return Response(
-            status: .ok, headers: [.contentType: "application/json"],
-            body: .init(byteBuffer: ByteBuffer(bytes: try encoder.encode(document))))
+        return document
     }
 
     /// Rejects a file that is invalid, or does not describe the target.

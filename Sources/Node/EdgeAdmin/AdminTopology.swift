@@ -6,6 +6,7 @@ import Foundation
 import Hummingbird
 import NodeRuntime
 import Pools
+import TopologyFiles
 
 /// `/v1/topology`: who holds each shard, who should, and operators' decisions about that.
 enum AdminTopology {
@@ -25,26 +26,41 @@ enum AdminTopology {
         var ignoreFreeze: Bool?
         /// The text of the topology file that it carries out.
         var file: String?
+
+        static let fields: [Schema.Field] = [
+            .required("version", .integer), .required("members", .list(.list(.text))),
+            .optional("shardsAtOnce", .count(1...1_024)), .optional("bytesPerSecond", .integer),
+            .optional("ignoreFreeze", .boolean), .optional("nodes", .list(.text)),
+            .optional("file"),
+        ]
     }
 
-    static func addReading(to guarded: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
-        guarded.get("v1/topology/document") { _, _ in
+    static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
+        routes.get(
+            "/v1/topology/document", "The applied file, its history, and what nodes run with."
+        ) { _, _ in
             let (cluster, replicas) = try parts(runner)
-            return try await documentResponse(runner, cluster, replicas)
+            return try await document(runner, cluster, replicas)
         }
-        guarded.get("v1/topology") { request, _ in
+        routes.get(
+            "/v1/topology", "Where shards are, where they should be, and the progress of moves.",
+            query: [.optional("pools", .count(0...1), "1 adds the largest open pools.")]
+        ) { request, _ in
             let (cluster, replicas) = try parts(runner)
             let pools = request.uri.queryParameters["pools"]
             guard pools == nil || pools == "0" || pools == "1" else {
                 throw AdminProblem.badRequest("pools must be 0 or 1")
             }
-            return AdminJSON.response(
-                try await status(runner, cluster, replicas, withPools: pools == "1"))
+            return try await status(runner, cluster, replicas, withPools: pools == "1")
         }
+        addDecisions(to: routes, runner)
     }
 
-    static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
-        router.post("v1/topology") { request, _ in
+    private static func addDecisions(to routes: AdminRoutes, _ runner: NodeRunner) {
+        routes.post(
+            "/v1/topology", "Sets where shards should be; 409 if the version is stale.",
+            body: Decision.fields
+        ) { request, _ in
             let (cluster, replicas) = try parts(runner)
             let buffer: ByteBuffer
             do {
@@ -93,14 +109,19 @@ enum AdminTopology {
             }
             return try await decide(next, runner, cluster, replicas)
         }
+        routes.contract.add(
+            .init(
+                method: "POST", path: "/v1/topology/{action}", summary: "Controls the moves.",
+                reply: .json(TopologyReply.schema),
+                pathParameters: [.required("action", .choice(actions.map(\.0)))]))
         for (action, change) in actions {
-            router.post("v1/topology/\(action)") { _, _ in
+            routes.router.post("v1/topology/\(action)") { _, _ in
                 let (cluster, replicas) = try parts(runner)
                 let held = try await replicas.target()
                 var next = held
                 change(&next)
                 noteChange(action, from: held, to: &next, cluster.plan)
-                return try await decide(next, runner, cluster, replicas)
+                return try await decide(next, runner, cluster, replicas).response()
             }
         }
     }
@@ -124,13 +145,13 @@ enum AdminTopology {
     private static func decide(
         _ next: PlacementTarget, _ runner: NodeRunner, _ cluster: ClusterService,
         _ replicas: ReplicaService
-    ) async throws -> Response {
+    ) async throws -> TopologyReply {
         guard try await replicas.decide(next) else {
             throw AdminProblem(
                 status: .conflict, code: "stale",
                 detail: "the topology changed after this plan was made; plan again")
         }
-        return AdminJSON.response(try await status(runner, cluster, replicas))
+        return try await status(runner, cluster, replicas)
     }
 
     /// Names become numbers; every shard has as many different nodes.
@@ -177,62 +198,39 @@ enum AdminTopology {
         return Int64(bytes / max(1, shards))
     }
 
-    private static func spreadPools(_ runner: NodeRunner) async throws -> Value {
-        let pools = try await runner.loops[0].spreadPools().get()
-        return .array(
-            pools.map { pool in
-                .map([
-                    .init("name", .text("\(pool.name)")), .init("family", .text("\(pool.family)")),
-                    .init("shards", .array(pool.shards.map { .integer(Int64($0)) })),
-                ])
-            })
-    }
-
     private static func status(
         _ runner: NodeRunner, _ cluster: ClusterService, _ replicas: ReplicaService,
         withPools: Bool = false
-    ) async throws -> Value {
+    ) async throws -> TopologyReply {
         let standing = try await replicas.standing()
         let isFrozen = try await cluster.numbers().isRebalancingFrozen
         let target = standing.target
         let names = cluster.plan.nodes.map(\.name)
-        func named(_ numbers: some Sequence<Int>) -> Value {
-            .array(numbers.map { .text(names.indices.contains($0) ? names[$0] : "?") })
+        func named(_ numbers: some Sequence<Int>) -> [String] {
+            numbers.map { names.indices.contains($0) ? names[$0] : "?" }
         }
         let isDone = standing.settled == cluster.plan.shards
-        var fields: [Value.Field] = [
-            .init("cluster", .text(cluster.plan.name)),
-            .init("version", .integer(target.version)),
-            .init("state", .text(isDone ? "settled" : target.isPaused ? "paused" : "moving")),
-            .init("paused", .boolean(target.isPaused)),
-            .init("frozen", .boolean(isFrozen)),
-            .init("shard_bytes", .integer(try await shardBytes(runner))),
-            .init("settled", .integer(Int64(standing.settled))),
-            .init("shards_at_once", .integer(Int64(target.shardsAtOnce))),
-            .init("bytes_per_second", .integer(target.bytesPerSecond)),
+        var reply = TopologyReply(
+            cluster: cluster.plan.name, version: target.version,
+            state: isDone ? "settled" : target.isPaused ? "paused" : "moving",
+            paused: target.isPaused, frozen: isFrozen, shardBytes: try await shardBytes(runner),
+            settled: standing.settled, shardsAtOnce: target.shardsAtOnce,
+            bytesPerSecond: target.bytesPerSecond)
+        reply.nodes = cluster.plan.nodes.enumerated().map {
             .init(
-                "nodes",
-                .array(
-                    cluster.plan.nodes.enumerated().map { number, node in
-                        .map([
-                            .init("name", .text(node.name)), .init("region", .text(node.region)),
-                            .init("zone", .text(node.zone)),
-                            .init("state", .text("\(cluster.view.state(number))")),
-                        ])
-                    })),
-            .init(
-                "shards",
-                .array(
-                    standing.rows.enumerated().map { shard, row in
-                        .map([
-                            .init("epoch", .integer(Int64(row?.epoch ?? 0))),
-                            .init("nodes", named(row.map(Self.nodes) ?? [])),
-                            .init("wanted", named(target.members[shard].map { Int($0) })),
-                        ])
-                    })),
-        ]
-        if withPools { fields.append(.init("pools", try await spreadPools(runner))) }
-        return .map(fields)
+                name: $1.name, region: $1.region, zone: $1.zone, state: "\(cluster.view.state($0))")
+        }
+        reply.shards = standing.rows.enumerated().map { shard, row in
+            TopologyReply.Shard(
+                epoch: row?.epoch ?? 0, nodes: named(row.map(Self.nodes) ?? []),
+                wanted: named(target.members[shard].map { Int($0) }))
+        }
+        guard withPools else { return reply }
+        reply.pools = try await runner.loops[0].spreadPools().get().map {
+            TopologyReply.Pool(
+                name: "\($0.name)", family: "\($0.family)", shards: $0.shards.map { Int($0) })
+        }
+        return reply
     }
 
     /// Whoever leads first.

@@ -2,43 +2,25 @@ import EdgeMachine
 import EdgeServer
 import EdgeTypes
 import Hummingbird
+import JSON
 import NodeRuntime
 import PersonalData
 import UserRequests
 
 /// `/v1/user-data`: exports and erases a user. The id is in the body, so that no log of URLs has it.
 enum AdminUserData {
-    /// The routes' part of the OpenAPI document, indented as entries of `paths`.
-    static let contract =
-        path("export", "All that the cluster holds about a user.")
-        + path("erase", "Erases a user, and names the copies that still hold the id.")
-
-    private static func path(_ verb: String, _ summary: String) -> String {
-        """
-          /v1/user-data/\(verb):
-            post:
-              summary: \(summary)
-              requestBody:
-                content:
-                  application/json:
-                    schema:
-                      type: object
-                      required: [user]
-                      properties:
-                        user: {type: string}
-              responses:
-                "200": {$ref: "#/components/responses/done"}
-                default: {$ref: "#/components/responses/problem"}
-
-        """
-    }
-
-    static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
-        router.post("v1/user-data/export") { request, _ in
+    static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
+        routes.post(
+            "/v1/user-data/export", "All that the cluster holds about a user.",
+            body: [.required("user")]
+        ) { request, _ in
             let data = try await data(of: user(request), runner)
-            do { return AdminJSON.response(try await data.export()) } catch { throw problem(error) }
+            do { return Export(value: try await data.export()) } catch { throw problem(error) }
         }
-        router.post("v1/user-data/erase") { request, _ in
+        routes.post(
+            "/v1/user-data/erase", "Erases a user, and names the copies that still hold the id.",
+            body: [.required("user")]
+        ) { request, _ in
             let user = try await user(request)
             guard !Erasure.isPseudonym(user.idBytes) else {
                 throw AdminProblem.badRequest("\(user) is a pseudonym already")
@@ -47,7 +29,7 @@ enum AdminUserData {
             do {
                 let erased = try await data.erase()
                 AdminAction.describe(subject: erased.pseudonym)
-                return AdminJSON.response(value(erased, runner.options))
+                return try reply(erased, runner.options)
             } catch { throw problem(error) }
         }
     }
@@ -86,16 +68,40 @@ enum AdminUserData {
         }
     }
 
-    private static func value(_ erased: UserData.Erased, _ options: NodeOptions) -> Value {
-        let rows = erased.rows.sorted { $0.key < $1.key }
+    private static func reply(_ erased: UserData.Erased, _ options: NodeOptions) throws
+        -> ErasureReply
+    {
         let journals = options.cluster?.nodes.map { "node \($0.name)" } ?? [options.dataDirectory]
-        return .map([
-            .init("pseudonym", .text(erased.pseudonym)),
-            .init("rows", .map(rows.map { .init($0.key, .integer(Int64($0.value))) })),
-            .init("sanctions", .array(erased.sanctions)),
-            .init("pools", .array(erased.poolsInMemory.map(Value.text))),
-            .init("journals", .array(journals.map(Value.text))),
-            .init("exports", .array(erased.exports.map(Value.text))),
-        ])
+        let sanctions = try erased.sanctions.map { fact -> ErasureReply.Sanction in
+            let fields = try CoreAnswer.body(fact).fields()
+            let untilMs: UnixMs? = if case .integer(let ms)? = fields["until"] { ms } else { nil }
+            return .init(type: fields.text("type"), room: fields.text("room"), until: untilMs)
+        }
+        return ErasureReply(
+            pseudonym: erased.pseudonym, rows: erased.rows, sanctions: sanctions,
+            pools: erased.poolsInMemory, journals: journals, exports: erased.exports)
+    }
+
+    /// Its schema follows from the store's tables.
+    private struct Export: ReplyPart {
+        var value = Value.null
+
+        static var schema: Schema {
+            let tables = UserExport.tables.map { table -> Schema.Field in
+                let columns = table.columns.map { name, kind -> Schema.Field in
+                    .required(JSONWriter.key(name), .orNull(kind == .integer ? .integer : .text))
+                }
+                return .required(JSONWriter.key(table.name), .list(.object(name: nil, columns)))
+            }
+            let restriction: [Schema.Field] = [
+                .required("type"), .optional("room"), .optional("user"),
+                .optional("until", .orNull(.integer)),
+            ]
+            let others: [Schema.Field] = [
+                .required("user"), .optional("exportedBefore", .integer),
+                .required("restrictions", .list(.object(name: "Restriction", restriction))),
+            ]
+            return .object(name: "UserExport", others + tables)
+        }
     }
 }

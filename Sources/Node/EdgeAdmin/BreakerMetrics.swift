@@ -26,24 +26,4 @@ extension MetricsText {
                 label, Double(sink.deadLetters))
         }
     }
-
-    static func field(_ breakers: [BreakerStatus]) -> Value.Field {
-        let values = breakers.map { (breaker: BreakerStatus) -> Value in
-            var fields: [Value.Field] = [
-                .init("target", .text(breaker.target)),
-                .init("state", .text(breaker.state.rawValue)),
-                .init("failures", .integer(Int64(breaker.failures))),
-                .init("error", breaker.error.map { Value.text($0) } ?? .null),
-                .init("lag_ms", .integer(breaker.lagMs)),
-            ]
-            if let sink = breaker.sink {
-                fields.append(.init("sender", sink.sender.map { Value.text($0) } ?? .null))
-                fields.append(.init("senders", .array(sink.senders.map { .text($0) })))
-                fields.append(.init("retrying", .integer(sink.retrying)))
-                fields.append(.init("dead_letters", .integer(sink.deadLetters)))
-            }
-            return .map(fields)
-        }
-        return Value.Field("breakers", .array(values))
-    }
 }

@@ -24,18 +24,4 @@ extension MetricsText {
                 Double(group.lagMs) / 1_000)
         }
     }
-
-    static func field(groups: [QueueStanding]?) -> Value.Field {
-        let values = groups?.map { (group: QueueStanding) -> Value in
-            .map([
-                .init("name", .text(group.name)), .init("waiting", .integer(Int64(group.waiting))),
-                .init("leased", .integer(Int64(group.leased))),
-                .init("retrying", .integer(Int64(group.retrying))),
-                .init("dead_letters", .integer(Int64(group.deadLetters))),
-                .init("lag_ms", .integer(group.lagMs)), .init("types", .text(group.types)),
-                .init("attempts", .integer(Int64(group.attemptLimit ?? 0))),
-            ])
-        }
-        return Value.Field("consumer_groups", values.map { .array($0) } ?? .null)
-    }
 }

@@ -35,16 +35,4 @@ extension MetricsText {
         counter("buried_events", "Events moved to downpour:dead.", redis.buriedEvents)
         counter("invalidations", "Keys of caches told to be stale.", redis.invalidations)
     }
-
-    /// Of `/v1/status`.
-    static func fields(_ redis: RedisStatus) -> [Value.Field] {
-        [
-            .init("redis", .text(redis.state.rawValue)),
-            .init("redis_connected", .boolean(redis.connected)),
-            .init("redis_lag_entries", .integer(Int64(clamping: redis.lagEntries))),
-            .init("redis_lag_ms", .integer(redis.lagMs)),
-            .init("dead_letters", .integer(redis.deadLetters)),
-            .init("redis_error", redis.currentError.map { .text($0) } ?? .null),
-        ]
-    }
 }

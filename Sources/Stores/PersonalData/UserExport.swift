@@ -10,6 +10,12 @@ public enum UserExport {
     /// The user has more than `rowLimit` rows.
     public struct TooLarge: Error {}
 
+    /// The tables that an export has.
+    package static var tables: [Projection.Table] {
+        [UserRows.claims, UserRows.orders, UserRows.payments, UserRows.refunds]
+            + PersonalTable.all.filter { $0.form != .event }.map(\.table)
+    }
+
     /// A field for each table, with a map for each row. Events are left out, because they repeat
     /// these rows and name other users. It blocks. O(the user's rows + messages).
     public static func read(_ user: UserName, from store: StoreURL) throws -> [Value.Field] {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import Foundation
 import HTTPCalls
 import NodeRuntime
@@ -77,26 +78,18 @@ struct BackupPeers {
 
     /// - Parameter overrides: admin URLs by node, in place of those that the cluster has.
     init(_ first: AdminClient, overrides: [String: String]) async throws {
-        let reply = try await first.send("GET", "/v1/cluster")
-        // A single node has no such route.
-        let nodes = reply.status == 404 ? [] : try first.checked(reply)["nodes"] as? [[String: Any]]
-        let own = reply.string("node")
+        let cluster = try await first.clusterIfAny()
+        let (nodes, own) = (cluster?.nodes ?? [], cluster?.node)
         present = [BackupPeer(name: own, client: first)]
-        let names = (nodes ?? []).compactMap { $0["name"] as? String }
+        let names = nodes.map(\.name)
         if let unknown = overrides.keys.sorted().first(where: { !names.contains($0) }) {
             throw BackupFailure("--peer: the cluster has no node \(unknown)", ExitCode(64))
         }
-        let scheme = first.base.hasPrefix("https:") ? "https://" : "http://"
         var others: [BackupPeer] = []
-        for node in nodes ?? [] {
-            guard let name = node["name"] as? String, name != own else { continue }
-            guard let url = overrides[name] ?? (node["admin"] as? String).map({ scheme + $0 })
-            else {
-                absent.append(name)
-                continue
-            }
-            let peer = BackupPeer(name: name, client: AdminClient(base: url))
-            if overrides[name] == nil { try Self.checkTokenPath(from: first, to: peer) }
+        for node in nodes where node.name != own {
+            let client = overrides[node.name].map(AdminClient.init) ?? first.peer(node)
+            let peer = BackupPeer(name: node.name, client: client)
+            if overrides[node.name] == nil { try Self.checkTokenPath(from: first, to: peer) }
             others.append(peer)
         }
         let replies = try await BackupPeer.all(others) { peer in
@@ -112,14 +105,8 @@ struct BackupPeers {
     /// An operator who reaches the cluster on loopback, as through a tunnel, has not agreed to send
     /// the token and the data over the network unencrypted.
     private static func checkTokenPath(from first: AdminClient, to peer: BackupPeer) throws {
-        func isExposed(_ client: AdminClient) -> Bool {
-            !client.base.hasPrefix("https:")
-                && !NodeOptions.isLoopback(URL(string: client.base)?.host ?? "")
-        }
-        guard try Secret.read("ADMIN_TOKEN") != nil, !isExposed(first), isExposed(peer.client)
-        else {
-            return
-        }
+        guard try Secret.read("ADMIN_TOKEN") != nil, first.isPrivate, !peer.client.isPrivate
+        else { return }
         throw BackupFailure(
             "DOWNPOUR_ADMIN_TOKEN would go to \(peer.label) without TLS. To allow that, use "
                 + "--admin \(peer.client.base); or give each node's URL with --peer",

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import Foundation
 
 /// `downpour clock accept`.
@@ -42,7 +43,8 @@ struct ClockAcceptCommand: AsyncParsableCommand {
             if !dryRun, isConfirmed() {
                 accepted = try await accept(chosen, &survey)
                 hasFailed = !survey.nodes.allSatisfy(\.reading.isRight)
-                for line in ClockReading.findings(survey.nodes.map(\.reading)) where hasFailed {
+                for line in ClockReading.findings(survey.nodes.map(\.reading.fields))
+                where hasFailed {
                     say(line)
                 }
             } else {
@@ -51,7 +53,7 @@ struct ClockAcceptCommand: AsyncParsableCommand {
             }
         }
         if options.json {
-            Console.say(try survey.json(adding: ["accepted": accepted, "objections": objections]))
+            try survey.sayJSON(adding: ["accepted": accepted, "objections": objections])
         }
         guard survey.silent.isEmpty else {
             Console.note(
@@ -108,7 +110,7 @@ struct ClockAcceptCommand: AsyncParsableCommand {
             {
                 survey.nodes[index].reading = reading
             }
-            if reply.string("outcome") == "accepted" {
+            if try reply.read(ClockReply.self).outcome == "accepted" {
                 accepted.append(one.name)
                 say("accepted the clock of \(one.name)")
             } else {

@@ -23,7 +23,7 @@ struct ClockCommand: AsyncParsableCommand {
             let survey = try await ClockSurvey(options.client)
             let findings = survey.findings
             if options.json {
-                Console.say(try survey.json())
+                try survey.sayJSON()
             } else {
                 for line in survey.table + findings { Console.say(line) }
                 if findings.isEmpty { Console.say("no node reports a wrong clock") }

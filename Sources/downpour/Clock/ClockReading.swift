@@ -1,35 +1,10 @@
+import EdgeAdmin
 import Foundation
 import Quantities
 
 /// A node's reply to `GET /v1/clock`.
 struct ClockReading: Sendable {
-    struct Witness: Decodable, Sendable {
-        let name: String
-        let offsetMs: Int64
-        let agrees: Bool
-    }
-
-    struct PendingStep: Decodable, Sendable {
-        let followsInMs: Int64?
-    }
-
-    struct Fields: Decodable, Sendable {
-        let node: String
-        let timeMs: Int64
-        let wallMs: Int64
-        let offsetMs: Int64
-        let source: String
-        let confirmed: Bool
-        let problem: String?
-        let witnesses: [Witness]
-        let pendingStep: PendingStep?
-        let logAheadMs: Int64
-        let shardsAhead: Int
-        let shardsAheadMs: Int64
-        let canSetShardsBack: Bool
-    }
-
-    let fields: Fields
+    let fields: ClockReply
     /// The node's wall clock minus that of this machine.
     let aheadOfHereMs: Int64
     private let json: Data
@@ -38,7 +13,7 @@ struct ClockReading: Sendable {
     init?(_ object: Any?) {
         guard let object = object as? [String: Any],
             let json = try? JSONSerialization.data(withJSONObject: object),
-            let fields = try? JSONDecoder().decode(Fields.self, from: json)
+            let fields = RecordReader.read(ClockReply.self, from: object), !fields.node.isEmpty
         else { return nil }
         self.fields = fields
         self.json = json
@@ -63,10 +38,10 @@ struct ClockReading: Sendable {
     static func relation(_ ms: Int64) -> String { length(ms) + (ms < 0 ? " behind" : " ahead of") }
 
     /// What is wrong with the clocks of these nodes or of their witnesses, and what to do.
-    static func findings(_ readings: [ClockReading]) -> [String] {
-        var lines = readings.flatMap(\.findings)
-        var named = Set(readings.map(\.fields.node))
-        for fields in readings.map(\.fields) where fields.confirmed {
+    static func findings(_ clocks: [ClockReply]) -> [String] {
+        var lines = clocks.flatMap(findings(of:))
+        var named = Set(clocks.map(\.node))
+        for fields in clocks where fields.confirmed {
             for witness in fields.witnesses where !witness.agrees {
                 guard named.insert(witness.name).inserted else { continue }
                 lines.append(
@@ -77,9 +52,9 @@ struct ClockReading: Sendable {
         return lines
     }
 
-    private var findings: [String] {
+    private static func findings(of fields: ClockReply) -> [String] {
         var lines: [String] = []
-        if let problem = fields.problem { lines.append(text(of: problem)) }
+        if let problem = fields.problem { lines.append(text(of: problem, fields)) }
         guard fields.shardsAhead > 0 else { return lines }
         let remedy: String =
             fields.canSetShardsBack
@@ -91,7 +66,7 @@ struct ClockReading: Sendable {
         return lines
     }
 
-    private func text(of problem: String) -> String {
+    private static func text(of problem: String, _ fields: ClockReply) -> String {
         let clock = "the clock of \(fields.node)"
         let choice = "correct it, or run `downpour clock accept` if it is right"
         switch problem {

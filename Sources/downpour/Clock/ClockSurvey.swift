@@ -1,6 +1,6 @@
 import ArgumentParser
+import EdgeAdmin
 import Foundation
-import NodeRuntime
 
 /// The clocks of the nodes of a cluster, or of a single node.
 struct ClockSurvey {
@@ -28,13 +28,10 @@ struct ClockSurvey {
             Console.note("downpour: the reply of \(client.base) is not that of a node")
             throw Exit.unreachable
         }
-        var cluster = try await client.send("GET", "/v1/cluster")
-        if cluster.status != 404 { cluster = try client.checked(cluster) }
-        let scheme = client.base.hasPrefix("https:") ? "https://" : "http://"
         var peers: [String: AdminClient] = [:]
-        for member in cluster["nodes"] as? [[String: Any]] ?? [] {
-            guard let name = member["name"] as? String, name != own.fields.node else { continue }
-            peers[name] = AdminClient(base: scheme + (member["admin"] as? String ?? ""))
+        for member in try await client.clusterIfAny()?.nodes ?? []
+        where member.name != own.fields.node {
+            peers[member.name] = client.peer(member)
         }
         let others = await Self.ask(peers)
         let all = others + [Node(client: client, mayBeChanged: true, reading: own)]
@@ -61,29 +58,24 @@ struct ClockSurvey {
         guard let reading = ClockReading(reply?.body), reading.fields.node == name else {
             return nil
         }
-        let isLocal = NodeOptions.isLoopback(URL(string: client.base)?.host ?? "")
-        return Node(
-            client: client, mayBeChanged: isLocal || client.base.hasPrefix("https:"),
-            reading: reading)
+        return Node(client: client, mayBeChanged: client.isPrivate, reading: reading)
     }
 
     /// What is wrong, and what to do; empty if every node replied and every clock is right.
     var findings: [String] {
-        let lines = ClockReading.findings(nodes.map(\.reading))
+        let lines = ClockReading.findings(nodes.map(\.reading.fields))
         guard !silent.isEmpty else { return lines }
         let names = silent.joined(separator: ", ")
         let line = "no reply from \(names): ask there with --admin, once the node runs"
         return lines + [line, tokenHint].compactMap { $0 }
     }
 
-    func json(adding extra: [String: Any] = [:]) throws -> String {
+    func sayJSON(adding extra: [String: Any] = [:]) throws {
         var document = extra
         document["nodes"] = nodes.map { $0.reading.object }
         document["silent"] = silent
         document["findings"] = findings
-        let data = try JSONSerialization.data(
-            withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
-        return String(decoding: data, as: UTF8.self)
+        try Console.say(json: document)
     }
 
     var table: [String] {
@@ -91,7 +83,7 @@ struct ClockSurvey {
         return BreakerTable.aligned([header] + nodes.map { Self.row($0.reading.fields) })
     }
 
-    private static func row(_ fields: ClockReading.Fields) -> [String] {
+    private static func row(_ fields: ClockReply) -> [String] {
         func signed(_ ms: Int64) -> String { (ms < 0 ? "-" : "+") + ClockReading.length(ms) }
         let witnesses: [String] = fields.witnesses.map { "\($0.name) \(signed($0.offsetMs))" }
         return [

@@ -1,3 +1,4 @@
+import EdgeAdmin
 import Foundation
 
 /// The breakers in the output of `cluster status`.
@@ -12,38 +13,30 @@ enum BreakerTable {
     }
 
     /// One line for each target and state, under a header; nothing if no node reports a breaker.
-    ///
-    /// - Parameter members: nodes with their `name`, and the `breakers` of their `/v1/status`.
-    static func lines(_ members: [[String: Any]]) -> [String] {
-        var reports: [(node: String, breaker: [String: Any])] = []
-        for member in members {
-            for breaker in member["breakers"] as? [[String: Any]] ?? [] {
-                reports.append((member["name"] as? String ?? "", breaker))
-            }
-        }
+    static func lines(_ nodes: [NodeStatus], of memberCount: Int) -> [String] {
+        let reports = nodes.flatMap { node in node.breakers.map { (node: node.name, breaker: $0) } }
         // A sink's first sender knows best. The other nodes repeat what it has stored.
-        let senders = reports.filter { $0.breaker["sender"] as? String == $0.node }
-        let sent = Set(senders.compactMap { $0.breaker["target"] as? String })
+        let senders = reports.filter { $0.breaker.sender == $0.node }
+        let sent = Set(senders.map { $0.breaker.target })
         var rows: [Row] = []
         for (node, breaker) in reports {
-            let target = breaker["target"] as? String ?? ""
-            let state = breaker["state"] as? String ?? ""
-            if sent.contains(target), breaker["sender"] as? String != node { continue }
+            let (target, state) = (breaker.target, breaker.state)
+            if sent.contains(target), breaker.sender != node { continue }
             let index = rows.firstIndex { $0.target == target && $0.state == state } ?? rows.count
             if index == rows.count { rows.append(Row(target: target, state: state)) }
             var row = rows[index]
-            row.nodes += (sent.contains(target) ? breaker["senders"] as? [String] : nil) ?? [node]
-            row.lagMs = max(row.lagMs, (breaker["lagMs"] as? NSNumber)?.int64Value ?? 0)
-            if let count = (breaker["deadLetters"] as? NSNumber)?.int64Value {
+            row.nodes += (sent.contains(target) ? breaker.senders : nil) ?? [node]
+            row.lagMs = max(row.lagMs, breaker.lagMs)
+            if let count = breaker.deadLetters {
                 row.deadLetters = max(row.deadLetters ?? 0, count)
             }
-            if let error = breaker["error"] as? String { row.error = error }
+            if let error = breaker.error { row.error = error }
             rows[index] = row
         }
         if rows.isEmpty { return [] }
         var table = [["target", "breaker", "nodes", "lag", "dead letters", "error"]]
         for row in rows {
-            let isAll = row.nodes.count == members.count && members.count > 1
+            let isAll = row.nodes.count == memberCount && memberCount > 1
             let nodes: String = isAll ? "all" : row.nodes.joined(separator: ",")
             let dead: String = row.deadLetters.map { "\($0)" } ?? "-"
             let lag = "\(Double(row.lagMs / 100) / 10) s"

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import Foundation
 import Quantities
 import Rooms
@@ -19,10 +20,6 @@ struct ClusterBalanceCommand: AsyncParsableCommand {
             """)
 
     private typealias Nodes = [String: ViewerBalance.Census]
-
-    private struct Round: Decodable {
-        let nodes: Nodes
-    }
 
     private struct Report: Encodable {
         var nodes: Nodes = [:]
@@ -73,7 +70,8 @@ struct ClusterBalanceCommand: AsyncParsableCommand {
         for attempt in 0... {
             let reply = try await options.client.send("GET", "/v1/topology")
             // Without an arbiter, no shard ever moves.
-            if try reply.status == 404 || options.client.checked(reply).string("state") == "settled"
+            if try reply.status == 404
+                || options.client.checked(reply).read(TopologyReply.self).state == "settled"
             {
                 return
             }
@@ -121,9 +119,7 @@ struct ClusterBalanceCommand: AsyncParsableCommand {
             olderThanMs: Int64((ContinuousClock.now - since) / .milliseconds(1)), force: force)
         let reply = try await options.client.send(
             "POST", "/v1/cluster/balance", json: try JSONEncoder().encode(order))
-        return try JSONDecoder().decode(
-            Round.self, from: Data(options.client.checked(reply).text.utf8)
-        ).nodes
+        return try options.client.checked(reply).read(BalanceReply.self).nodes
     }
 
     private func problem(_ report: Report) -> String? {

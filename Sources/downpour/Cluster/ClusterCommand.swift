@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import Foundation
 
 /// What a node knows of its cluster.
@@ -39,173 +40,116 @@ struct ClusterStatus: AsyncParsableCommand {
             return try await showSingleNode()
         }
         let answer = try options.client.checked(reply)
-        var members = answer["nodes"] as? [[String: Any]] ?? []
-        let lags = await Self.lags(members, options.client, own: answer.string("node"))
-        for (index, lag) in lags {
-            members[index]["lagMs"] = lag.ms ?? NSNull()
-            members[index]["lagEntries"] = lag.entries ?? NSNull()
-            members[index]["shardsWaiting"] = lag.waiting
-            members[index]["shardsPossiblyLost"] = lag.possiblyLost
-            members[index]["shardsAwaitingStore"] = lag.awaitingStore
-            members[index]["breakers"] = try JSONSerialization.jsonObject(with: lag.breakers)
-            members[index]["consumerGroups"] = try lag.groups.map {
-                try JSONSerialization.jsonObject(with: $0)
-            }
-            members[index]["clock"] = lag.clock?.object
-            members[index]["storeBlocked"] = lag.blockage?.object
-            members[index]["storeWarning"] = lag.storeWarning
-            members[index]["failover"] = lag.failover?.object
-        }
-        var failover: [String: FailoverReading] = [:]
-        for (index, lag) in lags {
-            failover[members[index]["name"] as? String ?? ""] = lag.failover
-        }
-        failover[answer.string("node") ?? ""] = FailoverReading(answer["failover"])
-        let clocks = ClockReading.findings(lags.keys.sorted().compactMap { lags[$0]?.clock })
-        let hasShortLogs = lags.values.contains { $0.waiting + $0.possiblyLost > 0 }
+        let cluster = try answer.read(ClusterReply.self)
+        let replies = await Self.statuses(of: cluster, options.client)
+        let nodes = cluster.nodes.compactMap { replies[$0.name]?.status }
+        var failover = replies.compactMapValues(\.status.failover)
+        failover[cluster.node] = cluster.failover
+        let clocks = ClockReading.findings(nodes.map(\.clock))
+        let hasShortLogs = nodes.contains(where: \.hasShortLogs)
         if options.json {
-            var document = answer.body as? [String: Any] ?? [:]
-            document["nodes"] = members
+            var document = answer.object
+            document["nodes"] = try zip(cluster.nodes, answer["nodes"] as? [[String: Any]] ?? [])
+                .map { member, fields in
+                    fields.merging(try replies[member.name].map(Self.fields) ?? [:]) { $1 }
+                }
             document["clockFindings"] = clocks
-            try Self.say(document)
+            try Console.say(json: document)
         } else {
-            show(answer, members)
-            for line in FailoverReading.lines(failover) + clocks { Console.say(line) }
-            Self.showBreakers(members)
+            show(cluster, replies.mapValues(\.status))
+            for line in FailoverStatus.lines(failover) + clocks { Console.say(line) }
+            Self.showBreakers(nodes, of: cluster.nodes.count)
             if hasShortLogs {
                 for line in try await LossSurvey(options.client).shardLines { Console.say(line) }
             }
         }
-        if lags.values.contains(where: { $0.blockage != nil }) { throw Exit.failed }
-        if answer.integer("stopPrepared") == 1 { throw Exit.failed }
-        let isWhole = answer.integer("short") ?? 0 == 0 && Self.brokenLinks(answer).isEmpty
-        if !members.allSatisfy(Self.isWell) || !isWhole || hasShortLogs { throw Exit.failed }
-        if !clocks.isEmpty || failover.values.contains(where: \.isSuspended) { throw Exit.failed }
+        guard cluster.nodes.allSatisfy(\.isHealthy), cluster.short == 0,
+            cluster.brokenLinks.isEmpty, !cluster.stopPrepared, !hasShortLogs, clocks.isEmpty,
+            nodes.allSatisfy({ $0.blockage == nil }),
+            !failover.values.contains(where: \.isSuspended)
+        else { throw Exit.failed }
     }
 
     private func showSingleNode() async throws {
-        let status = try await options.client.require("GET", "/v1/status", timeoutSeconds: 5)
-        let name = status.string("name") ?? ""
-        let isReady = status["ready"] as? Bool ?? false
-        var member: [String: Any] = ["name": name, "state": "alive", "ready": isReady]
-        for key in ["lagMs", "lagEntries", "shardsWaiting", "shardsPossiblyLost", "breakers"] {
-            member[key] = status[key] ?? NSNull()
-        }
-        let hasShortLogs = ["shardsWaiting", "shardsPossiblyLost"].contains {
-            (status.integer($0) ?? 0) > 0
-        }
-        member["storeBlocked"] = status["storeBlocked"]
-        member["clock"] = status["clock"]
-        member["consumerGroups"] = status["consumerGroups"]
-        member["storeWarning"] = status.string("storeWarning")
-        let clocks = ClockReading(status["clock"]).map { ClockReading.findings([$0]) } ?? []
+        let answer = try await options.client.require("GET", "/v1/status", timeoutSeconds: 5)
+        let status = try answer.read(NodeStatus.self)
+        let clocks = ClockReading.findings([status.clock])
         if options.json {
-            try Self.say([
-                "cluster": NSNull(), "node": name, "nodes": [member], "clockFindings": clocks,
+            var member: [String: Any] = [
+                "name": status.name, "state": "alive", "ready": status.ready,
+            ]
+            for key in ["lagMs", "lagEntries", "shardsWaiting", "shardsPossiblyLost", "breakers"] {
+                member[key] = answer[key] ?? NSNull()
+            }
+            for key in Self.relayedKeys { member[key] = answer[key] }
+            member["storeWarning"] = answer.string("storeWarning")
+            try Console.say(json: [
+                "cluster": NSNull(), "node": status.name, "nodes": [member],
+                "clockFindings": clocks,
             ])
         } else {
-            Console.say("\(name) is a single node, and is \(isReady ? "ready" : "not ready")")
-            if hasShortLogs { Console.say("some shards wait or may have lost entries") }
+            Console.say(
+                "\(status.name) is a single node, and is \(status.ready ? "ready" : "not ready")")
+            if status.hasShortLogs { Console.say("some shards wait or may have lost entries") }
             for line in clocks { Console.say(line) }
-            Self.showBreakers([member])
+            Self.showBreakers([status], of: 1)
         }
         // Scripts use this exit code to tell a single node from a cluster.
         throw Exit.failed
     }
 
-    private static func say(_ document: [String: Any]) throws {
-        let data = try JSONSerialization.data(
-            withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
-        Console.say(String(decoding: data, as: UTF8.self))
-    }
-
-    private static func showBreakers(_ members: [[String: Any]]) {
+    private static func showBreakers(_ nodes: [NodeStatus], of memberCount: Int) {
         // All nodes have the same database.
-        if let warning = members.compactMap({ $0["storeWarning"] as? String }).first {
+        if let warning = nodes.compactMap({ $0.storeWarning ?? nil }).first {
             Console.say("warning: \(warning)")
         }
-        for line in StoreBlockage.lines(members) { Console.say(line) }
-        for lines in [BreakerTable.lines(members), GroupTable.lines(members: members)]
+        let rejections = Set(nodes.flatMap { $0.providerRejections ?? [] }).sorted()
+        for line in NodeStatus.blockageLines(nodes) + rejections { Console.say(line) }
+        for lines in [BreakerTable.lines(nodes, of: memberCount), GroupTable.lines(nodes: nodes)]
         where !lines.isEmpty { Console.say("\n" + lines.joined(separator: "\n")) }
-
     }
 
-    static func isWell(_ member: [String: Any]) -> Bool {
-        member["state"] as? String == "alive" && isLinked(member) && !isSidelined(member)
-    }
+    // MARK: The members' own status
 
-    private static func isSidelined(_ member: [String: Any]) -> Bool {
-        (member["sidelined"] as? NSNumber)?.intValue == 1
-    }
+    typealias Received = (status: NodeStatus, json: String)
 
-    /// The names of the two ends of each link.
-    private static func brokenLinks(_ answer: AdminClient.Answer) -> [[String]] {
-        answer["brokenLinks"] as? [[String]] ?? []
-    }
+    /// The fields of a node's status that `--json` passes on as they came.
+    private static let relayedKeys = [
+        "clock", "consumerGroups", "failover", "providerRejections", "storeBlocked", "storeWarning",
+    ]
 
-    private static func isLinked(_ member: [String: Any]) -> Bool {
-        (member["linked"] as? NSNumber)?.intValue == 1
-    }
-
-    // MARK: Lags
-
-    /// What the store lacks of a node; nil: the node has no store.
-    struct Lag {
-        var ms: Int64?
-        var entries: Int64?
-        var storeWarning: String?
-        /// Its shards that wait because their log is short, and those that may have lost entries.
-        var waiting: Int64
-        var possiblyLost: Int64
-        /// The shards that it leads whose missing copy is made, and waits for the store.
-        var awaitingStore: Int64
-        /// A JSON array.
-        var breakers: Data
-        var groups: Data?
-        /// Nil if the node's release does not report it.
-        var clock: ClockReading?
-        var failover: FailoverReading?
-        var blockage: StoreBlockage?
-    }
-
-    /// By a member's place. Who does not answer soon is missing.
-    static func lags(
-        _ members: [[String: Any]], _ client: AdminClient, own: String?
-    ) async -> [Int: Lag] {
-        // An operator who comes over TLS does not send the token to the others without it.
-        let scheme = client.base.hasPrefix("https:") ? "https://" : "http://"
-        return await withTaskGroup(of: (Int, Lag?).self) { group in
-            for (index, member) in members.enumerated() {
-                guard member["state"] as? String == "alive", let admin = member["admin"] as? String
-                else { continue }
-                let isOwn = member["name"] as? String == own
-                let node = AdminClient(base: scheme + admin)
+    /// By name. A member that does not reply soon is missing.
+    static func statuses(of cluster: ClusterReply, _ client: AdminClient) async -> [String:
+        Received]
+    {
+        await withTaskGroup(of: (String, Received?).self) { group in
+            for member in cluster.nodes where member.state == "alive" {
                 group.addTask {
-                    let told =
-                        isOwn
+                    let reply =
+                        member.name == cluster.node
                         ? try? await client.send("GET", "/v1/status", timeoutSeconds: 3)
-                        : await node.ask("/v1/status", timeoutSeconds: 3)
-                    guard let told else { return (index, nil) }
-                    let list: [Any] = told["breakers"] as? [Any] ?? []
-                    let breakers = try? JSONSerialization.data(withJSONObject: list)
-                    let lag = Lag(
-                        ms: told.integer("lagMs"), entries: told.integer("lagEntries"),
-                        storeWarning: told.string("storeWarning"),
-                        waiting: told.integer("shardsWaiting") ?? 0,
-                        possiblyLost: told.integer("shardsPossiblyLost") ?? 0,
-                        awaitingStore: told.integer("shardsAwaitingStore") ?? 0,
-                        breakers: breakers ?? Data("[]".utf8),
-                        groups: (told["consumerGroups"] as? [Any]).flatMap {
-                            try? JSONSerialization.data(withJSONObject: $0)
-                        }, clock: ClockReading(told["clock"]),
-
-                        failover: FailoverReading(told["failover"]),
-                        blockage: StoreBlockage(told["storeBlocked"]))
-                    return (index, lag)
+                        : await client.peer(member).ask("/v1/status", timeoutSeconds: 3)
+                    guard let reply, reply.status == 200,
+                        let status = try? reply.read(NodeStatus.self)
+                    else { return (member.name, nil) }
+                    return (member.name, (status, reply.text))
                 }
             }
-            return await group.reduce(into: [:]) { lags, told in lags[told.0] = told.1 }
+            return await group.reduce(into: [:]) { all, one in all[one.0] = one.1 }
         }
+    }
+
+    /// What `--json` adds to a member.
+    private static func fields(_ reply: Received) throws -> [String: Any] {
+        let status = try JSONSerialization.jsonObject(with: Data(reply.json.utf8)) as? [String: Any]
+        var fields: [String: Any] = [
+            "lagMs": NSNull(), "lagEntries": NSNull(), "shardsWaiting": 0, "shardsPossiblyLost": 0,
+            "shardsAwaitingStore": 0, "breakers": [Any](),
+        ]
+        for key in Array(fields.keys) + relayedKeys {
+            if let value = status?[key], !(value is NSNull) { fields[key] = value }
+        }
+        return fields
     }
 
     // MARK: Text
@@ -215,95 +159,92 @@ struct ClusterStatus: AsyncParsableCommand {
         "resp", "http", "bus",
     ]
 
-    private static func text(_ member: [String: Any], _ column: String) -> String {
-        switch column {
-        case "node": return member["name"] as? String ?? ""
-        case "linked": return isLinked(member) ? "yes" : "no"
-        case "store lag":
-            guard let lag = member["lagMs"] else { return "unknown" }
-            return (lag as? Int64).map { "\(Double($0 / 100) / 10) s" } ?? "-"
-        default: return member[column].flatMap { $0 is NSNull ? nil : "\($0)" } ?? "-"
-        }
+    private static func row(_ member: ClusterReply.Member, _ status: NodeStatus?) -> [String] {
+        func text(_ number: (some BinaryInteger)?) -> String { number?.description ?? "-" }
+        let lag: String? = status?.lagMs.map { "\(Double($0 / 100) / 10) s" }
+        return [
+            member.name, member.state, member.linked ? "yes" : "no", text(member.shards),
+            text(member.epoch), status == nil ? "unknown" : lag ?? "-", member.region, member.zone,
+            text(member.protocol), member.resp, member.http, member.bus,
+        ]
     }
 
-    private func show(_ answer: AdminClient.Answer, _ members: [[String: Any]]) {
-        let well = members.filter(Self.isWell).count
+    private func show(_ cluster: ClusterReply, _ statuses: [String: NodeStatus]) {
+        let members = cluster.nodes
+        let well = members.filter(\.isHealthy).count
         Console.say(
-            "cluster \(answer.string("cluster") ?? ""), \(answer.integer("shards") ?? 0) shards, "
-                + "\(well) of \(members.count) nodes are healthy, as \(answer.string("node") ?? "") "
+            "cluster \(cluster.cluster), \(cluster.shards) shards, "
+                + "\(well) of \(members.count) nodes are healthy, as \(cluster.node) "
                 + "sees it")
-        let rows =
-            [Self.columns]
-            + members.map { member in Self.columns.map { Self.text(member, $0) } }
+        let rows = [Self.columns] + members.map { Self.row($0, statuses[$0.name]) }
         for line in BreakerTable.aligned(rows) { Console.say(line) }
-        explain(answer, members)
+        explain(cluster, statuses)
     }
 
     /// What the table does not say by itself.
-    private func explain(_ answer: AdminClient.Answer, _ members: [[String: Any]]) {
-        func names(_ members: [[String: Any]]) -> String {
-            members.compactMap { $0["name"] as? String }.joined(separator: ", ")
+    private func explain(_ cluster: ClusterReply, _ statuses: [String: NodeStatus]) {
+        let members = cluster.nodes
+        func names(_ members: [ClusterReply.Member]) -> String {
+            members.map(\.name).joined(separator: ", ")
         }
-        if Set(members.compactMap { $0["region"] as? String }).count > 1,
-            let global = answer["globalShard"] as? [String: Any]
+        if Set(members.map(\.region)).count > 1,
+            let global = cluster.globalShard
         {
-            let nodes = (global["nodes"] as? [String] ?? []).joined(separator: ", ")
-            let place = (global["region"] as? String).map { "is in \($0) (\(nodes))" }
+            let nodes = global.nodes.joined(separator: ", ")
+            let place = global.region.map { "is in \($0) (\(nodes))" }
             Console.say(
                 "shard 0, which all regions need, \(place ?? "has no primary that is heard")")
         }
-        if answer.integer("stopPrepared") == 1 {
+        if cluster.stopPrepared {
             Console.say(
                 "the cluster is prepared to stop: for up to two minutes, no node takes over from "
                     + "one that stops; `downpour cluster stop --cancel` ends that")
         }
-        for ends in Self.brokenLinks(answer) {
+        for ends in cluster.brokenLinks {
             Console.say(
                 "the link between \(ends.joined(separator: " and ")) is broken although both run: "
                     + "check firewalls, routes and the MTU")
         }
-        let sidelined = members.filter(Self.isSidelined)
+        let sidelined = members.filter(\.sidelined)
         if !sidelined.isEmpty {
             Console.say("sidelined until their links have worked for a while: \(names(sidelined))")
         }
-        let newest = members.compactMap { ($0["protocol"] as? NSNumber)?.intValue }.max()
-        if answer.integer("protocolKnown") == 0 {
+        let newest = members.compactMap(\.protocol).max()
+        if !cluster.protocolKnown {
             Console.say(
                 "this node does not know the cluster's protocol yet: start the other nodes, or "
                     + "upgrade one that has data")
-        } else if let spoken = answer.integer("protocol"), let newest, newest > spoken {
+        } else if let newest, newest > cluster.protocol {
             Console.say(
-                "all nodes together speak protocol \(spoken): what \(newest) adds is not used before "
+                "all nodes together speak protocol \(cluster.protocol): what \(newest) adds is not used before "
                     + "every node speaks it")
         }
-        let silent = members.filter { $0["lagMs"] == nil && $0["state"] as? String == "alive" }
+        let silent = members.filter { statuses[$0.name] == nil && $0.state == "alive" }
         if !silent.isEmpty {
             Console.say("no answer to this command from the admin API of \(names(silent))")
             if let hint = options.client.readTokenHint { Console.say(hint) }
         }
-        if members.count == 1, answer.integer("short") != nil {
+        if members.count == 1 {
             Console.say("this is the cluster's only node, so every shard has one copy")
         }
-        if let short = answer.integer("short"), short > 0 {
+        if cluster.short > 0 {
             Console.say(
-                "\(short) of \(answer.integer("shards") ?? 0) shards have fewer copies than they should: "
+                "\(cluster.short) of \(cluster.shards) shards have fewer copies than they should: "
                     + "stop no node before they have them")
-            let awaiting = members.reduce(Int64(0)) {
-                $0 + ($1["shardsAwaitingStore"] as? Int64 ?? 0)
-            }
+            let awaiting = statuses.values.reduce(0) { $0 + ($1.shardsAwaitingStore ?? 0) }
             if awaiting > 0 {
                 Console.say(
-                    "  \(min(awaiting, short)) of them wait for the store: a new copy counts only once "
+                    "  \(min(awaiting, cluster.short)) of them wait for the store: a new copy counts only once "
                         + "the database has the entries in it")
             }
         }
-        if let unserved = answer.integer("unserved"), unserved > 0 {
-            let away = members.filter { !Self.isLinked($0) }
+        if cluster.unserved > 0 {
+            let away = members.filter { !$0.linked }
             Console.say(
-                "\(unserved) of \(answer.integer("shards") ?? 0) shards cannot be reached from here"
+                "\(cluster.unserved) of \(cluster.shards) shards cannot be reached from here"
                     + (away.isEmpty ? "" : " (\(names(away)))")
                     + " or cannot commit: their requests get TRYAGAIN")
         }
-        if let stranded = StrandedShards(answer) { Console.say(stranded.advice) }
+        if let advice = cluster.stranded.advice { Console.say(advice) }
     }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import Foundation
 
 /// `downpour cluster stop`.
@@ -33,11 +34,8 @@ struct ClusterStopCommand: AsyncParsableCommand {
     @OptionGroup var options: AdminOptions
 
     func run() async throws {
-        let cluster = try await options.client.require("GET", "/v1/cluster")
-        let name = cluster.string("cluster") ?? ""
-        let members = (cluster["nodes"] as? [[String: Any]] ?? []).compactMap {
-            $0["name"] as? String
-        }
+        let cluster = try await options.client.cluster()
+        let (name, members) = (cluster.cluster, cluster.nodes.map(\.name))
         if step == nil, !yes, isatty(0) == 1 {
             Console.note(
                 "This stops all \(members.count) nodes of the cluster \(name). Type yes to go on.")
@@ -48,18 +46,18 @@ struct ClusterStopCommand: AsyncParsableCommand {
         }
         let reply = try await options.client.require(
             "POST", "/v1/cluster/stop", ["cluster": name, "step": step?.rawValue ?? "stop"])
-        let nodes = reply["nodes"] as? [String] ?? []
-        let absent = members.filter { !nodes.contains($0) }
+        let agreed = try reply.read(StopReply.self)
+        let absent = members.filter { !agreed.nodes.contains($0) }
         if !absent.isEmpty {
             Console.note(
                 "left out, because they seem to be down: \(absent.joined(separator: ", "))")
         }
         guard !options.json else { return Console.say(reply.text) }
-        let names = nodes.joined(separator: ", ")
+        let names = agreed.nodes.joined(separator: ", ")
         switch step {
         case nil: Console.say("stopping \(names); their shards stay where they are")
         case .prepare:
-            Console.say("stop \(names) within \((reply.integer("holdMs") ?? 0) / 1_000) s")
+            Console.say("stop \(names) within \(agreed.holdMs / 1_000) s")
         case .cancel: Console.say("a node that stops hands its shards over again")
         }
     }

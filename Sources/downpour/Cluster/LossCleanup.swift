@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import Foundation
 import Pools
 
@@ -24,13 +25,13 @@ struct LossCleanup {
 
     /// Repeats a request while it gets 503 or `isDone` is false.
     private func persist(
-        _ what: String, until isDone: (AdminClient.Answer) -> Bool = { _ in true },
+        _ what: String, until isDone: (AdminClient.Answer) throws -> Bool = { _ in true },
         _ request: () async throws -> AdminClient.Answer
     ) async throws -> AdminClient.Answer {
         let deadline = ContinuousClock.now + .seconds(timeoutSeconds)
         while true {
             let reply = try await request()
-            if ![503, 504].contains(reply.status), reply.status >= 300 || isDone(reply) {
+            if ![503, 504].contains(reply.status), try reply.status >= 300 || isDone(reply) {
                 return reply
             }
             guard ContinuousClock.now < deadline else {
@@ -46,10 +47,13 @@ struct LossCleanup {
 
     func awaitShards() async throws {
         say("waiting until every shard serves")
-        let reply = try await persist("shards", until: { $0.integer("unserved") == 0 }) {
+        func serves(_ reply: AdminClient.Answer) throws -> Bool {
+            try reply.read(ClusterReply.self).unserved == 0
+        }
+        let reply = try await persist("shards", until: serves) {
             try await options.client.send("GET", "/v1/cluster")
         }
-        say("all \(try options.client.checked(reply).integer("shards") ?? 0) shards serve")
+        say("all \(try options.client.checked(reply).read(ClusterReply.self).shards) shards serve")
     }
 
     /// - Returns: the number of corrections that were journaled.
@@ -59,7 +63,8 @@ struct LossCleanup {
             let plan = try options.client.checked(
                 try await persist("the store") {
                     try await options.client.send("GET", path, timeoutSeconds: seconds)
-                })
+                }
+            ).read(RepairReply.self)
             let lines = LossRepairCommand.lines(plan)
             guard !lines.isEmpty else {
                 say("the books add up")
@@ -72,10 +77,10 @@ struct LossCleanup {
             }
             let reply = try await persist("the repair") {
                 try await options.client.send(
-                    "POST", path, ["plan": plan.string("plan") ?? ""], timeoutSeconds: seconds)
+                    "POST", path, ["plan": plan.plan], timeoutSeconds: seconds)
             }
             if reply.status == 409 { continue }
-            let count = (try options.client.checked(reply)["corrections"] as? [Any] ?? []).count
+            let count = try options.client.checked(reply).read(RepairReply.self).corrections.count
             say("journaled \(count) corrections; the books add up, and debits go on")
             return count
         }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import Foundation
 
 /// Shards whose log is short, on all nodes of a cluster.
@@ -18,7 +19,7 @@ struct LossCommand: AsyncParsableCommand {
         func run() async throws {
             let survey = try await LossSurvey(options.client)
             if options.json {
-                Console.say(try survey.json())
+                try Console.say(json: survey.document)
             } else {
                 for line in survey.lines { Console.say(line) }
                 if survey.lines.isEmpty { Console.say("no shard waits or reports a possible loss") }
@@ -44,7 +45,7 @@ struct LossCommand: AsyncParsableCommand {
             let survey = try await LossSurvey(options.client)
             if let shown = report?.split(separator: ",").map(String.init),
                 let node = survey.nodes.first(where: {
-                    !$0.reports.isEmpty && !shown.contains($0.report ?? "")
+                    !$0.losses.possibleLosses.isEmpty && !shown.contains($0.losses.report ?? "")
                 })
             {
                 Console.note(
@@ -53,19 +54,20 @@ struct LossCommand: AsyncParsableCommand {
                 throw Exit.failed
             }
             if report == nil { for line in survey.reportedShards { Console.note(line) } }
-            var count: Int64 = 0
-            for node in survey.nodes where !node.reports.isEmpty || !node.suspended.isEmpty {
+            var count = 0
+            for node in survey.nodes
+            where !node.losses.possibleLosses.isEmpty || !node.losses.debitsWaiting.isEmpty {
                 guard node.mayBeChanged else {
                     Console.note(
                         "downpour: the admin token is not sent to \(node.name) without TLS; "
                             + "run this command with --admin \(node.client.base)")
                     throw Exit.failed
                 }
-                let query = node.report.map { "?report=" + AdminClient.escaped($0) } ?? ""
+                let query = node.losses.report.map { "?report=" + AdminClient.escaped($0) } ?? ""
                 let answer = try await node.client.require("POST", "/v1/losses/dismiss" + query)
-                count += answer.integer("dismissed") ?? 0
+                count += try answer.read(Dismissal.self).dismissed
             }
-            if survey.nodes.contains(where: { !$0.suspended.isEmpty }) {
+            if survey.nodes.contains(where: { !$0.losses.debitsWaiting.isEmpty }) {
                 Console.note(
                     "downpour: wallets pay again without a repair, so a retried transfer may be "
                         + "credited twice; if you use wallets, run `downpour loss repair` now")

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import Foundation
 import Quantities
 
@@ -32,14 +33,15 @@ struct LossRepairCommand: AsyncParsableCommand {
 
     func run() async throws {
         if let confirm { return try await journal(confirm, isShown: false) }
-        let plan = try await options.client.require(
+        let reply = try await options.client.require(
             "GET", Self.path, timeoutSeconds: Self.timeoutSeconds)
-        let (id, lines) = (plan.string("plan") ?? "", Self.lines(plan))
-        guard !lines.isEmpty else { return sayResult(plan) }
+        let plan = try reply.read(RepairReply.self)
+        let (id, lines) = (plan.plan, Self.lines(plan))
+        guard !lines.isEmpty else { return sayResult(plan, json: reply.text) }
         if !options.json { for line in lines { Console.say(line) } }
         if yes || isConfirmed() { return try await journal(id, isShown: true) }
         let advice = "nothing was changed; to journal this: downpour loss repair --confirm \(id)"
-        Console.say(options.json ? plan.text : advice)
+        Console.say(options.json ? reply.text : advice)
         throw Exit.failed
     }
 
@@ -48,30 +50,29 @@ struct LossRepairCommand: AsyncParsableCommand {
     }
 
     private func journal(_ id: String, isShown: Bool) async throws {
-        let result = try await options.client.require(
+        let reply = try await options.client.require(
             "POST", Self.path, ["plan": id], timeoutSeconds: Self.timeoutSeconds)
+        let result = try reply.read(RepairReply.self)
         if !isShown, !options.json { for line in Self.lines(result) { Console.say(line) } }
-        sayResult(result)
+        sayResult(result, json: reply.text)
     }
 
-    private func sayResult(_ result: AdminClient.Answer) {
-        guard !options.json else { return Console.say(result.text) }
-        guard result["journaled"] as? Bool == true else {
+    private func sayResult(_ result: RepairReply, json: String) {
+        guard !options.json else { return Console.say(json) }
+        guard result.journaled else {
             return Console.say("the books add up: there is nothing to repair")
         }
-        let count = (result["corrections"] as? [Any] ?? []).count
+        let count = result.corrections.count
         Console.say("journaled \(count) corrections; the books add up, and debits go on")
         Console.say("`downpour loss dismiss` clears the reports, once their pools are dealt with")
     }
 
     /// The plan for people; empty if it has nothing to journal.
-    static func lines(_ plan: AdminClient.Answer) -> [String] {
-        let corrections = plan["corrections"] as? [[String: Any]] ?? []
-        let shards = (plan["shards"] as? [Any] ?? []).count
+    static func lines(_ plan: RepairReply) -> [String] {
+        let (corrections, shards) = (plan.corrections, plan.shards.count)
         guard !corrections.isEmpty || shards > 0 else { return [] }
         var lines = [
-            "plan \(plan.string("plan") ?? ""): \(corrections.count) corrections, after a loss on "
-                + "\(shards) shards"
+            "plan \(plan.plan): \(corrections.count) corrections, after a loss on \(shards) shards"
         ]
         guard !corrections.isEmpty else { return lines }
         let rows = [["WALLET", "BALANCE", "LOSS", "REASON"]] + corrections.map(row)
@@ -80,33 +81,33 @@ struct LossRepairCommand: AsyncParsableCommand {
             let gaps = (0..<3).map { String(repeating: " ", count: widths[$0] - row[$0].count) }
             lines.append("\(row[0])\(gaps[0])  \(gaps[1])\(row[1])  \(gaps[2])\(row[2])  \(row[3])")
         }
-        let lossFen = plan.integer("lossFen") ?? 0
-        return lines + ["\(plan.string("lossWallet") ?? "") pays \(Money.text(lossFen)) in all"]
+        return lines + ["\(plan.lossWallet) pays \(Money.text(plan.lossFen)) in all"]
     }
 
-    private static func row(_ correction: [String: Any]) -> [String] {
-        func amount(_ key: String) -> String {
-            let fen = (correction[key] as? NSNumber)?.int64Value ?? 0
-            return (fen > 0 ? "+" : "") + Money.text(fen)
-        }
+    private static func row(_ correction: RepairReply.Correction) -> [String] {
+        func amount(_ fen: Int64) -> String { (fen > 0 ? "+" : "") + Money.text(fen) }
         // Users choose the ids of wallets, which may hold control characters.
-        func name(_ key: String) -> String {
-            String((correction[key] as? String ?? "").debugDescription.dropFirst().dropLast())
+        func name(_ id: String?) -> String {
+            String((id ?? "").debugDescription.dropFirst().dropLast())
         }
-        let reason = correction["reason"] as? String ?? ""
+        let reason = correction.reason
+        let (peer, order) = (name(correction.peer), name(correction.order))
         let explanations: [String: String] = [
             "missing_credit": "a credit was lost, and its debit survived",
-            "lost_debit": "its transfer to \(name("peer")) was lost, and the credit survived",
-            "doubled_credit": "a transfer from \(name("peer")) was credited twice",
+            "lost_debit": "its transfer to \(peer) was lost, and the credit survived",
+            "doubled_credit": "a transfer from \(peer) was credited twice",
             "unbacked_credit": "it keeps credits whose debits were lost",
-            "lost_rain":
-                "its rain was lost, and \(name("peer")) gets \(amount("returnedFen"))",
-            "lost_charge": "it gets back a hold that order \(name("order")) has lost",
+            "lost_rain": "its rain was lost, and \(peer) gets \(amount(correction.returnedFen))",
+            "lost_charge": "it gets back a hold that order \(order) has lost",
             "lost_capture":
-                "its hold (\(amount("heldFen"))) pays \(name("peer")) for order \(name("order"))",
+                "its hold (\(amount(correction.heldFen))) pays \(peer) for order \(order)",
             "overdrawn": "it has paid more than it has",
-            "held_amount": "its held amount changes by \(amount("heldFen")), to that of its holds",
+            "held_amount":
+                "its held amount changes by \(amount(correction.heldFen)), to that of its holds",
         ]
-        return [name("wallet"), amount("fen"), amount("lossFen"), explanations[reason] ?? reason]
+        return [
+            name(correction.wallet), amount(correction.fen), amount(correction.lossFen),
+            explanations[reason] ?? reason,
+        ]
     }
 }

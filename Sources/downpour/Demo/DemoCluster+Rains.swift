@@ -1,4 +1,5 @@
 import ChildNodes
+import EdgeAdmin
 import EdgeLedger
 import EdgeStores
 import EdgeTypes
@@ -48,8 +49,7 @@ extension DemoCluster {
         let store = try StoreURL(storeURL)
         let totals = try StoreHistory(store).claimsByShard(ofPool: rain)
         let told = try await nodes[0].client.require("GET", "/v1/shards")
-        let rows = told["shards"] as? [[String: Any]] ?? []
-        let owners = rows.map { ($0["nodes"] as? [String])?.first }
+        let owners = try told.read(ShardHolders.self).shards.map(\.nodes.first)
         return nodes.map { node in
             let owned = totals.filter {
                 nodes.count == 1 || owners[Int($0.shard)] == node.name
@@ -68,7 +68,9 @@ extension DemoCluster {
         for _ in 0..<2_400 {
             var lag: Int64 = 0
             for node in nodes where node.isRunning {
-                lag += try await node.client.require("GET", "/v1/status").integer("lagEntries") ?? 0
+                lag +=
+                    try await node.client.require("GET", "/v1/status").read(NodeStatus.self)
+                    .lagEntries ?? 0
             }
             if lag == 0 {
                 let shares = try await shares(rain: rain)

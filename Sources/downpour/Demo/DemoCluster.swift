@@ -1,5 +1,6 @@
 import ArgumentParser
 import ChildNodes
+import EdgeAdmin
 import EdgeServer
 import Foundation
 import Glibc
@@ -103,15 +104,12 @@ final class DemoCluster: Sendable {
     private func whatIsMissing() async throws -> String? {
         let running = nodes.filter(\.isRunning)
         for node in running {
-            let status = try await node.client.send("GET", "/v1/cluster")
-            let members = status["nodes"] as? [[String: Any]] ?? []
+            let status = try await node.client.send("GET", "/v1/cluster").read(ClusterReply.self)
             for other in running {
-                let isWell = members.contains {
-                    $0["name"] as? String == other.name && ClusterStatus.isWell($0)
-                }
+                let isWell = status.nodes.contains { $0.name == other.name && $0.isHealthy }
                 if !isWell { return "\(node.name) does not reach \(other.name)" }
             }
-            let short = status.integer("short") ?? 0
+            let short = status.short
             if running.count > 1, short > 0 { return "\(short) shards have one copy only" }
         }
         return nil

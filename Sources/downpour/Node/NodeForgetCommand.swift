@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import Foundation
 
 /// `downpour node forget`.
@@ -34,16 +35,18 @@ struct NodeForgetCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        var plan = try await preview()
-        if plan.integer("forgotten") != 1 {
+        var reply = try await preview()
+        var plan = try reply.read(ForgetReply.self)
+        if !plan.forgotten {
             if !options.json { for line in Self.lines(plan) { Console.say(line) } }
-            try confirm(plan)
-            plan = try await options.client.require(
+            try confirm(plan, json: reply.text)
+            reply = try await options.client.require(
                 "POST", Self.path, ["names": names.joined(separator: ",")],
                 timeoutSeconds: Double(max(timeout, 60)))
+            plan = try reply.read(ForgetReply.self)
         }
         let cleanup = LossCleanup(options, asks: !yes, timeoutSeconds: timeout)
-        cleanup.say("forgotten: \(Self.list(plan, "nodes"))")
+        cleanup.say("forgotten: \(plan.nodes.joined(separator: ", "))")
         try await cleanup.awaitShards()
         let corrections = try await cleanup.repairBooks()
         let pools = try await cleanup.resolvePools(units)
@@ -51,10 +54,9 @@ struct NodeForgetCommand: AsyncParsableCommand {
             "next: remove the nodes from the topology file. If `downpour loss show` lists shards, "
                 + "compare their pools with your payment records, and run `downpour loss dismiss`")
         guard options.json else { return }
-        var document = plan.body as? [String: Any] ?? [:]
+        var document = reply.object
         (document["corrections"], document["pools"]) = (corrections, pools)
-        let data = try JSONSerialization.data(withJSONObject: document, options: [.sortedKeys])
-        Console.say(String(decoding: data, as: UTF8.self))
+        try Console.say(json: document)
     }
 
     /// Gossip takes some seconds to notice that a node has just died.
@@ -64,18 +66,20 @@ struct NodeForgetCommand: AsyncParsableCommand {
         while true {
             let plan = try await options.client.require(
                 "GET", Self.path + query, timeoutSeconds: Double(max(timeout, 60)))
-            if Self.list(plan, "heard").isEmpty || ContinuousClock.now >= deadline { return plan }
+            if try plan.read(ForgetReply.self).heard.isEmpty || ContinuousClock.now >= deadline {
+                return plan
+            }
             try await Task.sleep(for: .milliseconds(500))
         }
     }
 
-    private func confirm(_ plan: AdminClient.Answer) throws {
-        let heard = Self.list(plan, "heard")
+    private func confirm(_ plan: ForgetReply, json: String) throws {
+        let heard = plan.heard.joined(separator: ", ")
         let question =
             "A region that is only cut off still takes orders and payments, which would be lost. "
-            + "Type yes if \(Self.list(plan, "nodes")) are stopped for good."
+            + "Type yes if \(plan.nodes.joined(separator: ", ")) are stopped for good."
         if heard.isEmpty, yes || (!options.json && Console.confirms(question)) { return }
-        if options.json { Console.say(plan.text) }
+        if options.json { Console.say(json) }
         Console.note(
             heard.isEmpty
                 ? "nothing was changed; once the nodes are stopped for good, run this again with --yes"
@@ -84,36 +88,29 @@ struct NodeForgetCommand: AsyncParsableCommand {
         throw Exit.failed
     }
 
-    private static func list(_ plan: AdminClient.Answer, _ key: String) -> String {
-        (plan[key] as? [String] ?? []).joined(separator: ", ")
-    }
-
-    private static func lines(_ plan: AdminClient.Answer) -> [String] {
-        let shards = plan["shards"] as? [[String: Any]] ?? []
-        func number(_ shard: [String: Any], _ key: String) -> Int64 {
-            (shard[key] as? NSNumber)?.int64Value ?? 0
-        }
-        var lines = ["to forget: \(list(plan, "nodes"))"]
+    private static func lines(_ plan: ForgetReply) -> [String] {
+        let shards = plan.shards
+        var lines = ["to forget: \(plan.nodes.joined(separator: ", "))"]
         lines.append(
             shards.isEmpty
                 ? "every shard has a copy on another node"
                 : "\(shards.count) shards lose their last copy, and with it all that the store lacks:"
         )
-        let used = shards.filter { number($0, "storeEntries") > 0 }
+        let used = shards.filter { $0.storeEntries > 0 }
         for shard in used {
-            let time = Date(timeIntervalSince1970: Double(number(shard, "storedUntilMs")) / 1_000)
-            let pools = (shard["pools"] as? [String] ?? []).joined(separator: " ")
+            let time = Date(timeIntervalSince1970: Double(shard.storedUntilMs) / 1_000)
+            let pools = shard.pools.joined(separator: " ")
             lines.append(
-                "  shard \(number(shard, "shard")): the store has its entries until "
+                "  shard \(shard.shard): the store has its entries until "
                     + "\(time.ISO8601Format()); pools: "
                     + (pools.isEmpty ? "none known" : pools))
-            if number(shard, "restorable") == 0 {
+            if !shard.restorable {
                 lines.append("    WARNING: rows of its log are missing, and it waits for them")
             }
         }
         if used.count < shards.count {
             lines.append("  \(shards.count - used.count) shards of which the store has no entry")
         }
-        return lines + ["each shard will have \(plan.integer("replicas") ?? 0) copies"]
+        return lines + ["each shard will have \(plan.replicas) copies"]
     }
 }

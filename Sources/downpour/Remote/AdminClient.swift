@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import EdgeTypes
 import Foundation
 import HTTPCalls
@@ -24,6 +25,16 @@ struct AdminClient: Sendable {
         subscript(key: String) -> Any? { (body as? [String: Any])?[key] }
         func integer(_ key: String) -> Int64? { (self[key] as? NSNumber)?.int64Value }
         func string(_ key: String) -> String? { self[key] as? String }
+
+        /// The fields as they came, so that `--json` keeps those of a later release.
+        var object: [String: Any] { body as? [String: Any] ?? [:] }
+
+        /// Ends the command if the reply has another form.
+        func read<Reply: Decodable>(_ type: Reply.Type) throws -> Reply {
+            if let reply = RecordReader.read(type, from: body) { return reply }
+            Console.note("downpour: the reply is not that of a node's admin API; check --admin")
+            throw Exit.unreachable
+        }
     }
 
     func send(
@@ -50,14 +61,32 @@ struct AdminClient: Sendable {
 
     /// What another node says of itself; nil, without a word, where it does not.
     func ask(_ path: String, timeoutSeconds: Double) async -> Answer? {
-        let host = URL(string: base)?.host ?? ""
-        let isPrivate = base.hasPrefix("https:") || NodeOptions.isLoopback(host)
         guard
             let request = try? Self.request(
                 base + path, timeoutSeconds: timeoutSeconds, mayOnlyRead: !isPrivate),
             let answer = await Self.answer(to: request), answer.status == 200
         else { return nil }
         return answer
+    }
+
+    /// An operator who uses TLS does not send the token to other nodes without it.
+    func peer(_ member: ClusterReply.Member) -> AdminClient {
+        AdminClient(base: (base.hasPrefix("https:") ? "https://" : "http://") + member.admin)
+    }
+
+    /// True if the network cannot read what is sent there, so the full admin token may be.
+    var isPrivate: Bool {
+        base.hasPrefix("https:") || NodeOptions.isLoopback(URL(string: base)?.host ?? "")
+    }
+
+    func cluster() async throws -> ClusterReply {
+        try await require("GET", "/v1/cluster").read(ClusterReply.self)
+    }
+
+    /// Nil for a single node.
+    func clusterIfAny() async throws -> ClusterReply? {
+        let reply = try await send("GET", "/v1/cluster")
+        return reply.status == 404 ? nil : try checked(reply).read(ClusterReply.self)
     }
 
     /// Why other nodes may not have replied to `ask`; nil if the tokens do not explain it.
@@ -157,4 +186,12 @@ struct AdminOptions: ParsableArguments {
     }
 
     func done(_ answer: AdminClient.Answer) { Console.say(json ? answer.text : "OK") }
+}
+
+extension Console {
+    static func say(json document: [String: Any]) throws {
+        let data = try JSONSerialization.data(
+            withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
+        say(String(decoding: data, as: UTF8.self))
+    }
 }

@@ -1,17 +1,9 @@
+import EdgeAdmin
 import EdgeCluster
 import Foundation
 
 /// What a node tells of its cluster's shards: `GET /v1/topology`.
 struct RunningCluster {
-    /// An open pool of several slices.
-    struct Pool {
-        let name: String
-        /// `rain` or `stock`.
-        let family: String
-        /// The shards of the slices that serve users.
-        let shards: [Int]
-    }
-
     let client: AdminClient
     let name: String
     /// Decisions carry the version that they were made for.
@@ -35,7 +27,7 @@ struct RunningCluster {
     /// Nodes that should have shards and are not there.
     let missing: [String]
     /// Empty unless they were requested, and if the node is of an older release.
-    let pools: [Pool]
+    let pools: [TopologyReply.Pool]
 
     init(_ client: AdminClient, withPools: Bool = false) async throws {
         let path = withPools ? "/v1/topology?pools=1" : "/v1/topology"
@@ -44,56 +36,26 @@ struct RunningCluster {
 
     init(_ client: AdminClient, _ answer: AdminClient.Answer) throws {
         self.client = client
-        name = answer.string("cluster") ?? ""
-        version = answer.integer("version") ?? 0
-        state = answer.string("state") ?? ""
-        settled = Int(answer.integer("settled") ?? 0)
-        isPaused = answer.integer("paused") == 1
-        isFrozen = answer.integer("frozen") == 1
-        shardBytes = UInt64(clamping: answer.integer("shardBytes") ?? 0)
-        let nodes = answer["nodes"] as? [[String: Any]] ?? []
-        let shards = answer["shards"] as? [[String: Any]] ?? []
-        wanted = shards.map { $0["wanted"] as? [String] ?? [] }
-        pools = (answer["pools"] as? [[String: Any]] ?? []).map { pool in
-            let numbers = (pool["shards"] as? [Any] ?? []).compactMap {
-                ($0 as? NSNumber)?.intValue
-            }
-            return Pool(
-                name: pool["name"] as? String ?? "", family: pool["family"] as? String ?? "",
-                shards: numbers.filter(shards.indices.contains))
-        }
-        map = try Self.map(nodes, shards)
-        var places: [String: [String]] = [:]
-        var missing: [String] = []
-        var away: Set<String> = []
-        let needed = Set(wanted.joined())
-        for node in nodes {
-            guard let name = node["name"] as? String else { continue }
-            places[name] = [node["region"] as? String ?? "", node["zone"] as? String ?? ""]
-            guard node["state"] as? String != "alive" else { continue }
-            away.insert(name)
-            if needed.contains(name) { missing.append(name) }
-        }
-        self.places = places
-        self.missing = missing
-        self.away = away
+        let reply = try answer.read(TopologyReply.self)
+        (name, version, state, settled) = (reply.cluster, reply.version, reply.state, reply.settled)
+        (isPaused, isFrozen) = (reply.paused, reply.frozen)
+        shardBytes = UInt64(clamping: reply.shardBytes)
+        wanted = reply.shards.map(\.wanted)
+        pools = (reply.pools ?? []).filter { $0.shards.allSatisfy(reply.shards.indices.contains) }
+        map = try Self.map(reply)
+        places = Dictionary(reply.nodes.map { ($0.name, [$0.region, $0.zone]) }) { $1 }
+        let absent = reply.nodes.filter { $0.state != "alive" }.map(\.name)
+        away = Set(absent)
+        missing = absent.filter(Set(wanted.joined()).contains)
     }
 
     /// A shard belongs to the region of whoever leads it.
-    private static func map(
-        _ nodes: [[String: Any]], _ shards: [[String: Any]]
-    ) throws -> ShardMap {
-        let names = nodes.compactMap { $0["name"] as? String }.sorted()
-        var regionOf: [String: String] = [:]
-        for node in nodes {
-            if let name = node["name"] as? String { regionOf[name] = node["region"] as? String }
-        }
-        var regions: [String] = []
-        for region in names.compactMap({ regionOf[$0] }).sorted() where regions.last != region {
-            regions.append(region)
-        }
-        let owners = try shards.enumerated().map { shard, row in
-            let held = (row["nodes"] as? [String] ?? []).compactMap { names.firstIndex(of: $0) }
+    private static func map(_ reply: TopologyReply) throws -> ShardMap {
+        let names = reply.nodes.map(\.name).sorted()
+        let regionOf = Dictionary(reply.nodes.map { ($0.name, $0.region) }) { $1 }
+        let regions = Set(regionOf.values).sorted()
+        let owners = try reply.shards.enumerated().map { shard, row in
+            let held = row.nodes.compactMap { names.firstIndex(of: $0) }
             guard let primary = held.first,
                 let region = regionOf[names[primary]].flatMap({ regions.firstIndex(of: $0) })
             else {
@@ -101,7 +63,7 @@ struct RunningCluster {
                 throw Exit.tryLater
             }
             return ShardMap.Owner(
-                region: region, epoch: UInt64((row["epoch"] as? NSNumber)?.uint64Value ?? 0),
+                region: region, epoch: UInt64(row.epoch),
                 primary: primary, members: NodeSet(held.prefix(Topology.replicaLimit)))
         }
         guard !owners.isEmpty else {

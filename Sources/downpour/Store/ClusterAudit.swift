@@ -10,8 +10,7 @@ import NodeRuntime
 struct ClusterAudit {
     private struct Member: Sendable {
         let name: String
-        /// nil if the cluster does not know the node's admin address.
-        let client: AdminClient?
+        let client: AdminClient
     }
 
     private let options: AdminOptions
@@ -23,20 +22,14 @@ struct ClusterAudit {
     /// nil if the node at `--admin` is not in a cluster of at least `fewestNodes`.
     init?(_ options: AdminOptions, isFull: Bool, fewestNodes: Int) async throws {
         let answer = try await options.client.send("GET", "/v1/cluster")
-        guard answer.status == 200, let own = answer.string("node"),
-            let nodes = answer["nodes"] as? [[String: Any]], nodes.count >= fewestNodes
-        else { return nil }
-        let scheme = options.client.base.hasPrefix("https:") ? "https://" : "http://"
-        var members = [Member(name: own, client: options.client)]
-        for node in nodes {
-            guard let name = node["name"] as? String, name != own else { continue }
-            let client = (node["admin"] as? String).map { AdminClient(base: scheme + $0) }
-            members.append(Member(name: name, client: client))
+        guard answer.status == 200 else { return nil }
+        let cluster = try answer.read(ClusterReply.self)
+        guard cluster.nodes.count >= fewestNodes else { return nil }
+        let others = cluster.nodes.filter { $0.name != cluster.node }.map {
+            Member(name: $0.name, client: options.client.peer($0))
         }
-        self.options = options
-        self.isFull = isFull
-        self.own = own
-        self.members = members
+        (self.options, self.isFull, own) = (options, isFull, cluster.node)
+        members = [Member(name: cluster.node, client: options.client)] + others
     }
 
     /// Prints the report.
@@ -60,9 +53,8 @@ struct ClusterAudit {
                 try await separately(found, first: first)
             }
         let isClean = (document["clean"] as? NSNumber)?.intValue == 1
-        let lines = missing.map { member in
-            let reason = member.client.map { "no answer from \($0.base)" } ?? "no admin address"
-            return "incomplete: the journal of node \(member.name) is missing: \(reason)"
+        let lines = missing.map {
+            "incomplete: the journal of node \($0.name) is missing: no answer from \($0.client.base)"
         }
         let heading = "journals of \(found.count) of \(members.count) nodes: "
         let names = found.map(\.name).sorted()
@@ -84,9 +76,7 @@ struct ClusterAudit {
 
     private func show(_ document: [String: Any]) throws {
         guard options.json else { return Console.say(document["summary"] as? String ?? "") }
-        let data = try JSONSerialization.data(
-            withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
-        Console.say(String(decoding: data, as: UTF8.self))
+        try Console.say(json: document)
     }
 
     // MARK: Nodes and store
@@ -94,12 +84,8 @@ struct ClusterAudit {
     /// An operator who reaches the cluster on loopback, as through a tunnel, has not agreed to send
     /// the admin token over the network unencrypted.
     private func checkTokenPath() throws {
-        func isExposed(_ client: AdminClient) -> Bool {
-            !client.base.hasPrefix("https:")
-                && !NodeOptions.isLoopback(URL(string: client.base)?.host ?? "")
-        }
-        guard try Secret.read("ADMIN_TOKEN") != nil, !isExposed(options.client),
-            let exposed = members.compactMap(\.client).first(where: isExposed)
+        guard try Secret.read("ADMIN_TOKEN") != nil, options.client.isPrivate,
+            let exposed = members.map(\.client).first(where: { !$0.isPrivate })
         else { return }
         Console.note(
             "downpour audit: DOWNPOUR_ADMIN_TOKEN would go to \(exposed.base) without TLS. To "
@@ -111,7 +97,7 @@ struct ClusterAudit {
     private func reachable() async -> Set<String> {
         await withTaskGroup(of: String?.self) { group in
             for member in members.dropFirst() {
-                guard let client = member.client else { continue }
+                let client = member.client
                 group.addTask {
                     let request = try? AdminClient.request(
                         client.base + "/healthz", timeoutSeconds: 10, mayOnlyRead: true)
@@ -129,7 +115,9 @@ struct ClusterAudit {
     private func sharedStore(_ named: String?) async throws -> String {
         if let url = try named ?? Secret.read("STORE_URL") { return url }
         let answer = try await options.client.send("GET", "/v1/store")
-        if let path = answer.string("sqlite"), FileManager.default.fileExists(atPath: path) {
+        if let path = RecordReader.read(StorePath.self, from: answer.body)?.sqlite,
+            FileManager.default.fileExists(atPath: path)
+        {
             return "sqlite:" + path
         }
         Console.note(
@@ -143,7 +131,7 @@ struct ClusterAudit {
     /// Copies all journals here, and compares them with the one store.
     private func together(_ found: [Member], store: String, redis: String?) throws -> [String: Any]
     {
-        let urls = found.compactMap(\.client?.base)
+        let urls = found.map(\.client.base)
         let report = try AuditCommand.audit(
             urls[0], urls.dropFirst(), store: store, redis: redis,
             options: AuditOptions(isFull: isFull))
@@ -163,14 +151,14 @@ struct ClusterAudit {
         ]
         var isClean = true
         for member in found {
-            guard let client = member.client else { continue }
+            let client = member.client
             let answer =
                 member.name == own
                 ? first
                 : try await client.send(
                     "POST", AuditCommand.route(isFull: isFull), timeoutSeconds: 600)
             let report = try AuditCommand.checked(answer, of: client)
-            for (key, value) in report.body as? [String: Any] ?? [:] {
+            for (key, value) in report.object {
                 if let number = (value as? NSNumber)?.int64Value {
                     let isTime = key == "closing" || key == "exportedBefore"
                     sums[key] = sums[key].map { isTime ? max($0, number) : $0 + number } ?? number

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Audit
+import EdgeAdmin
 import EdgeCore
 import EdgeJournal
 import EdgeLedger
@@ -27,8 +28,8 @@ struct GapAcceptance {
         (self.store, self.shards, self.isQuiet) = (store, shards, isQuiet)
     }
 
-    static func checkProtocol(of cluster: AdminClient.Answer) throws {
-        guard cluster.integer("protocol") ?? 0 < Int64(StoreGap.protocolVersion) else { return }
+    static func checkProtocol(of cluster: ClusterReply) throws {
+        guard cluster.protocol < StoreGap.protocolVersion else { return }
         Console.note("downpour store: --accept-gaps needs this release on all nodes")
         throw Exit.refused
     }

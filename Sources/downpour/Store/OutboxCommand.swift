@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import EdgeTypes
 import EventQueues
 import Foundation
@@ -153,7 +154,7 @@ struct OutboxCommand: ParsableCommand {
         func run() throws {
             try sources.withStore { catalog in
                 let groups = try catalog.groups(nowMs: UnixMs(Date().timeIntervalSince1970 * 1_000))
-                for line in GroupTable.lines(groups) { Console.say(line) }
+                for line in GroupTable.lines(groups.map { .init($0) }) { Console.say(line) }
             }
         }
     }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import EdgeJournal
 import EdgeTypes
 import Foundation
@@ -16,7 +17,7 @@ final class RemoteJournal {
     private(set) var snapshots = ShardSequences()
     /// The node's time when the last copy began; nil for a release that does not tell it.
     private(set) var nowMs: UnixMs?
-    private var snapshotFiles: [[String: Any]] = []
+    private var snapshotFiles: [JournalListing.File] = []
     private let base: String
 
     /// Whether `--data` names a node's admin API: a URL, or `HOST:PORT` where no directory is.
@@ -57,12 +58,10 @@ final class RemoteJournal {
 
     /// Copies the snapshots that a shard had at the last `copy`, unless they were replaced since.
     func copySnapshots(of shard: ShardID) throws {
-        for file in snapshotFiles {
-            guard let name = file["name"] as? String, name.hasPrefix("\(shard)-"),
-                !name.contains("/"), let bytes = (file["bytes"] as? NSNumber)?.uint64Value
-            else { continue }
-            let place = path + "/snapshots/" + name
-            if try !copy(name, to: place, bytes: bytes) {
+        for file in snapshotFiles where file.name.hasPrefix("\(shard)-") && !file.name.contains("/")
+        {
+            let place = path + "/snapshots/" + file.name
+            if try !copy(file.name, to: place, bytes: file.bytes) {
                 try FileManager.default.removeItem(atPath: place)
             }
         }
@@ -71,27 +70,21 @@ final class RemoteJournal {
     /// - Returns: false where a file was compressed or removed meanwhile.
     private func copyAll() throws -> Bool {
         let (_, listed) = try get(base)
-        let document = try? JSONSerialization.jsonObject(with: listed) as? [String: Any]
-        guard let files = document?["files"] as? [[String: Any]] else {
+        let json = try? JSONSerialization.jsonObject(with: listed)
+        guard let listing = RecordReader.read(JournalListing.self, from: json),
+            !listing.files.isEmpty
+        else {
             Console.note("downpour: \(base) is no journal")
             throw Exit.unreachable
         }
-        snapshotFiles = document?["snapshotFiles"] as? [[String: Any]] ?? []
-        nowMs = (document?["now"] as? NSNumber)?.int64Value
-        for told in document?["committed"] as? [[NSNumber]] ?? [] where told.count == 2 {
-            committed[ShardID(truncating: told[0])] = told[1].uint64Value
-        }
-        for told in document?["snapshots"] as? [[NSNumber]] ?? [] where told.count == 2 {
-            guard let shard = ShardID(exactly: told[0]), Int(shard) < Limits.shards else {
-                continue
-            }
-            snapshots[shard] = told[1].uint64Value
-        }
+        snapshotFiles = listing.snapshotFiles
+        nowMs = listing.now == 0 ? nil : listing.now
+        func isValid(_ pair: [UInt64]) -> Bool { pair.count == 2 && pair[0] < Limits.shards }
+        for pair in listing.committed where isValid(pair) { committed[ShardID(pair[0])] = pair[1] }
+        for pair in listing.snapshots where isValid(pair) { snapshots[ShardID(pair[0])] = pair[1] }
         var names: Set<String> = []
-        for file in files {
-            guard let name = file["name"] as? String, !name.contains("/"), !name.hasPrefix("."),
-                let bytes = (file["bytes"] as? NSNumber)?.uint64Value
-            else { continue }
+        for file in listing.files where !file.name.contains("/") && !file.name.hasPrefix(".") {
+            let (name, bytes) = (file.name, file.bytes)
             let isSegment = name.contains(".log")
             if isSegment { names.insert(name) }
             let place = isSegment ? path + "/journal/" + name : path + "/" + name

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Audit
+import EdgeAdmin
 import EdgeJournal
 import EdgeLedger
 import EdgeMemory
@@ -51,7 +52,7 @@ struct StoreCommand: AsyncParsableCommand {
                 throw Exit.configuration
             }
             let events = try Self.extraEvents()
-            let cluster = try await options.client.require("GET", "/v1/cluster")
+            let cluster = try await options.client.cluster()
             let journals = try members(of: cluster).map { try RemoteJournal($0) }
             do {
                 let committed = try Self.copy(journals, of: cluster)
@@ -110,12 +111,12 @@ struct StoreCommand: AsyncParsableCommand {
         }
 
         private func requireRemovedNodes(
-            of cluster: AdminClient.Answer, among directories: [JournalDirectory]
+            of cluster: ClusterReply, among directories: [JournalDirectory]
         ) throws {
             let given = directories.map(\.identity.node)
-            let missing = (cluster["removed"] as? [[String: Any]] ?? []).compactMap {
-                $0["name"] as? String
-            }.filter { !without.contains($0) && !given.contains(Hash64.text(Text64($0)) | 1) }
+            let missing = cluster.removed.map(\.name).filter {
+                !without.contains($0) && !given.contains(Hash64.text(Text64($0)) | 1)
+            }
             if missing.isEmpty { return }
             Console.note(
                 "downpour store: the removed nodes \(missing.joined(separator: ", ")) may have "
@@ -147,21 +148,17 @@ struct StoreCommand: AsyncParsableCommand {
         }
 
         /// The admin APIs of all members: what one of them has alone must not be left out.
-        private func members(of answer: AdminClient.Answer) throws -> [String] {
-            let scheme = options.client.base.hasPrefix("https:") ? "https://" : "http://"
+        private func members(of cluster: ClusterReply) throws -> [String] {
             var found: [String] = []
-            for member in answer["nodes"] as? [[String: Any]] ?? [] {
-                guard let name = member["name"] as? String, !without.contains(name) else {
-                    continue
-                }
-                guard member["state"] as? String == "alive", let admin = member["admin"] as? String
-                else {
+            for member in cluster.nodes where !without.contains(member.name) {
+                let name = member.name
+                guard member.state == "alive" else {
                     Console.note(
                         "downpour store: \(name) is down and may have missing entries; "
                             + "start it, or leave it out (--without \(name))")
                     throw Exit.unreachable
                 }
-                found.append(scheme + admin)
+                found.append(options.client.peer(member).base)
             }
             return found
         }
@@ -180,20 +177,20 @@ struct StoreCommand: AsyncParsableCommand {
 
         /// - Returns: how far each shard is committed.
         private static func copy(
-            _ journals: [RemoteJournal], of cluster: AdminClient.Answer
+            _ journals: [RemoteJournal], of cluster: ClusterReply
         ) throws -> [ShardID: UInt64] {
             var committed: [ShardID: UInt64] = [:]
             for journal in journals {
                 try journal.copy()
                 committed.merge(journal.committed) { max($0, $1) }
             }
-            if committed.isEmpty, cluster.integer("replicas") == 1 {
+            if committed.isEmpty, cluster.replicas == 1 {
                 Console.note(
                     "downpour store: this cluster has no arbiter, so its shards never move; "
                         + "each node refills the database by itself")
                 throw Exit.refused
             }
-            let missing = Int(cluster.integer("shards") ?? 0) - committed.count
+            let missing = cluster.shards - committed.count
             guard missing == 0 else {
                 Console.note(
                     "downpour store: \(missing) shards have no primary with a writable journal; "

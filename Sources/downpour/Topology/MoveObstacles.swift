@@ -1,42 +1,40 @@
+import EdgeAdmin
 import EdgeCluster
 import Foundation
 
 /// Finds out what the moves of a cluster wait for.
 enum MoveObstacles {
     static func lines(_ cluster: RunningCluster) async throws -> [String] {
-        let status = try await cluster.client.require("GET", "/v1/cluster")
+        let status = try await cluster.client.cluster()
         var reasons = cluster.missing.map {
             "\($0), which does not run: start it, or apply a file without it"
         }
         if cluster.isFrozen { reasons.append("the freeze to end; see --ignore-freeze") }
-        if let stranded = StrandedShards(status) {
-            reasons.append("stopped nodes: " + stranded.advice)
+        if let advice = status.stranded.advice { reasons.append("stopped nodes: " + advice) }
+        if let failover = status.failover, let remedy = failover.remedy {
+            reasons.append("the arbiter (\(failover.reason ?? "")): \(remedy)")
         }
-        if let failover = status["failover"] as? [String: Any],
-            let remedy = failover["remedy"] as? String
-        {
-            reasons.append("the arbiter (\(failover["reason"] as? String ?? "")): \(remedy)")
-        }
-        for link in status["brokenLinks"] as? [[String]] ?? [] {
+        for link in status.brokenLinks {
             reasons.append("the broken link between " + link.joined(separator: " and "))
         }
         reasons += await ofNodes(status, cluster.client)
         return (reasons + pendingMoves(cluster)).map { "waiting for " + $0 }
     }
 
-    private static func ofNodes(_ status: AdminClient.Answer, _ client: AdminClient) async
+    private static func ofNodes(_ status: ClusterReply, _ client: AdminClient) async
         -> [String]
     {
-        let members = status["nodes"] as? [[String: Any]] ?? []
-        let lags = await ClusterStatus.lags(members, client, own: status.string("node"))
-        return lags.sorted { $0.key < $1.key }.flatMap { index, lag -> [String] in
-            let name = members[index]["name"] as? String ?? ""
+        let replies = await ClusterStatus.statuses(of: status, client)
+        return status.nodes.compactMap { replies[$0.name]?.status }.flatMap { node -> [String] in
             let counts = [
-                (lag.awaitingStore, "the store, which lacks entries of", "cluster status"),
-                (lag.waiting, "a complete log of", "loss show"),
+                (
+                    node.shardsAwaitingStore ?? 0, "the store, which lacks entries of",
+                    "cluster status"
+                ),
+                (node.shardsWaiting, "a complete log of", "loss show"),
             ]
             return counts.filter { $0.0 > 0 }.map {
-                "\($1) \($0) shards on \(name); see `downpour \($2)`"
+                "\($1) \($0) shards on \(node.name); see `downpour \($2)`"
             }
         }
     }

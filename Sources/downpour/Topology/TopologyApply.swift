@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import EdgeCluster
 import Foundation
 import TopologyFiles
@@ -114,10 +115,10 @@ extension TopologyCommand {
 
         /// A shard moves only while a node that holds it runs.
         private func requireMovable(_ staying: Set<String>) async throws {
-            let cluster = try await options.client.require("GET", "/v1/cluster")
-            guard let stranded = StrandedShards(cluster), !staying.isSuperset(of: stranded.nodes)
+            let stranded = try await options.client.cluster().stranded
+            guard let advice = stranded.advice, !staying.isSuperset(of: stranded.nodes)
             else { return }
-            Console.note("downpour topology: the plan is stored, but \(stranded.advice)")
+            Console.note("downpour topology: the plan is stored, but \(advice)")
             throw Exit.failed
         }
 

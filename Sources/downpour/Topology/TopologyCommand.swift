@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import EdgeCluster
 import Foundation
 import Quantities
@@ -120,7 +121,7 @@ struct TopologyCommand: AsyncParsableCommand {
                 difference = TopologyDifference(from: old, to: source)
             }
             var bytes = shardBytes?.bytes
-            var pools: [RunningCluster.Pool] = []
+            var pools: [TopologyReply.Pool] = []
             if let admin {
                 let cluster = try await RunningCluster(AdminClient(base: admin), withPools: true)
                 try cluster.compare(with: target, isStrict: false)

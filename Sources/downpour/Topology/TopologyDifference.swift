@@ -58,6 +58,6 @@ extension TopologyDocument {
     init?(_ client: AdminClient) async throws {
         let reply = try await client.send("GET", "/v1/topology/document")
         guard ![404, 405].contains(reply.status) else { return nil }
-        self = try JSONDecoder().decode(Self.self, from: Data(client.checked(reply).text.utf8))
+        self = try client.checked(reply).read(Self.self)
     }
 }

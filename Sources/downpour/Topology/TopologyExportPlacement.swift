@@ -1,3 +1,4 @@
+import EdgeAdmin
 import EdgeCluster
 import EdgeMemory
 import EdgeTypes
@@ -28,8 +29,8 @@ extension TopologyExport {
             let reply = try await client.require("GET", "/v1/topology")
             let cluster = try RunningCluster(client, reply)
             try cluster.compare(with: topology, isStrict: false)
-            let known = (reply["nodes"] as? [[String: Any]] ?? []).map {
-                (name: $0["name"] as? String ?? "", region: $0["region"] as? String ?? "")
+            let known = try reply.read(TopologyReply.self).nodes.map {
+                (name: $0.name, region: $0.region)
             }
             var numbers: [String: UInt16] = [:]
             for (number, node) in known.enumerated() { numbers[node.name] = UInt16(number) }

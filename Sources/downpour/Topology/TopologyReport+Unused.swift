@@ -1,3 +1,4 @@
+import EdgeAdmin
 import EdgeCluster
 
 /// Warnings of loops and nodes that a plan leaves without work.

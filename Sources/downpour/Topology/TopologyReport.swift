@@ -1,3 +1,4 @@
+import EdgeAdmin
 import EdgeCluster
 import Foundation
 
@@ -16,7 +17,7 @@ struct TopologyReport {
     let cost: Cost?
     let rows: [Row]
     /// Empty unless the plan starts from a running cluster.
-    let pools: [RunningCluster.Pool]
+    let pools: [TopologyReply.Pool]
 
     /// What there is to say of a node.
     struct Row {
@@ -50,7 +51,7 @@ struct TopologyReport {
         var primaries = 0
     }
 
-    init(plan: ShardMapPlan, cost: Cost?, pools: [RunningCluster.Pool] = []) {
+    init(plan: ShardMapPlan, cost: Cost?, pools: [TopologyReply.Pool] = []) {
         self.plan = plan
         self.cost = cost
         self.pools = pools

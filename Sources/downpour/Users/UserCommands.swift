@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import EdgeTypes
 import Foundation
 
@@ -56,12 +57,12 @@ struct UserEraseCommand: AsyncParsableCommand {
             Console.note("downpour: the erasure may have stopped part of the way; run it again")
             throw Exit.unreachable
         }
-        guard options.admin.json else { return show(answer, backups: copies) }
-        var document = answer.body as? [String: Any] ?? [:]
+        guard options.admin.json else {
+            return show(try answer.read(ErasureReply.self), backups: copies)
+        }
+        var document = answer.object
         document["backups"] = copies
-        let data = try JSONSerialization.data(
-            withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
-        Console.say(String(decoding: data, as: UTF8.self))
+        try Console.say(json: document)
     }
 
     private static func backups(in directory: String) throws -> [String] {
@@ -73,20 +74,19 @@ struct UserEraseCommand: AsyncParsableCommand {
         }
     }
 
-    private func show(_ answer: AdminClient.Answer, backups: [String]) {
-        func list(_ key: String) -> [String] { answer[key] as? [String] ?? [] }
-        let rows = (answer["rows"] as? [String: Int] ?? [:]).values.reduce(0, +)
+    private func show(_ erased: ErasureReply, backups: [String]) {
+        let rows = erased.rows.values.reduce(0, +)
         Console.say(
-            "erased: \(rows) rows changed; the pseudonym is \(answer.string("pseudonym") ?? "")")
-        var places = list("journals").map {
+            "erased: \(rows) rows changed; the pseudonym is \(erased.pseudonym)")
+        var places = erased.journals.map {
             "journal and snapshots of \($0), until they are replaced"
         }
-        places += list("pools").map { "\($0), until it leaves memory; then run this again" }
-        for sanction in answer["sanctions"] as? [[String: Any]] ?? [] {
-            places.append("the \(sanction["type"] ?? "") in room \(sanction["room"] ?? "")")
+        places += erased.pools.map { "\($0), until it leaves memory; then run this again" }
+        for sanction in erased.sanctions {
+            places.append("the \(sanction.type) in room \(sanction.room)")
         }
-        places += list("exports").map { "export \($0)" }
-        if list("journals").count > 1 { places.append("exports that only other nodes have") }
+        places += erased.exports.map { "export \($0)" }
+        if erased.journals.count > 1 { places.append("exports that only other nodes have") }
         places += backups.map { "backup \($0)" }
         places.append("every \(backups.isEmpty ? "" : "other ")backup made until now")
         places.append("logs, and events that were already delivered")

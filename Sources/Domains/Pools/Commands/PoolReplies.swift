@@ -36,7 +36,7 @@ public enum PoolReplies {
         "ClaimPage",
         [
             .integer("cursor").orNull, .list("claims", of: storedClaim),
-            .integer("exported_before").orNull,
+            .integer("exported_before").orNull, .list("gaps", of: .text).orAbsent,
         ])
     /// Without a user, the admin API lists a page of all claims.
     static let claims = ReplyType.byFormat(resp: claimList, json: .either(claimList, claimPage))

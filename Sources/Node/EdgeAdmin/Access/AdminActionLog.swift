@@ -38,7 +38,7 @@ struct AdminActionLog<Context: RequestContext>: RouterMiddleware {
         func cut(_ text: String, to bytes: Int = 64) -> String {
             String(decoding: text.utf8.prefix(bytes), as: UTF8.self)
         }
-        func text(_ text: String) -> Value { text.isEmpty ? .null : .text(text) }
+        func text(_ text: String) -> String?? { .some(text.isEmpty ? nil : text) }
         var facts = action.facts.withLock { $0 }
         facts.action = cut(facts.action)
         facts.reason = cut(facts.reason, to: 256)
@@ -63,17 +63,13 @@ struct AdminActionLog<Context: RequestContext>: RouterMiddleware {
         }
         // The steps of a backup must leave the store as it is.
         guard let actor, !facts.action.hasPrefix("backup") else { return }
-        let data = Value.map([
-            .init("at", .integer(runner.shared.time.now().wallMs)),
-            .init("node", .text(runner.options.name)), .init("actor", .text(actor)),
-            .init("account", .boolean(isAccount)), .init("action", .text(facts.action)),
-            .init("result", .text(error ?? facts.outcome ?? "ok")),
-            .init("subject", facts.subject.value), .init("target", facts.target.value),
-            .init("payee", facts.payee.value),
-            .init("fen", facts.fen.map { .integer($0) } ?? .null),
-            .init("reason", text(facts.reason)), .init("approval", text(facts.approval)),
-            .init("approver", text(facts.approver)),
-        ])
-        await queue.add(.init(actor: actor, data: JSONText.of(data)))
+        let data = LoggedAction(
+            at: runner.shared.time.now().wallMs, node: runner.options.name, actor: actor,
+            account: isAccount, action: facts.action, result: error ?? facts.outcome ?? "ok",
+            subject: Relayed(value: facts.subject.value),
+            target: Relayed(value: facts.target.value), payee: Relayed(value: facts.payee.value),
+            fen: facts.fen, reason: text(facts.reason), approval: text(facts.approval),
+            approver: text(facts.approver))
+        await queue.add(.init(actor: actor, data: data.json()))
     }
 }

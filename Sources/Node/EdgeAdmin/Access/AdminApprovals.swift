@@ -14,18 +14,19 @@ struct AdminApprovals: Sendable {
     private var person: String { AdminCaller.current.account?.name ?? "admin" }
     private var isApprover: Bool { AdminCaller.current.mayChange("approval.approve") }
 
-    func add(to router: RouterGroup<BasicRequestContext>) {
-        router.get("v1/approvals") { _, _ in
+    func add(to routes: AdminRoutes) {
+        routes.get("/v1/approvals", "The caller's daily limit, and the requests above a limit.") {
+            _, _ in
             let limitFen = await AdminLimits(runner).limitFen()
             let (usedFen, approvals) = try await list()
-            return AdminJSON.response(
-                .map([
-                    .init("limit", limitFen.map(Value.integer) ?? .null),
-                    .init("used", .integer(usedFen)), .init("approvals", .array(approvals)),
-                ]))
+            return ApprovalList(
+                limit: limitFen, used: usedFen, approvals: approvals.map { .init(value: $0) })
         }
         for verdict in ["approve", "reject"] {
-            router.post("v1/approvals/{id}/\(verdict)") { request, context in
+            routes.post(
+                "/v1/approvals/{id}/\(verdict)", "Decides on a request above a daily limit.",
+                body: [.required("reason")]
+            ) { request, context in
                 try await decide(verdict, on: context.parameters.require("id"), request)
             }
         }
@@ -43,7 +44,7 @@ struct AdminApprovals: Sendable {
     }
 
     private func decide(_ verdict: String, on id: String, _ request: Hummingbird.Request)
-        async throws -> Response
+        async throws -> ApprovalDecision
     {
         let reason = (try await AdminBody(request, keys: ["reason"]).text("reason") ?? "")
             .trimmingCharacters(in: .whitespacesAndNewlines)
@@ -60,34 +61,6 @@ struct AdminApprovals: Sendable {
         AdminAction.describe {
             ($0.fen, $0.target.text) = (decided.number("fen"), decided.text("actor"))
         }
-        return AdminJSON.response(.map([.init("outcome", .text(decided.text("state")))]))
-    }
-
-    /// The entries under `paths` in the OpenAPI document.
-    static let contract = [
-        """
-          /v1/approvals:
-            get:
-              summary: The caller's daily limit and its use, and the last day's requests above a limit.
-              responses: {"200": {$ref: "#/components/responses/done"}}
-        """,
-        path("approve", "Lets another person send a request that is above their limit."),
-        path("reject", "Rejects a request, or withdraws one's own."),
-    ].joined(separator: "\n")
-
-    private static func path(_ verdict: String, _ summary: String) -> String {
-        """
-          /v1/approvals/{id}/\(verdict):
-            post:
-              summary: \(summary)
-              parameters: [{$ref: "#/components/parameters/id"}]
-              requestBody:
-                content:
-                  application/json:
-                    schema: {type: object, required: [reason], properties: {reason: {type: string}}}
-              responses:
-                "200": {$ref: "#/components/responses/done"}
-                default: {$ref: "#/components/responses/problem"}
-        """
+        return ApprovalDecision(outcome: decided.text("state"))
     }
 }

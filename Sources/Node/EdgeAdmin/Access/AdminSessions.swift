@@ -189,40 +189,27 @@ actor AdminSessions {
         }
     }
 
-    nonisolated func add(to router: RouterGroup<BasicRequestContext>) {
-        router.post("v1/session") { request, _ in
+    nonisolated func add(to routes: AdminRoutes) {
+        let signIn = APIOperation(
+            method: "POST", path: "/v1/session",
+            summary: "Signs an account in. The reply's token is a bearer token on every node.",
+            reply: .json(SessionReply.schema), security: ["password"])
+        routes.add(signIn) { request, _ in
             // A session cannot make another, or it would never end.
             guard let account = AdminCaller.current.account,
                 request.headers[.authorization]?.lowercased().hasPrefix("basic ") == true
             else {
                 throw AdminProblem.badRequest("send a name and a password as Authorization: Basic")
             }
-            return AdminJSON.response(
-                .map([
-                    .init("token", .text(await self.begin(account))),
-                    .init("seconds", .integer(Self.lifetimeSeconds)),
-                ]))
+            let token = await self.begin(account)
+            return try SessionReply(token: token, seconds: Self.lifetimeSeconds).response()
         }
-        router.post("v1/session/end") { request, _ in
+        routes.post("/v1/session/end", "Ends the session of the request's token.") { request, _ in
             let words = request.headers[.authorization]?.split(separator: " ") ?? []
             if words.first?.lowercased() == "bearer" {
                 try await self.end(String(words[words.count - 1]))
             }
-            return try AdminJSON.response(CoreAnswer.ok)
+            return Done()
         }
     }
-
-    static let contract = """
-          /v1/session:
-            post:
-              summary: Signs an account in. The reply's token is a bearer token on every node.
-              security: [{password: []}]
-              responses:
-                "200": {$ref: "#/components/responses/done"}
-                "401": {$ref: "#/components/responses/problem"}
-          /v1/session/end:
-            post:
-              summary: Ends the session of the request's token.
-              responses: {"200": {$ref: "#/components/responses/done"}}
-        """
 }

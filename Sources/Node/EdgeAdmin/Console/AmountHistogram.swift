@@ -1,12 +1,30 @@
 import EdgeTypes
 
 /// A sample of a rain's amounts, counted in bins of equal width.
-struct AmountHistogram: Sendable {
+struct AmountHistogram: ReplyRecord {
     private static let binLimit: Fen = 40
 
-    private let sorted: [Fen]
+    private var sampled = 0
+    private var minFen: Fen?
+    private var medianFen: Fen?
+    private var maxFen: Fen?
+    private var fromFen: Fen?
+    private var widthFen: Fen?
+    /// Bin `i` counts the amounts from `fromFen + i * widthFen` up to the start of the next bin.
+    private var counts: [Int] = []
 
-    init(_ amounts: [Fen]) { sorted = amounts.sorted() }
+    init() {}
+
+    init(_ amounts: [Fen]) {
+        let sorted = amounts.sorted()
+        guard let low = sorted.first, let high = sorted.last else { return }
+        let width = Self.width(from: low, to: high)
+        let firstBin = low / width
+        (sampled, minFen, medianFen, maxFen) = (sorted.count, low, sorted[sorted.count / 2], high)
+        (fromFen, widthFen) = (firstBin * width, width)
+        counts = Array(repeating: 0, count: Int(high / width - firstBin) + 1)
+        for amount in sorted { counts[Int(amount / width - firstBin)] += 1 }
+    }
 
     /// The smallest of 1, 2, 5, 10, 20, … fen that covers the range with at most `binLimit` bins.
     private static func width(from low: Fen, to high: Fen) -> Fen {
@@ -17,22 +35,5 @@ struct AmountHistogram: Sendable {
             }
             power *= 10
         }
-    }
-
-    /// Bin `i` counts the amounts from `from_fen + i * width_fen` up to the start of the next bin.
-    var value: Value {
-        guard let low = sorted.first, let high = sorted.last else {
-            return .map([.init("sampled", .integer(0)), .init("counts", .array([]))])
-        }
-        let width = Self.width(from: low, to: high)
-        let firstBin = low / width
-        var counts = [Int64](repeating: 0, count: Int(high / width - firstBin) + 1)
-        for amount in sorted { counts[Int(amount / width - firstBin)] += 1 }
-        return .map([
-            .init("sampled", .integer(Int64(sorted.count))), .init("min_fen", .integer(low)),
-            .init("median_fen", .integer(sorted[sorted.count / 2])),
-            .init("max_fen", .integer(high)), .init("from_fen", .integer(firstBin * width)),
-            .init("width_fen", .integer(width)), .init("counts", .array(counts.map(Value.integer))),
-        ])
     }
 }

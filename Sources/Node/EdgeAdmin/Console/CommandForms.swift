@@ -4,10 +4,10 @@ import Pools
 
 /// The declared commands, as the console needs them to make their forms.
 enum CommandForms {
-    static let all: Value = .array(
-        AdminPools.commands.map { form($0.declaration) } + AdminCommands.specs.map { form($0) })
+    static let all =
+        AdminPools.commands.map { form($0.declaration) } + AdminCommands.specs.map { form($0) }
 
-    private static func form(_ spec: CommandSpec) -> Value {
+    private static func form(_ spec: CommandSpec) -> CommandList.Command {
         let fields = spec.arguments.map { argument in
             let place = spec.isInPath(argument) ? "path" : spec.isReadOnly ? "query" : "body"
             return field(
@@ -17,7 +17,7 @@ enum CommandForms {
         return form(spec, path: spec.route.path, fields)
     }
 
-    private static func form(_ declaration: PoolDeclaration) -> Value {
+    private static func form(_ declaration: PoolDeclaration) -> CommandList.Command {
         let fields = declaration.arguments.map { argument in
             field(
                 argument.spec, key: argument.key, place: "\(declaration.place(of: argument))",
@@ -29,23 +29,21 @@ enum CommandForms {
         return form(declaration.spec, path: path, fields)
     }
 
-    private static func form(_ spec: CommandSpec, path: String, _ fields: [Value]) -> Value {
-        .map([
-            .init("name", .text(spec.name)), .init("help", .text(spec.help)),
-            .init("method", .text(spec.route.method)), .init("path", .text(path)),
-            .init("arguments", .array(fields)),
-        ])
+    private static func form(_ spec: CommandSpec, path: String, _ fields: [CommandList.Argument])
+        -> CommandList.Command
+    {
+        .init(
+            name: spec.name, help: spec.help, method: spec.route.method, path: path,
+            arguments: fields)
     }
 
     private static func field(
         _ argument: CommandSpec.Argument, key: String, place: String, type: String, help: String
-    ) -> Value {
+    ) -> CommandList.Argument {
         let words: [String] = if case .choice(let words) = argument.kind { words } else { [] }
-        return .map([
-            .init("name", .text(key)), .init("place", .text(place)), .init("type", .text(type)),
-            .init("required", .boolean(argument.isRequired)), .init("help", .text(help)),
-            .init("words", .array(words.map { .text($0) })),
-        ])
+        return .init(
+            name: key, place: place, type: type, required: argument.isRequired, help: help,
+            words: words)
     }
 
     private static func type(of argument: CommandSpec.Argument) -> String {

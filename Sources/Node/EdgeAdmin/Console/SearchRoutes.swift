@@ -17,22 +17,38 @@ struct SearchRoutes: Sendable {
 
     let runner: NodeRunner
 
-    func add(to router: RouterGroup<BasicRequestContext>) {
+    func add(to routes: AdminRoutes) {
+        let page: [Schema.Field] = [.optional("cursor"), .optional("count", .count(1...1_000))]
+        let search = ["text", "state", "sort"].map { Schema.Field.optional($0) } + page
         for family in PoolSearch.Family.allCases {
-            router.get("v1/search/\(family.rawValue)") { request, _ in
+            routes.get("/v1/search/\(family.rawValue)", "Pools by id or title.", query: search) {
+                request, _ in
                 try await pools(family, request)
             }
-            router.get("v1/titles/\(family.rawValue)") { request, _ in
+            routes.get(
+                "/v1/titles/\(family.rawValue)", "The titles of some pools.",
+                query: [.optional("ids")]
+            ) { request, _ in
                 try await titles(family, request)
             }
-            router.post("v1/\(family.rawValue)/{id}/title") { try await setTitle(family, $0, $1) }
+            routes.post(
+                "/v1/\(family.rawValue)/{id}/title",
+                "Sets a pool's title. An empty one removes it.", body: [.optional("title")]
+            ) { try await setTitle(family, $0, $1) }
         }
-        router.get("v1/stock/{id}/orders") { try await orders($0, $1) }
-        router.get("v1/search/payments") { request, _ in try await payments(request) }
-        router.get("v1/actions") { request, _ in try await actions(request) }
+        routes.get(
+            "/v1/stock/{id}/orders", "A SKU's orders, the newest first.",
+            query: [.optional("state")] + page
+        ) { try await orders($0, $1) }
+        routes.get("/v1/search/payments", "The payments that have an id.", query: [.optional("id")])
+        { request, _ in try await payments(request) }
+        routes.get(
+            "/v1/actions", "What people have done, the newest first.",
+            query: [.optional("actor")] + page, reply: .json(ActionPage.schema)
+        ) { request, _ in try await actions(request) }
     }
 
-    private func pools(_ family: PoolSearch.Family, _ request: Request) async throws -> Response {
+    private func pools(_ family: PoolSearch.Family, _ request: Request) async throws -> FoundPools {
         guard let order = PoolSearch.Order(rawValue: request.query("sort") ?? "newest"),
             let filter = PoolSearch.Filter(rawValue: request.query("state") ?? "all")
         else {
@@ -46,22 +62,23 @@ struct SearchRoutes: Sendable {
         let found = try await AdminHistory.read(request, runner) { [search] in
             try search.page(in: $0, limit: count + 1)
         }
-        return page("ids", found.map { ("\($0.value)~\($0.name)", .text($0.name)) }, count)
+        return FoundPools(
+            cursor: next(found.map { "\($0.value)~\($0.name)" }, count),
+            ids: found.prefix(count).map(\.name))
     }
 
-    private func titles(_ family: PoolSearch.Family, _ request: Request) async throws -> Response {
+    private func titles(_ family: PoolSearch.Family, _ request: Request) async throws -> Titles {
         let ids = (request.query("ids") ?? "").split(separator: ",").map(String.init)
         guard ids.count <= 100 else { throw AdminProblem.badRequest("ids has over 100 entries") }
         let titles = try await AdminHistory.read(request, runner) {
             try $0.titles(of: ids.filter { $0.allSatisfy(\.isASCII) }, family)
         }
-        return AdminJSON.response(
-            .map([.init("titles", .array(ids.map { .text(titles[$0] ?? "") }))]))
+        return Titles(titles: ids.map { titles[$0] ?? "" })
     }
 
     private func setTitle(
         _ family: PoolSearch.Family, _ request: Request, _ context: BasicRequestContext
-    ) async throws -> Response {
+    ) async throws -> Done {
         let name = try AdminPoolRequest.pool(inPathOf: context)
         let title = try await AdminBody(request, keys: ["title"]).text("title") ?? ""
         guard title.unicodeScalars.count <= PoolTitles.longest,
@@ -83,54 +100,50 @@ struct SearchRoutes: Sendable {
         } catch {
             throw AdminJSON.problem(.tryAgain, "\(error)")
         }
-        return try AdminJSON.response(
-            isSet
-                ? CoreAnswer.ok
-                : .error(.full, "the store has \(PoolTitles.limit) titles of open pools; empty one")
-        )
+        if isSet { return Done() }
+        throw AdminJSON.problem(
+            .full, "the store has \(PoolTitles.limit) titles of open pools; empty one")
     }
 
-    private func orders(_ request: Request, _ context: BasicRequestContext) async throws -> Response
+    private func orders(_ request: Request, _ context: BasicRequestContext) async throws
+        -> OrderSearch
     {
         let sku = try AdminPoolRequest.pool(inPathOf: context).description
         let (state, count) = (request.query("state"), try count(request))
-        guard (sku + (state ?? "")).allSatisfy(\.isASCII) else { return page("orders", [], count) }
+        guard (sku + (state ?? "")).allSatisfy(\.isASCII) else { return OrderSearch(cursor: "0") }
         let after = try cursor(request).map { ($0.value, Int64($0.name) ?? 0) } ?? (.max, .max)
-        let (found, exported) = try await AdminHistory.readNotingExports(request, runner) {
+        let (found, exportedMs, gaps) = try await AdminHistory.readNotingExports(request, runner) {
             history in
             try history.orders(ofSKU: sku, state: state, after: after, limit: count + 1).map {
                 (
                     "\($0.position.atMs)~\($0.position.id)",
-                    AdminHistory.value($0.order, namesUser: true)
+                    AdminHistory.reply($0.order, namesUser: true)
                 )
             }
         }
-        return page("orders", found, count, adding: exported)
+        return OrderSearch(
+            cursor: next(found.map(\.0), count), orders: found.prefix(count).map(\.1),
+            exportedBefore: .some(exportedMs), gaps: gaps)
     }
 
-    private func payments(_ request: Request) async throws -> Response {
+    private func payments(_ request: Request) async throws -> FoundPayments {
         let id = request.query("id") ?? ""
-        var trades: [Value] = []
+        var reply = FoundPayments(providers: runner.cashierProviders)
         for candidate in [id] + runner.receiptIDs(ofTransaction: id) where runner.hasCashier {
             switch await AdminCommands.read(TradeCommand.info.declared, candidate, runner) {
-            case .body(let trade): trades.append(trade)
+            case .body(let trade): reply.trades.append(.init(value: trade))
             case .error(let code, let detail) where code != .noOrder && code != .badArgument:
                 throw AdminJSON.problem(code, detail)
             default: break
             }
         }
-        var (rows, exported) = ([Value](), [Value.Field("exported_before", .null)])
-        if runner.history != nil {
-            (rows, exported) = try await AdminHistory.readNotingExports(request, runner) {
-                try $0.payments(withID: id)
-            }
+        guard runner.history != nil else { return reply }
+        let (rows, exportedMs, gaps) = try await AdminHistory.readNotingExports(request, runner) {
+            try $0.payments(withID: id)
         }
-        return AdminJSON.response(
-            .map(
-                [
-                    .init("payments", .array(rows)), .init("trades", .array(trades)),
-                    .init("providers", .array(runner.cashierProviders.map { .text($0) })),
-                ] + exported))
+        reply.payments = rows.map { .init(value: $0) }
+        (reply.exportedBefore, reply.gaps) = (exportedMs, gaps)
+        return reply
     }
 
     private func actions(_ request: Request) async throws -> Response {
@@ -165,62 +178,8 @@ struct SearchRoutes: Sendable {
         return (value, String(text.dropFirst(number.count + 1)))
     }
 
-    /// - Parameter rows: one more than `count` if another page follows.
-    private func page(
-        _ key: String, _ rows: [(cursor: String, value: Value)], _ count: Int,
-        adding fields: [Value.Field] = []
-    )
-        -> Response
-    {
-        AdminJSON.response(
-            .map(
-                [
-                    .init("cursor", .text(rows.count > count ? rows[count - 1].cursor : "0")),
-                    .init(key, .array(rows.prefix(count).map(\.value))),
-                ] + fields))
-    }
-
-    // MARK: OpenAPI
-
-    static var contract: String {
-        func read(_ path: String, _ summary: String, _ query: String) -> String {
-            let id = path.contains("{id}") ? [##"{$ref: "#/components/parameters/id"}"##] : []
-            let others = query.split(separator: " ").map {
-                "{name: \($0), in: query, schema: {type: string}}"
-            }
-            return """
-                  \(path):
-                    get:
-                      summary: \(summary)
-                      parameters: [\((id + others).joined(separator: ", "))]
-                      responses: {"200": {$ref: "#/components/responses/done"}}
-                """
-        }
-        var paths = [
-            read("/v1/commands", "The declared commands, with their routes and arguments.", ""),
-            read(
-                "/v1/stock/{id}/orders", "A SKU's orders, the newest first.", "state cursor count"),
-            read("/v1/search/payments", "The payments that have an id.", "id"),
-            read("/v1/actions", "What people have done, the newest first.", "actor cursor count"),
-        ]
-        for family in PoolSearch.Family.allCases {
-            paths += [
-                read(
-                    "/v1/search/\(family)", "Pools by id or title.", "text state sort cursor count"),
-                read("/v1/titles/\(family)", "The titles of some pools.", "ids"),
-                """
-                  /v1/\(family)/{id}/title:
-                    post:
-                      summary: Sets a pool's title. An empty one removes it.
-                      parameters: [{$ref: "#/components/parameters/id"}]
-                      requestBody:
-                        content:
-                          application/json:
-                            schema: {type: object, properties: {title: {type: string}}}
-                      responses: {"200": {$ref: "#/components/responses/done"}}
-                """,
-            ]
-        }
-        return paths.joined(separator: "\n")
+    /// - Parameter cursors: one for each row found, which is one more than `count` if a page follows.
+    private func next(_ cursors: [String], _ count: Int) -> String {
+        cursors.count > count ? cursors[count - 1] : "0"
     }
 }

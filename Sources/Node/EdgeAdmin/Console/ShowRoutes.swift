@@ -21,20 +21,31 @@ struct ShowRoutes: Sendable {
 
     init(_ runner: NodeRunner) { self.runner = runner }
 
-    func add(to router: RouterGroup<BasicRequestContext>) {
-        router.get("v1/search/shows") { request, _ in
+    func add(to routes: AdminRoutes) {
+        routes.get(
+            "/v1/search/shows", "Up to 25 rooms by title or id, live ones first.",
+            query: [.optional("text")]
+        ) { request, _ in
             let text = request.query("text") ?? ""
             let found = try await AdminHistory.read(request, runner) {
                 try $0.shows(matching: text, limit: 25)
             }
-            return AdminJSON.response(.map([.init("rooms", .array(found))]))
+            return FoundShows(rooms: found.map { .init(value: $0) })
         }
-        router.get("v1/shows/{id}") { try await show($0, $1) }
-        router.get("v1/shows/{id}/messages") { try await messages($0, $1) }
-        router.get("v1/totals") { request, _ in try await totals(request) }
+        routes.get("/v1/shows/{id}", "The pools, revenue and orders of a room's latest broadcast.")
+        { try await show($0, $1) }
+        routes.get(
+            "/v1/shows/{id}/messages", "A room's chat by text or sender, the newest first.",
+            query: [.required("text"), .optional("cursor")]
+        ) { try await messages($0, $1) }
+        routes.get(
+            "/v1/totals", "The sums of orders and postings in up to 25 hours.",
+            query: [.required("from", .integer), .required("to", .integer)]
+        ) { request, _ in try await totals(request) }
     }
 
-    private func show(_ request: Request, _ context: BasicRequestContext) async throws -> Response {
+    private func show(_ request: Request, _ context: BasicRequestContext) async throws -> ShowReply
+    {
         let room = try AdminPoolRequest.pool(inPathOf: context).description
         AdminDeadline.allow(waitMs: 10_000)
         let show = try await shows.tally(of: room) { last in
@@ -46,20 +57,13 @@ struct ShowRoutes: Sendable {
             }
         }
         let pools = show.pools.map {
-            Value.map([
-                .init("kind", .text($0.isSale ? "stock" : "rain")), .init("id", .text($0.id)),
-                .init("attached", .boolean($0.isAttached)),
-            ])
+            ShowReply.Pool(kind: $0.isSale ? "stock" : "rain", id: $0.id, attached: $0.isAttached)
         }
-        let orders = show.orders.map { AdminHistory.value($0, namesUser: true) }
-        return AdminJSON.response(
-            .map([
-                .init("complete", .boolean(show.isComplete)), .init("pools", .array(pools)),
-                .init("placed", .integer(show.orderCount)), .init("paid", Self.value(show.paid)),
-                .init("refunded_fen", .integer(show.refundedFen)),
-                .init("gifts", Self.value(show.gifts)), .init("packets", Self.value(show.packets)),
-                .init("orders", .array(orders)),
-            ]))
+        let orders = show.orders.map { AdminHistory.reply($0, namesUser: true) }
+        return ShowReply(
+            complete: show.isComplete, pools: pools, placed: show.orderCount,
+            paid: Self.sum(show.paid), refundedFen: show.refundedFen, gifts: Self.sum(show.gifts),
+            packets: Self.sum(show.packets), orders: orders)
     }
 
     private func epoch(of room: String) async throws -> String {
@@ -72,7 +76,7 @@ struct ShowRoutes: Sendable {
     }
 
     private func messages(_ request: Request, _ context: BasicRequestContext) async throws
-        -> Response
+        -> FoundMessages
     {
         let room = try AdminPoolRequest.pool(inPathOf: context).description
         guard let text = request.query("text"), text.utf8.count <= 1_024 else {
@@ -87,11 +91,10 @@ struct ShowRoutes: Sendable {
                 of: room, matching: text, before: cursor == "0" ? "~" : cursor, limit: Self.pageSize
             )
         }
-        return AdminJSON.response(
-            .map([.init("cursor", .text(next ?? "0")), .init("messages", .array(found))]))
+        return FoundMessages(cursor: next ?? "0", messages: found.map { .init(value: $0) })
     }
 
-    private func totals(_ request: Request) async throws -> Response {
+    private func totals(_ request: Request) async throws -> TotalsReply {
         func time(_ name: String) -> UnixMs? {
             request.query(name).flatMap { UnixMs($0) }.flatMap {
                 (0..<(1 << 44)).contains($0) ? $0 : nil
@@ -112,17 +115,10 @@ struct ShowRoutes: Sendable {
             }
         }
         let exportedMs = try await AdminHistory.read(request, runner) { try $0.exportedBeforeMs() }
-        let postings = day.postings.sorted { $0.key < $1.key }.map {
-            Self.value($0.value, adding: [.init("kind", .text($0.key))])
-        }
-        return AdminJSON.response(
-            .map([
-                .init("complete", .boolean(day.isComplete)),
-                .init("paid", Self.value(day.orders.paid)),
-                .init("refunded", Self.value(day.orders.refunded)),
-                .init("postings", .array(postings)),
-                .init("exported_before", exportedMs.map(Value.integer) ?? .null),
-            ]))
+        let postings = day.postings.sorted { $0.key < $1.key }.map { Self.sum($1, kind: $0) }
+        return TotalsReply(
+            complete: day.isComplete, paid: Self.sum(day.orders.paid),
+            refunded: Self.sum(day.orders.refunded), postings: postings, exportedBefore: exportedMs)
     }
 
     /// A function that becomes true once a step has had its time.
@@ -131,36 +127,7 @@ struct ShowRoutes: Sendable {
         return { ContinuousClock.now >= end }
     }
 
-    private static func value(_ sum: DayTotals.Sum, adding fields: [Value.Field] = []) -> Value {
-        .map(fields + [.init("count", .integer(sum.count)), .init("fen", .integer(sum.fen))])
+    private static func sum(_ sum: DayTotals.Sum, kind: String? = nil) -> MoneySum {
+        MoneySum(kind: kind, count: sum.count, fen: sum.fen)
     }
-
-    /// The entries under `paths` in the OpenAPI document.
-    static let contract = """
-          /v1/search/shows:
-            get:
-              summary: Up to 25 rooms by a part of the title or the beginning of the id, live ones first.
-              parameters: [{name: text, in: query, schema: {type: string}}]
-              responses: {"200": {$ref: "#/components/responses/done"}}
-          /v1/shows/{id}:
-            get:
-              summary: The pools, revenue and newest orders of a room's latest broadcast.
-              parameters: [{$ref: "#/components/parameters/id"}]
-              responses: {"200": {$ref: "#/components/responses/done"}}
-          /v1/shows/{id}/messages:
-            get:
-              summary: The chat messages of a room that have a text or a sender, the newest first.
-              parameters:
-                - {$ref: "#/components/parameters/id"}
-                - {name: text, in: query, required: true, schema: {type: string}}
-                - {name: cursor, in: query, schema: {type: string}}
-              responses: {"200": {$ref: "#/components/responses/done"}}
-          /v1/totals:
-            get:
-              summary: The orders paid and refunded, and the postings by kind, in up to 25 hours.
-              parameters:
-                - {name: from, in: query, required: true, schema: {type: integer}}
-                - {name: to, in: query, required: true, schema: {type: integer}}
-              responses: {"200": {$ref: "#/components/responses/done"}}
-        """
 }

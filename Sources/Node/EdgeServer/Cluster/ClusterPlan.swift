@@ -106,7 +106,7 @@ public struct ClusterPlan: Sendable, Hashable {
 
 extension ClusterNode {
     /// `host:port`.
-    func address(_ port: Int) -> String {
+    package func address(_ port: Int) -> String {
         host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 }

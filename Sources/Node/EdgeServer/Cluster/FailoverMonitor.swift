@@ -4,7 +4,7 @@ import Logging
 import NodeBasics
 import Synchronization
 
-/// A copy of the node's `FailoverProbe` for all threads, with its log lines and its part of the admin API.
+/// A copy of the node's `FailoverProbe` for all threads, with its log lines.
 package final class FailoverMonitor: Sendable {
     private struct State {
         var probe = FailoverProbe()
@@ -19,7 +19,7 @@ package final class FailoverMonitor: Sendable {
     init(_ log: Logger) { self.log = log }
 
     /// Calls `body` with the current time, which is read under the lock so that it never goes back.
-    private func withProbe<Result: Sendable>(_ body: (FailoverProbe, UInt64) -> Result) -> Result {
+    package func withProbe<Result: Sendable>(_ body: (FailoverProbe, UInt64) -> Result) -> Result {
         state.withLock { body($0.probe, SystemClock.monotonicNs()) }
     }
 
@@ -53,22 +53,6 @@ package final class FailoverMonitor: Sendable {
         log.warning(
             "failover is suspended: the shards of a node that stops would not be served",
             metadata: failure.metadata)
-    }
-
-    /// The field `failover` of `/v1/cluster` and `/v1/status`.
-    package var status: Value {
-        let (probe, nowNs) = withProbe { ($0, $1) }
-        let failure = probe.failure(nowNs: nowNs)
-        let ageMs = probe.provedNs.map { Int64((nowNs - $0) / 1_000_000) }
-        func text(_ value: String?) -> Value { value.map { .text($0) } ?? .null }
-        return .map([
-            .init(
-                "state", .text(failure != nil ? "suspended" : ageMs == nil ? "unknown" : "works")),
-            .init("probeAgeMs", ageMs.map { .integer($0) } ?? .null),
-            .init("reason", text(failure?.reason.rawValue)),
-            .init("remedy", text(failure?.remedy)),
-            .init("lastError", text(failure?.error ?? probe.lastError)),
-        ])
     }
 }
 

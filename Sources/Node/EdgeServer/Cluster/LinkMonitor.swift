@@ -59,10 +59,4 @@ package final class LinkMonitor: Sendable {
         }
         return report
     }
-
-    /// The broken links, for `/v1/cluster`: each is a pair of names.
-    package var brokenLinks: Value {
-        .array(
-            verdict.broken.map { .array([.text(view.name($0.low)), .text(view.name($0.high))]) })
-    }
 }

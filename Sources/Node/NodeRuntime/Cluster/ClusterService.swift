@@ -4,7 +4,7 @@ import EdgeJournal
 import EdgeMemory
 import EdgeReplica
 import EdgeServer
-public import EdgeTypes
+import EdgeTypes
 import Logging
 import NIOCore
 import NIOPosix
@@ -18,7 +18,7 @@ public final class ClusterService: Sendable {
     private let gossip: GossipSocket
     private let loops: [NodeLoop]
     package let view: ClusterView
-    private let links: LinkMonitor
+    package let links: LinkMonitor
     /// nil: a cluster without an arbiter.
     package let replicas: ReplicaService?
 
@@ -194,87 +194,5 @@ public final class ClusterService: Sendable {
         try await loops[0].eventLoop.submit { [loop = loops[0]] in
             loop.bus?.refusals.isEmpty == false
         }.get()
-    }
-
-    /// The shards all of whose members are on nodes that are down, and those nodes.
-    private func stranded(_ rows: [ShardConfiguration?]) -> Value {
-        let isDown = plan.nodes.indices.map { ![.alive, .suspect].contains(view.state($0)) }
-        let holders = rows.compactMap { $0?.members.map { Int($0.node) } }.filter { nodes in
-            nodes.allSatisfy { isDown.indices.contains($0) && isDown[$0] }
-        }
-        let names = Set(holders.joined()).map(view.name).sorted()
-        return .map([
-            .init("shards", .integer(Int64(holders.count))),
-            .init("nodes", .array(names.map { .text($0) })),
-        ])
-    }
-
-    /// - Parameter holders: the nodes that hold a shard and are heard, the primary first.
-    private static func place(of holders: [ClusterNode]) -> Value {
-        .map([
-            .init("region", holders.first.map { .text($0.region) } ?? .null),
-            .init("nodes", .array(holders.map { .text($0.name) })),
-        ])
-    }
-
-    /// The cluster as this node sees it.
-    public func status() async throws -> Value {
-        let reach = try await numbers().reach
-        let held = view.copies
-        // After the holders, so that it names all of them.
-        let plan = plan
-        var shards = Array(repeating: 0, count: Limits.nodes)
-        var copies = shards
-        let isStopPrepared = try await replicas?.withNode { $0.agent.isClusterStopping }
-        let rows = try await replicas?.withNode { $0.agent.rows }
-        let epochs = rows?.map { $0?.epoch ?? 0 }
-        // Of the shards that a node serves, the newest: a recent one was taken over or moved.
-        var newest: [UInt32?] = Array(repeating: nil, count: Limits.nodes)
-        for (shard, holders) in held.enumerated() {
-            if let owner = holders.first {
-                shards[owner] += 1
-                if let epoch = epochs?[shard] { newest[owner] = max(newest[owner] ?? 0, epoch) }
-            }
-            for holder in holders { copies[holder] += 1 }
-        }
-        let wanted = view.wantedCopies
-        let short = held.count { $0.count < wanted }
-        let isLinked = reach.indices.map { $0 == plan.own || reach[$0] == loops.count }
-        let unserved = unservedShards(reach: reach)
-        // Those that are no longer wanted are told of as long as they are there.
-        let told = plan.nodes.indices.filter { number in
-            !view.isRetired(number) || copies[number] > 0 || view.state(number) == .alive
-        }
-        let removed = plan.nodes.enumerated().filter { view.isRetired($0.offset) }.map {
-            Value.map([.init("name", .text($1.name)), .init("host", .text($1.host))])
-        }
-        let sidelined = links.verdict.sidelined
-        let members = told.map { number in
-            Value.map(
-                view.fields(number) + [
-                    .init("shards", .integer(Int64(shards[number]))),
-                    .init("copies", .integer(Int64(copies[number]))),
-                    .init("epoch", newest[number].map { .integer(Int64($0)) } ?? .null),
-                    .init("linked", .boolean(isLinked[number])),
-                    .init("sidelined", .boolean(sidelined.contains(number))),
-                ])
-        }
-        return .map([
-            .init("cluster", .text(plan.name)),
-            .init("node", .text(plan.nodes[plan.own].name)),
-            .init("shards", .integer(Int64(plan.shards))),
-            .init("replicas", .integer(Int64(wanted))),
-            .init("short", .integer(Int64(short))),
-            .init("unserved", .integer(Int64(unserved))),
-            .init("stranded", stranded(rows ?? [])),
-            .init("protocol", .integer(Int64(view.spoken))),
-            .init("protocolKnown", .boolean(view.agreedProtocol != nil)),
-            .init("nodes", .array(members)),
-            .init("removed", .array(removed)),
-            .init("globalShard", Self.place(of: held[Topology.globalShard].map { plan.nodes[$0] })),
-            .init("brokenLinks", links.brokenLinks),
-            .init("stopPrepared", .boolean(isStopPrepared ?? false)),
-            .init("failover", replicas?.failover.status ?? .null),
-        ])
     }
 }

@@ -1,4 +1,5 @@
 import EdgeMachine
+import EdgeTypes
 import Pools
 import Rooms
 import Wallets
@@ -11,20 +12,21 @@ struct ClientContract {
         contract.addPools()
         contract.addMoney()
         contract.addOthers()
-        return contract.document
+        return OpenAPIWriter.yaml(
+            title: "Downpour client API",
+            description:
+                "What a phone or a browser may do for one user. Amounts are in fen, times in "
+                + "Unix milliseconds. Replies may gain fields and outcomes. Errors are RFC 9457 problem+json.",
+            port: 7600, schemes: ["bearer": "bearer"], security: ["bearer"], contract.operations)
     }()
 
-    private var schemas = OpenAPISchemas()
-    private var paths: [String] = []
+    private var operations: [APIOperation] = []
 
-    private static let page = [
-        "{name: cursor, in: query, schema: {type: string}}",
-        "{name: count, in: query, schema: {type: integer, minimum: 1}}",
-    ]
+    private static let count = Schema.scalar("integer", ["minimum": .integer(1)])
+    private static let page: [Schema.Field] = [.optional("cursor"), .optional("count", count)]
 
-    private static func key(isRequired: Bool) -> String {
-        "{name: Idempotency-Key, in: header, required: \(isRequired), "
-            + "schema: {type: string, minLength: 1, maxLength: 255}}"
+    private static func key(isRequired: Bool) -> Schema.Field {
+        .init(name: "Idempotency-Key", schema: .text(upTo: 255), isRequired: isRequired)
     }
 
     private mutating func addPools() {
@@ -36,7 +38,7 @@ struct ClientContract {
         ]
         add(
             "rainGrab", .post("/v1/rains/{id}/grab"), "Grabs a packet.", "Grab", won + times,
-            parameters: [Self.key(isRequired: false)], mayReplay: true)
+            headers: [Self.key(isRequired: false)], mayReplay: true)
         add(
             "rainInfo", .get("/v1/rains/{id}"), "Shows a rain.", "Rain",
             PoolReplies.rain.fields.filter { $0.name != "from" })
@@ -52,8 +54,8 @@ struct ClientContract {
         ]
         add(
             "stockReserve", .post("/v1/stock/{id}/reserve"), "Reserves units, as a new order.",
-            "Reservation", reserved + times, parameters: [Self.key(isRequired: true)],
-            body: "required: [qty], properties: {qty: {type: integer, minimum: 1}}", mayReplay: true
+            "Reservation", reserved + times, headers: [Self.key(isRequired: true)],
+            body: [.required("qty", Self.count)], mayReplay: true
         )
         add("stockInfo", .get("/v1/stock/{id}"), "Shows a SKU.", "Stock", PoolReplies.stock.fields)
         let order = ReplyType.map(
@@ -77,15 +79,13 @@ struct ClientContract {
         add(
             "walletHistory", .get("/v1/wallet/history"), "Lists its postings, newest first.",
             "Postings", [.cursor, .list("postings", of: WalletReplies.posting)],
-            parameters: Self.page)
-        let texts = ["provider", "order", "method", "payer", "return"]
-            .map { "\($0): {type: string}" }.joined(separator: ", ")
+            query: Self.page)
+        let texts = ["order", "method", "payer", "return"].map { Schema.Field.optional($0) }
         add(
             "paymentCreate", .post("/v1/cashier"),
             "Starts a payment for the caller's wallet or order.", "Trade",
-            WalletReplies.trade.fields, parameters: [Self.key(isRequired: true)],
-            body: "required: [provider, fen], "
-                + "properties: {fen: {type: integer, format: int64, minimum: 1}, \(texts)}")
+            WalletReplies.trade.fields, headers: [Self.key(isRequired: true)],
+            body: [.required("fen", .integer(atLeast: 1)), .required("provider")] + texts)
         add(
             "paymentInfo", .get("/v1/cashier/{id}"), "Shows one of the caller's trades.", "Trade",
             WalletReplies.trade.fields)
@@ -94,85 +94,38 @@ struct ClientContract {
     private mutating func addOthers() {
         add(
             "roomList", .get("/v1/rooms"), "Lists a page of the live rooms, newest first.",
-            "LiveRooms", [.cursor, .list("rooms", of: RoomReplies.live)], parameters: Self.page)
+            "LiveRooms", [.cursor, .list("rooms", of: RoomReplies.live)], query: Self.page)
         add(
             "nodes", .get("/v1/nodes"), "Lists the nearest serving nodes.", "Nodes",
             [
                 .list("nodes", of: .map("Node", [.text("url"), .text("region")])),
                 .text("route").orAbsent, .text("node").orNull.orAbsent,
             ],
-            parameters: ["{name: region, in: query, schema: {type: string}}"], needsToken: false)
+            query: [.optional("region")], needsToken: false)
         let checks = [
             ("healthz", "The process runs."), ("readyz", "The node should get traffic."),
             ("servingz", "The node can serve requests now."),
         ]
         for (name, meaning) in checks {
-            paths += [
-                "  /\(name):", "    get:", "      operationId: \(name)", "      security: []",
-                "      responses:", "        \"200\": {description: \(meaning)}", Self.problem,
-            ]
+            operations.append(
+                APIOperation(
+                    method: "GET", path: "/" + name, summary: meaning,
+                    reply: .text(mediaType: "text/plain"), id: name, security: []))
         }
     }
 
-    private static let problem = "        default: {$ref: \"#/components/responses/problem\"}"
-
-    /// - Parameter body: the fields of the schema of the request's JSON object.
     private mutating func add(
         _ id: String, _ route: CommandSpec.Route, _ summary: String, _ name: String,
-        _ fields: [ReplyField], parameters: [String] = [], body: String? = nil,
+        _ fields: [ReplyField], query: [Schema.Field] = [], headers: [Schema.Field] = [],
+        body: [Schema.Field] = [],
         mayReplay: Bool = false, needsToken: Bool = true
     ) {
-        paths += [
-            "  \(route.path):", "    \(route.method.lowercased()):", "      operationId: \(id)",
-            "      summary: \"\(summary)\"",
-        ]
-        if !needsToken { paths.append("      security: [{}, {bearer: []}]") }
-        var parameters = parameters
-        if route.path.split(separator: "/").contains("{id}") {
-            parameters.insert("{name: id, in: path, required: true, schema: {type: string}}", at: 0)
-        }
-        paths.append("      parameters: [\(parameters.joined(separator: ", "))]")
-        if let body {
-            paths += [
-                "      requestBody:", "        required: true",
-                "        content: {application/json: {schema: {type: object, \(body)}}}",
-            ]
-        }
-        let schema = schemas.object(
-            name, fields + [.integer("now")], booleans: mayReplay ? ["replayed"] : [])
-        paths += [
-            "      responses:", "        \"200\":", "          description: The reply.",
-            "          content: {application/json: {schema: \(schema)}}", Self.problem,
-        ]
-    }
-
-    private var document: String {
-        """
-        openapi: 3.1.0
-        info:
-          title: Downpour client API
-          version: "1"
-          description: >-
-            What a phone or a browser may do for one user. Amounts are in fen, times in Unix
-            milliseconds. Replies may gain fields and outcomes. Errors are RFC 9457 problem+json.
-        servers:
-          - url: http://127.0.0.1:7600
-        security:
-          - bearer: []
-        components:
-          securitySchemes:
-            bearer: {type: http, scheme: bearer, bearerFormat: JWT}
-          responses:
-            problem:
-              description: What is wrong.
-              content:
-                application/problem+json:
-                  schema: \(OpenAPISchemas.reference("Problem"))
-          schemas:
-        \(schemas.components)
-        paths:
-        \(paths.joined(separator: "\n"))
-
-        """
+        var fields = Schema.fields(fields + [.integer("now")])
+        if mayReplay { fields.append(.optional("replayed", .boolean)) }
+        operations.append(
+            APIOperation(
+                method: route.method, path: route.path, summary: summary,
+                reply: .json(.object(name: name, fields)), id: id, query: query, headers: headers,
+                body: body, security: needsToken ? nil : [nil, "bearer"]))
     }
 }

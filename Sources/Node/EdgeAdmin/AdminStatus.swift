@@ -1,0 +1,191 @@
+import EdgeCluster
+import EdgeCore
+import EdgeReconciler
+import EdgeRecovery
+import EdgeReplica
+import EdgeServer
+import EdgeStores
+import EdgeTypes
+import EventQueues
+import Hummingbird
+import NodeRuntime
+import RedisStore
+import RedisSync
+import Sinks
+import StoreQueries
+
+/// The status of this node, and of the cluster as it sees it.
+enum AdminStatus {
+    static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
+        routes.get("/v1/status", "This node's counters, lags, breakers and clock.") { _, _ in
+            try await status(runner)
+        }
+        routes.get(
+            "/v1/cluster", "The nodes of the cluster as this one sees them.",
+            query: [.optional("probe", .boolean, "First probe the arbiter.")]
+        ) { request, _ in
+            let probes = request.uri.queryParameters["probe"] == "true"
+            if probes { await runner.reconciler?.countConnections(within: .seconds(1)) }
+            guard let cluster = runner.cluster else {
+                throw AdminProblem(
+                    status: .notFound, code: "no-cluster",
+                    detail: "this node is not part of a cluster")
+            }
+            if probes { await cluster.replicas?.proveFailover(within: .seconds(2)) }
+            return try await status(cluster, loops: runner.loops.count)
+        }
+        routes.get("/v1/shards", "The nodes that hold each shard, the primary first.") { _, _ in
+            let copies =
+                runner.cluster.map { cluster in
+                    cluster.view.copies.map { $0.map(cluster.view.name) }
+                } ?? Array(repeating: [runner.options.name], count: runner.options.shards)
+            return ShardHolders(shards: copies.enumerated().map { .init(shard: $0, nodes: $1) })
+        }
+    }
+
+    private static func status(_ runner: NodeRunner) async throws -> NodeStatus {
+        var status = NodeStatus(
+            name: runner.options.name, ready: runner.shared.isReadyNow, cores: runner.loops.count,
+            connections: runner.shared.connectionCount,
+            replayedEntries: Int64(runner.replayedEntries),
+            shardsWaiting: runner.losses.counts.waiting,
+            shardsPossiblyLost: runner.losses.counts.reported)
+        for loop in runner.loops {
+            let counters = try await loop.readCounters().get()
+            status.granted += counters.grabs[Int(Outcome.granted.rawValue)]
+            status.entries += counters.entries
+            status.archivedSlices += counters.archivedSlices
+            status.archivedClaims += counters.archivedClaims
+            status.archivedOrders += counters.archivedOrders
+        }
+        if let replicas = runner.cluster?.replicas {
+            status.shardsAwaitingStore = try await replicas.shardsAwaitingStore()
+            status.failover = failover(replicas)
+        }
+        if let store = runner.reconciler?.status {
+            status.store = store.state.rawValue
+            (status.lagEntries, status.lagMs) = (Int64(clamping: runner.unreconciled), store.lagMs)
+            status.applied = Int64(store.appliedEntries)
+            status.storeError = .some(store.currentError)
+            status.storeBlocked = .some(blockage(store, runner))
+            if let connections = store.connections {
+                status.storeWarning = .some(
+                    connections.warning(nodes: runner.cluster?.nodeCount ?? 1))
+            }
+        }
+        if let reads = runner.history?.counters {
+            status.readsByStore = Int64(reads.byPrimary)
+            status.readsByReplicas = Int64(reads.byReplicas)
+            status.readsTooStale = Int64(reads.stale)
+        }
+        if let redis = runner.follower?.status {
+            (status.redis, status.redisConnected) = (redis.state.rawValue, redis.connected)
+            status.redisLagEntries = Int64(clamping: redis.lagEntries)
+            (status.redisLagMs, status.deadLetters) = (redis.lagMs, redis.deadLetters)
+            status.redisError = .some(redis.currentError)
+        }
+        status.breakers = await runner.breakers().map(breaker)
+        status.consumerGroups = await runner.groupWatch?.groups()?.map { NodeStatus.Group($0) }
+        status.clock = AdminClock.reply(try await runner.clockReport(), runner)
+        return status
+    }
+
+    private static func breaker(_ breaker: BreakerStatus) -> NodeStatus.Breaker {
+        var reply = NodeStatus.Breaker(
+            target: breaker.target, state: breaker.state.rawValue, failures: breaker.failures,
+            error: breaker.error, lagMs: breaker.lagMs)
+        guard let sink = breaker.sink else { return reply }
+        (reply.sender, reply.senders) = (.some(sink.sender), sink.senders)
+        (reply.retrying, reply.deadLetters) = (sink.retrying, sink.deadLetters)
+        return reply
+    }
+
+    private static func blockage(_ store: ReconcilerStatus, _ runner: NodeRunner) -> NodeStatus
+        .Blockage?
+    {
+        guard store.lastingError != nil || !store.incompleteShards.isEmpty else { return nil }
+        let removed = runner.cluster.map { cluster in
+            cluster.plan.nodes.indices.filter(cluster.view.isRetired).map(cluster.view.name)
+        }
+        return .init(
+            error: store.lastingError, shards: store.incompleteShards.sorted(),
+            removedNodes: removed ?? [])
+    }
+
+    private static func failover(_ replicas: ReplicaService) -> FailoverStatus {
+        let (probe, nowNs) = replicas.failover.withProbe { ($0, $1) }
+        let failure = probe.failure(nowNs: nowNs)
+        let ageMs = probe.provedNs.map { Int64((nowNs - $0) / 1_000_000) }
+        let state = failure != nil ? "suspended" : ageMs == nil ? "unknown" : "works"
+        return FailoverStatus(
+            state: state, probeAgeMs: ageMs, reason: failure?.reason.rawValue,
+            remedy: failure?.remedy, lastError: failure?.error ?? probe.lastError)
+    }
+
+    private static func status(_ cluster: ClusterService, loops: Int) async throws -> ClusterReply {
+        let (view, reach) = (cluster.view, try await cluster.numbers().reach)
+        let held = view.copies
+        // After the holders, so that it names all of them.
+        let plan = cluster.plan
+        let isStopPrepared = try await cluster.replicas?.withNode { $0.agent.isClusterStopping }
+        let rows = try await cluster.replicas?.withNode { $0.agent.rows }
+        let (links, wanted) = (cluster.links.verdict, view.wantedCopies)
+        var members = plan.nodes.enumerated().map { number, node in
+            ClusterReply.Member(
+                name: node.name, protocol: view.withVersions { $0.version(of: number) },
+                state: view.state(number).rawValue, region: node.region, zone: node.zone,
+                http: node.address(node.http), resp: node.address(node.resp),
+                bus: node.address(node.bus), admin: node.address(node.admin),
+                linked: number == plan.own || reach[number] == loops,
+                sidelined: links.sidelined.contains(number))
+        }
+        for (shard, holders) in held.enumerated() {
+            for holder in holders where holder < members.count { members[holder].copies += 1 }
+            guard let owner = holders.first, owner < members.count else { continue }
+            members[owner].shards += 1
+            if let rows {
+                members[owner].epoch = max(members[owner].epoch ?? 0, rows[shard]?.epoch ?? 0)
+            }
+        }
+        var reply = ClusterReply(
+            cluster: plan.name, node: plan.nodes[plan.own].name, shards: plan.shards,
+            replicas: wanted, short: held.count { $0.count < wanted },
+            unserved: cluster.unservedShards(reach: reach), stranded: stranded(rows ?? [], view),
+            protocol: Int(view.spoken), protocolKnown: view.agreedProtocol != nil,
+            stopPrepared: isStopPrepared ?? false, failover: cluster.replicas.map(failover))
+        for (number, member) in members.enumerated() {
+            let isRemoved = view.isRetired(number)
+            if isRemoved {
+                reply.removed.append(.init(name: member.name, host: plan.nodes[number].host))
+            }
+            // A removed node is listed for as long as it runs or holds a shard.
+            if !isRemoved || member.copies > 0 || view.state(number) == .alive {
+                reply.nodes.append(member)
+            }
+        }
+        let global = held[Topology.globalShard].map { plan.nodes[$0] }
+        reply.globalShard = ClusterReply.Place(
+            region: global.first?.region, nodes: global.map(\.name))
+        reply.brokenLinks = links.broken.map { [view.name($0.low), view.name($0.high)] }
+        return reply
+    }
+
+    private static func stranded(_ rows: [ShardConfiguration?], _ view: ClusterView)
+        -> ClusterReply.Stranded
+    {
+        let isDown = view.plan.nodes.indices.map { ![.alive, .suspect].contains(view.state($0)) }
+        let holders = rows.compactMap { $0?.members.map { Int($0.node) } }.filter { nodes in
+            nodes.allSatisfy { isDown.indices.contains($0) && isDown[$0] }
+        }
+        return .init(shards: holders.count, nodes: Set(holders.joined()).map(view.name).sorted())
+    }
+}
+
+extension NodeStatus.Group {
+    package init(_ group: QueueStanding) {
+        self.init(
+            name: group.name, waiting: group.waiting, leased: group.leased,
+            retrying: group.retrying, deadLetters: group.deadLetters, lagMs: group.lagMs,
+            types: group.types, attempts: group.attemptLimit ?? 0)
+    }
+}

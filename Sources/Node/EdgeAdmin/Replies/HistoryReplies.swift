@@ -1,0 +1,137 @@
+import EdgeTypes
+import Wallets
+
+// In these replies, rows before `exportedBefore` may be in export files, and `gaps` names the
+// entries that the store has lost.
+
+struct ClaimHistory: ReplyRecord {
+    struct Claim: ReplyRecord {
+        var rain = ""
+        var packet: Int64 = 0
+        var fen: Fen = 0
+        var ms: UnixMs = 0
+        var entry = ""
+    }
+
+    var claims: [Claim] = []
+    @OrNull var exportedBefore: UnixMs?
+    var gaps: [String]?
+}
+
+struct ListedOrder: ReplyRecord {
+    var order = ""
+    var sku = ""
+    var state = ""
+    var qty = 0
+    var price: Fen = 0
+    var reservedAt: UnixMs = 0
+    var expiresAt: UnixMs = 0
+    @OrNull var paidAt: UnixMs?
+    @OrNull var endedAt: UnixMs?
+    var paidFen: Fen = 0
+    var refundedFen: Fen = 0
+    @OrNull var payment: String?
+    /// Left out of a user's own list.
+    var user: String?
+}
+
+struct OrderHistory: ReplyRecord {
+    var orders: [ListedOrder] = []
+    @OrNull var exportedBefore: UnixMs?
+    var gaps: [String]?
+}
+
+struct OrderSearch: ReplyRecord {
+    var cursor = ""
+    var orders: [ListedOrder] = []
+    var exportedBefore: UnixMs??
+    var gaps: [String]?
+}
+
+struct FoundPools: ReplyRecord {
+    var cursor = ""
+    var ids: [String] = []
+}
+
+struct Titles: ReplyRecord {
+    var titles: [String] = []
+}
+
+struct FoundPayments: ReplyRecord {
+    struct Payment: ReplyRecord {
+        @OrNull var provider: String?
+        @OrNull var order: String?
+        @OrNull var wallet: String?
+        @OrNull var outcome: String?
+        var fen: Fen = 0
+        var at: UnixMs = 0
+    }
+
+    var payments: [Relayed<Payment>] = []
+    var trades: [RelayedTrade] = []
+    var providers: [String] = []
+    @OrNull var exportedBefore: UnixMs?
+    var gaps: [String]?
+}
+
+struct FoundShows: ReplyRecord {
+    struct Room: ReplyRecord {
+        var id = ""
+        var state = ""
+        var host = ""
+        var title = ""
+        var opened: UnixMs = 0
+    }
+
+    var rooms: [Relayed<Room>] = []
+}
+
+struct FoundMessages: ReplyRecord {
+    struct Message: ReplyRecord {
+        var id = ""
+        var user = ""
+        var text = ""
+        var at: UnixMs = 0
+        @OrNull var info: String?
+    }
+
+    var cursor = ""
+    var messages: [Relayed<Message>] = []
+}
+
+struct MoneySum: ReplyRecord {
+    /// Only postings have it.
+    var kind: String?
+    var count: Int64 = 0
+    var fen: Fen = 0
+}
+
+struct ShowReply: ReplyRecord {
+    struct Pool: ReplyRecord {
+        var kind = ""
+        var id = ""
+        var attached = false
+    }
+
+    var complete = false
+    var pools: [Pool] = []
+    var placed: Int64 = 0
+    var paid = MoneySum()
+    var refundedFen: Fen = 0
+    var gifts = MoneySum()
+    var packets = MoneySum()
+    var orders: [ListedOrder] = []
+}
+
+struct TotalsReply: ReplyRecord {
+    var complete = false
+    var paid = MoneySum()
+    var refunded = MoneySum()
+    var postings: [MoneySum] = []
+    @OrNull var exportedBefore: UnixMs?
+}
+
+struct RelayedTrade: ReplyPart {
+    static let schema = Schema(WalletReplies.trade)
+    var value = Value.null
+}

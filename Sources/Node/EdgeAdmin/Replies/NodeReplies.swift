@@ -1,0 +1,146 @@
+import EdgeTypes
+
+struct Done: ReplyRecord {
+    var ok = true
+}
+
+/// An error, as in RFC 9457.
+struct Problem: ReplyRecord {
+    var type = ""
+    var title = ""
+    var status: UInt16 = 0
+    var detail = ""
+}
+
+/// `GET /v1/status`. The fields of a store, of Redis or of an arbiter are left out without one.
+package struct NodeStatus: ReplyRecord, Decodable {
+    /// What keeps the node's rows from the store until an operator acts.
+    package struct Blockage: ReplyRecord, Decodable {
+        @OrNull package var error: String?
+        package var shards: [ShardID] = []
+        package var removedNodes: [String] = []
+    }
+
+    /// The last four fields are those of a sink.
+    package struct Breaker: ReplyRecord, Decodable {
+        package var target = ""
+        package var state = ""
+        package var failures = 0
+        @OrNull package var error: String?
+        package var lagMs: Int64 = 0
+        package var sender: String??
+        package var senders: [String]?
+        package var retrying: Int64?
+        package var deadLetters: Int64?
+    }
+
+    package struct Group: ReplyRecord, Decodable {
+        package var name = ""
+        package var waiting = 0
+        package var leased = 0
+        package var retrying = 0
+        package var deadLetters = 0
+        package var lagMs: Int64 = 0
+        package var types = ""
+        package var attempts = 0
+    }
+
+    package var name = ""
+    package var ready = false
+    package var cores = 0
+    package var connections = 0
+    package var granted: UInt64 = 0
+    package var entries: UInt64 = 0
+    package var archivedSlices: UInt64 = 0
+    package var archivedClaims: UInt64 = 0
+    package var archivedOrders: UInt64 = 0
+    package var replayedEntries: Int64 = 0
+    package var shardsWaiting = 0
+    package var shardsPossiblyLost = 0
+    /// The shards that it leads whose missing copy is made, and waits for the store.
+    package var shardsAwaitingStore: Int?
+    package var store: String?
+    package var lagEntries: Int64?
+    package var lagMs: Int64?
+    package var applied: Int64?
+    package var storeError: String??
+    package var storeBlocked: Blockage??
+    package var storeWarning: String??
+    package var readsByStore: Int64?
+    package var readsByReplicas: Int64?
+    package var readsTooStale: Int64?
+    package var failover: FailoverStatus?
+    /// A line for each kind of trade that a provider rejects for the whole account.
+    package var providerRejections: [String]?
+    package var redis: String?
+    package var redisConnected: Bool?
+    package var redisLagEntries: Int64?
+    package var redisLagMs: Int64?
+    package var deadLetters: Int64?
+    package var redisError: String??
+    package var breakers: [Breaker] = []
+    @OrNull package var consumerGroups: [Group]?
+    package var clock = ClockReply()
+}
+
+package struct FailoverStatus: ReplyRecord, Decodable {
+    /// `works`, `suspended`, or `unknown` before the first probe.
+    package var state = ""
+    @OrNull package var probeAgeMs: Int64?
+    @OrNull package var reason: String?
+    @OrNull package var remedy: String?
+    @OrNull package var lastError: String?
+}
+
+/// `GET /v1/clock`. `POST /v1/clock/accept` adds `outcome` and `stepMs`.
+package struct ClockReply: ReplyRecord, Decodable {
+    package struct Witness: ReplyRecord, Decodable {
+        package var name = ""
+        package var offsetMs: Int64 = 0
+        package var roundTripMs: Int64 = 0
+        package var ageMs: Int64 = 0
+        package var agrees = false
+    }
+
+    package struct PendingStep: ReplyRecord, Decodable {
+        package var stepMs: Int64 = 0
+        @OrNull package var followsInMs: Int64?
+    }
+
+    package var outcome: String?
+    package var stepMs: Int64?
+    package var node = ""
+    package var timeMs: UnixMs = 0
+    package var wallMs: UnixMs = 0
+    package var offsetMs: Int64 = 0
+    package var source = ""
+    package var confirmed = false
+    @OrNull package var problem: String?
+    package var witnesses: [Witness] = []
+    @OrNull package var pendingStep: PendingStep?
+    package var logAheadMs: Int64 = 0
+    package var shardsAhead = 0
+    package var shardsAheadMs: Int64 = 0
+    package var canSetShardsBack = false
+}
+
+/// `GET /v1/journal`.
+package struct JournalListing: ReplyRecord, Decodable {
+    package struct File: ReplyRecord, Decodable {
+        package var name = ""
+        package var bytes: UInt64 = 0
+    }
+
+    package var files: [File] = []
+    package var snapshotFiles: [File] = []
+    /// Pairs of a shard that the node leads and its committed sequence.
+    package var committed: [[UInt64]] = []
+    /// Pairs of a shard and the sequence that its snapshots reach.
+    package var snapshots: [[UInt64]] = []
+    package var now: UnixMs = 0
+}
+
+/// `GET /v1/store`.
+package struct StorePath: ReplyRecord, Decodable {
+    @OrNull package var sqlite: String?
+}

@@ -1,0 +1,67 @@
+import EdgeAdmin
+
+// What the command line makes of the parts of a status.
+
+extension ClusterReply.Member {
+    var isHealthy: Bool { state == "alive" && linked && !sidelined }
+}
+
+extension ClusterReply.Stranded {
+    /// Nil if no shard is stranded.
+    var advice: String? {
+        guard shards > 0 else { return nil }
+        return
+            "\(shards) shards wait, because all their copies are on nodes that are down: start them, or "
+            + "if their disks are gone for good, run: downpour node forget "
+            + nodes.joined(separator: " ")
+    }
+}
+
+extension FailoverStatus {
+    var isSuspended: Bool { state == "suspended" }
+
+    /// The lines of `cluster status`: each reason once, with the nodes that give it.
+    static func lines(_ readings: [String: FailoverStatus]) -> [String] {
+        let suspended = readings.filter(\.value.isSuspended).sorted { $0.key < $1.key }
+        guard !suspended.isEmpty else {
+            guard let ageMs = readings.values.compactMap(\.probeAgeMs).min() else {
+                return readings.isEmpty ? [] : ["failover is not proved yet: no probe has ended"]
+            }
+            return ["failover works: the arbiter took a write \(Double(ageMs / 100) / 10) s ago"]
+        }
+        let byReason = Dictionary(grouping: suspended) { $0.value.reason ?? "" }
+        return byReason.sorted { $0.key < $1.key }.flatMap { reason, nodes in
+            [
+                "failover is suspended (\(reason)), as seen by "
+                    + nodes.map(\.key).joined(separator: ", ") + ": stop no node",
+                "  error: \(nodes[0].value.lastError ?? "")",
+                "  remedy: \(nodes[0].value.remedy ?? "")",
+            ]
+        }
+    }
+}
+
+extension NodeStatus {
+    var hasShortLogs: Bool { shardsWaiting + shardsPossiblyLost > 0 }
+    var blockage: Blockage? { storeBlocked ?? nil }
+
+    static func blockageLines(_ nodes: [NodeStatus]) -> [String] {
+        var (lines, shards, removed) = ([String](), Set<UInt16>(), Set<String>())
+        for node in nodes {
+            guard let found = node.blockage else { continue }
+            if let error = found.error { lines.append("\(node.name) writes no rows: \(error)") }
+            shards.formUnion(found.shards)
+            removed.formUnion(found.removedNodes)
+        }
+        guard !shards.isEmpty else { return lines }
+        lines.append(
+            "\(shards.count) shards write no rows, because the store lacks entries that their "
+                + "nodes do not have: run `downpour store feed`")
+        if !removed.isEmpty {
+            lines.append(
+                "  the disks of the removed nodes \(removed.sorted().joined(separator: ", ")) may "
+                    + "have them: add --data with each data directory")
+        }
+        return lines
+    }
+}
