@@ -680,7 +680,8 @@ if !coreOnly {
             ],
             swiftSettings: application),
         .testTarget(
-            name: "MarketTests", dependencies: ["Market", "DownpourClient", "RouteTestSupport"],
+            name: "MarketTests",
+            dependencies: ["Market", "DownpourClient", "RouteTestSupport", "TestRun"],
             swiftSettings: application),
         .testTarget(
             name: "EdgeStoresTests",

@@ -433,7 +433,7 @@ paths:
       responses: {"200": {$ref: "#/components/responses/Session"}, default: {$ref: "#/components/responses/Problem"}}
   /v1/sessions/refresh:
     post:
-      summary: Trades a refresh token for new tokens. Each refresh token works once.
+      summary: Trades a refresh token for new tokens. A repeat within 5 minutes gets the same refresh token, until that one is used.
       security: []
       requestBody: {$ref: "#/components/requestBodies/RefreshToken"}
       responses: {"200": {$ref: "#/components/responses/Session"}, default: {$ref: "#/components/responses/Problem"}}
@@ -1543,7 +1543,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/checkouts:
     post:
-      summary: Reserves all of `goods`, or else all cars of the cart, or none. A retry with the same key gets the same orders, or the same 409.
+      summary: Reserves all of `goods`, or else all cars of the cart, or none. A retry with the same key gets the same orders, or the same 409. The key with other lines gets 422.
       parameters:
         - {name: Idempotency-Key, in: header, required: true, schema: {type: string, minLength: 1, maxLength: 255}}
       requestBody:
@@ -1669,28 +1669,28 @@ paths:
               additionalProperties: false
               properties:
                 address: {type: integer, minimum: 1, maximum: 9007199254740991, description: "Goods need it.", nullable: true}
-      parameters: [{$ref: "#/components/parameters/id"}]
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/revision"}]
       responses:
         "200": {description: The order., content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/orders/{id}/completion:
     post:
       summary: Confirms the handover, and pays the deposit to the seller. For the buyer and operators.
-      parameters: [{$ref: "#/components/parameters/id"}]
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/revision"}]
       responses:
         "200": {description: The order., content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/orders/{id}/cancellation:
     post:
       summary: Cancels an order and returns its deposit. The buyer can cancel only an unpaid order, or goods that a banned seller has not shipped.
-      parameters: [{$ref: "#/components/parameters/id"}]
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/revision"}]
       responses:
         "200": {description: The order., content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/orders/{id}/shipment:
     put:
       summary: Advances a paid order's shipment. For the seller and operators.
-      parameters: [{$ref: "#/components/parameters/id"}]
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/revision"}]
       requestBody:
         required: true
         content:
@@ -1709,7 +1709,7 @@ paths:
   /v1/orders/{id}/address:
     put:
       summary: Changes the address of paid goods that are not shipped yet, up to three times. For the buyer.
-      parameters: [{$ref: "#/components/parameters/id"}]
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/revision"}]
       requestBody:
         required: true
         content:
@@ -1728,6 +1728,7 @@ paths:
       summary: Refunds a part or all of a paid or completed order that has no open dispute. For the seller.
       parameters:
         - $ref: "#/components/parameters/id"
+        - $ref: "#/components/parameters/revision"
         - {name: Idempotency-Key, in: header, required: true, schema: {type: string, minLength: 1, maxLength: 255}}
       requestBody:
         required: true
@@ -1811,7 +1812,7 @@ paths:
   /v1/orders/{id}/dispute:
     put:
       summary: Asks for a refund, which stops the automatic completion. For the buyer and operators.
-      parameters: [{$ref: "#/components/parameters/id"}]
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/revision"}]
       requestBody:
         required: true
         content:
@@ -1830,14 +1831,14 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Withdraws an open dispute. For the buyer.
-      parameters: [{$ref: "#/components/parameters/id"}]
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/revision"}]
       responses:
         "200": {description: The order., content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/orders/{id}/dispute/reply:
     put:
       summary: Objects to the refund or to the returned goods, which passes the request to the operators. For the seller.
-      parameters: [{$ref: "#/components/parameters/id"}]
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/revision"}]
       requestBody:
         required: true
         content:
@@ -1854,7 +1855,7 @@ paths:
   /v1/orders/{id}/dispute/acceptance:
     post:
       summary: Accepts the request, or confirms that the returned goods have arrived. For the seller.
-      parameters: [{$ref: "#/components/parameters/id"}]
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/revision"}]
       requestBody:
         content:
           application/json:
@@ -1870,7 +1871,7 @@ paths:
   /v1/orders/{id}/dispute/return:
     put:
       summary: Gives the tracking number of an accepted return. For the buyer.
-      parameters: [{$ref: "#/components/parameters/id"}]
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/revision"}]
       requestBody:
         required: true
         content:
@@ -1924,7 +1925,7 @@ paths:
   /v1/orders/{id}/dispute/decision:
     post:
       summary: Decides an open dispute. For operators who are not a party.
-      parameters: [{$ref: "#/components/parameters/id"}]
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/revision"}]
       requestBody:
         required: true
         content:
@@ -2658,6 +2659,7 @@ components:
     bearer: {type: http, scheme: bearer, bearerFormat: JWT}
   parameters:
     id: {name: id, in: path, required: true, schema: {$ref: "#/components/schemas/Id"}}
+    revision: {name: revision, in: query, description: "The order's `revision` that the user saw. If it differs now, the reply is 409 `changed`.", schema: {type: string, minLength: 1, maxLength: 64}}
     cursor: {name: cursor, in: query, description: The `next` of the page before., schema: {$ref: "#/components/schemas/Id"}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 20}}
   requestBodies:
@@ -2770,6 +2772,7 @@ components:
         language: {type: string, enum: [zh, en]}
         verified: {type: boolean, description: "It has a verified address, a phone number or WeChat."}
         emailVerified: {type: boolean}
+        duplicate: {type: boolean, description: "Present while it cannot win or buy in shows, because other accounts have used all that verifies it."}
         phone: {type: string, description: Four of its digits are masked.}
         wechat: {type: boolean}
         state: {type: string, enum: [active, banned, deleted]}
@@ -3244,12 +3247,21 @@ components:
           properties:
             at: {type: integer}
             outcome: {type: string, enum: [complete, cancel, unshipped, refund, accept-return, close-request]}
-        held: {type: string, enum: [seller-banned, tracking], description: Why the order does not complete by itself.}
+        held: {type: string, enum: [seller-banned, tracking, payment], description: Why the order does not complete by itself.}
         addressChanges: {type: integer}
         completesAt: {type: integer, description: When it completes without the buyer's confirmation.}
         paidBy: {type: string, description: "`wallet`, or the name of a provider."}
         refunded: {type: integer, description: What has reached the buyer again.}
         refunding: {type: integer, description: What is on its way back to the buyer.}
+        refundRejected: {type: integer, description: What the buyer is still owed after the provider has rejected a refund.}
+        shippingKept: {type: integer, description: The shipping fee of a cancelled order that stays for the rest of its parcel.}
+        revision: {type: string, description: Send it with a step.}
+        steps:
+          type: object
+          description: The steps that `buyer`, `seller` and `operator` can take now under the strict rules. Limits of amount, count and time still apply.
+          additionalProperties:
+            type: array
+            items: {type: string, enum: [pay, cancel, complete, change-address, ship, refund, request, withdraw, object, accept, accept-return, send-back, decide]}
     Dispute:
       type: object
       required: [kind, state, round, reason, openedAt]
@@ -3382,7 +3394,8 @@ components:
         sales: {type: integer}
         gifts: {type: integer, description: "A host's share of gifts, as far as their own wallet still has that much."}
         settling: {type: integer, description: "The part of both that is in its settlement period."}
-        withheld: {type: integer, description: "For disputes and refunds."}
+        withheld: {type: integer, description: "For disputes and refunds, and for a debt that its own wallet cannot pay."}
+        debt: {type: integer, description: "What the wallets owe. The other amounts allow for it, and a withdrawal repays its wallet's debt."}
         withdrawable:
           type: object
           required: [sales, gifts]

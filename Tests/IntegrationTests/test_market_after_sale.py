@@ -181,6 +181,7 @@ def test_from_a_new_address_to_an_operators_decision_in_the_browser(market, tmp_
             executable_path=chromium(), args=["--no-proxy-server"]
         )
         page, shop = (phone(user, f"orders/{order['id']}") for user in (buyer, seller))
+        expect(shop.get_by_role("button", name="发货", exact=True)).to_be_visible(timeout=30_000)
         moved = {
             "收货人": "安安",
             "手机号": "13800000000",
@@ -191,6 +192,15 @@ def test_from_a_new_address_to_an_operators_decision_in_the_browser(market, tmp_
             page, "修改地址", moved, prepare=lambda d: d.get_by_label("收货地址").select_option("")
         )
         see(page, "收货地址", "文二路2号")
+        expect(page.get_by_role("button", name="确认收货")).to_have_count(0)
+
+        # The seller's page still shows the first address.
+        shop.get_by_role("button", name="发货", exact=True).click()
+        shop.get_by_label("快递公司").fill(PARCEL["carrier"])
+        shop.get_by_label("运单号").fill(PARCEL["tracking"])
+        shop.get_by_role("button", name="确定").click()
+        expect(shop.get_by_role("dialog")).to_contain_text("订单已有变动", timeout=30_000)
+        see(shop, "收货地址", "文二路2号")
 
         sheets = phone(seller, "orders")
         sheets.get_by_role("link", name="批量发货").click()
@@ -228,3 +238,32 @@ def test_from_a_new_address_to_an_operators_decision_in_the_browser(market, tmp_
         step(desk, "裁决", {"退款金额（元）": "50", "处理意见": "各担一半"})
         eventually(lambda: buyer.get(path(order))["refunded"] == 5_500)
     assert not errors
+
+
+@pytest.mark.long
+def test_the_page_names_the_unpaid_order_that_blocks_another_size(marketplace):
+    node = marketplace.node
+    node.kill()
+    node.env["DOWNPOUR_CORS_ORIGINS"] = "*"
+    node.start()
+    market = marketplace.start(edge_public_url=f"ws://{node.ready['http']}/v1/ws")
+    seller, buyer = market.user(seller=True), market.user()
+    sizes = [{"name": name, "price": 10_000, "stock": 2} for name in "ML"]
+    dress = seller.post("/v1/products", {"title": "Dress", "variants": sizes})
+    lots = [{"id": size["id"], "units": 2} for size in dress["variants"]]
+    sale = seller.post("/v1/sales", {"product": dress["id"], "variants": lots, "limit": 1})
+    medium = seller.post(f"/v1/sales/{sale['id']}/start", {})["variants"][0]["sku"]
+    won = eventually(lambda: edge(market, "STOCK.RESERVE", medium, buyer.id, 1, "tap")[1])
+    unpaid = buyer.put(f"/v1/reservations/{won}")
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=chromium(), args=["--no-proxy-server"])
+        page = browser.new_page(locale="zh-CN", viewport={"width": 375, "height": 740})
+        page.add_init_script(
+            f"localStorage['market.session'] = {json.dumps(json.dumps(buyer.session))}"
+        )
+        page.goto(f"{market.url}/#/products/{dress['id']}")
+        for button, text in ("马上抢", f"订单 {unpaid['id']} 占用"), ("取消它并重选", "确认订单"):
+            page.get_by_role("button", name=button).click()
+            page.locator("label.option", has_text="L").click()
+            page.get_by_role("button", name="立即购买").click()
+            expect(page.get_by_role("dialog")).to_contain_text(text, timeout=30_000)

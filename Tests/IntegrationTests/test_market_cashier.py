@@ -27,6 +27,7 @@ from market_shopping import (
 from node import downpour, eventually
 
 EARNED = DEPOSIT * 9 // 10
+PARCEL = {"state": "shipped", "carrier": "SF", "tracking": "SF1380042917365"}
 ADDRESS = {"name": "Ann", "phone": "13800000000", "region": "Hangzhou", "street": "1 Lake Road"}
 
 
@@ -256,9 +257,83 @@ def test_one_payment_pays_a_cart_of_goods_and_each_order_is_refunded_alone(marke
     for order in small, medium:
         wait_for(buyer, order, "paid")
     seller.post(path(small, "cancellation"))
-    eventually(lambda: buyer.get(path(small))["refunded"] == 10_800)
+    eventually(lambda: buyer.get(path(small))["refunded"] == 10_000)
     buyer.post(path(medium, "completion"))
-    eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == 9_000)
+    eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == 9_720)
+
+
+def pay_cart(market):
+    """A seller, a buyer, their paid orders of ¥108 and ¥100, and the payment at the provider."""
+    seller, buyer = market.user(seller=True), market.user()
+    orders = check_out_both_sizes(buyer, sell_dress(market, seller))
+    body = {"provider": "wx", "address": buyer.post("/v1/me/addresses", ADDRESS)["id"]}
+    body["orders"] = [order["id"] for order in orders]
+    started = buyer.post("/v1/me/order-payments", body, key())
+    payment = market.tables.value(f"SELECT edge_id FROM market_payments WHERE id = {started['id']}")
+    pay(market, payment)
+    for order in orders:
+        wait_for(buyer, order, "paid")
+    return seller, buyer, orders, market.wechat.trades[payment]
+
+
+def refund_at_provider(market, payment, fen):
+    refund = market.wechat.refund(payment.transaction, f"staff-{payment.id}"[-32:], fen)
+    eventually(lambda: market.wechat.notify(market.node, refund).status == 200)
+
+
+def book_case(market, order, *options):
+    case = eventually(lambda: info(market, "ORDER.DETAILS", order["id"]).get("case"), 30)
+    edge(market, "PAYMENT.DECIDE", case, "book", "checked", *options)
+
+
+def test_a_cart_that_the_provider_has_refunded_does_not_ship(market):
+    seller, buyer, orders, payment = pay_cart(market)
+    refund_at_provider(market, payment, 20_800)
+    for order in orders:
+        await_refunded(buyer, order, order["deposit"])
+        assert seller.problem("PUT", path(order, "shipment"), PARCEL)[0] == 409
+        assert buyer.problem("POST", path(order, "completion"))[0] == 409
+    assert money(market, f"merchant:{seller.id}") == (0, 0)
+
+
+def test_a_case_stops_a_carts_orders_until_staff_name_the_refunded_one(market):
+    seller, buyer, (kept, refunded), payment = pay_cart(market)
+    refund_at_provider(market, payment, 10_000)
+    for order in kept, refunded:
+        eventually(lambda order=order: buyer.get(path(order)).get("held") == "payment", 30)
+    assert "deadline" not in buyer.get(path(kept))
+    for reply in (
+        seller.request("PUT", path(kept, "shipment"), PARCEL),
+        seller.request("POST", path(kept, "cancellation")),
+        buyer.request("POST", path(kept, "completion")),
+    ):
+        assert reply.json()["type"].endswith(":payment-held")
+    assert b"Dress" not in seller.request("GET", "/v1/me/orders.csv", shipment="preparing").body
+    book_case(market, refunded, "ORDERS", market.tables.edge_order(refunded))
+    wait_for(buyer, refunded, "cancelled")
+    assert eventually(lambda: buyer.get(path(kept)).get("deadline"), 30)["outcome"] == "unshipped"
+    seller.put(path(kept, "shipment"), PARCEL)
+    buyer.post(path(kept, "completion"))
+    eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == 9_720)
+
+
+@pytest.mark.parametrize("fen", [10_000, pytest.param(4_000, marks=pytest.mark.long)])
+def test_a_rejected_refund_shows_as_owed_until_it_is_in_the_buyers_wallet(market, monkeypatch, fen):
+    seller, buyer, (_, order), _ = pay_cart(market)
+    seller.put(path(order, "shipment"), PARCEL)
+    buyer.put(path(order, "dispute"), {"kind": "refund", "reason": "破损", "amount": fen})
+    monkeypatch.setattr(market.wechat, "refund_error", "USER_ACCOUNT_ABNORMAL")
+    seller.post(path(order, "dispute/acceptance"))
+
+    def amounts():
+        now = buyer.get(path(order))
+        return now["refundRejected"], now["refunding"], now["refunded"], now["dispute"]["state"]
+
+    eventually(lambda: amounts() == (fen, 0, 0, "refunding"), 30)
+    book_case(market, order, "WALLET", f"user:{buyer.id}")
+    eventually(lambda: amounts() == (0, 0, fen, "refunded"), 30)
+    eventually(lambda: money(market, f"user:{buyer.id}") == (fen, 0))
+    eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == (10_000 - fen) * 9 // 10)
 
 
 @pytest.mark.long

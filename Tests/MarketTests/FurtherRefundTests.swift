@@ -29,10 +29,7 @@ struct FurtherRefundTests {
 
     /// Accepts a return, and returns the path for its tracking number.
     private static func acceptReturn(_ order: String, _ shop: TestShop) async throws -> String {
-        try await shop.buyer.api.call(
-            "PUT \(order)/dispute", #"{"kind":"refund","reason":"尺码不对","return":true}"#)
-        try await shop.seller.api.call(
-            "POST \(order)/dispute/acceptance", #"{"returnAddress":"龙井路1号"}"#)
+        try await shop.agreeOnReturn(order)
         return "\(order)/dispute/return"
     }
 

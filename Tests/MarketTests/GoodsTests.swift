@@ -153,13 +153,87 @@ struct GoodsTests {
         }
     }
 
+    /// The paths of the orders of a paid checkout.
+    private func buy(_ sale: JSON, _ lines: KeyValuePairs<Int, Int>, _ shop: TestShop) async throws
+        -> [String]
+    {
+        let orders = try await checkOut(sale, lines, shop).json["orders"]?.elements ?? []
+        let checkout = try #require(orders.first?["checkout"]?.integer)
+        try await shop.buyer.api.call("POST /v1/checkouts/\(checkout)/payment", address(shop))
+        return try orders.map { "/v1/orders/\(try TestShop.id($0))" }
+    }
+
+    @Test(
+        "a parcel's fee stays while one of its lines ships", arguments: [false, true],
+        [false, true])
+    func sharedFee(isRequested: Bool, otherShips: Bool) async throws {
+        try await TestShop.with { shop in
+            let (buyer, seller) = (shop.buyer.api, shop.seller.api)
+            let paths = try await buy(dress(shop), [1: 1, 2: 1], shop)
+            if isRequested {
+                try await buyer.call(
+                    "PUT \(paths[0])/dispute", #"{"kind":"refund","reason":"不要了"}"#)
+            }
+            try await seller.call(
+                "POST \(paths[0])/\(isRequested ? "dispute/acceptance" : "cancellation")")
+            try await shop.expect(paths[0], refunded: 9_000)
+            #expect(try await shop.state(of: paths[0]) == "cancelled")
+            if otherShips {
+                try await seller.call("PUT \(paths[1])/shipment", TestShop.parcel)
+                try await buyer.call("POST \(paths[1])/completion")
+            } else {
+                try await seller.call("POST \(paths[1])/cancellation")
+            }
+            let paidFen: Int64 = otherShips ? 10_800 : 0
+            try await shop.expect("user:\(shop.buyer.id)", toHave: TestShop.funds - paidFen)
+            try await shop.expect("merchant:\(shop.seller.id)", toHave: paidFen / 10 * 9)
+        }
+    }
+
+    @Test(
+        "a returned size frees the buyer's limit, and is not sold again", arguments: [0, 1],
+        [false, true])
+    func exchange(line: Int, isCompleted: Bool) async throws {
+        try await TestShop.with { shop in
+            let sale = try await dress(shop)
+            let order = try await buy(sale, [1: 1, 2: 2], shop)[line]
+            try await shop.seller.api.call("PUT \(order)/shipment", TestShop.parcel)
+            if isCompleted {
+                try await shop.buyer.api.call("POST \(order)/completion")
+                try await shop.expect("merchant:\(shop.seller.id)", toHave: [8_100, 18_000][line])
+            }
+            #expect(try await reserve(sale, 3, shop).outcome == .limit)
+            try await shop.giveBack(order, tracking: "YT7719203348561")
+            try await waitUntil("another size is reserved") {
+                try await reserve(sale, 3, quantity: line + 1, shop).outcome == .reserved
+            }
+            try await waitUntil("the returned size has the units that it had") {
+                try await shop.market.platform.edge.call(.stockInfo(sku(sale, line + 1))).available
+                    == 1 - line
+            }
+        }
+    }
+
+    @Test("a checkout's key is for its own lines, and the limit names an unpaid order")
+    func secondCheckout() async throws {
+        try await TestShop.with { shop in
+            let sale = try await dress(shop)
+            #expect(try await checkOut(sale, [1: 2, 2: 1], key: "k", shop).status == 201)
+            #expect(try await checkOut(sale, [2: 1, 1: 2], key: "k", shop).status == 201)
+            #expect(try await checkOut(sale, [1: 1, 2: 1], key: "k", shop).problem == "mismatch")
+            #expect(try await checkOut(sale, [3: 1], key: "k", shop).problem == "mismatch")
+            let cars = try await shop.buyer.api.with("Idempotency-Key", "k").send(
+                "POST /v1/checkouts")
+            #expect(cars.problem == "mismatch")
+            let over = try await checkOut(sale, [3: 1], shop)
+            #expect(over["detail"]?.text?.contains("your unpaid order") == true)
+        }
+    }
+
     @Test("orders that share a shipping fee keep one address")
     func oneAddress() async throws {
         try await TestShop.with { shop in
-            let orders = try await checkOut(dress(shop), [1: 1, 2: 1], shop).json["orders"]
-            let checkout = try #require(orders?.elements.first?["checkout"]?.integer)
-            let paths = try (orders?.elements ?? []).map { "/v1/orders/\(try TestShop.id($0))" }
-            try await shop.buyer.api.call("POST /v1/checkouts/\(checkout)/payment", address(shop))
+            let paths = try await buy(dress(shop), [1: 1, 2: 1], shop)
             try await shop.buyer.api.call(
                 "PUT \(paths[1])/address", shop.address(of: shop.buyer, street: "2号"))
             for path in paths { #expect(try await shop.text("address.street", of: path) == "2号") }

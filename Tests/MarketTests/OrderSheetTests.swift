@@ -43,6 +43,29 @@ struct OrderSheetTests {
         }
     }
 
+    @Test("a carrier's file without addresses is compared with the seller's first export")
+    func carriersFile() async throws {
+        try await TestShop.with { shop in
+            let (orders, api) = (try await shop.paidTea(2), shop.seller.api)
+            let moved = try await shop.address(of: shop.buyer, street: "文二路2号")
+            let export = "GET /v1/me/orders.csv?shipment=preparing"
+            for order in orders {
+                try await shop.buyer.api.call("PUT \(order)/address", moved)
+                try await api.call(export)
+            }
+            let rows = orders.map(Self.number).map { "\($0),中通,77321884012957\($0)\n" }
+            let file = "订单号,快递公司,运单号\n" + rows.joined()
+            for _ in 0..<2 {
+                #expect(
+                    try await Self.rejections(api.call("POST /v1/me/shipments", file)) == [
+                        "3 address-changed"
+                    ])
+            }
+            try await api.call(export)
+            #expect(try await api.call("POST /v1/me/shipments", file)["shipped"]?.integer == 1)
+        }
+    }
+
     @Test("a bad row is named, and does not stop the others")
     func rows() async throws {
         try await TestShop.with { shop in
@@ -85,6 +108,12 @@ struct OrderSheetTests {
             ("'420938475610293847", "420938475610293847"), (#"="0773218840129""#, "0773218840129"),
             ("ＳＦ１３８００４２９１７３６５", "SF1380042917365"), ("773,218,840,129", "773218840129"),
             ("SF138 004 291 7365", "SF1380042917365"), ("773218840129.00", "773218840129"),
+            ("\u{202D}773218840129\u{202C}", "773218840129"),
+            ("JDVA00123456789-1-1-", "JDVA00123456789-1-1-"),
+            ("9400 1118 9922 3197 4284 90", "9400111899223197428490"),
+            ("773218840129573 773218840129574", nil), ("SF1380042917365\nYT7719203348561", nil),
+            ("773218840129573-773218840129574", nil), ("7732 1884 0129 7732 1884 0130", nil),
+            ("SF138 004 291 7365　JT 3012 8844 71", nil), ("773218840129573、773218840129574", nil),
             ("4.2E+17", nil), ("4,20938E+17", nil), ("420938475610293000", nil),
         ] as [(String, String?)])
     func cell(text: String, tracking: String?) {

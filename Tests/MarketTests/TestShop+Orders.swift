@@ -34,6 +34,21 @@ extension TestShop {
         try await paidTea(for: Array(repeating: buyer, count: count), shipped: shipped)
     }
 
+    func agreeOnReturn(_ order: String) async throws {
+        try await buyer.api.call(
+            "PUT \(order)/dispute", #"{"kind":"refund","reason":"尺码不对","return":true}"#)
+        try await seller.api.call("POST \(order)/dispute/acceptance", #"{"returnAddress":"龙井路1号"}"#)
+    }
+
+    /// Returns shipped goods, and waits for their refund.
+    func giveBack(_ order: String, tracking: String) async throws {
+        try await agreeOnReturn(order)
+        try await buyer.api.call(
+            "PUT \(order)/dispute/return", #"{"carrier":"圆通","tracking":"\#(tracking)"}"#)
+        try await seller.api.call("POST \(order)/dispute/acceptance")
+        try await expect(order, dispute: "refunded")
+    }
+
     func secondBuyer() async throws -> TestMarket.User {
         let user = try await market.user("bob")
         try await market.fund(user, fen: Self.funds)

@@ -5,6 +5,7 @@ enum Services {
         Accounts.migration,
         Accounts.standingMigration,
         Accounts.identityMigration,
+        Accounts.claimsMigration,
         Listings.migration,
         SearchOutbox.migration,
         DetailInvalidations.migration,
@@ -24,10 +25,12 @@ enum Services {
         .shows,
         ShowStream.migration,
         .earnings,
+        Debts.migration,
         .draws,
         .pins,
         Orders.escrowMigration,
         Orders.afterSaleMigration,
+        Orders.stepsMigration,
     ]
 
     static func register(in registry: inout Registry, isDemo: Bool = false) async throws {

@@ -126,7 +126,7 @@ struct Coupons: Sendable {
             try $0.rows("SELECT * FROM market_coupons WHERE account_id = \(account)")
         }
         let rules = try OrderRules(platform)
-        let maxRate = rules.capsCoupons ? rules.commission : nil
+        let maxRate = rules.capsCoupons ? rules.commission.basisPoints : nil
         return try .json([
             "items": rows.map { Coupon($0, nowMs: platform.clock.nowMs, maxRate: maxRate) }
         ])

@@ -50,7 +50,7 @@ struct Addresses: Sendable {
         let account = try await call.user().id
         let body = try await call.body("name", "phone", "region", "street")
         let name = try body["name"].text(1...40)
-        let phone = try body["phone"].text(7...24)
+        let phone = try body["phone"].text(7...24).withoutInvisibleMarks
         guard phone.allSatisfy("0123456789+-() ".contains), phone.count(where: \.isNumber) >= 7
         else {
             throw Problem.invalid("phone", "must be a telephone number, such as 13800000000")

@@ -112,7 +112,7 @@ struct Item: Sendable {
     @discardableResult
     func addOrder(
         buyer: Int64, quantity: Int64, unitPrice: Int64, shipping: Int64 = 0,
-        payTogether: Bool = false, commission: Int64, checkout: Int64, sale: Int64? = nil,
+        payTogether: Bool = false, commission: Commission, checkout: Int64, sale: Int64? = nil,
         nowMs: Int64, in db: any Connection
     ) throws -> Int64 {
         let terms = terms(buyer, quantity, unitPrice, shipping, commission, nowMs)
@@ -124,7 +124,7 @@ struct Item: Sendable {
 
     /// Adds the orders of a sale's winners in the state `reserved`.
     func addOrders(
-        _ wins: [Admissions.Win], of sale: Sale, commission: Int64, nowMs: Int64,
+        _ wins: [Admissions.Win], of sale: Sale, commission: Commission, nowMs: Int64,
         in db: any Connection
     ) throws {
         guard !wins.isEmpty else { return }
@@ -147,7 +147,7 @@ struct Item: Sendable {
 
     private func terms(
         _ buyer: Int64, _ quantity: Int64, _ unitPrice: Int64, _ shipping: Int64,
-        _ commission: Int64, _ nowMs: Int64
+        _ commission: Commission, _ nowMs: Int64
     ) -> SQL {
         """
         \(buyer), \(seller), \(id.listing ?? 0), \(title), \(quantity),

@@ -40,6 +40,17 @@ extension Checkouts {
         }
     }
 
+    /// Names an unpaid order that counts towards the buyer's limit, if there is one.
+    func overLimit(of buyer: Int64, in sale: Sale) async throws -> Problem {
+        let unpaid = try await platform.database.readLatest {
+            try Order.all(where: "buyer_id = \(buyer) AND state = 'reserved'", in: $0)
+        }
+        let problem = sale.overLimit
+        guard let order = unpaid.first(where: { $0.sale == sale.lead }) else { return problem }
+        return .conflict(
+            problem.code, "\(problem.detail); pay or cancel your unpaid order \(order.id)")
+    }
+
     /// Adds the orders in the state `reserving`, and returns the sum of their prices.
     func addOrders(
         for lines: [GoodsLine], buyer: Account, checkout: Int64, in db: any Connection

@@ -21,6 +21,19 @@ struct Checkouts: Sendable {
         let quantity: Int64
     }
 
+    /// An Idempotency-Key, and what it is used for.
+    private struct Key {
+        let digest: String
+        let linesDigest: String
+
+        init(_ text: String, goods: [GoodsLine], cars: [Line]) {
+            let goods = goods.map { "sale \($0.sale) \($0.variant ?? 0) \($0.quantity)" }
+            let cars = cars.map { "listing \($0.listing) \($0.quantity)" }
+            digest = Crypto.digest(text)
+            linesDigest = Crypto.digest((goods + cars).sorted().joined(separator: ","))
+        }
+    }
+
     private static let perMinute = 60
     /// A checkout that an outage has delayed for this long is undone.
     private static let patienceMs: Int64 = 600_000
@@ -59,7 +72,7 @@ struct Checkouts: Sendable {
     private func checkOut(_ call: Call) async throws -> Response {
         let account = try await call.verifiedUser()
         let buyer = account.id
-        let key = Crypto.digest(try call.header("Idempotency-Key").text(1...255))
+        let keyText = try call.header("Idempotency-Key").text(1...255)
         let body = call.hasBody ? try await call.body("coupon", "total", "items", "goods") : nil
         let seen = try body?["items"].optional?.list(1...Int(Cart.maxItems)).map { field in
             let line = try field.object(["listing", "version", "quantity"])
@@ -75,6 +88,7 @@ struct Checkouts: Sendable {
         }
         try await call.limit("checkout", by: String(buyer), to: Self.perMinute, per: .seconds(60))
         if let goods { try await checkRoomBans(of: buyer, goods) }
+        let key = Key(keyText, goods: goods ?? [], cars: seen ?? [])
         let id = try await platform.database.write { db in
             try Account.lock(buyer, in: db)
             if let known = try find(key, of: buyer, coupon: coupon, in: db) { return known }
@@ -92,15 +106,19 @@ struct Checkouts: Sendable {
         return try .json(["orders": orders], status: .created)
     }
 
-    private func find(_ key: String, of buyer: Int64, coupon: Int64?, in db: any Connection) throws
+    private func find(_ key: Key, of buyer: Int64, coupon: Int64?, in db: any Connection) throws
         -> Int64?
     {
         guard
             let known = try db.row(
-                "SELECT * FROM market_checkouts WHERE buyer_id = \(buyer) AND key_digest = \(key)")
+                "SELECT * FROM market_checkouts WHERE buyer_id = \(buyer) AND key_digest = \(key.digest)"
+            )
         else { return nil }
-        guard known.optionalInteger("coupon_id") == coupon else {
-            let detail = "Idempotency-Key was used with another coupon; send a new key"
+        guard known.optionalInteger("coupon_id") == coupon,
+            [nil, key.linesDigest].contains(known.optionalText("lines_digest"))
+        else {
+            let detail =
+                "Idempotency-Key was used with other items or another coupon; send a new key"
             throw Problem(.unprocessableContent, "mismatch", detail, field: "Idempotency-Key")
         }
         return known.integer("id")
@@ -108,13 +126,13 @@ struct Checkouts: Sendable {
 
     /// Writes a checkout's row, and the job that finishes it if this copy dies.
     private func add(
-        _ state: State, buyer: Int64, key: String, coupon: Int64?, in db: any Connection
+        _ state: State, buyer: Int64, key: Key, coupon: Int64?, in db: any Connection
     ) throws -> Int64 {
         let nowMs = platform.clock.nowMs
         let id = try db.insert(
             """
-            INSERT INTO market_checkouts (buyer_id, key_digest, coupon_id, state, created_ms)
-            VALUES (\(buyer), \(key), \(coupon), \(state), \(nowMs))
+            INSERT INTO market_checkouts (buyer_id, key_digest, lines_digest, coupon_id, state, created_ms)
+            VALUES (\(buyer), \(key.digest), \(key.linesDigest), \(coupon), \(state), \(nowMs))
             """)
         let job = state == .pendingGoods ? "goods-checkout" : "checkout"
         try Jobs.add(job, key: String(id), dueMs: nowMs + platform.leaseMs, in: db)
@@ -130,7 +148,7 @@ struct Checkouts: Sendable {
 
     /// Writes a checkout of goods and its orders.
     private func open(
-        _ buyer: Account, key: String, total: Int64?, goods: [GoodsLine], in db: any Connection
+        _ buyer: Account, key: Key, total: Int64?, goods: [GoodsLine], in db: any Connection
     ) throws -> Int64 {
         let id = try add(.pendingGoods, buyer: buyer.id, key: key, coupon: nil, in: db)
         try Self.check(
@@ -140,7 +158,7 @@ struct Checkouts: Sendable {
 
     /// Writes a checkout of the cart's cars and its orders.
     private func open(
-        _ buyer: Int64, key: String, coupon: Int64?, total: Int64?, seen: [Line]?,
+        _ buyer: Int64, key: Key, coupon: Int64?, total: Int64?, seen: [Line]?,
         in db: any Connection
     ) throws -> Int64 {
         let items = try Cart.items(of: buyer, in: db)
@@ -167,7 +185,7 @@ struct Checkouts: Sendable {
                 let detail = "coupon cannot be used, because the deposit is the whole price"
                 throw Problem.conflict("coupon", detail, field: "coupon")
             }
-            let commission = (largest.price - largest.balance) * rules.commission / 10_000
+            let commission = rules.commission.fee(of: largest.price - largest.balance)
             let discount = min(amount, largest.balance, rules.capsCoupons ? commission : amount)
             try db.execute(
                 "UPDATE market_orders SET discount = \(discount) WHERE id = \(largest.id)"
@@ -228,6 +246,8 @@ struct Checkouts: Sendable {
                     request: order.request("reserve")))
             if reservation.outcome == .reserved || reservation.outcome == .repeated {
                 reservations.append(reservation)
+            } else if reservation.outcome == .limit, let sale {
+                problem = try await overLimit(of: order.buyer, in: sale)
             } else {
                 problem =
                     sale.map { Self.problem(reservation.outcome, in: $0) }
@@ -257,7 +277,6 @@ struct Checkouts: Sendable {
 
     private static func problem(_ outcome: Reservation.Outcome, in sale: Sale) -> Problem {
         switch outcome {
-        case .limit: sale.overLimit
         case .closed: sale.hasEnded
         case .early, .paused: .conflict("not-open", "sale \(sale.lead) is not open yet")
         case .denied: .conflict("forbidden", "you may not buy in sale \(sale.lead)")

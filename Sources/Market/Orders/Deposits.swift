@@ -61,10 +61,10 @@ struct Deposits: Sendable {
         }
     }
 
-    /// Pays a hold to its payee, less a commission in basis points.
-    func capture(_ hold: String, commission: Int64 = 0) async throws -> Capture {
+    /// Pays a hold to its payee, less a commission.
+    func capture(_ hold: String, commission: Commission? = nil) async throws -> Capture {
         let fee =
-            commission > 0 ? (wallet: Self.commissionWallet, basisPoints: Int(commission)) : nil
+            commission?.basisPoints == 0 ? nil : commission?.edgeFee
         do {
             let outcome = try await platform.edge.call(.walletCapture(hold, fee: fee))
             return outcome == .voided ? .returned : .captured

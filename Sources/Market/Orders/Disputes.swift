@@ -22,15 +22,12 @@ struct Disputes: Sendable {
         registry.routes.post("/v1/orders/{id}/dispute/decision", decide)
     }
 
-    /// Makes a change to the locked order's dispute, and starts the clock of the wait that follows.
-    private func change(_ call: Call, _ decision: @escaping Orders.Decision) async throws
-        -> Response
-    {
-        let order = try await orders.decide(call) { order, user, db in
-            try decision(order, user, db)
-            try flow.clocks.update(order.id, in: db)
-        }
-        return try .json(order)
+    private func take(
+        _ step: OrderStep, _ call: Call,
+        unless isRepeat: @escaping Orders.RepeatTest = { _, _ in false },
+        _ decision: @escaping Orders.Decision
+    ) async throws -> Response {
+        try .json(await orders.take(step, call, unless: isRepeat, decision))
     }
 
     private func open(_ call: Call) async throws -> Response {
@@ -40,10 +37,7 @@ struct Disputes: Sendable {
         let reason = try body["reason"].text(1...1_000, multiline: true)
         let amount = try body["amount"].optional?.id()
         let wantsReturn = try body["return"].optional?.flag()
-        return try await change(call) { order, user, db in
-            guard user.id == order.buyer || user.isOperator else {
-                throw Problem.forbidden("only the buyer or an operator opens a dispute")
-            }
+        return try await take(.request, call) { order, user, db in
             if order.isDisputed, let known = order.dispute {
                 guard amount == nil || amount == known.amount,
                     wantsReturn == nil || wantsReturn == known.wantsReturn
@@ -72,14 +66,7 @@ struct Disputes: Sendable {
     }
 
     private func checkMayOpen(_ order: Order, _ user: Account, in db: any Connection) throws {
-        guard order.state == .paid || order.state == .completed else {
-            throw Orders.conflict(order, "disputed")
-        }
-        guard order.dispute?.state != .refunding else {
-            let detail = "order \(order.id) is being refunded; ask again when that has arrived"
-            throw Problem.conflict("state", detail)
-        }
-        guard order.refundable > 0, try !Refunds.hasBypassedEscrow(order, in: db) else {
+        guard try !Refunds.hasBypassedEscrow(order, in: db) else {
             throw Problem.conflict("state", "order \(order.id) has had its refund")
         }
         guard user.isOperator || buyerMayOpen(order) else {
@@ -116,11 +103,7 @@ struct Disputes: Sendable {
     }
 
     private func withdraw(_ call: Call) async throws -> Response {
-        try await change(call) { order, user, db in
-            guard user.id == order.buyer else {
-                throw Problem.forbidden("only the buyer withdraws a dispute")
-            }
-            try Self.checkOpen(order)
+        try await take(.withdraw, call) { order, _, db in
             try Dispute.update("dispute_state = 'withdrawn'", of: order.id, in: db)
             try flow.notify(.disputeWithdrawn, of: order.id, in: db)
         }
@@ -129,11 +112,7 @@ struct Disputes: Sendable {
     private func reply(_ call: Call) async throws -> Response {
         _ = try await call.userEvenIfBanned()
         let text = try await call.body("text")["text"].text(1...1_000, multiline: true)
-        return try await change(call) { order, user, db in
-            guard user.id == order.seller else {
-                throw Problem.forbidden("only the seller replies to a dispute")
-            }
-            try Self.checkOpen(order)
+        return try await take(.object, call) { order, _, db in
             try Dispute.update(
                 "dispute_kind = 'dispute', seller_reply = \(text)", of: order.id, in: db)
             let isAboutReturn = order.dispute?.returnTracking != nil
@@ -149,27 +128,23 @@ struct Disputes: Sendable {
         let round = try body?["round"].optional?.id()
         let address = try body?["returnAddress"].optional?.text(1...300, multiline: true)
         let sellerFen = try await requests.sellerBalance(for: seen)
-        return try await change(call) { order, user, db in
-            guard user.id == order.seller else {
-                throw Problem.forbidden("only the seller accepts a request")
+        let isRepeat: Orders.RepeatTest = { order, _ in
+            guard let dispute = order.dispute, round == nil || round == dispute.round else {
+                return false
             }
+            guard let address else { return dispute.closedBy == .seller }
+            return dispute.waitingFor == .return && address == dispute.returnAddress
+        }
+        let step: OrderStep = address == nil ? .accept : .acceptReturn
+        return try await take(step, call, unless: isRepeat) { order, _, db in
             // The buyer may have replaced a request for a part with one for all the money.
             guard round == nil || round == order.dispute?.round else {
                 let detail = "round is not that of the buyer's latest request; read the order again"
                 throw Problem.conflict("changed", detail, field: "round")
             }
-            if address == nil, order.dispute?.closedBy == .seller { return }
-            try Self.checkDecidable(order)
             guard let address else {
                 return try requests.grant(order, by: .seller, sellerFen: sellerFen, in: db)
             }
-            guard let dispute = order.dispute, dispute.wantsReturn, dispute.returnTracking == nil,
-                dispute.returnAddress == nil || dispute.waitingFor == .return
-            else {
-                let detail = "order \(order.id) has no request for a return that you can accept"
-                throw Problem.conflict("state", detail, field: "returnAddress")
-            }
-            guard address != dispute.returnAddress else { return }
             try requests.acceptReturn(order, to: address, in: db)
         }
     }
@@ -177,16 +152,19 @@ struct Disputes: Sendable {
     private func sendBack(_ call: Call) async throws -> Response {
         _ = try await call.userEvenIfBanned()
         let body = try await call.body("carrier", "tracking")
-        let (carrier, tracking) = try (body["carrier"].text(1...40), body["tracking"].text(1...64))
+        let (carrier, tracking) = try Shipping.parcel(in: body)
         try TrackingNumber.expectPlausible(tracking)
-        return try await change(call) { order, user, db in
-            guard user.id == order.buyer else {
-                throw Problem.forbidden("only the buyer sends goods back")
+        let isRepeat: Orders.RepeatTest = { order, _ in
+            order.isDisputed && tracking == order.dispute?.returnTracking
+                && carrier == order.dispute?.returnCarrier
+        }
+        return try await take(.sendBack, call, unless: isRepeat) { order, _, db in
+            guard let dispute = order.dispute else {
+                preconditionFailure("the step needs a request")
             }
-            guard order.isDisputed, let dispute = order.dispute, dispute.returnAddress != nil else {
-                throw Problem.conflict("state", "order \(order.id) has no accepted return")
+            if tracking != dispute.returnTracking {
+                try Returns.expectNew(tracking, for: order, in: db)
             }
-            if tracking == dispute.returnTracking, carrier == dispute.returnCarrier { return }
             // The seller has the whole time for a corrected number too, so corrections must end.
             let changes = dispute.returnChanges + (dispute.returnTracking == nil ? 0 : 1)
             guard changes <= Self.maxReturnChanges else {
@@ -209,12 +187,11 @@ struct Disputes: Sendable {
         let body = try await call.body("refund", "verdict", "returnAddress")
         let verdict = try body["verdict"].text(1...1_000, multiline: true)
         let address = try body["returnAddress"].optional?.text(1...300, multiline: true)
-        return try await change(call) { order, user, db in
+        return try await take(.decide, call) { order, user, db in
             let refund = try body["refund"].integer((address == nil ? 0 : 1)...order.deposit)
             guard user.id != order.buyer, user.id != order.seller else {
                 throw Problem.forbidden("another operator must decide about your own order")
             }
-            try Self.checkDecidable(order)
             try order.expectRefundable(refund, field: "refund")
             try platform.operatorLimits.admit(
                 refund: refund, of: order, by: user, verdict: verdict, in: db)
@@ -237,19 +214,6 @@ struct Disputes: Sendable {
                 try requests.refund(refund, of: order, by: .operator, in: db)
             }
             try flow.notify(.disputeDecided, of: order.id, in: db)
-        }
-    }
-
-    private static func checkOpen(_ order: Order) throws {
-        guard order.isDisputed else {
-            throw Problem.conflict("state", "order \(order.id) has no open dispute")
-        }
-    }
-
-    private static func checkDecidable(_ order: Order) throws {
-        try checkOpen(order)
-        guard order.state == .paid || order.state == .completed else {
-            throw Orders.conflict(order, "decided")
         }
     }
 }

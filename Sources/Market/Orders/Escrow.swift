@@ -13,6 +13,9 @@ struct Escrow: Sendable {
         return way == .wallet ? wallet : details.provider
     }
 
+    /// True while an open case of the cashier may concern the order's money.
+    static func hasCase(_ details: OrderDetails) -> Bool { details.reply["case"].optional != nil }
+
     func details(_ order: Order) async throws -> OrderDetails {
         try await platform.edge.call(.orderDetails(order.edgeOrder))
     }
@@ -21,13 +24,13 @@ struct Escrow: Sendable {
     func price(_ order: Order) async throws -> OrderDetails {
         let known = try await details(order)
         guard known.state == .reserved, !known.isPriced else { return known }
-        let fee = (wallet: Deposits.commissionWallet, basisPoints: Int(order.commission))
         do {
             return try await platform.edge.call(
                 .orderPrice(
                     order.edgeOrder, to: Deposits.wallet(ofSeller: order.seller),
                     goodsFen: order.deposit - order.shipping,
-                    shippingFen: order.shipping > 0 ? order.shipping : nil, fee: fee,
+                    shippingFen: order.shipping > 0 ? order.shipping : nil,
+                    fee: order.commission.edgeFee,
                     reference: String(order.id)))
         } catch {
             // It has just ended.
@@ -73,18 +76,22 @@ struct Escrow: Sendable {
 
     // MARK: Refunds
 
-    /// Refunds all that is left, once. If the provider rejects that, an operator must refund it.
+    /// Refunds all that is left but a kept shipping fee, once. If the provider rejects that, staff
+    /// must return the money.
     func refundRest(of order: Order, _ known: OrderDetails, restock: Int) async throws
         -> OrderDetails
     {
-        guard known.refundableFen > 0 || (restock > 0 && known.refundingFen == 0) else {
+        let fen = max(known.refundableFen - order.shippingKept, 0)
+        let isAll = order.shippingKept == 0
+        guard fen > 0 || (restock > 0 && known.refundingFen == 0) else {
             return known
         }
         // An operator's refund may have left only units.
-        let request = order.request(known.refundableFen > 0 ? "cancel" : "restock")
+        let request = order.request(fen == 0 ? "restock" : isAll ? "cancel" : "goods")
         do {
             try await platform.edge.call(
-                .refundCreate(order.edgeOrder, restock: restock, request: request))
+                .refundCreate(
+                    order.edgeOrder, fen: isAll ? nil : fen, restock: restock, request: request))
         } catch {
             // Another copy or an operator has been quicker, and the details say what is left.
             guard error.code == .mismatch || error.code == .badArgument else { throw error }
@@ -107,6 +114,10 @@ struct Escrow: Sendable {
         .refundCreate(
             order.edgeOrder, fen: order.dispute?.refund ?? 0, from: payer,
             request: order.disputeRequest("dispute"))
+    }
+
+    static func hasFailedRefund(_ details: OrderDetails) throws -> Bool {
+        try details.reply["refunds"].array().contains { try $0["state"].text() == "failed" }
     }
 
     /// What the refunds that were started after this one have returned.

@@ -55,6 +55,19 @@ struct Order: Encodable, Sendable {
     /// What has reached the buyer again, and what is on its way there.
     let refunded: Int64
     let refunding: Int64
+    /// What the buyer is owed after the provider has rejected its refund.
+    let refundRejected: Int64
+    /// The part of `shipping` that a cancellation does not refund; see `SharedShipping`.
+    let shippingKept: Int64
+    /// True while a case of the edge's cashier holds the money of a paid order.
+    let hasCase: Bool
+
+    private(set) var steps: [String: [OrderStep]] = [:]
+    /// A digest of what a person looks at before a step. It is derived from the row, so it also
+    /// follows the changes that a copy of an earlier release makes.
+    private(set) var revision = ""
+    /// The revision in the seller's first sheet. Empty once an upload was rejected as outdated.
+    let exportedRevision: String?
 
     let itemID: Item.ID
     /// The row of `sale` that has the variant.
@@ -74,8 +87,8 @@ struct Order: Encodable, Sendable {
     let mayHaveHold: Bool
     /// The hold with which the platform pays the discount to the seller.
     let discountHold: String?
-    /// In basis points of the deposit. A capture can be repeated only with the same fee.
-    let commission: Int64
+    /// A capture can be repeated only with the same fee.
+    let commission: Commission
     let changedMs: Int64
 
     private enum CodingKeys: CodingKey {
@@ -83,7 +96,7 @@ struct Order: Encodable, Sendable {
         case variant, shipping, checkout, payTogether
         case createdAt, expiresAt, shipment, product, sale, item, address, dispute, completesAt
         case deadline, held, addressChanges
-        case paidBy, refunded, refunding
+        case paidBy, refunded, refunding, refundRejected, shippingKept, steps, revision
     }
 
     init(_ row: Row) {
@@ -120,11 +133,14 @@ struct Order: Encodable, Sendable {
         let transferred = paidBy == nil ? dispute?.returnedFen ?? 0 : 0
         refunded = row.integer("refunded_fen") + transferred
         refunding = row.integer("refunding_fen")
+        (refundRejected, shippingKept) = (row.integer("rejected_fen"), row.integer("kept_shipping"))
+        hasCase = state == .paid && row.flag("has_case")
+        exportedRevision = row.optionalText("exported_revision")
         mayBePaid = row.flag("may_be_paid")
         hold = paidBy == nil ? row.optionalText("hold_id") : nil
         mayHaveHold = row.flag("may_have_hold")
         discountHold = row.optionalText("discount_hold_id")
-        commission = row.integer("commission")
+        commission = Commission(row)
         changedMs = row.integer("changed_ms")
         held = state == .paid ? OrderRules.Suspension(rawValue: row.text("held_for")) : nil
         heldMs = row.integer("held_ms")
@@ -132,6 +148,33 @@ struct Order: Encodable, Sendable {
         addressChanges = row.integer("address_changes")
         deadline = OrderRules.deadline(of: self)
         if deadline?.outcome == .complete { completesAt = deadline?.at }
+        steps = OrderStep.offered(for: self)
+        // The letter keeps a spreadsheet from reading it as a number.
+        revision = "r" + Crypto.digest(visibleFacts).prefix(15)
+    }
+
+    private var visibleFacts: String {
+        var facts: [String?] = [
+            state.rawValue, shipment?.carrier, shipment?.tracking,
+            "\(phase == .toShip) \(addressChanges) \(refundable)",
+        ]
+        if let dispute, let stage = dispute.waitingFor {
+            facts += [
+                "\(stage.rawValue) \(dispute.round) \(dispute.amount ?? 0)", dispute.returnAddress,
+                dispute.returnTracking,
+            ]
+        }
+        return facts.map { $0 ?? "" }.joined(separator: "\0")
+    }
+
+    var phase: OrderStep.Phase? {
+        switch state {
+        case .reserved: .unpaid
+        case .paid: shipment?.state == .preparing ? .toShip : .shipped
+        case .completed: .completed
+        case .unconfirmed: .unconfirmed
+        case .reserving, .paying, .completing, .cancelling, .cancelled, .expired: nil
+        }
     }
 
     /// True if its money has gone into escrow on the edge, and not into a hold.
@@ -141,9 +184,7 @@ struct Order: Encodable, Sendable {
 
     var isDisputed: Bool { dispute?.state == .open }
 
-    var isWaitingForShipment: Bool {
-        state == .paid && product != nil && shipment?.state == .preparing
-    }
+    var isWaitingForShipment: Bool { phase == .toShip && product != nil }
 
     func expectRefundable(_ fen: Int64, field: String) throws(Problem) {
         guard fen > refundable else { return }

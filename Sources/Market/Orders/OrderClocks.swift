@@ -6,6 +6,8 @@ struct OrderClocks: Sendable {
     private static let job = "order-clock"
     private static let sellerJob = "seller-standing"
     private static let batch = 100
+    /// How often a held order is compared with the edge, in case its event was missed.
+    private static let casePollMs: Int64 = 600_000
 
     let platform: Platform
     private var flow: OrderFlow { OrderFlow(platform: platform) }
@@ -29,7 +31,24 @@ struct OrderClocks: Sendable {
 
     /// Call it after each change of a paid or disputed order. The caller has locked the order.
     func update(_ id: Int64, in db: any Connection) throws {
-        try schedule(start(id, announcing: false, in: db), in: db)
+        try schedule(start(Order.find(id, in: db), announcing: false, in: db), in: db)
+    }
+
+    /// Locks an order and brings it up to date, for example with a ban whose job has not reached it.
+    func lock(_ id: Int64, in db: any Connection) throws -> Order {
+        try start(Order.find(id, locking: true, in: db), announcing: true, in: db)
+    }
+
+    /// Stops the clocks of a paid order for a case, or gives each wait its whole period again.
+    func setCase(_ hasCase: Bool, of id: Int64, in db: any Connection) throws {
+        let order = try Order.find(id, locking: true, in: db)
+        guard order.state == .paid, order.hasCase != hasCase else { return }
+        try order.set("has_case = \(hasCase)", in: db)
+        if !hasCase {
+            try order.set("ship_by_ms = NULL", in: db)
+            try Dispute.update("due_stage = NULL", of: id, in: db)
+        }
+        try schedule(lock(id, in: db), in: db)
     }
 
     /// Has a job update the clocks of orders that the caller has not locked.
@@ -40,8 +59,8 @@ struct OrderClocks: Sendable {
     /// Gives each wait that has no end yet its whole period from now.
     ///
     /// - Parameter announcing: tells the party, because no notice of a change names the period.
-    private func start(_ id: Int64, announcing: Bool, in db: any Connection) throws -> Order {
-        let order = try Order.find(id, in: db)
+    private func start(_ order: Order, announcing: Bool, in db: any Connection) throws -> Order {
+        let id = order.id
         var hasStarted = false
         if order.isWaitingForShipment, order.shipByMs == nil {
             try order.set("ship_by_ms = \(platform.periods.shipByMs(fromMs: nowMs))", in: db)
@@ -76,7 +95,9 @@ struct OrderClocks: Sendable {
     }
 
     private func schedule(_ order: Order, in db: any Connection) throws {
-        guard let dueMs = order.deadline?.at else { return }
+        guard let dueMs = order.hasCase ? nowMs + Self.casePollMs : order.deadline?.at else {
+            return
+        }
         let isEarlier = try db.execute(
             """
             UPDATE market_orders SET wake_ms = \(dueMs)
@@ -85,26 +106,27 @@ struct OrderClocks: Sendable {
         if isEarlier == 1 { try Jobs.add(Self.job, key: String(order.id), dueMs: dueMs, in: db) }
     }
 
-    private func wake(_ id: Int64) async throws {
+    func wake(_ id: Int64) async throws {
         let requests = RefundRequests(platform: platform)
-        let sellerFen = try await requests.sellerBalance(for: flow.load(id))
+        var seen = try await flow.load(id)
+        if seen.state == .paid { seen = try await flow.advance(id) }
+        let sellerFen = try await requests.sellerBalance(for: seen)
         let wasDue = try await platform.database.write { db in
-            _ = try Order.find(id, locking: true, in: db)
+            let order = try lock(id, in: db)
             let nowMs = nowMs
             try db.execute(
                 "UPDATE market_orders SET wake_ms = NULL WHERE id = \(id) AND wake_ms <= \(nowMs)")
-            // A ban whose job has not reached this order stops its completion here.
-            let order = try start(id, announcing: true, in: db)
             guard let deadline = order.deadline, deadline.at <= nowMs else {
                 try schedule(order, in: db)
                 return false
             }
+            try OrderActor.clock.admit(deadline.outcome.step, of: order, on: platform)
             switch deadline.outcome {
             case .complete: try flow.begin(.completing, order, in: db)
-            case .cancel: try flow.begin(.cancelling, order, in: db)
+            case .cancel: try flow.beginCancelling(order, in: db)
             case .unshipped:
                 try flow.notify(.unshipped, of: id, in: db)
-                try flow.begin(.cancelling, order, in: db)
+                try flow.beginCancelling(order, in: db)
             case .refund: try requests.grant(order, by: .clock, sellerFen: sellerFen, in: db)
             case .acceptReturn: try requests.acceptUnanswered(order, sellerFen: sellerFen, in: db)
             case .closeRequest: try requests.lapse(order, in: db)
@@ -124,7 +146,7 @@ struct OrderClocks: Sendable {
                   AND state = 'paid' ORDER BY id LIMIT \(Self.batch) \(db.forUpdate)
                 """
             ).map { $0.integer("id") }
-            for id in ids { try schedule(start(id, announcing: true, in: db), in: db) }
+            for id in ids { try schedule(lock(id, in: db), in: db) }
             guard let last = ids.last else { return }
             try Jobs.add(Self.sellerJob, key: "\(seller) \(last)", in: db)
         }
@@ -147,10 +169,7 @@ struct OrderClocks: Sendable {
                     """)
         }.map { $0.integer("id") }
         for id in ids {
-            try await platform.database.write { db in
-                _ = try Order.find(id, locking: true, in: db)
-                try schedule(start(id, announcing: true, in: db), in: db)
-            }
+            try await platform.database.write { try schedule(lock(id, in: $0), in: $0) }
         }
         return ids.count
     }

@@ -12,7 +12,7 @@ struct OrderExport: Sendable {
         ("Product", "商品"), ("Variant", "规格"), ("Quantity", "数量"), ("Recipient", "收货人"),
         ("Phone", "手机号"), ("Address", "收货地址"), ("Paid (CNY)", "实付（元）"),
         ("Refunded (CNY)", "已退款（元）"), ("State", "状态"), ("Ordered", "下单时间"),
-        ("Ship by", "最晚发货时间"),
+        ("Ship by", "最晚发货时间"), ("Revision", "订单版本"),
     ]
 
     private let platform: Platform
@@ -34,13 +34,14 @@ struct OrderExport: Sendable {
         let shipment = try call.query("shipment").optional?.choice(Shipment.State.self)
         let paging = Paging(cursor: try call.query("cursor").optional?.id(), limit: Self.maxRows)
         let filter: SQL = shipment.map { "shipment_state = \($0)" } ?? "shipment_state IS NOT NULL"
-        let live: SQL = shipment == .preparing ? "AND state = 'paid'" : ""
+        let live: SQL = shipment == .preparing ? "AND state = 'paid' AND has_case = 0" : ""
+        let chosen: SQL = "seller_id = \(seller.id) AND \(filter) \(live) AND \(paging.oldestFirst)"
+        try await OrderFlow(platform: platform).refresh(where: chosen)
         let rows = try await platform.database.readLatest {
-            try $0.rows(
-                "\(Order.select) seller_id = \(seller.id) AND \(filter) \(live) AND \(paging.oldestFirst)"
-            )
+            try $0.rows("\(Order.select) \(chosen)")
         }
         let page = paging.page(of: rows, Order.init)
+        try await remember(page.items)
         let language = call.language ?? seller.language
         let header = Self.headings.map { Self.text(language.choose(zh: $0.zh, en: $0.en)) }
         let lines = [header] + page.items.map { cells(of: $0, in: language) }
@@ -54,6 +55,19 @@ struct OrderExport: Sendable {
         return response
     }
 
+    /// Keeps what the seller saw, for an upload that does not say it. A later export does not
+    /// replace it, because the label may have been printed from the first.
+    private func remember(_ orders: [Order]) async throws {
+        let new = orders.filter { $0.isWaitingForShipment && ($0.exportedRevision ?? "").isEmpty }
+        for (revision, alike) in Dictionary(grouping: new, by: \.revision) {
+            try await platform.database.write {
+                try $0.execute(
+                    "UPDATE market_orders SET exported_revision = \(revision) WHERE id IN (\(list: alike.map(\.id)))"
+                )
+            }
+        }
+    }
+
     private func cells(of order: Order, in language: Language) -> [String] {
         let recipient = Recipient(order)
         let (zh, en) = Self.state(of: order)
@@ -64,11 +78,12 @@ struct OrderExport: Sendable {
             String(order.quantity), Self.text(recipient?.name), Self.text(recipient?.phone),
             Self.text(recipient?.place), Self.yuan(order.deposit), Self.yuan(order.refunded),
             Self.text(language.choose(zh: zh, en: en)), time.text(atMs: order.createdAt),
-            shipByMs.map(time.text) ?? "",
+            shipByMs.map(time.text) ?? "", order.revision,
         ]
     }
 
     private static func state(of order: Order) -> (zh: String, en: String) {
+        if order.hasCase { return ("待平台核实", "To be checked") }
         if order.isDisputed { return ("售后处理中", "Refund requested") }
         switch order.state {
         case .paid where order.shipment?.state != .preparing: return ("已发货", "Shipped")

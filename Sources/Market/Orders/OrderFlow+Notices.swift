@@ -14,6 +14,7 @@ extension OrderFlow {
         case shipmentDue = "shipment_due"
         case replyDue = "reply_due"
         case addressChanged = "address_changed"
+        case refundRejected = "refund_rejected"
         case sellerRefunded = "seller_refunded"
         case sellerRefundFailed = "seller_refund_failed"
     }
@@ -43,7 +44,7 @@ extension OrderFlow {
 
     private func messages(_ change: Change, _ order: Order, fen: Int64?) -> [Message] {
         let (buyer, seller, title) = (order.buyer, order.seller, order.title)
-        let paid = Notice.yuan(order.deposit)
+        let paid = Notice.yuan(order.deposit - order.shippingKept)
         let refund = Notice.yuan(fen ?? order.dispute?.refund ?? 0)
         let days = platform.periods
         func both(_ zh: String, _ en: String) -> [Message] { [(buyer, zh, en), (seller, zh, en)] }
@@ -155,6 +156,11 @@ extension OrderFlow {
                 buyer, "「\(title)」的卖家已被封禁，款项仍由平台保管，不会自动打给卖家。如未收到货，请申请退款。",
                 "The seller of \(title) was banned. We still hold your money, and the order will not complete by itself. If you have not received it, ask for a refund."
             )
+        case .held where order.held == .payment:
+            return both(
+                "「\(title)」的款项正在核实，订单已暂停，核实完成前请卖家不要发货。",
+                "The payment for \(title) is being checked. The order waits, and must not be shipped until then."
+            )
         case .held:
             return both(
                 "「\(title)」的运单号有误或与他人重复，订单不会自动确认收货。请卖家更正，买家收到货后再确认。",
@@ -176,13 +182,17 @@ extension OrderFlow {
                 "The seller has refunded \(refund) for \(title), the way you paid.")
         case .sellerRefundFailed:
             return one(
-                seller, "「\(title)」的退款 \(refund) 未成功，请重新退款或联系客服。",
-                "Your refund of \(refund) for \(title) has failed. Refund again, or ask customer service."
+                seller, "「\(title)」的退款 \(refund) 未成功，平台可能另行退还买家，再次退款前请先查看订单。",
+                "Your refund of \(refund) for \(title) has failed. Our staff may return it another way, so check the order before you refund again."
+            )
+        case .refundRejected:
+            return one(
+                buyer, "「\(title)」的退款 \(refund) 未能原路退回，平台将另行退还，如有疑问请联系客服。",
+                "\(refund) for \(title) could not go back the way you paid. Our staff will return it another way."
             )
         case .refunded:
             return one(
-                buyer, "「\(title)」退款成功，\(refund) 按原支付方式退回。",
-                "\(refund) for \(title) is refunded, the way you paid.")
+                buyer, "「\(title)」退款成功，\(refund) 已退还。", "\(refund) for \(title) is refunded.")
         }
     }
 }

@@ -9,6 +9,7 @@ struct OrderFlow: Sendable {
     /// By then, a request for a hold that was under way when its order ended has been served.
     private static let strayHoldMs: Int64 = 60_000
     private static let maxSteps = 16
+    private static let refreshBatch = 50
 
     let platform: Platform
     var deposits: Deposits { Deposits(platform: platform) }
@@ -17,7 +18,10 @@ struct OrderFlow: Sendable {
     var nowMs: Int64 { platform.clock.nowMs }
 
     func register(in registry: inout Registry) {
-        registry.onJob("order") { try await advance(Int64($0) ?? 0) }
+        registry.onJob("order") { key in
+            guard try await advance(Int64(key) ?? 0).state == .completing else { return }
+            throw Unavailable("order \(key)", "a case holds its money; close it in the console")
+        }
         // Only copies of earlier releases add this job.
         registry.onJob("order-notice") { key in
             try await platform.database.write { try notify(.paid, of: Int64(key) ?? 0, in: $0) }
@@ -31,6 +35,37 @@ struct OrderFlow: Sendable {
     func begin(_ state: Order.State, _ order: Order, in db: any Connection) throws {
         guard try order.move(to: state, nowMs: nowMs, in: db) else { return }
         try Jobs.add("order", key: String(order.id), dueMs: nowMs + platform.leaseMs, in: db)
+    }
+
+    /// - Parameter keptFen: by default, the shipping fee that the rest of the parcel needs.
+    func beginCancelling(_ order: Order, keeping keptFen: Int64? = nil, in db: any Connection)
+        throws
+    {
+        let keptFen =
+            try keptFen ?? (order.state == .paid ? SharedShipping.neededFen(of: order, in: db) : 0)
+        precondition(keptFen <= order.shipping)
+        if keptFen > 0 { try order.set("kept_shipping = \(keptFen)", in: db) }
+        try begin(.cancelling, order, in: db)
+    }
+
+    /// Follows the refunds and cases of those of these orders that are about to be shipped.
+    func refresh(where condition: SQL) async throws {
+        let orders = try await platform.database.readLatest {
+            try Order.all(where: condition, in: $0)
+        }
+        .filter { $0.phase == .toShip }
+        for start in stride(from: 0, to: orders.count, by: Self.refreshBatch) {
+            let part = orders[start...].prefix(Self.refreshBatch)
+            let commands: [Command<OrderDetails>] = part.map { .orderDetails($0.edgeOrder) }
+            for (order, reply) in zip(part, await platform.edge.batch(commands)) {
+                if case .success(let details) = reply, details.state == .paid,
+                    !Escrow.differs(details, from: order), Escrow.hasCase(details) == order.hasCase
+                {
+                    continue
+                }
+                try await advance(order.id)
+            }
+        }
     }
 
     /// Takes steps until the order waits for a person or has ended, and returns it.
@@ -72,7 +107,13 @@ struct OrderFlow: Sendable {
                 } else {
                     try await charge(order)
                 }
-            case .completing: try await complete(order)
+            case .completing:
+                do { try await complete(order) } catch let error as DownpourError
+                    where error.code == Deposits.frozen
+                {
+                    guard try await Escrow.hasCase(escrow.details(order)) else { throw error }
+                    return try await load(id)
+                }
             case .cancelling: try await cancel(order)
             case .cancelled, .expired:
                 if order.mayHaveHold, order.hold == nil,
@@ -130,9 +171,9 @@ struct OrderFlow: Sendable {
         }
     }
 
-    /// Follows an operator's refund on the edge.
+    /// Follows a refund that staff or the provider have made, and a case that holds the money.
     ///
-    /// - Returns: true if that has ended the order.
+    /// - Returns: true if that has changed the order.
     private func followPaid(_ order: Order) async throws -> Bool {
         let details = try await escrow.details(order)
         guard !order.isInEscrow || Escrow.payer(in: details) != nil else {
@@ -146,11 +187,16 @@ struct OrderFlow: Sendable {
                 || (details.restocked > 0 && details.refundableFen == details.fen)
             : details.restocked > 0 || details.state == .refunded
         let isCompleted = order.isInEscrow && details.completedMs != nil
-        guard isOver || isCompleted || Escrow.differs(details, from: order) else { return false }
+        let hasCase = Escrow.hasCase(details)
+        guard
+            isOver || isCompleted || hasCase != order.hasCase
+                || Escrow.differs(details, from: order)
+        else { return false }
         try await platform.database.write { db in
             try escrow.record(details, of: order, in: db)
             if isCompleted { return try recordCompleted(order, in: db) }
-            if isOver { try begin(.cancelling, order, in: db) }
+            if isOver { return try begin(.cancelling, order, in: db) }
+            try clocks.setCase(hasCase, of: order.id, in: db)
         }
         return true
     }
@@ -161,7 +207,15 @@ struct OrderFlow: Sendable {
             return try await recordLoss(of: order)
         }
         // A refund that comes first is paid from escrow, and needs nothing of the seller.
-        if order.dispute?.state == .refunding { _ = try await escrow.refundDispute(order) }
+        if order.dispute?.state == .refunding,
+            try await escrow.refundDispute(order)?.state == .failed
+        {
+            try await platform.database.write { db in
+                let latest = try Order.find(order.id, locking: true, in: db)
+                guard latest.state == .completing else { return }
+                try recordRejection(latest.dispute?.refund ?? 0, of: latest, in: db)
+            }
+        }
         let details = try await platform.edge.call(.orderComplete(order.edgeOrder))
         try await platform.database.write { db in
             try escrow.record(details, of: order, in: db)
@@ -236,6 +290,13 @@ struct OrderFlow: Sendable {
         try clocks.update(order.id, in: db)
     }
 
+    /// - Parameter fen: what the buyer is still owed of a rejected refund; 0 once they have it.
+    func recordRejection(_ fen: Int64, of order: Order, in db: any Connection) throws {
+        guard fen != order.refundRejected else { return }
+        try order.set("rejected_fen = \(fen)", in: db)
+        if fen > 0 { try notify(.refundRejected, of: order.id, fen: fen, in: db) }
+    }
+
     func recordUnconfirmed(_ order: Order, in db: any Connection) throws {
         guard try order.move(to: .unconfirmed, nowMs: nowMs, in: db) else { return }
         try OperatorQueue.unconfirmed.announce(order, nowMs: nowMs, in: db)
@@ -247,6 +308,7 @@ struct OrderFlow: Sendable {
         try Shipment.set(.delivered, for: order.id, nowMs: nowMs, in: db)
         if order.discount > 0 { try Jobs.add("order-discount", key: String(order.id), in: db) }
         try Refunds.start(for: order.id, in: db)
+        try SharedShipping.review(after: order, in: db)
         try notify(.completed, of: order.id, in: db)
         // The lock makes the later of two completions count the earlier one.
         guard let id = order.listing, let listing = try Listing.find(id, locking: true, in: db)
@@ -273,13 +335,16 @@ struct OrderFlow: Sendable {
             try order.set("is_excused = 1", in: db)
         }
         let latest = try Order.find(order.id, in: db)
+        let owedFen = latest.deposit - latest.shippingKept
+        try SharedShipping.review(after: order, in: db)
         if order.hold != nil || order.paidBy == Escrow.wallet {
-            try ProviderRefunds.start(order.deposit, of: order, nowMs: nowMs, in: db)
+            try ProviderRefunds.start(owedFen, of: order, nowMs: nowMs, in: db)
         }
-        let isBack = !latest.isInEscrow || latest.refunded >= latest.deposit
+        let isBack = !latest.isInEscrow || latest.refunded >= owedFen
+        if isBack { try Returns.refunded(latest, in: db) }
         let outcome: Dispute.State = isBack ? .refunded : .refunding
         try Dispute.update(
-            "dispute_state = \(outcome), refund = \(order.deposit)", of: order.id, in: db)
+            "dispute_state = \(outcome), refund = \(owedFen)", of: order.id, in: db)
         if latest.dispute?.isRefundAgreed != true {
             try notify(state == .expired ? .expired : .cancelled, of: order.id, in: db)
         } else if isBack {

@@ -26,7 +26,7 @@ struct OrderMoney: Sendable {
     }
 
     func register(in registry: inout Registry) {
-        for type in ["funded", "completed", "repaid", "repayment_failed"] {
+        for type in ["funded", "completed", "repaid", "repayment_failed", "held", "hold_ended"] {
             registry.onEvents("order.\(type)") { events, db in
                 let orders = try Order.all(edgeOrders: events.map(\.subject), in: db)
                 try Jobs.add(Self.job, keys: orders.values.map { String($0.id) }, in: db)
@@ -51,6 +51,25 @@ struct OrderMoney: Sendable {
         }
     }
 
+    /// Gives a cancelled order's kept shipping fee to the seller or the buyer, once the rest of its
+    /// parcel has ended.
+    private func settleShipping(of order: Order, _ details: OrderDetails) async throws {
+        guard order.shippingKept > 0, details.completedMs == nil else { return }
+        let isEarned = try await platform.database.write { db in
+            let others = try SharedShipping.remaining(beside: order, in: db)
+            guard others.isEmpty || details.refundableFen == 0 else {
+                return others.contains { $0.state == .completed }
+            }
+            try order.set("kept_shipping = 0", in: db)
+            try Self.follow(order.id, in: db)
+            if order.paidBy == Escrow.wallet {
+                try ProviderRefunds.start(order.deposit, of: order, nowMs: flow.nowMs, in: db)
+            }
+            return false
+        }
+        if isEarned { try await platform.edge.call(.orderComplete(order.edgeOrder)) }
+    }
+
     private func settle(_ order: Order) async throws {
         let hasEnded = order.state == .cancelled || order.state == .expired
         guard hasEnded || (order.state == .completed && order.isInEscrow) else { return }
@@ -65,13 +84,13 @@ struct OrderMoney: Sendable {
         let isGranting = !hasEnded && order.dispute?.state == .refunding
         // The units could not be restocked while an operator's refund was pending.
         let hasUnits = details.refundingFen == 0 && details.restocked < Int(order.quantity)
-        if hasEnded, details.refundableFen > 0 || hasUnits {
+        if hasEnded, details.refundableFen > order.shippingKept || hasUnits {
             details = try await flow.giveBack(order, details)
         } else if isGranting {
             granted = try await escrow.refundDispute(order)
             details = try await escrow.details(order)
         }
-        let owedFen = hasEnded ? details.fen : order.dispute?.refund ?? 0
+        let owedFen = hasEnded ? details.fen - order.shippingKept : order.dispute?.refund ?? 0
         let returnedFen = details.refundedFen + details.recordedFen
         // An operator's own refund stands in for one that has failed or no longer fits.
         let isMade = granted.map { $0.state != .pending && $0.state != .failed } ?? false
@@ -79,6 +98,10 @@ struct OrderMoney: Sendable {
         let isBack =
             isMade || returnedFen >= details.fen
             || (granted?.state != .pending && standInFen ?? returnedFen >= owedFen)
+        let isOwed = (hasEnded || isGranting) && !isBack && details.refundingFen == 0
+        let rejectedFen =
+            try isOwed && Escrow.hasFailedRefund(details)
+            ? max(owedFen - (standInFen ?? returnedFen), 0) : 0
         try await platform.database.write { [details, granted] db in
             let latest = try Order.find(order.id, locking: true, in: db)
             try escrow.record(details, of: latest, in: db)
@@ -86,6 +109,7 @@ struct OrderMoney: Sendable {
             guard latest.dispute?.round == order.dispute?.round else {
                 return try Self.follow(order.id, in: db)
             }
+            try flow.recordRejection(rejectedFen, of: latest, in: db)
             if isGranting, latest.dispute?.state == .refunding {
                 try Refunds.recover(for: latest, fromReserve: granted?.payer != nil, in: db)
             }
@@ -98,13 +122,15 @@ struct OrderMoney: Sendable {
             }
             try Dispute.update("dispute_state = 'refunded'", of: order.id, in: db)
             try flow.notify(.refunded, of: order.id, in: db)
+            try Returns.refunded(latest, in: db)
             if isGranting, order.paidBy == Escrow.wallet {
                 try ProviderRefunds.start(details.refundedFen, of: order, nowMs: flow.nowMs, in: db)
             }
         }
-        guard hasEnded || isGranting, !isBack, details.refundingFen == 0 else { return }
+        if isBack { try await settleShipping(of: order, details) }
+        guard isOwed else { return }
         throw Unavailable(
             "the refund of order \(order.id)",
-            "it has failed; refund order \(order.edgeOrder) again in the console")
+            "it has failed; see order \(order.edgeOrder) and its case in the console")
     }
 }

@@ -37,6 +37,8 @@ extension OrderRules {
         case sellerBanned = "seller-banned"
         /// The tracking number is not plausible, or the seller has given it to another buyer too.
         case tracking
+        /// A case of the cashier holds the money, and all of the order's clocks stand still.
+        case payment
     }
 
     /// What becomes of an order if no person acts, and when.
@@ -51,15 +53,26 @@ extension OrderRules {
             case acceptReturn = "accept-return"
             /// The buyer has not sent the goods back, and their request ends.
             case closeRequest = "close-request"
+
+            var step: OrderStep {
+                switch self {
+                case .complete: .complete
+                case .cancel, .unshipped: .cancel
+                case .refund: .accept
+                case .acceptReturn: .acceptReturn
+                case .closeRequest: .withdraw
+                }
+            }
         }
 
         let outcome: Outcome
         let at: Int64
     }
 
-    /// The earliest of the order's deadlines. Every paid order has one.
+    /// The earliest of the order's deadlines. Every paid order has one, unless a case holds it.
     static func deadline(of order: Order) -> Deadline? {
-        guard order.state == .paid || order.state == .completed, let shipment = order.shipment
+        guard order.state == .paid || order.state == .completed, !order.hasCase,
+            let shipment = order.shipment
         else { return nil }
         var all: [Deadline] = []
         let request = order.dispute.flatMap(deadline(of:))
@@ -114,6 +127,7 @@ extension OrderRules {
         of order: Order, isSellerBanned: Bool, isTrackingShared: Bool, nowMs: Int64
     ) -> Suspension? {
         guard order.state == .paid else { return nil }
+        if order.hasCase { return .payment }
         if isSellerBanned { return .sellerBanned }
         guard order.product != nil, let tracking = order.shipment?.tracking,
             isTrackingShared || !TrackingNumber.isPlausible(tracking)

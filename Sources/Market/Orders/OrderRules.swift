@@ -3,8 +3,7 @@ struct OrderRules: Sendable {
     static let maxUnpaid: Int64 = 20
 
     let holdSeconds: Int64
-    /// In basis points of what is paid through the market.
-    let commission: Int64
+    let commission: Commission
     /// If true, a discount is at most the order's commission. A buyer and a seller who act together
     /// then pay the platform at least as much as they get from it.
     let capsCoupons: Bool
@@ -14,7 +13,9 @@ struct OrderRules: Sendable {
     init(_ platform: Platform) throws {
         let settings = platform.settings
         holdSeconds = try settings.integer("PAY_SECONDS", default: 1_800, in: 1...2_592_000)
-        commission = try settings.integer("COMMISSION_RATE", default: 1_000, in: 0...10_000)
+        commission = Commission(
+            basisPoints: try settings.integer(
+                "COMMISSION_RATE", default: 1_000, in: Commission.range))
         capsCoupons = platform.enforces(.couponCap)
         unpaidPerDay = try settings.integer(
             "UNPAID_PER_DAY", default: settings.isStrict ? 5 : 0, in: 0...1_000)

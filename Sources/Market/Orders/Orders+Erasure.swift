@@ -6,7 +6,8 @@ extension Orders {
         let open = try Order.all(
             where: """
                 (buyer_id = \(id) OR seller_id = \(id)) AND (dispute_state IN ('open', 'refunding')
-                  OR refunding_fen > 0 OR state NOT IN ('completed', 'cancelled', 'expired')) LIMIT 1
+                  OR refunding_fen > 0 OR rejected_fen > 0
+                  OR state NOT IN ('completed', 'cancelled', 'expired')) LIMIT 1
                 """, in: db)
         if let order = open.first {
             throw Problem.conflict(

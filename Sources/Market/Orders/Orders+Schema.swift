@@ -1,4 +1,15 @@
 extension Orders {
+    /// What a step must know beyond the order's state, and what a checkout's key was used for.
+    static let stepsMigration = Migration(
+        28,
+        [
+            .column("has_case", on: "market_orders", "INT NOT NULL DEFAULT 0"),
+            .column("rejected_fen", on: "market_orders", "BIGINT NOT NULL DEFAULT 0"),
+            .column("kept_shipping", on: "market_orders", "BIGINT NOT NULL DEFAULT 0"),
+            .column("exported_revision", on: "market_orders", "VARCHAR(16)"),
+            .column("lines_digest", on: "market_checkouts", "CHAR(64)"),
+        ])
+
     /// The clocks after a sale, returns, evidence and sellers' own refunds.
     static let afterSaleMigration = Migration(
         23,

@@ -1,7 +1,7 @@
 import DownpourClient
 import Hummingbird
 
-/// What buyers, sellers and operators may do with an order. `OrderFlow` carries it out.
+/// The routes of orders. `OrderStep` says who may take a step, and `OrderFlow` carries it out.
 struct Orders: Sendable {
     static let migration = Migration(
         10,
@@ -41,6 +41,7 @@ struct Orders: Sendable {
         ])
 
     typealias Decision = @Sendable (Order, Account, any Connection) throws -> Void
+    typealias RepeatTest = @Sendable (Order, any Connection) throws -> Bool
 
     let platform: Platform
     private var flow: OrderFlow { OrderFlow(platform: platform) }
@@ -56,6 +57,7 @@ struct Orders: Sendable {
         let admissions = Admissions(platform: platform, rules: rules)
         Reservations(admissions).register(in: &registry)
         Disputes(platform: platform).register(in: &registry)
+        Returns(platform: platform).register(in: &registry)
         Refunds(platform: platform).register(in: &registry)
         SellerRefunds(platform: platform).register(in: &registry)
         Shipping(platform: platform).register(in: &registry)
@@ -117,11 +119,8 @@ struct Orders: Sendable {
     private func pay(_ call: Call) async throws -> Response {
         let needsAddress = try await visibleOrder(call).order.product != nil
         let address = needsAddress ? try await call.body("address")["address"].id() : nil
-        let order = try await decide(call) { order, user, db in
-            guard user.id == order.buyer else {
-                throw Problem.forbidden("only the buyer pays an order")
-            }
-            guard order.state == .reserved else { return }
+        let isRepeat: RepeatTest = { order, _ in order.state != .reserved }
+        let order = try await take(.pay, call, unless: isRepeat) { order, user, db in
             try CheckoutPayments.checkTogether(order, paying: [], in: db)
             try admitPayment(of: order, by: user, address: address, in: db)
             try flow.begin(.paying, order, in: db)
@@ -140,6 +139,7 @@ struct Orders: Sendable {
         throws
     {
         try user.expectActive()
+        try OrderActor(user, of: order, on: platform).admit(.pay, of: order, on: platform)
         let item = try Item.find(order.itemID, in: db)
         guard try item.isPublished || isPayableInReview(order, in: db) else { throw item.notOnSale }
         if let address { try Addresses.copy(address, to: order, in: db) }
@@ -154,61 +154,27 @@ struct Orders: Sendable {
         return try Listing.find(id, in: db)?.state == .pending
     }
 
-    /// With the strict rule, an operator who buys or sells has only that party's rights.
-    private func isOperator(_ user: Account, for order: Order) -> Bool {
-        let isParty = user.id == order.buyer || user.id == order.seller
-        return user.isOperator && !(isParty && platform.enforces(.strictAccounts))
-    }
-
     private func complete(_ call: Call) async throws -> Response {
-        let order = try await decide(call) { order, user, db in
-            guard user.id == order.buyer || isOperator(user, for: order) else {
-                throw Problem.forbidden("only the buyer or an operator completes an order")
-            }
-            if order.state == .paid {
-                guard !order.isDisputed else {
-                    let detail =
-                        "order \(order.id) has an open dispute; withdraw or decide it first"
-                    throw Problem.conflict("disputed", detail)
-                }
-                if platform.enforces(.strictOrders), !isOperator(user, for: order),
-                    try Account.find(order.seller, in: db)?.state == .banned
-                {
-                    let detail = "the seller is banned, so an operator completes order \(order.id)"
-                    throw Problem.conflict("seller-banned", detail)
-                }
-                try platform.operatorLimits.admit(.completion, of: order, by: user, in: db)
-                try flow.begin(.completing, order, in: db)
-            }
-            if order.state == .unconfirmed, isOperator(user, for: order) {
-                try platform.operatorLimits.admit(.completion, of: order, by: user, in: db)
-                try flow.recordCompleted(order, in: db)
-                try OrderMoney.follow(order.id, in: db)
-            }
+        let isRepeat: RepeatTest = { order, _ in [.completing, .completed].contains(order.state) }
+        let order = try await take(.complete, call, unless: isRepeat) { order, user, db in
+            try platform.operatorLimits.admit(.completion, of: order, by: user, in: db)
+            if order.state == .paid { return try flow.begin(.completing, order, in: db) }
+            try flow.recordCompleted(order, in: db)
+            try OrderMoney.follow(order.id, in: db)
         }
         return try reply(order, expecting: [.completed], "completed")
     }
 
     private func cancel(_ call: Call) async throws -> Response {
-        let order = try await decide(call) { order, user, db in
-            switch order.state {
-            // A banned seller cannot ship, so the buyer need not wait for the deadline.
-            case .paid where order.held == .sellerBanned && order.isWaitingForShipment:
-                if user.id != order.buyer {
-                    try platform.operatorLimits.admit(.cancellation, of: order, by: user, in: db)
-                }
-                try flow.begin(.cancelling, order, in: db)
-            case .paid where user.id != order.seller && !isOperator(user, for: order):
-                throw Problem.forbidden(
-                    "the deposit is paid; ask for a refund, or ask the seller to cancel")
-            case .unconfirmed where !isOperator(user, for: order): break
-            case .reserved, .paid, .unconfirmed:
+        let isRepeat: RepeatTest = { order, _ in
+            [.cancelling, .cancelled, .expired].contains(order.state)
+        }
+        let order = try await take(.cancel, call, unless: isRepeat) { order, user, db in
+            if user.id != order.buyer || !OrderCondition.sellerCannotShip.holds(for: order) {
                 try platform.operatorLimits.admit(.cancellation, of: order, by: user, in: db)
-                if user.id != order.buyer { try order.set("is_excused = 1", in: db) }
-                try flow.begin(.cancelling, order, in: db)
-            case .reserving, .paying, .completing, .completed, .cancelling, .cancelled, .expired:
-                break
             }
+            if user.id != order.buyer { try order.set("is_excused = 1", in: db) }
+            try flow.beginCancelling(order, in: db)
         }
         return try reply(order, expecting: [.cancelled, .expired], "cancelled")
     }
@@ -240,13 +206,28 @@ struct Orders: Sendable {
         return (order, user)
     }
 
-    /// Makes a decision on the locked order, and returns the order once it is carried out.
-    func decide(_ call: Call, _ decision: @escaping Decision) async throws -> Order {
+    /// Takes a step of the locked order if the table allows it, and returns the order once the step
+    /// is carried out.
+    ///
+    /// - Parameter isRepeat: true if the step was taken already, so that a retry succeeds.
+    func take(
+        _ step: OrderStep, _ call: Call, unless isRepeat: @escaping RepeatTest = { _, _ in false },
+        _ decision: @escaping Decision
+    ) async throws -> Order {
         let (seen, user) = try await visibleOrder(call)
-        // This finishes an earlier decision, and notices an expiry whose event is still to come.
+        let revision = try call.query("revision").optional?.text(1...64)
+        let actor = OrderActor(user, of: seen, revision: revision, on: platform)
+        try actor.rows(of: step)
+        // This finishes an earlier step, and notices an expiry, a refund or a case on the edge whose
+        // event is still to come.
         try await flow.advance(seen.id)
         try await platform.database.write { db in
-            try decision(Order.find(seen.id, locking: true, in: db), user, db)
+            let order = try flow.clocks.lock(seen.id, in: db)
+            if try !isRepeat(order, db) {
+                try actor.admit(step, of: order, on: platform)
+                try decision(order, user, db)
+            }
+            if order.shipment != nil { try flow.clocks.update(order.id, in: db) }
         }
         return try await flow.advance(seen.id)
     }

@@ -21,13 +21,17 @@ struct RefundRequests: Sendable {
     {
         precondition(order.isDisputed)
         let asked = order.dispute?.amount ?? order.deposit
-        let fen = order.refundable > 0 ? min(asked, order.refundable) : asked
+        // An amount that an operator has set stands.
+        let keptFen =
+            try order.dispute?.verdict == nil ? SharedShipping.neededFen(of: order, in: db) : 0
+        let mostFen = order.refundable - keptFen
+        let fen = mostFen > 0 ? min(asked, mostFen) : asked
         let needsOperator =
             order.state == .completed
             ? try !isCovered(fen, of: order, sellerFen: sellerFen, in: db)
-            : order.held != nil && fen < order.refundable
+            : order.held != nil && fen < mostFen
         guard needsOperator else {
-            try refund(fen, of: order, by: decider, in: db)
+            try refund(fen, of: order, by: decider, keeping: keptFen, in: db)
             return try flow.notify(.disputeAccepted, of: order.id, in: db)
         }
         // If it is the operators' time that has run out, they are asked again.
@@ -42,7 +46,7 @@ struct RefundRequests: Sendable {
         -> Bool
     {
         try Account.lock(order.seller, in: db)
-        let share = fen - fen * order.commission / 10_000
+        let share = order.commission.sellerShare(of: fen)
         // The seller may have withdrawn a settled order's money. Newer earnings must stay for their
         // own buyers.
         let settledMs = Earnings.settledMs(days: platform.settlementDays, nowMs: flow.nowMs)
@@ -52,7 +56,11 @@ struct RefundRequests: Sendable {
         return try sellerFen >= share + settling + Refunds.owed(by: order.seller, in: db)
     }
 
-    func refund(_ fen: Int64, of order: Order, by decider: Dispute.Decider, in db: any Connection)
+    /// - Parameter keptFen: the shipping fee that stays for other orders.
+    func refund(
+        _ fen: Int64, of order: Order, by decider: Dispute.Decider, keeping keptFen: Int64 = 0,
+        in db: any Connection
+    )
         throws
     {
         precondition(fen > 0)
@@ -63,8 +71,11 @@ struct RefundRequests: Sendable {
               earlier_fen = \(order.refunded + order.refunding)
             """, of: order.id, in: db)
         guard order.state == .paid else { return try Refunds.start(for: order.id, in: db) }
+        if fen + keptFen >= order.refundable {
+            return try flow.beginCancelling(order, keeping: keptFen, in: db)
+        }
         // After a partial refund the seller gets the rest, and the completion starts the refund.
-        try flow.begin(fen >= order.refundable ? .cancelling : .completing, order, in: db)
+        try flow.begin(.completing, order, in: db)
     }
 
     /// The buyer has the whole time for a corrected address too.

@@ -89,10 +89,12 @@ struct Refunds: Sendable {
     }
 
     /// The platform's fee in a part of a deposit, and the discount that belongs to that part.
-    private static func shares(of fen: Int64, deposit: Int64, discount: Int64, commission: Int64)
+    private static func shares(
+        of fen: Int64, deposit: Int64, discount: Int64, commission: Commission
+    )
         -> (fee: Int64, discount: Int64)
     {
-        (fen * commission / 10_000, Int64(Int128(discount) * Int128(fen) / Int128(max(deposit, 1))))
+        (commission.fee(of: fen), Int64(Int128(discount) * Int128(fen) / Int128(max(deposit, 1))))
     }
 
     /// What a seller would have to return if these orders were refunded, beyond what is `withheld`.
@@ -114,7 +116,7 @@ struct Refunds: Sendable {
             func share(of fen: Int64) -> Int64 {
                 let part = shares(
                     of: fen, deposit: deposit, discount: discount,
-                    commission: row.integer("commission"))
+                    commission: Commission(row))
                 return fen - part.fee + part.discount
             }
             return sum + row.integer("orders")
@@ -142,10 +144,7 @@ struct Refunds: Sendable {
             WHERE dispute_state = 'open' AND seller_id = \(seller) AND state = 'completed'
             """
         )
-        .reduce(0) { sum, row in
-            let fen = row.integer("fen")
-            return sum + fen - fen * row.integer("commission") / 10_000
-        }
+        .reduce(0) { $0 + Commission($1).sellerShare(of: $1.integer("fen")) }
     }
 
     /// What a seller still has to return for refunds that were granted.
@@ -158,10 +157,7 @@ struct Refunds: Sendable {
               AND paid_by IS NOT NULL AND refunded_fen + refunding_fen < earlier_fen + refund
             """
         )
-        .reduce(Int64(0)) { sum, row in
-            let fen = row.integer("refund")
-            return sum + fen - fen * row.integer("commission") / 10_000
-        }
+        .reduce(Int64(0)) { $0 + Commission($1).sellerShare(of: $1.integer("refund")) }
         return try granted
             + db.integer(
                 """

@@ -34,16 +34,17 @@ struct SellerRefunds: Sendable {
         let fen = try await call.body("amount")["amount"].id()
         let sellerFen = try await requests.sellerBalance(for: seen)
         let own: SQL = "order_id = \(seen.id) AND key_digest = \(key)"
-        _ = try await orders.decide(call) { order, user, db in
-            guard user.id == order.seller else {
-                throw Problem.forbidden("only the seller makes this refund")
-            }
+        let isRepeat: Orders.RepeatTest = { _, db in
             guard let known = try db.row("SELECT fen FROM market_seller_refunds WHERE \(own)")
-            else { return try add(fen, to: order, key: key, sellerFen: sellerFen, in: db) }
+            else { return false }
             guard known.integer("fen") == fen else {
                 let detail = "Idempotency-Key was used with another amount; send a new key"
                 throw Problem(.unprocessableContent, "mismatch", detail, field: "Idempotency-Key")
             }
+            return true
+        }
+        _ = try await orders.take(.refund, call, unless: isRepeat) { order, _, db in
+            try add(fen, to: order, key: key, sellerFen: sellerFen, in: db)
         }
         _ = try await send(own)
         let failed = try await platform.database.readLatest {
@@ -83,13 +84,6 @@ struct SellerRefunds: Sendable {
     private func check(_ fen: Int64, of order: Order, sellerFen: Int64, in db: any Connection)
         throws
     {
-        guard order.state == .paid || order.state == .completed else {
-            throw Orders.conflict(order, "refunded")
-        }
-        guard !order.isDisputed, order.dispute?.state != .refunding else {
-            let detail = "order \(order.id) has an open dispute; accept it or reply to it"
-            throw Problem.conflict("disputed", detail)
-        }
         // By then the seller may have withdrawn this order's money. A refund to an accomplice would
         // pay out newer earnings, which must stay for their own buyers.
         guard Disputes.isInWindow(order, nowMs: platform.clock.nowMs) else {

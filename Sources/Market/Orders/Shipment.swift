@@ -22,6 +22,10 @@ struct Shipment: Encodable, Sendable {
         updatedAt = row.integer("shipment_ms")
     }
 
+    func has(_ parcel: Shipping.Parcel) -> Bool {
+        carrier == parcel.carrier && tracking == parcel.tracking
+    }
+
     static func create(for order: Int64, nowMs: Int64, in db: any Connection) throws {
         try db.execute(
             "INSERT INTO market_shipments VALUES (\(order), \(State.preparing), \(nowMs))")

@@ -18,47 +18,48 @@ struct Shipping: Sendable {
     }
 
     private func ship(_ call: Call) async throws -> Response {
-        let (seen, user) = try await orders.visibleOrder(call)
-        try user.expectActive()
+        try await orders.visibleOrder(call).user.expectActive()
         let body = try await call.body("state", "carrier", "tracking")
         let next: Shipment.State =
             try body["state"].choice(Step.self) == .shipped ? .shipped : .delivered
-        guard user.id == seen.seller || user.isOperator else {
-            throw Problem.forbidden("only the seller or an operator changes a shipment")
+        let hasTracking = body["carrier"].optional != nil || body["tracking"].optional != nil
+        let isRepeat: Orders.RepeatTest = { order, _ in
+            guard let known = order.shipment else { return false }
+            guard hasTracking else { return known.state == next }
+            return try (known.state == next || order.state == .completed)
+                && known.has(Self.parcel(in: body))
         }
-        let order = try await platform.database.write { db in
-            let order = try Order.find(seen.id, locking: true, in: db)
-            let hasTracking = body["carrier"].optional != nil || body["tracking"].optional != nil
-            let isNew = order.shipment?.state != next
-            if !isNew, !hasTracking { return order }
-            guard order.state == .paid else { throw Orders.conflict(order, "shipped") }
-            guard !isNew || order.shipment?.state != .delivered else {
+        let order = try await orders.take(.ship, call, unless: isRepeat) { order, _, db in
+            if next == .shipped, order.state == .paid, order.shipment?.state == .delivered {
                 throw Problem.conflict(
                     "state", "order \(order.id) is delivered already", field: "state")
             }
             var parcel: Parcel?
             if hasTracking || (order.product != nil && order.shipment?.tracking == nil) {
-                let tracking = try (body["carrier"].text(1...40), body["tracking"].text(1...64))
+                let tracking = try Self.parcel(in: body)
                 if order.product != nil, platform.enforces(.strictOrders) {
                     try TrackingNumber.expectPlausible(tracking.1)
                 }
                 parcel = tracking
             }
             try record(next, parcel, of: order, in: db)
-            return try Order.find(order.id, in: db)
         }
         return try .json(order)
     }
 
-    /// The caller has locked the order, and has checked that it may take this step.
+    static func parcel(in body: Field) throws(Problem) -> Parcel {
+        try (body["carrier"].text(1...40), body["tracking"].text(1...64).withoutInvisibleMarks)
+    }
+
+    /// The caller has admitted the step, and updates the order's clocks afterwards.
     func record(_ next: Shipment.State, _ parcel: Parcel?, of order: Order, in db: any Connection)
         throws
     {
-        precondition(order.state == .paid)
+        precondition(order.state == .paid || order.state == .completed)
         if let (carrier, tracking) = parcel {
             try order.setDetails("carrier = \(carrier), tracking = \(tracking)", in: db)
         }
-        if order.shipment?.state != next {
+        if order.state == .paid, order.shipment?.state != next {
             try Shipment.set(next, for: order.id, nowMs: platform.clock.nowMs, in: db)
             try flow.notify(next == .shipped ? .shipped : .delivered, of: order.id, in: db)
         } else if order.product != nil, let parcel, parcel.tracking != order.shipment?.tracking {
@@ -68,7 +69,6 @@ struct Shipping: Sendable {
                 "UPDATE market_shipments SET shipment_ms = \(nowMs) WHERE order_id = \(order.id)")
             try flow.notify(.shipped, of: order.id, key: String(nowMs / MarketClock.dayMs), in: db)
         }
-        try flow.clocks.update(order.id, in: db)
         guard let earlier = order.shipment?.tracking, order.held == .tracking else { return }
         // The order whose number this one had copied can go on.
         let others = try db.rows(
@@ -94,14 +94,7 @@ struct Shipping: Sendable {
     private func changeAddress(_ call: Call) async throws -> Response {
         _ = try await call.user()
         let address = try await call.body("address")["address"].id()
-        let order = try await orders.decide(call) { order, user, db in
-            guard user.id == order.buyer else {
-                throw Problem.forbidden("only the buyer changes the address")
-            }
-            guard order.isWaitingForShipment else {
-                let detail = "the address can be changed only while paid goods wait for shipping"
-                throw Problem.conflict("state", detail)
-            }
+        let order = try await orders.take(.changeAddress, call) { order, _, db in
             // One fee pays for one parcel, so the orders that share it move together.
             for one in try [order] + CheckoutPayments.others(sharingFeeWith: order, in: db) {
                 try move(Order.find(one.id, locking: true, in: db), to: address, in: db)

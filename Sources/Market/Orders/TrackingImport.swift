@@ -1,3 +1,4 @@
+import Foundation
 import Hummingbird
 
 /// Ships a seller's orders from a sheet of tracking numbers.
@@ -11,6 +12,7 @@ struct TrackingImport: Sendable {
         let parcel: Shipping.Parcel
         /// The cells of an exported sheet that say where the parcel goes, where it has them.
         let label: [String?]
+        let revision: String?
     }
 
     struct Rejection: Encodable, Sendable {
@@ -30,7 +32,7 @@ struct TrackingImport: Sendable {
         case rejected(Rejection)
     }
 
-    private struct Report: Encodable {
+    struct Report: Encodable {
         var shipped = 0
         var corrected = 0
         var unchanged = 0
@@ -47,9 +49,11 @@ struct TrackingImport: Sendable {
     private static let label = [
         ["recipient", "收货人"], ["phone", "手机号"], ["address", "收货地址"],
     ]
+    private static let revision = ["revision", "订单版本"]
     private static let rowsPerTransaction = 20
 
     let platform: Platform
+    private var flow: OrderFlow { OrderFlow(platform: platform) }
 
     func register(in registry: inout Registry) {
         registry.routes.post("/v1/me/shipments", upload)
@@ -58,12 +62,18 @@ struct TrackingImport: Sendable {
     private func upload(_ call: Call) async throws -> Response {
         let seller = try await call.user().id
         try await call.limit("shipments", by: String(seller), to: 20, per: .seconds(60))
-        let table = try await CSVTable(
-            call.file(upTo: CSVTable.maxBytes), required: Self.required, optional: Self.label)
+        return try .json(await ship(call.file(upTo: CSVTable.maxBytes), of: seller))
+    }
+
+    func ship(_ file: Data, of seller: Int64) async throws -> Report {
+        let table = try CSVTable(
+            file, required: Self.required, optional: Self.label + [Self.revision])
         var report = Report()
         let entries = Self.entries(of: table, into: &report)
         for start in stride(from: 0, to: entries.count, by: Self.rowsPerTransaction) {
             let part = Array(entries[start...].prefix(Self.rowsPerTransaction))
+            try await flow.refresh(
+                where: "seller_id = \(seller) AND id IN (\(list: part.map(\.order)))")
             let outcomes = try await platform.database.write { db in
                 try part.map { try ship($0, of: seller, in: db) }
             }
@@ -77,7 +87,7 @@ struct TrackingImport: Sendable {
             }
         }
         report.rejected.sort { $0.line < $1.line }
-        return try .json(report)
+        return report
     }
 
     /// The rows that can be read, by their orders' ids, which is the order of the locks.
@@ -120,7 +130,7 @@ struct TrackingImport: Sendable {
         _ = try Field(name: "carrier", value: .text(parcel.carrier)).text(1...40)
         return Entry(
             line: row.number, order: order, parcel: parcel,
-            label: label.map { row[$0[0]].value?.text })
+            label: label.map { row[$0[0]].value?.text }, revision: row["revision"].value?.text)
     }
 
     private func ship(_ entry: Entry, of seller: Int64, in db: any Connection) throws -> Outcome {
@@ -130,34 +140,42 @@ struct TrackingImport: Sendable {
             return .rejected(Rejection(entry.line, .notFound("your order \(entry.order)")))
         }
         let known = order.shipment
-        if known?.carrier == entry.parcel.carrier, known?.tracking == entry.parcel.tracking {
-            return .unchanged
-        }
+        if known?.has(entry.parcel) == true { return .unchanged }
         if let problem = try problem(with: entry, order, in: db) {
             return .rejected(Rejection(entry.line, problem))
         }
         let next: Shipment.State = known?.state == .delivered ? .delivered : .shipped
         try Shipping(platform: platform).record(next, entry.parcel, of: order, in: db)
-        return known?.state == .preparing ? .shipped : .corrected
+        try flow.clocks.update(order.id, in: db)
+        return known?.state == .preparing || order.state == .completed ? .shipped : .corrected
+    }
+
+    /// The revision from which the row's parcel was packed; empty for an unknown, earlier one.
+    private func revision(seenIn entry: Entry, of order: Order) -> String? {
+        // The same file may correct a number later.
+        guard order.isWaitingForShipment, let now = Recipient(order) else { return nil }
+        if let revision = entry.revision { return revision }
+        let hasMoved = order.addressChanges > 0
+        let isCurrent = zip(entry.label, [now.name, now.phone, now.place]).allSatisfy {
+            Spelling.key($0 ?? $1) == Spelling.key($1)
+        }
+        if hasMoved, !isCurrent { return "" }
+        guard entry.label.contains(nil) else { return nil }
+        // A carrier's file has only the numbers.
+        return order.exportedRevision ?? (hasMoved && platform.enforces(.orderSteps) ? "" : nil)
     }
 
     private func problem(with entry: Entry, _ order: Order, in db: any Connection) throws
         -> Problem?
     {
-        guard order.state == .paid else { return Orders.conflict(order, "shipped") }
-        if order.isWaitingForShipment, order.dispute?.waitingFor == .seller {
+        let seller = OrderActor(roles: [.seller], revision: revision(seenIn: entry, of: order))
+        do throws(Problem) { try seller.admit(.ship, of: order, on: platform) } catch {
+            guard error.code == "changed" else { return error }
+            try order.set("exported_revision = ''", in: db)
+            guard order.addressChanges > 0 else { return error }
             return .conflict(
-                "refund-requested", "the buyer of order \(order.id) asks for a refund; answer first"
-            )
-        }
-        if order.isWaitingForShipment, order.addressChanges > 0, let now = Recipient(order) {
-            let isCurrent = zip(entry.label, [now.name, now.phone, now.place]).allSatisfy {
-                Spelling.key($0 ?? $1) == Spelling.key($1)
-            }
-            guard isCurrent else {
-                return .conflict(
-                    "address-changed", "the buyer of order \(order.id) has changed the address")
-            }
+                "address-changed",
+                "the buyer of order \(order.id) has changed the address; export it again")
         }
         guard try Shipping.isShared(entry.parcel.tracking, order, in: db) else { return nil }
         return .conflict(

@@ -1,6 +1,6 @@
 // Refunds and returns: what each party can do with a request, how it stands, and its photos.
 
-import { get, getFile, hasRole, me, post, put, remove } from "./api.js";
+import { get, getFile, hasRole, me, post, put, remove, withQuery } from "./api.js";
 import { orAskApproval } from "./approvals.js";
 import { action, confirmedAction, explain, facts, fen, field, h, moneyField, panel, redraw, t, time, toast, yuan } from "./dom.js";
 import { postOnce } from "./top-up.js";
@@ -17,10 +17,22 @@ const MAX_PHOTO_BYTES = 10 << 20;
 const RETURN_ADDRESS = "market.returnAddress";
 
 export const path = (order, step) => `/v1/orders/${order.id}/${step}`;
+// The market rejects a step if the order is no longer as this page shows it.
+export const stepPath = (order, step) => withQuery(path(order, step), { revision: order.revision });
+// Draws the order again after a step, and also after a conflict, which a change may have caused.
+export const thenRedraw = (reply) => reply.then(redraw, (error) => {
+  if (error.status === 409) redraw();
+  throw error;
+});
+export const roleIn = (order) => (order.buyer === me()?.id ? "buyer" : order.seller === me()?.id ? "seller" : "operator");
+export const may = (order, step) => order.steps?.[roleIn(order)]?.includes(step) ?? false;
+export const sharedFeeText = (order) => (order.payTogether && order.shipping > 0
+  ? t(` Up to ${yuan(order.shipping)} of that stays as the shipping fee, unless the rest of the parcel is refunded too.`,
+    `若同一包裹的其他商品不退，其中的运费（最多 ${yuan(order.shipping)}）不予退还。`) : "");
 export const left = (order) => order.deposit - order.refunded - order.refunding;
 export const isDisputed = (order) => order.dispute?.state === "open";
-export const stageText = ({ dispute }) => STAGES[dispute.waitingFor] ?? DISPUTES[dispute.state];
-export const mayDispute = (order) => ["paid", "completed"].includes(order.state) && !isDisputed(order) && order.dispute?.state !== "refunding" && left(order) > 0;
+export const REJECTED = t("Refund failed; staff will return it", "退款未成功，平台处理中");
+export const stageText = ({ dispute, refundRejected }) => (refundRejected > 0 ? REJECTED : STAGES[dispute.waitingFor] ?? DISPUTES[dispute.state]);
 
 const isShipped = (order) => order.shipment.state !== "preparing";
 const asked = (order) => Math.min(order.dispute.amount ?? order.deposit, left(order));
@@ -44,8 +56,7 @@ function withPhotos(order, label, fields, run, style) {
       await post(path(order, "evidence"), file);
       sent.add(file);
     }
-    await run?.(values);
-    redraw();
+    await thenRedraw(Promise.resolve(run?.(values)));
   }, style);
 }
 
@@ -53,10 +64,11 @@ const morePhotos = (order) => withPhotos(order, t("Add photos", "补充凭证"))
 
 export const request = (order, kind, label, wantsReturn = false) => withPhotos(order, label, [
   textField(t("What is wrong?", "申请原因"), "reason"),
+  sharedFeeText(order) && h("p.note", t(`You have paid ${yuan(order.deposit)}.`, `本单实付 ${yuan(order.deposit)}。`), sharedFeeText(order)),
   isShipped(order) && amountField("amount", left(order), t(`At most ${yuan(left(order))}. The seller gets the rest.`, `最多 ${yuan(left(order))}，其余款项将打给卖家`)),
-], ({ reason, amount }) => put(path(order, "dispute"), { kind, reason, amount: fen(amount), return: wantsReturn }));
+], ({ reason, amount }) => put(stepPath(order, "dispute"), { kind, reason, amount: fen(amount), return: wantsReturn }));
 
-export const newRequests = (order) => mayDispute(order) && [
+export const newRequests = (order) => may(order, "request") && [
   request(order, "refund", t("Ask for a refund", "申请退款")),
   order.product && isShipped(order) && request(order, "refund", t("Return the goods", "退货退款"), true),
 ];
@@ -67,13 +79,13 @@ export function buyerRequestSteps(order) {
     morePhotos(order),
     waitingFor !== "operator" && confirmedAction(t("Ask an operator", "申请平台介入"),
       t("An operator then decides, and the seller's silence no longer grants the refund.", "平台介入后将由平台裁决，卖家超时不再自动退款。"),
-      () => put(path(order, "dispute"), { kind: "dispute", reason }).then(redraw)),
-    confirmedAction(t("Withdraw the request", "撤销申请"),
+      () => thenRedraw(put(stepPath(order, "dispute"), { kind: "dispute", reason }))),
+    may(order, "withdraw") && confirmedAction(t("Withdraw the request", "撤销申请"),
       t("The order goes on. If its time is over, the seller is paid at once.", "撤销后订单将继续；如已过自动确认时间，款项会立即打给卖家。"),
-      () => remove(path(order, "dispute")).then(redraw)),
-    returnAddress && confirmedAction(returnTracking ? t("Correct the tracking", "修改退货单号") : t("Enter the tracking number", "填写退货单号"),
+      () => thenRedraw(remove(stepPath(order, "dispute")))),
+    may(order, "send-back") && confirmedAction(returnTracking ? t("Correct the tracking", "修改退货单号") : t("Enter the tracking number", "填写退货单号"),
       [h("p.note.text", returnAddress), parcelFields(returnCarrier, returnTracking)],
-      (values) => put(path(order, "dispute/return"), values).then(redraw), returnTracking ? "" : ".primary"),
+      (values) => thenRedraw(put(stepPath(order, "dispute/return"), values)), returnTracking ? "" : ".primary"),
   ];
 }
 
@@ -82,30 +94,30 @@ const addressField = (value, more) => textField(t("Return address", "退货地�
 });
 
 export function sellerRequestSteps(order) {
-  const { waitingFor, returnAddress, returnTracking, round } = order.dispute;
-  const accept = (body) => post(path(order, "dispute/acceptance"), { ...body, round }).then(redraw);
+  const { returnAddress, returnTracking, round } = order.dispute;
+  const accept = (body) => thenRedraw(post(stepPath(order, "dispute/acceptance"), { ...body, round }));
   const remembered = `${RETURN_ADDRESS}.${order.seller}`;
   const acceptReturn = (values) => accept(values).then(() => localStorage.setItem(remembered, values.returnAddress));
-  const refund = (label, style) => confirmedAction(label,
+  const refund = (label, style) => may(order, "accept") && confirmedAction(label,
     t(`${yuan(asked(order))} goes back to the buyer, the way it was paid.`, `${yuan(asked(order))} 将原路退还买家。`)
-      + (order.product && isShipped(order) ? t(" Add returned goods to your stock yourself.", "退回的商品请自行补回库存。") : ""),
+      + sharedFeeText(order) + (order.product && isShipped(order) ? t(" Add returned goods to your stock yourself.", "退回的商品请自行补回库存。") : ""),
     () => accept({}), style);
-  const reply = withPhotos(order, returnTracking ? t("Object", "提出异议") : t("Reply", "回复申请"),
+  const reply = may(order, "object") && withPhotos(order, returnTracking ? t("Object", "提出异议") : t("Reply", "回复申请"),
     textField(t("Your side, for the buyer and the operator", "情况说明（买家和平台可见）"), "text", { hint: t("An operator then decides.", "提交后由平台裁决") }),
-    ({ text }) => put(path(order, "dispute/reply"), { text }));
+    ({ text }) => put(stepPath(order, "dispute/reply"), { text }));
   if (returnTracking) return [reply, refund(t("I have the goods back", "确认收到退货"), ".primary")];
   if (!order.dispute.return) return [reply, refund(t("Agree to the refund", "同意退款"), ".primary")];
-  return [reply, refund(t("Refund without a return", "直接退款")), returnAddress
-    ? waitingFor === "return" && confirmedAction(t("Correct the address", "修改退货地址"), addressField(returnAddress), acceptReturn)
-    : confirmedAction(t("Accept the return", "同意退货"), addressField(localStorage.getItem(remembered)), acceptReturn, ".primary")];
+  return [reply, refund(t("Refund without a return", "直接退款")), may(order, "accept-return") && (returnAddress
+    ? confirmedAction(t("Correct the address", "修改退货地址"), addressField(returnAddress), acceptReturn)
+    : confirmedAction(t("Accept the return", "同意退货"), addressField(localStorage.getItem(remembered)), acceptReturn, ".primary"))];
 }
 
 export function ownRefund(order) {
-  if (!["paid", "completed"].includes(order.state) || left(order) <= 0 || order.dispute?.state === "refunding") return undefined;
-  const send = postOnce(path(order, "refunds"));
+  if (!may(order, "refund") || left(order) <= 0) return undefined;
+  const send = postOnce(stepPath(order, "refunds"));
   return confirmedAction(t("Refund", "主动退款"),
     amountField("amount", undefined, t(`At most ${yuan(left(order))}. It goes back the way that it was paid.`, `最多 ${yuan(left(order))}，原路退还买家`)),
-    ({ amount }) => send({ amount: fen(amount) }).then(redraw));
+    ({ amount }) => thenRedraw(send({ amount: fen(amount) })));
 }
 
 export const decision = (order) => confirmedAction(t("Decide", "裁决"), [
@@ -114,7 +126,7 @@ export const decision = (order) => confirmedAction(t("Decide", "裁决"), [
   order.product && isShipped(order) && !order.dispute.returnTracking
     && addressField(undefined, { required: false, hint: t("Only if the goods must go back before the refund.", "需要先退货再退款时才填写") }),
 ], ({ refund, verdict, returnAddress }) =>
-  orAskApproval(post(path(order, "dispute/decision"), { refund: fen(refund), verdict, returnAddress: returnAddress?.trim() || undefined }).then(redraw),
+  orAskApproval(thenRedraw(post(stepPath(order, "dispute/decision"), { refund: fen(refund), verdict, returnAddress: returnAddress?.trim() || undefined })),
     { action: "refund", subject: order.id, amount: fen(refund), reason: verdict }), ".primary");
 
 // The photos need the user's token, so the page fetches them itself.

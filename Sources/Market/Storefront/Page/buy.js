@@ -77,6 +77,7 @@ export function chooseAndBuy(sale, counter, onChange) {
   function draw(wanted) {
     const most = maxQuantity(sale, choice ?? sale);
     quantity = Math.max(1, Math.min(wanted, most));
+    for (const [one, chip] of chips) chip.classList.toggle("chosen", one === choice);
     [fewer.disabled, more.disabled] = [quantity === 1, quantity === most];
     const price = (choice ?? sale).price * quantity;
     const fee = shippingFee(sale, price);
@@ -104,6 +105,12 @@ export function chooseAndBuy(sale, counter, onChange) {
     }
     const result = await counter.reserve(choice.sku, quantity);
     if (result.outcome === "entered") return sheet.close();
+    if (result.outcome === "limit" && !result.order) {
+      // The edge does not name an order of another variant.
+      const { items } = await get("/v1/orders", { role: "buyer", state: "reserved" });
+      const unpaid = items.find((one) => one.sale === sale.id);
+      if (unpaid) return showUnpaid(unpaid, sheet, () => (onChange?.(), chooseAndBuy(sale, counter, onChange)));
+    }
     return continueWith(result, onChange, sheet);
   }
 
@@ -116,6 +123,15 @@ export function chooseAndBuy(sale, counter, onChange) {
   const timer = setInterval(drawStock, DRAW_MS);
   draw(1);
   drawStock();
+}
+
+function showUnpaid(order, sheet, onCancelled) {
+  const cancel = () => post(`/v1/orders/${order.id}/cancellation`).then(onCancelled);
+  sheet.show(t("You have an unpaid order", "你有一笔订单未付款"),
+    summary(order.item?.photos?.[0], order.title, h("p.muted", [order.variant, `× ${order.quantity}`].filter(Boolean).join(" "))),
+    h("p", { role: "alert" }, t(`Order ${order.id} counts towards your limit.`, `订单 ${order.id} 占用了限购数量。`)),
+    h("div.sheet-buttons", action(t("Cancel it and choose again", "取消它并重选"), cancel, ".primary"),
+      h("a.button", { href: `#/orders/${order.id}` }, t("See the order", "查看订单"))));
 }
 
 async function putInCart(sale, choice, quantity) {

@@ -1,10 +1,11 @@
-// What the buyer, the seller and operators can do with an order. Steps that move money ask first.
+// The buttons for the steps that the market lists with an order. Steps that move money ask first.
 
 import { addressPicker, addressText, chosenAddress } from "./addresses.js";
 import {
-  buyerRequestSteps, decision, isDisputed, left, mayDispute, newRequests, ownRefund, parcelFields, path, request, sellerRequestSteps,
+  buyerRequestSteps, decision, isDisputed, left, may, newRequests, ownRefund, parcelFields, path, request, roleIn, sellerRequestSteps,
+  sharedFeeText, stepPath, thenRedraw,
 } from "./after-sale.js";
-import { get, hasRole, me, post, put } from "./api.js";
+import { get, post, put } from "./api.js";
 import { orAskApproval } from "./approvals.js";
 import { action, confirmDialog, confirmedAction, field, form, h, panel, redraw, t, yuan } from "./dom.js";
 import { shippingPromise } from "./sales.js";
@@ -36,18 +37,18 @@ export async function paymentPanel(order) {
     h("small", t("We hold the money until you confirm receipt.", "款项由平台担保，确认收货后才会打给卖家。"))));
 }
 
-const refundText = (order) => t(`${yuan(left(order))} goes back to the buyer, the way it was paid. `, `${yuan(left(order))} 将原路退还买家。`)
+const refundText = (order) => t(`${yuan(left(order))} goes back to the buyer, the way it was paid.`, `${yuan(left(order))} 将原路退还买家。`) + sharedFeeText(order)
   + (order.product && order.shipment.carrier
-    ? t("Shipped goods are not restocked; add them to the stock if they come back.", "已发出的商品不恢复库存，收到退货后请自行补回。")
-    : t("The units go on sale again.", "商品恢复库存。"));
+    ? t(" Shipped goods are not restocked; add them to the stock if they come back.", "已发出的商品不恢复库存，收到退货后请自行补回。")
+    : t(" The units go on sale again.", "商品恢复库存。"));
 
-const end = (order, how) => orAskApproval(post(path(order, how)).then(redraw), { action: how, subject: order.id });
+const end = (order, how) => orAskApproval(thenRedraw(post(stepPath(order, how))), { action: how, subject: order.id });
 
-const cancel = (order) => confirmedAction(t("Cancel the order", "取消订单"),
+const cancel = (order) => may(order, "cancel") && confirmedAction(t("Cancel the order", "取消订单"),
   order.shipment ? refundText(order) : t("The units go on sale again.", "取消后，商品将不再为此订单保留。"),
   () => end(order, "cancellation"));
 
-const complete = (order, label, style) => confirmedAction(label,
+const complete = (order, label, style) => may(order, "complete") && confirmedAction(label,
   t(`This pays ${yuan(left(order))} to the seller. Confirm only after receiving and checking the order.`,
     `确认后，${yuan(left(order))} 将立即打给卖家。请务必在收到并验收无误后再确认。`),
   () => end(order, "completion"), style);
@@ -57,29 +58,25 @@ const changeAddress = (order, label = t("Change the address", "修改地址")) =
     order.payTogether && h("p.note", t("The orders that share this one's shipping fee move with it.", "与本单合并计算运费的订单将一起修改。")),
     await addressPicker(),
   ], t("Confirm", "确定"), async (values) =>
-    put(path(order, "address"), { address: await chosenAddress(values) }).then(redraw)));
+    thenRedraw(put(stepPath(order, "address"), { address: await chosenAddress(values) }))));
 
 function buyerSteps(order) {
-  const isPaid = order.state === "paid";
-  const isWaiting = isPaid && order.product && order.shipment.state === "preparing";
-  const isStranded = isWaiting && order.held === "seller-banned";
-  if (isDisputed(order)) return [isStranded && cancel(order), buyerRequestSteps(order)];
+  if (isDisputed(order)) return [cancel(order), buyerRequestSteps(order)];
   return [
-    (order.state === "reserved" || isStranded) && cancel(order),
-    isWaiting && !isStranded && changeAddress(order),
-    !isStranded && newRequests(order),
+    cancel(order) || [may(order, "change-address") && changeAddress(order), newRequests(order)],
     order.state === "completed" && order.product && h("a.button", { href: `#/products/${order.product}` }, t("Write a review", "去评价")),
-    isPaid && order.held !== "seller-banned" && complete(order, order.product ? t("Confirm receipt", "确认收货") : t("I have received the car", "确认提车"),
-      order.shipment.state === "preparing" ? "" : ".primary"),
+    complete(order, order.product ? t("Confirm receipt", "确认收货") : t("I have received the car", "确认提车"),
+      order.shipment?.state === "preparing" ? "" : ".primary"),
   ];
 }
 
 function shippingSteps(order) {
+  if (!may(order, "ship")) return undefined;
   const { state, carrier, tracking } = order.shipment;
-  const ship = (body) => put(path(order, "shipment"), body).then(redraw);
+  const ship = (body) => thenRedraw(put(stepPath(order, "shipment"), body));
   const parcel = (label, style) => confirmedAction(label, [order.address && h("p.note", addressText(order.address)), parcelFields(carrier, tracking)],
     (values) => ship({ ...values, state: state === "delivered" ? state : "shipped" }), style);
-  if (state === "preparing") {
+  if (state === "preparing" || order.state === "completed") {
     return order.product ? parcel(t("Ship", "发货"), ".primary") : action(t("Mark as shipped", "已发车"), () => ship({ state: "shipped" }), ".primary");
   }
   return [
@@ -88,18 +85,11 @@ function shippingSteps(order) {
   ];
 }
 
-const sellerSteps = (order) => (isDisputed(order)
-  // The time to ship goes on while an operator decides.
-  ? [sellerRequestSteps(order), order.dispute.waitingFor === "operator" && order.state === "paid" && order.shipment.state === "preparing" && shippingSteps(order)]
-  : [["reserved", "paid"].includes(order.state) && cancel(order), ownRefund(order), order.state === "paid" && shippingSteps(order)]);
+const sellerSteps = (order) => [isDisputed(order) ? sellerRequestSteps(order) : [cancel(order), ownRefund(order)], shippingSteps(order)];
 
-const operatorSteps = (order) => (isDisputed(order) && order.state !== "unconfirmed" ? decision(order) : [
-  ["reserved", "paid", "unconfirmed"].includes(order.state) && cancel(order),
-  ["paid", "unconfirmed"].includes(order.state) && complete(order, t("Complete the order", "完成订单")),
-  mayDispute(order) && request(order, "dispute", t("Open a dispute", "代买家申请售后")),
+const operatorSteps = (order) => (may(order, "decide") ? decision(order) : [
+  cancel(order), complete(order, t("Complete the order", "完成订单")),
+  !isDisputed(order) && may(order, "request") && request(order, "dispute", t("Open a dispute", "代买家申请售后")),
 ]);
 
-export function steps(order) {
-  if (order.buyer === me()?.id) return buyerSteps(order);
-  return order.seller === me()?.id ? sellerSteps(order) : hasRole("operator") && operatorSteps(order);
-}
+export const steps = (order) => ({ buyer: buyerSteps, seller: sellerSteps, operator: operatorSteps })[roleIn(order)](order);

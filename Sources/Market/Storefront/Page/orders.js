@@ -1,7 +1,7 @@
 // The list of a user's orders, and the page of one.
 
 import { addressText } from "./addresses.js";
-import { DISPUTES, disputePanel, isDisputed, stageText } from "./after-sale.js";
+import { DISPUTES, REJECTED, disputePanel, isDisputed, stageText } from "./after-sale.js";
 import { get, hasRole, me, nameOf, put, withQuery } from "./api.js";
 import { inspection, specification } from "./car.js";
 import { badge, empty, explain, facts, h, pagedList, panel, t, time, yuan } from "./dom.js";
@@ -23,6 +23,7 @@ const DEADLINES = {
   "accept-return": t("Accepted unless answered by", "逾期未处理视为同意"), "close-request": t("Send it back by", "最晚寄回（逾期关闭）"),
 };
 const HELD = {
+  "payment": t("We are checking this order's payment. Until then it must not be shipped, and its deadlines wait.", "平台正在核实本单款项，核实完成前请勿发货，各项时限暂停计算。"),
   "seller-banned": t("The seller is banned. We hold the money, and the order does not complete by itself.", "卖家已被封禁，款项仍由平台保管，订单不会自动确认收货。"),
   "tracking": t("The tracking number looks wrong or is used twice, so the order does not complete by itself.", "运单号有误或与他人重复，订单不会自动确认收货。"),
 };
@@ -37,6 +38,8 @@ export const tabs = (page, query, name, choices) => h("nav.chips", choices.map((
   h("a", { href: withQuery(page, { ...query, [name]: value }), "aria-current": (query[name] ?? "") === value && "true" }, label)));
 
 export function orderBadge(order) {
+  if (order.held === "payment") return badge("pending", STATES.unconfirmed);
+  if (order.refundRejected > 0) return badge("pending", REJECTED);
   if (isDisputed(order) || order.dispute?.refund) return badge(order.dispute.state === "refunded" ? "completed" : "pending", stageText(order));
   return badge(order.state, order.state === "paid" ? SHIPMENTS[order.shipment.state] : STATES[order.state] ?? t("In progress", "处理中"));
 }
@@ -95,6 +98,8 @@ export async function order(id, _, signal) {
       listing && [t("Balance, due on delivery", "尾款（交车时付）"), yuan(one.balance)],
       one.paidBy && [t("Paid with", "付款方式"), one.paidBy === "wallet" ? t("Wallet", "钱包余额") : providerName(one.paidBy)],
       one.refunding > 0 && [DISPUTES.refunding, yuan(one.refunding)],
+      one.refundRejected > 0 && [t("Still owed to the buyer", "待退还"), yuan(one.refundRejected)],
+      one.shippingKept > 0 && [t("Kept for the rest of the parcel", "同包裹商品运费（未退）"), yuan(one.shippingKept)],
       one.refunded > 0 && [DISPUTES.refunded, yuan(one.refunded)],
       isUnpaid && one.expiresAt && [t("Reserved until", "付款截止"), time(one.expiresAt)],
       shipment && one.address && [t("Send to", "收货地址"), addressText(one.address)],
