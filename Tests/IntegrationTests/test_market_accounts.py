@@ -147,16 +147,15 @@ def test_forged_and_expired_tokens_are_rejected(market):
     assert status(jwt.encode({**claims, "aud": "another"}, TOKEN_KEY)) == 401
 
 
-def test_a_refresh_token_works_once_even_in_a_race(market):
+def test_a_refresh_token_has_one_successor_even_in_a_race(market):
     body = {"refreshToken": market.user().session["refreshToken"]}
     with ThreadPoolExecutor(6) as pool:
         replies = list(
             pool.map(lambda _: market.guest.request("POST", "/v1/sessions/refresh", body), range(6))
         )
-    assert sorted(one.status for one in replies) == [200] + [401] * 5
-    renewed = {
-        "refreshToken": next(one for one in replies if one.status == 200).json()["refreshToken"]
-    }
+    assert [one.status for one in replies] == [200] * 6
+    [successor] = {one.json()["refreshToken"] for one in replies}
+    renewed = {"refreshToken": successor}
     market.guest.post("/v1/sessions/end", renewed)
     assert market.guest.problem("POST", "/v1/sessions/refresh", renewed)[0] == 401
 

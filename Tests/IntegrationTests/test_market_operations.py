@@ -15,7 +15,8 @@ TOKEN = "the-token-of-prometheus"
 
 
 def test_requests_are_counted_by_route_and_logged_without_secrets(marketplace):
-    market = marketplace.start(metrics_token=TOKEN, request_log=True, strict=True, coupon_cap=False)
+    market = marketplace.start(metrics_token=TOKEN, request_log=True, strict="0.4",
+                               coupon_cap=False, edge_admin_token="replace-me")
     user = market.user()
     for path in ("/v1/listings/1", "/v1/listings/2?x=hush", "/no/such/route"):
         assert user.problem("GET", path)[0] == 404
@@ -27,6 +28,7 @@ def test_requests_are_counted_by_route_and_logged_without_secrets(marketplace):
     assert b'jobs_failing{kind="coupon-reminder"} 0\n' in text
     log = market.log_tail(100_000)
     assert re.search(rf'account={user.id} .*path="/v1/listings/2" status=404', log)
+    assert re.findall(r"(\w+) has a placeholder", log) == ["DOWNPOUR_MARKET_EDGE_ADMIN_TOKEN"]
     assert "hush" not in log and user.token not in log
     assert re.findall(r"\(DOWNPOUR_MARKET_(\w+)\)", log) == ["COUPON_CAP"]
 

@@ -34,6 +34,7 @@ def module_shop(request):
             "payment_providers": "alipay,wechat",
             "settlement_days": 0,
             "verified_shows": True,
+            "one_share": True,
             "edge_public_url": f"ws://127.0.0.1:{made.node.port('http')}/v1/ws",
             **wechat.settings(),
             **sms.settings(),
@@ -135,12 +136,19 @@ def test_two_copies_send_one_signed_code_and_an_outage_loses_nothing(shop):
     [message] = [one for one in shop.sms.messages if one["phone"] == "+86" + phone]
     assert (message["purpose"], message["expiresIn"]) == ("sign-in", 300)
 
+    def spent():
+        metrics = shop.market.operator.request("GET", "/metrics").body
+        return int(metrics.split(b"\ndownpour_market_sms_sent ")[1].split()[0])
+
+    before = spent()
     for shop.sms.status, number, expected in (
+        (504, "13700137003", (503, "unavailable")),
         (500, "13700137001", (503, "unavailable")),
         (422, "13700137002", (409, "no-sms")),
     ):
         assert problem(ask(guests[0], number)) == expected
     shop.sms.status = 204
+    assert spent() == before + 1, "only the message that timed out may have been sent"
 
     body = {"phone": phone, "code": message["code"]}
     replies = together(
@@ -148,7 +156,6 @@ def test_two_copies_send_one_signed_code_and_an_outage_loses_nothing(shop):
     )
     assert sorted(reply.status for reply in replies) == [201, 409]
     assert len(shop.market.operator.get("/v1/accounts", phone=phone)["items"]) == 1
-    assert b"\ndownpour_market_sms_sent " in shop.market.operator.request("GET", "/metrics").body
     assert "1370013700" not in shop.market.log_tail(10**6)
     shop.copies.pop().kill()
 
@@ -193,6 +200,13 @@ def test_the_edge_gives_a_shows_rain_and_sale_only_to_verified_accounts(shop):
     assert problem(user.request("POST", "/v1/checkouts", cart, key())) == (403, "unverified")
     link = {"code": shop.wechat.code("老王"), "password": PASSWORD}
     assert outcomes(User(market, user.put("/v1/me/wechat", link))) == ("granted", "reserved")
+
+    # The same WeChat user gets no second share with another account.
+    user.post("/v1/me/wechat/removal", {"password": PASSWORD})
+    second = shop.wechat.user(market, "老王")
+    assert outcomes(second) == ("denied", "denied")
+    reply = second.request("POST", "/v1/checkouts", cart, key())
+    assert problem(reply) == (403, "duplicate-account")
 
 
 def test_a_jsapi_payment_is_for_the_linked_openid_alone(shop):
@@ -290,6 +304,19 @@ def test_a_phone_user_pays_inside_wechat_then_links_it_and_deletes_the_account(s
     press(page, "确定")
     expect(page.locator("#toast")).to_have_text("账号已注销")
     assert market.operator.get("/v1/accounts", phone="13600136000")["items"] == []
+
+
+@pytest.mark.long
+def test_the_visitor_pays_for_an_account_that_is_linked_to_another_wechat(shop, visit):
+    user = shop.market.user()
+    user.put("/v1/me/wechat", {"code": shop.wechat.code("妈妈"), "password": PASSWORD})
+    page = visit("sign-in?by=email&next=/wallet", "女儿")
+    fill(page, {"邮箱": f"\u202d{user.email}\u202c", "密码": PASSWORD})
+    press(page, "登录")
+    press(page, "充值")
+    fill(page, {"金额（元）": "\u200e5"})
+    press(page, "确定")
+    expect(fact(page, "可用余额")).to_have_text("¥5")
 
 
 @pytest.mark.long

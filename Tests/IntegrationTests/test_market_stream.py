@@ -240,3 +240,18 @@ def test_a_pasted_stream_that_stalls_without_an_error_gets_a_message_and_resumes
     is_mended.set()
     eventually(lambda: video.evaluate("(video) => video.currentTime") > 5, SECONDS, "the rest")
     expect(guest.locator("#stream-notice")).to_be_hidden()
+
+
+@pytest.mark.long
+def test_a_live_show_disconnects_a_rehearsal_on_a_full_server(marketplace, request):
+    marketplace.settings["max_streams"] = 1
+    studio = request.getfixturevalue("studio")
+    studio.push(studio.host.post(studio.ingest))
+    studio.wait_for("live")
+    host, show = schedule(studio.market)
+    host.post(f"/v1/shows/{show['id']}/start")
+    ingest = f"/v1/me/shows/{show['id']}/stream"
+    studio.push(host.post(ingest))
+    eventually(lambda: host.get(ingest)["state"] == "live", SECONDS, "the show's stream")
+    studio.wait_for("stalled")
+    assert studio.host.get(studio.ingest)["isServerFull"]

@@ -23,13 +23,28 @@ struct AccountRouteTests {
         }
     }
 
-    @Test("a refresh token works once, and signing out everywhere ends the access token")
+    @Test("a refresh can be repeated for a short time, and signing out ends the tokens")
     func sessions() async throws {
         try await TestMarket.with { market in
             let ann = try await market.user("ann")
-            let body = #"{"refreshToken":"\#(ann.refreshToken)"}"#
-            try await market.guest.call("POST /v1/sessions/refresh", body)
-            #expect(try await market.guest.send("POST /v1/sessions/refresh", body).status == 401)
+            func send(_ step: String, _ token: String) async throws -> RouteClient.Reply {
+                try await market.guest.send(
+                    "POST /v1/sessions/\(step)", #"{"refreshToken":"\#(token)"}"#)
+            }
+            func next(_ token: String) async throws -> String {
+                try #require(await send("refresh", token)["refreshToken"]?.text)
+            }
+            let second = try await next(ann.refreshToken)
+            #expect(try await next(ann.refreshToken) == second)
+            let third = try await next(second)
+            #expect(try await send("refresh", ann.refreshToken).status == 401)
+            try market.setClock(toMs: market.platform.clock.nowMs + Sessions.graceMs + 1_000)
+            #expect(try await send("refresh", second).status == 401)
+
+            // The device signs out with the token that it has, and never got the last one.
+            let lost = try await next(third)
+            #expect(try await send("end", third).status == 204)
+            for token in [third, lost] { #expect(try await send("refresh", token).status == 401) }
             try await ann.api.call("DELETE /v1/me/sessions")
             #expect(try await ann.api.send("GET /v1/me").status == 401)
         }

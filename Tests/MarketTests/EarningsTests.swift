@@ -48,6 +48,30 @@ struct EarningsTests {
         }
     }
 
+    @Test("a debt is netted against later earnings, and two withdrawals repay it once")
+    func debt() async throws {
+        try await TestShop.with(["SETTLEMENT_DAYS": "0"]) { shop in
+            let wallet = "merchant:\(shop.seller.id)"
+            let debtWallet = try await shop.makeDebt(90, of: wallet)
+            try await shop.buyer.api.call("POST \(shop.paidOrder())/completion")
+            try await shop.expect(wallet, toHave: Self.share)
+            let shown = try await shop.seller.api.call("GET /v1/me/earnings")
+            #expect(shown["debt"] == .integer(90))
+            #expect(shown["withdrawable"]?["sales"] == .integer(Self.share - 90))
+            async let first = shop.withdraw(1_000, "sales")
+            async let second = shop.withdraw(1_000, "sales")
+            let statuses = try await [first.status, second.status]
+            #expect(statuses == [201, 201])
+            try await shop.expect(debtWallet, toHave: 0)
+            try await shop.expect(wallet, toHave: Self.share - 2_090)
+
+            // The seller's own wallet is empty, so its debt is withheld from the sales.
+            _ = try await shop.makeDebt(10, of: "user:\(shop.seller.id)")
+            #expect(try await shop.withdraw(Self.share - 2_099, "sales").problem == "withheld")
+            #expect(try await shop.withdraw(Self.share - 2_100, "sales").status == 201)
+        }
+    }
+
     @Test("a host withdraws settled gifts, but no red packet, own gift or reversed gift")
     func gifts() async throws {
         try await TestShop.with { shop in
@@ -87,6 +111,25 @@ extension TestShop {
             """
             {"provider":"demo","amount":\(fen),"source":"\(source)","account":"sam","password":"correct horse"}
             """)
+    }
+
+    /// Reverses a credit that the empty wallet has spent, and returns the debt wallet.
+    fileprivate func makeDebt(_ fen: Int64, of wallet: String) async throws -> String {
+        let edge = market.platform.edge
+        let credit = try await edge.call(
+            .walletTransfer(from: "external:bank", to: wallet, fen: fen, details: true))
+        try await expect(wallet, toHave: fen)
+        try await edge.call(.walletTransfer(from: wallet, to: "platform:spent", fen: fen))
+        let id = try #require(credit.id)
+        try await waitUntil("the store has the credit, and it is reversed") {
+            (try? await edge.call(.walletReverse(id, request: "undo-\(id)"))) != nil
+        }
+        try await waitUntil("the debt is known") {
+            try await edge.call(.walletInfo(wallet)).debtFen == fen
+        }
+        let debtWallet = try await edge.call(.walletInfo(wallet)).reply["debt_wallet"].text()
+        try await expect(debtWallet, toHave: -fen)
+        return debtWallet
     }
 
     fileprivate func earnings(_ field: String) async throws -> Int64? {

@@ -65,6 +65,31 @@ struct IdentityTests {
                 #"{"phone":"\#(phone)","code":"\#(code?.text ?? "")",\#(proof)}"#)
         }
 
+        /// Whether the edge and the market admit the holder of this grant to a show.
+        func admits(_ grant: JSON) async throws -> Bool {
+            let platform = market.platform
+            let token = try #require(grant["accessToken"]?.text)
+            let claims = try platform.tokens.verify(token[...])
+            let account = try await platform.database.write {
+                try Account.locked(claims.account, in: $0)
+            }
+            let hasTag = claims.tags?.contains(Account.verifiedTag) ?? false
+            let mayBuy = (try? account.expectVerified(forShow: true, on: platform)) != nil
+            #expect(hasTag == mayBuy)
+            return hasTag
+        }
+
+        func signIn(mailbox name: String) async throws -> JSON {
+            try await guest.call(
+                "POST /v1/sessions", #"{"email":"\#(name)@example.com","password":"correct horse"}"#
+            )
+        }
+
+        func verify(_ code: JSON?) async throws -> RouteClient.Reply {
+            try await guest.send(
+                "POST /v1/verifications", #"{"code":"\u200B\#(code?.text ?? "") "}"#)
+        }
+
         func reset(_ id: Int64) async throws {
             let nowMs = market.platform.clock.nowMs
             let code = try await market.platform.database.write {
@@ -89,6 +114,9 @@ struct IdentityTests {
             ("138 0013 8000", "+8613800138000"), ("+86 138-0013-8000", "+8613800138000"),
             ("008613800138000", "+8613800138000"), ("8613800138000", "+8613800138000"),
             ("１３８００１３８０００", "+8613800138000"), ("+852 9123 4567", "+85291234567"),
+            ("\u{202D}138 0013 8000\u{202C}", "+8613800138000"),
+            ("\u{200E}+86\u{A0}138\u{2011}0013\u{2011}8000\u{FEFF}", "+8613800138000"),
+            ("\u{200B}", nil),
             ("1380013800", nil), ("+86013800138000", nil), ("12345678901", nil), ("+", nil),
             ("+0123456789", nil), ("1380013800x", nil), ("+1234567890123456", nil), ("-", nil),
         ] as [(String, String?)])
@@ -116,6 +144,63 @@ struct IdentityTests {
             try shop.skip(minutes: 5)
             #expect(try await shop.enter(late, Self.phone).problem == "wrong-code")
             #expect(try await shop.signIn(phone: "+86" + Self.phone).id == TestShop.id(account))
+        }
+    }
+
+    @Test("asking again leaves the first code valid, and gives it no further attempts")
+    func secondCode() async throws {
+        try await Shop.with { shop in
+            for guesses in [4, 5] {
+                try shop.skip(minutes: 6)
+                let first = try #require(await shop.ask(Self.phone)["code"]?.text)
+                try shop.skip(minutes: 2)
+                let second = try await shop.ask(Self.phone)["code"]
+                for _ in 0..<guesses {
+                    #expect(try await shop.enter(nil, Self.phone).status == 409)
+                }
+                let pasted = try await shop.enter(.text("\u{202D}\(first)\u{202C}"), Self.phone)
+                #expect(pasted.status == (guesses == 4 ? 201 : 409))
+                #expect(try await shop.enter(second, Self.phone).problem == "wrong-code")
+            }
+
+            let ann = try await shop.market.user("ann").api
+            let first = try await ann.call("POST /v1/me/verification")["code"]
+            let second = try await ann.call("POST /v1/me/verification")["code"]
+            #expect(try await shop.verify(first).status == 204)
+            #expect(try await shop.verify(second).problem == "wrong-code")
+        }
+    }
+
+    @Test(
+        "an identity admits one account to shows at the newest level",
+        arguments: [("0.4", false), ("true", true)])
+    func oneShare(level: String, admitsSecond: Bool) async throws {
+        try await Shop.with(["STRICT": level]) { shop in
+            let password = #""password":"correct horse""#
+            let link = #"{"code":"wang",\#(password)}"#
+            let (bo, cy) = try await (shop.market.user("bo").api, shop.market.user("cy").api)
+            #expect(try await shop.admits(bo.call("PUT /v1/me/wechat", link)))
+            try await bo.call("POST /v1/me/wechat/removal", "{\(password)}")
+            #expect(try await shop.admits(cy.call("PUT /v1/me/wechat", link)) == admitsSecond)
+
+            for (name, isAdmitted) in [("ann+1", true), ("ann+2", admitsSecond)] {
+                let ann = try await shop.market.user(name).api
+                _ = try await shop.verify(ann.call("POST /v1/me/verification")["code"])
+                let isMarked = try await ann.call("GET /v1/me")["duplicate"] == .bool(true)
+                #expect(isMarked != isAdmitted)
+                #expect(try await shop.admits(shop.signIn(mailbox: name)) == isAdmitted)
+            }
+
+            let deleted = try await shop.signIn(weChat: "li")
+            try await deleted.api.call("POST /v1/me/deletion", "{\(deleted.proof)}")
+            let again = try await shop.guest.call("POST /v1/sessions/wechat", #"{"code":"li"}"#)
+            #expect(try await shop.admits(again) == admitsSecond)
+
+            // A claim that is not renewed passes to the next account.
+            try shop.skip(minutes: 49 * 60)
+            #expect(try await shop.admits(shop.signIn(mailbox: "cy")))
+            #expect(try await shop.admits(shop.signIn(mailbox: "ann+2")))
+            #expect(try await shop.admits(shop.signIn(mailbox: "ann+1")) == admitsSecond)
         }
     }
 

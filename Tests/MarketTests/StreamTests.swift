@@ -229,6 +229,29 @@ import Testing
         }
     }
 
+    @Test("a live show takes the place of a rehearsal, but not that of another live show")
+    func liveFirst() async throws {
+        try await Studio.with(["MAX_STREAMS": "2"]) { studio in
+            let lin = try await studio.host("lin").api
+            let rehearsals = try await [studio.show(of: lin), studio.show(of: lin)]
+            for one in rehearsals { try await studio.set(one.id, to: .live) }
+            for (count, name) in zip(1..., ["bo", "cy", "di"]) {
+                let host = try await studio.host(name).api
+                let show = try await studio.show(of: host)
+                #expect(try await !studio.mayPublish(show.key))
+                try await host.call("POST /v1/shows/\(show.id)/start")
+                #expect(try await studio.mayPublish(show.key) == (count <= 2))
+                try await studio.set(show.id, to: .live)
+                let displaced = try await studio.market.platform.database.readLatest {
+                    try StreamSlots(limit: 2, in: $0).displaced
+                }
+                let names = rehearsals.suffix(count).map { String($0.key.prefix { $0 != "?" }) }
+                #expect(displaced == Set(names))
+                #expect(try await !studio.mayPublish(rehearsals[1].key))
+            }
+        }
+    }
+
     @Test("a full server takes no new stream, but lets a live show's stream return")
     func limits() async throws {
         try await Studio.with(["MAX_STREAMS": "3"]) { studio in

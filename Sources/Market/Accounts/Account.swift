@@ -22,6 +22,8 @@ struct Account: Sendable, Encodable {
     let isEmailVerified: Bool
     /// The phone number and the openid, if they are linked.
     let identities: [Identity.Kind: String]
+    /// True if other accounts have claimed all that verifies this one. See `IdentityClaims`.
+    let isDuplicate: Bool
     let state: State
     let banReason: String?
     /// The edge rejects tokens that were issued before this time.
@@ -31,7 +33,7 @@ struct Account: Sendable, Encodable {
 
     private enum CodingKeys: String, CodingKey {
         case id, email, name, roles, tags, language, state, banReason, verified, emailVerified
-        case phone, wechat
+        case phone, wechat, duplicate
     }
 
     init(_ row: Row) {
@@ -50,6 +52,7 @@ struct Account: Sendable, Encodable {
         identities = [
             .phone: row.optionalText("login_phone"), .wechat: row.optionalText("wechat_openid"),
         ].compactMapValues { $0 }
+        isDuplicate = row.flag("is_duplicate")
         state = State(rawValue: row.text("standing")) ?? .banned
         banReason = row.optionalText("ban_reason")
         revokedMs = row.integer("revoked_ms")
@@ -72,10 +75,14 @@ struct Account: Sendable, Encodable {
         try fields.encodeIfPresent(
             identities[.phone].map { "\($0.dropLast(8))****\($0.suffix(4))" }, forKey: .phone)
         try fields.encode(identities[.wechat] != nil, forKey: .wechat)
+        if isDuplicate { try fields.encode(true, forKey: .duplicate) }
     }
 
     /// The user has proved to own a mailbox, a phone number or a WeChat account.
     var isVerified: Bool { isEmailVerified || !identities.isEmpty }
+
+    /// The tags in the account's tokens.
+    var tokenTags: [String] { tags + (isVerified && !isDuplicate ? [Self.verifiedTag] : []) }
 
     /// An address and a password are always set together.
     var hasPassword: Bool { !email.isEmpty }
@@ -106,6 +113,11 @@ struct Account: Sendable, Encodable {
 
     /// - Parameter forShow: true for what the account wins or buys in a show.
     func expectVerified(forShow: Bool = false, on platform: Platform) throws(Problem) {
+        if forShow, isDuplicate {
+            throw Problem(
+                .forbidden, "duplicate-account",
+                "another account has used this mailbox, number or WeChat in the last 48 hours")
+        }
         guard !isVerified, platform.enforces(.verifiedEmail) || (forShow && platform.showTag != nil)
         else { return }
         throw Problem(.forbidden, "unverified", "verify your e-mail address first")

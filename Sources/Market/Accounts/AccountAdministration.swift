@@ -66,7 +66,12 @@ struct AccountAdministration: Sendable {
 
     private func verify(_ call: Call) async throws -> Response {
         _ = try await call.user(.operator)
-        return try await update(call) { _, _ in "is_verified = 1" }
+        let id = try call.path("id").id()
+        return try .json(
+            await platform.database.write { db in
+                try Account.update(id, "is_verified = 1", in: db)
+                return try IdentityClaims(platform: platform).renew(for: id, in: db)
+            })
     }
 
     private func ban(_ call: Call) async throws -> Response {

@@ -5,6 +5,7 @@ import Hummingbird
 struct AccountDeletion: Sendable {
     private static let tables = [
         "market_codes", "market_mail", "market_viewed_tags", "market_interests", "market_coupons",
+        "market_debt_repayments",
     ]
     /// Small change, such as that from red packets, can be neither spent nor withdrawn.
     private static let maxForfeitFen: Int64 = 10_000

@@ -53,4 +53,19 @@ extension Accounts {
             .index("market_short_codes_from", on: "market_short_codes", "source, created_ms"),
             .index("market_short_codes_sms", on: "market_short_codes", "is_sms, created_ms"),
         ])
+
+    /// Claims of identities, and the mailed code before the latest one.
+    static let claimsMigration = Migration(
+        29,
+        [
+            .column("is_duplicate", on: "market_accounts", "INT NOT NULL DEFAULT 0"),
+            .table(
+                "market_identity_claims",
+                "digest CHAR(43) PRIMARY KEY, account_id BIGINT NOT NULL, expires_ms BIGINT NOT NULL"
+            ),
+            .index("market_identity_claims_expiry", on: "market_identity_claims", "expires_ms"),
+            .column("earlier_digest", on: "market_codes", "CHAR(64)"),
+            .column("earlier_expires_ms", on: "market_codes", "BIGINT"),
+            .index("market_codes_earlier", on: "market_codes", "earlier_digest"),
+        ])
 }

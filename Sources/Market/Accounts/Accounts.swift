@@ -70,6 +70,7 @@ struct Accounts: Sendable {
         codes.register(in: &registry)
         IdentitySignIn(accounts: self).register(in: &registry)
         IdentityLinks(accounts: self).register(in: &registry)
+        IdentityClaims(platform: platform).register(in: &registry)
         Confirmations(accounts: self).register(in: &registry)
         AccountAdministration(platform: platform, hooks: hooks).register(in: &registry)
         AccountDeletion(accounts: self, hooks: hooks).register(in: &registry)
@@ -194,11 +195,7 @@ struct Accounts: Sendable {
 
     private func refresh(_ call: Call) async throws -> Response {
         let token = try await call.body("refreshToken")["refreshToken"].text(1...128)
-        let grant = try await platform.database.write { db in
-            try Sessions.close(token, nowMs: platform.clock.nowMs, in: db).map {
-                try Sessions.open(for: $0, call, in: db)
-            }
-        }
+        let grant = try await platform.database.write { try Sessions.refresh(token, call, in: $0) }
         guard let grant else {
             throw Problem.unauthorized(
                 "the refresh token is used, expired or unknown; sign in again")
@@ -208,7 +205,7 @@ struct Accounts: Sendable {
 
     private func signOut(_ call: Call) async throws -> Response {
         let token = try await call.body("refreshToken")["refreshToken"].text(1...128)
-        try await platform.database.write { try Sessions.close(token, nowMs: 0, in: $0) }
+        try await platform.database.write { try Sessions.close(token, on: platform, in: $0) }
         return .noContent
     }
 
@@ -240,7 +237,7 @@ struct Accounts: Sendable {
 extension Field {
     /// An ASCII address that is safe in a mail header, in lower case.
     func email() throws(Problem) -> String {
-        let text = try text(3...254).trimmingCharacters(in: [" "])
+        let text = try text(3...254).withoutInvisibleMarks.trimmingCharacters(in: .whitespaces)
         let parts = text.utf8.split(separator: UInt8(ascii: "@"), omittingEmptySubsequences: false)
         let allowed = Set(
             "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._%+'-".utf8)

@@ -49,10 +49,11 @@ struct Credentials: Sendable {
     }
 
     private func verify(_ call: Call) async throws -> Response {
-        let code = try await call.body("code")["code"].text(1...128)
+        let code = try await call.body("code")["code"].text(1...128).asTypedCode
         try await accounts.limitAddress(of: call)
-        try await platform.database.write {
-            try MailedCode.verify.redeem(code, nowMs: platform.clock.nowMs, in: $0)
+        try await platform.database.write { db in
+            let id = try MailedCode.verify.redeem(code, nowMs: platform.clock.nowMs, in: db)
+            try IdentityClaims(platform: platform).renew(for: id, in: db)
         }
         return .noContent
     }
@@ -77,7 +78,7 @@ struct Credentials: Sendable {
 
     private func reset(_ call: Call) async throws -> Response {
         let body = try await call.body("code", "newPassword")
-        let code = try body["code"].text(1...128)
+        let code = try body["code"].text(1...128).asTypedCode
         let password = try body["newPassword"].text(8...128)
         try await accounts.limitAddress(of: call)
         let hash = try await accounts.passwords.hash(password)

@@ -1,5 +1,3 @@
-import Foundation
-
 /// A phone number or a WeChat user that signs in to an account. It belongs to at most one.
 struct Identity: Sendable {
     enum Kind: String, CaseIterable, SQLValueConvertible {
@@ -64,9 +62,7 @@ struct Identity: Sendable {
 extension Field {
     /// A mobile number in E.164. One without a country code is a number of mainland China.
     func phone() throws(Problem) -> String {
-        var number = try text(1...32).precomposedStringWithCompatibilityMapping.filter {
-            !" -()".contains($0)
-        }
+        var number = try text(1...32).asTypedCode.filter { !"-\u{2010}\u{2013}()".contains($0) }
         if number.hasPrefix("00") { number = "+" + number.dropFirst(2) }
         if !number.hasPrefix("+") {
             number = (number.count == 13 && number.hasPrefix("86") ? "+" : "+86") + number

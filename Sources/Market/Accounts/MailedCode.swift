@@ -1,4 +1,6 @@
-/// A secret that proves access to an account's mailbox. It works once, and replaces an earlier one.
+/// A secret that proves access to an account's mailbox.
+///
+/// Mail can be slow, so the latest two codes are valid. Using either ends both.
 enum MailedCode: String, SQLValueConvertible {
     case verify, reset
 
@@ -7,11 +9,14 @@ enum MailedCode: String, SQLValueConvertible {
     func issue(for account: Int64, nowMs: Int64, in db: any Connection) throws -> String {
         let code = Crypto.base64URL(Crypto.randomBytes(18))
         try Account.lock(account, in: db)
+        let earlier = try db.row(
+            "SELECT * FROM market_codes WHERE account_id = \(account) AND purpose = \(self)")
         try withdraw(from: account, in: db)
         try db.execute(
             """
-            INSERT INTO market_codes (account_id, purpose, digest, expires_ms)
-            VALUES (\(account), \(self), \(Crypto.digest(code)), \(nowMs + lifetimeMs))
+            INSERT INTO market_codes (account_id, purpose, digest, expires_ms, earlier_digest, earlier_expires_ms)
+            VALUES (\(account), \(self), \(Crypto.digest(code)), \(nowMs + lifetimeMs),
+              \(earlier?.text("digest")), \(earlier?.integer("expires_ms")))
             """)
         return code
     }
@@ -43,13 +48,15 @@ enum MailedCode: String, SQLValueConvertible {
 
     /// Uses up the code, marks the address as verified, and returns the account's id.
     func redeem(_ code: String, nowMs: Int64, in db: any Connection) throws -> Int64 {
+        let digest = Crypto.digest(code)
         let valid: SQL = """
             FROM market_codes
-            WHERE digest = \(Crypto.digest(code)) AND purpose = \(self) AND expires_ms > \(nowMs)
+            WHERE purpose = \(self) AND ((digest = \(digest) AND expires_ms > \(nowMs))
+              OR (earlier_digest = \(digest) AND earlier_expires_ms > \(nowMs)))
             """
         let id = try db.integer("SELECT account_id \(valid)")
         try Account.lock(id, in: db)
-        guard try db.execute("DELETE \(valid)") == 1 else {
+        guard try db.execute("DELETE \(valid) AND account_id = \(id)") == 1 else {
             throw Problem.conflict(
                 "wrong-code", "code is used, expired or unknown; ask for a new one", field: "code")
         }

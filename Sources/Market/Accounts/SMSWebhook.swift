@@ -53,7 +53,7 @@ struct SMSWebhook: Sendable {
         }
         // The reply may repeat the number or the code, so it stays out of the log.
         guard (200..<300).contains(reply.status) else {
-            throw Unavailable(Self.name, "status \(reply.status)")
+            throw Unavailable(Self.name, "status \(reply.status)", isTimeout: reply.status == 504)
         }
     }
 }

@@ -53,7 +53,7 @@ struct ShortCodes: Sendable {
         try settings.integer("SMS_PER_DAY", default: 10_000, in: 1...1_000_000)
     }
 
-    /// The text messages of the last 24 hours, including those that the service may not have sent.
+    /// The text messages of the last 24 hours, including those whose request timed out.
     static func sentInDay(nowMs: Int64, in db: any Connection) throws -> Int64 {
         try db.integer(
             """
@@ -97,10 +97,15 @@ struct ShortCodes: Sendable {
                     phone: phone, code: code, purpose: purpose.rawValue,
                     language: call.language ?? .chinese, expiresIn: Self.lifetimeMs / 1_000))
         } catch {
-            // An outage must not use up a number's codes for the day. One that was tried counts.
+            // An outage must use up neither the shop's messages nor a number's codes for the day.
+            // A code that was tried still counts for its number, which limits guessing.
+            let mayBeSent = (error as? Unavailable)?.isTimeout ?? false
             try await platform.database.write {
                 try $0.execute(
-                    "UPDATE market_short_codes SET is_failed = 1 WHERE id = \(id) AND attempts = 0")
+                    """
+                    UPDATE market_short_codes SET is_sms = \(mayBeSent), is_failed = (attempts = 0)
+                    WHERE id = \(id)
+                    """)
             }
             throw error
         }
@@ -169,28 +174,28 @@ struct ShortCodes: Sendable {
 
     // MARK: Checking
 
-    /// Uses up the latest code that was sent to the number or address, or one of its attempts.
+    /// Accepts any valid code of the number or address, since messages can be late, and uses up all
+    /// of them. A wrong code costs each of them an attempt.
     func redeem(_ field: Field, _ purpose: Purpose, sentTo target: String, for account: Int64)
         async throws
     {
-        let given = digest(try field.text(1...16).filter { !$0.isWhitespace }, target)
+        let given = digest(try field.text(1...16).asTypedCode, target)
         let isRight = try await platform.database.write { db in
-            let row = try db.row(
+            let valid = try db.rows(
                 """
-                SELECT id, digest, created_ms FROM market_short_codes
+                SELECT id, digest FROM market_short_codes
                 WHERE recipient = \(recipient(target)) AND purpose = \(purpose)
-                  AND account_id = \(account) AND is_failed = 0 ORDER BY id DESC LIMIT 1
+                  AND account_id = \(account) AND is_failed = 0 AND attempts < \(Self.maxAttempts)
+                  AND created_ms > \(platform.clock.nowMs - Self.lifetimeMs) \(db.forUpdate)
                 """)
-            guard let row, row.integer("created_ms") + Self.lifetimeMs > platform.clock.nowMs
-            else { return false }
-            let matches = row.text("digest") == given
-            let hadAttempt =
-                try db.execute(
-                    """
-                    UPDATE market_short_codes SET attempts = attempts + \(matches ? Self.maxAttempts : 1)
-                    WHERE id = \(row.integer("id")) AND attempts < \(Self.maxAttempts)
-                    """) == 1
-            return matches && hadAttempt
+            let matches = valid.contains { $0.text("digest") == given }
+            let ids = valid.map { $0.integer("id") }
+            try db.execute(
+                """
+                UPDATE market_short_codes SET attempts = attempts + \(matches ? Self.maxAttempts : 1)
+                WHERE id IN (\(list: ids))
+                """)
+            return matches
         }
         guard isRight else {
             throw Problem.conflict(

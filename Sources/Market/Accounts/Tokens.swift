@@ -60,7 +60,7 @@ struct Tokens: Sendable {
             sub: String(account.id), exp: MarketClock.systemMs / 1_000 + Self.lifetimeSeconds,
             ver: account.tokenVersion,
             iat: Decimal(max(MarketClock.systemMs, account.revokedMs)) / 1_000, aud: audience,
-            iss: issuer, tags: account.tags + (account.isVerified ? [Account.verifiedTag] : []),
+            iss: issuer, tags: account.tokenTags,
             info: ["name": account.name], walletRegion: account.walletRegion)
         let signed =
             try Crypto.base64URL(JSONEncoder().encode(header)) + "."

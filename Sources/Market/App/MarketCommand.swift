@@ -50,6 +50,10 @@ struct Serve: AsyncParsableCommand {
     func run() async throws {
         try await MarketCommand.reportingErrors {
             var registry = Registry(try await Platform(Settings()))
+            for name in registry.platform.settings.placeholders {
+                registry.platform.log.warning(
+                    "\(name) has a placeholder; replace it with a real value")
+            }
             try await Services.register(in: &registry)
             Rule.warnOfDisabled(on: registry.platform)
             try await MarketServer(registry).run(on: http) {

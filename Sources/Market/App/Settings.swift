@@ -70,12 +70,31 @@ struct Settings: Sendable {
     }
 
     /// `STRICT` or, where that is absent, the switch that the market shares with the edge.
-    var isStrict: Bool {
+    var strictLevel: Rule.Level {
         get throws(SettingError) {
-            guard try text("STRICT") == nil else { return try flag("STRICT") }
-            // That level adds only rules of the edge.
-            if environment["DOWNPOUR_STRICT"] == "0.4" { return true }
-            return try Self.flag(environment["DOWNPOUR_STRICT"], of: "DOWNPOUR_STRICT")
+            let own = try text("STRICT")
+            let variable = own == nil ? "DOWNPOUR_STRICT" : Self.prefix + "STRICT"
+            let value = own ?? environment[variable] ?? ""
+            if value == "0.4" { return .second }
+            guard let isOn = try? Self.flag(value, of: variable) else {
+                throw SettingError(
+                    variable: variable, "is \(value); use true or false, or the level 0.4")
+            }
+            return isOn ? .first : .off
+        }
+    }
+
+    var isStrict: Bool {
+        get throws(SettingError) { try strictLevel > .off }
+    }
+
+    /// The variables that still have the value of an example or a template, even inside a URL.
+    var placeholders: [String] {
+        let marks =
+            /(?:^|[^a-z])(?:replace|change)[-_ ]?(?:me|this|it)(?:$|[^a-z])|placeholder|your[-_ ]?(?:secret|password|token|key)|\$\{\w+\}|\{\{[\w .]+\}\}|<[\w .\-]+>/
+        let shared = ["DOWNPOUR_TOKEN_KEY", EdgeErasure.tokenVariable]
+        return (shared + Self.names.map { Self.prefix + $0 }).sorted().filter {
+            (try? variable($0))?.lowercased().contains(marks) ?? false
         }
     }
 

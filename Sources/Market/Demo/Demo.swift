@@ -74,7 +74,7 @@ struct Demo: AsyncParsableCommand {
                 // A visitor can then try a withdrawal.
                 Settings.prefix + "SETTLEMENT_DAYS": "0",
                 Settings.prefix + "CARS": String(!noCars),
-                Settings.prefix + "STRICT": "true",
+                Settings.prefix + "STRICT": "0.4",
                 // Its one operator has no one to approve the refund of a car's deposit.
                 Settings.prefix + "OPERATOR_DAILY_FEN": "100000000",
             ]))

@@ -58,11 +58,17 @@ final class StreamWatch: Sendable {
         // The database is read after the server, so it has every key that a publisher has used.
         let allowed = try await record(
             sources.mapValues { .receiving(bytes: $0.bytes) }, others: .absent)
-        for (name, path) in sources where !allowed.contains(name) {
+        guard !sources.isEmpty else { return }
+        let displaced = try await platform.database.readLatest { [settings] in
+            try StreamSlots(limit: settings.maxStreams, in: $0).displaced
+        }
+        for (name, path) in sources where !allowed.contains(name) || displaced.contains(name) {
             guard let source = path.source else { continue }
             try await server.disconnect(source)
             platform.log.info(
-                "disconnected a publisher whose show has ended or whose key was replaced",
+                displaced.contains(name)
+                    ? "disconnected a rehearsal, because the server is full"
+                    : "disconnected a publisher whose show has ended or whose key was replaced",
                 metadata: ["connection": "\(source.id)"])
         }
     }

@@ -5,8 +5,6 @@ import NIOCore
 /// Gives hosts their stream keys, and decides for the streaming server who may publish.
 struct Streams: Sendable {
     static let hookPath = "/v1/streams/authorization"
-    /// A show, and a rehearsal of the next one.
-    private static let maxPerHost: Int64 = 2
 
     /// What the studio shows. Only the host gets it.
     private struct Ingest: Encodable {
@@ -120,17 +118,11 @@ struct Streams: Sendable {
         Crypto.equal(Array((given ?? "").utf8), Array(secret.utf8))
     }
 
-    /// A live show whose stream has dropped is always let back in.
     private static func hasRoom(
         for stream: ShowStream, _ settings: StreamSettings, in db: any Connection
     ) throws -> Bool {
-        let show = try Show.get(stream.show, in: db)
-        if stream.state == .live || (stream.state == .stalled && show.state == .live) {
-            return true
-        }
-        let hosts = try db.rows("SELECT s.host_id FROM \(ShowStream.open) WHERE t.state = 'live'")
-            .map { $0.integer("host_id") }
-        return hosts.count < settings.maxStreams && hosts.count { $0 == show.host } < maxPerHost
+        try StreamSlots(limit: settings.maxStreams, in: db).admits(
+            stream, of: Show.get(stream.show, in: db))
     }
 
     /// Returns true if there may be more.

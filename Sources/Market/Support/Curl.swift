@@ -45,8 +45,9 @@ final class Curl: Sendable {
         call.replyLimitBytes = Self.maxReplyBytes
         return try await withHandle { [call, name] handle in
             let reply: HTTPReply
-            do { reply = try call.perform(on: handle) } catch {
-                throw Unavailable(name, "\(error)")
+            do throws(CurlFailure) { reply = try call.perform(on: handle) } catch {
+                throw Unavailable(
+                    name, "\(error)", isTimeout: error.code == CURLE_OPERATION_TIMEDOUT)
             }
             guard !reply.isTruncated else { throw Unavailable(name, "its reply is too long") }
             return Reply(status: reply.status, body: Data(reply.body))

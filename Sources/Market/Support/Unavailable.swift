@@ -4,10 +4,13 @@ struct Unavailable: Error, CustomStringConvertible {
     let part: String
     /// For the log only.
     let reason: String
+    /// True if no reply came in time, so that the request may have been carried out.
+    let isTimeout: Bool
 
-    init(_ part: String, _ reason: String) {
+    init(_ part: String, _ reason: String, isTimeout: Bool = false) {
         self.part = part
         self.reason = reason
+        self.isTimeout = isTimeout
     }
 
     var description: String { "\(part) is unavailable: \(reason)" }

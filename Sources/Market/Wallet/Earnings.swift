@@ -17,14 +17,20 @@ struct Earnings: Encodable, Sendable {
     struct Balance: Sendable {
         private let account: Int64
         private let wallet: String
-        /// The balance, plus the withdrawals that the cashier had accepted before it was read.
+        /// The balance less the debt, plus the withdrawals that the cashier had accepted by then.
         private let grossFen: Int64
+        fileprivate let debtFen: Int64
+        /// The part of the debt that the balance does not cover.
+        fileprivate let shortfallFen: Int64
 
         init(_ source: Source, of user: Account, _ platform: Platform) async throws {
             (account, wallet) = (user.id, source.wallet(of: user))
             let query = Self.withdrawals(account, wallet, "edge_id IS NOT NULL")
             let accepted = try await platform.database.readLatest { try $0.integer(query) }
-            grossFen = try await platform.edge.call(.walletInfo(wallet)).balanceFen + accepted
+            let info = try await platform.edge.call(.walletInfo(wallet))
+            debtFen = info.debtFen
+            shortfallFen = max(debtFen - info.balanceFen, 0)
+            grossFen = max(info.balanceFen - debtFen, 0) + accepted
         }
 
         /// The balance, less the withdrawals that may have begun since it was read.
@@ -57,8 +63,10 @@ struct Earnings: Encodable, Sendable {
     let gifts: Int64
     /// The part of the sales and gifts that is in its settlement period.
     let settling: Int64
-    /// For disputes and refunds.
+    /// For disputes and refunds, and for a debt that its own wallet cannot pay.
     let withheld: Int64
+    /// What the user's wallets owe on the edge. The other amounts allow for it already.
+    let debt: Int64
     let withdrawable: Withdrawable
     let settlementDays: Int64
 
@@ -69,7 +77,8 @@ struct Earnings: Encodable, Sendable {
         self.settlementDays = settlementDays
         let settledMs = Self.settledMs(days: settlementDays, nowMs: nowMs)
         sales = try max(shop.fen(in: db), 0)
-        withheld = try Refunds.withheld(from: user, in: db)
+        withheld = try Refunds.withheld(from: user, in: db) + shop.shortfallFen + own.shortfallFen
+        debt = shop.debtFen + own.debtFen
         let settlingSales = try Refunds.sellerShares(of: user, completedAfterMs: settledMs, in: db)
         let withdrawn = try own.withdrawnFen(in: db)
         gifts = try max(min(GiftLedger.total(of: user, in: db) - withdrawn, own.fen(in: db)), 0)

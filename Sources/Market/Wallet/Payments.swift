@@ -170,11 +170,12 @@ struct Payments: Sendable {
             kind: .withdrawal, provider: provider,
             wallet: source.wallet(of: account),
             fen: body["amount"].integer(Self.amounts),
-            target: linked ?? body["account"].text(1...64),
+            target: linked ?? body["account"].text(1...64).withoutInvisibleMarks,
             holder: body["name"].optional?.text(1...40))
         // A stolen token alone must not send earnings to another person's account.
         try await Confirmations(accounts: accounts).check(body, of: account, call)
         if source == .gifts { try await gifts.count(for: account) }
+        try await Debts(platform: platform).repay(from: draft.wallet, of: user)
         let earnings = try await earningsReader(for: account)
         let payment = try await add(draft, of: user, call) { db in
             _ = try Account.locked(user, atVersion: account.tokenVersion, in: db)

@@ -6,6 +6,7 @@ const SESSION = "market.session";
 const TIMEOUT_MS = 20_000;
 const UPLOAD_TIMEOUT_MS = 120_000;
 const REFRESH_EARLY_MS = 60_000;
+const REFRESH_AGAIN_MS = 30_000;
 const MAX_NAMES = 500;
 
 export class Problem extends Error {
@@ -45,7 +46,7 @@ export function setAccount(account) {
   const session = stored(SESSION);
   if (session?.account.id !== account.id) return;
   // The edge learns from the token that an account is verified, so the next call renews it.
-  const expiresAt = session.account.verified === account.verified ? session.expiresAt : 0;
+  const expiresAt = ["verified", "duplicate"].every((key) => session.account[key] === account[key]) ? session.expiresAt : 0;
   localStorage.setItem(SESSION, JSON.stringify({ ...session, account, expiresAt }));
   dispatchEvent(new Event("session"));
 }
@@ -69,6 +70,7 @@ async function send(method, path, body, headers = {}, isRaw = false) {
 }
 
 let refreshing;
+let refreshTimer;
 
 function refresh() {
   const refreshToken = stored(SESSION)?.refreshToken;
@@ -76,8 +78,13 @@ function refresh() {
   const replace = (grant) => stored(SESSION)?.refreshToken === refreshToken && setSession(grant);
   refreshing ??= send("POST", "/v1/sessions/refresh", { refreshToken })
     .then(replace, async (error) => {
-      if (error.status !== 401) throw error;
-      // A refresh token works once. Another tab may have used it, and be about to store the next.
+      if (error.status !== 401) {
+        // Only the reply may be lost, and the market repeats that for just a few minutes.
+        clearTimeout(refreshTimer);
+        refreshTimer = setTimeout(() => stored(SESSION)?.refreshToken === refreshToken && refresh().catch(() => {}), REFRESH_AGAIN_MS);
+        throw error;
+      }
+      // Another tab may have used the token, and be about to store the next.
       await new Promise((resolve) => setTimeout(resolve, 1000));
       replace(null);
     })

@@ -15,7 +15,7 @@ let visit = new AbortController();
 let route;
 let userId = me()?.id;
 // What the connection to the edge depends on.
-const standing = () => `${isBanned()} ${me()?.verified}`;
+const standing = () => `${isBanned()} ${me()?.verified} ${me()?.duplicate}`;
 let knownStanding = standing();
 
 function drawNavigation() {

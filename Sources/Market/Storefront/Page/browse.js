@@ -58,7 +58,7 @@ export async function home() {
 function filters(query, city, cities) {
   const range = (make, name, from, to) => h("div.pair",
     make(from, `min${name}`, { value: query[`min${name}`] }), make(to, `max${name}`, { value: query[`max${name}`] }));
-  const onchange = ({ target }) => target.form.requestSubmit();
+  const onchange = ({ target }) => target.form.reportValidity() && target.form.dispatchEvent(new Event("submit", { cancelable: true }));
   const isNarrowed = Object.keys(query).some((name) => !["q", "kind", "city", "sort", "page"].includes(name));
   return form("form.panel.stack", submitSearch,
     field(t("Keywords", "关键词"), "q", { type: "search", value: query.q }),

@@ -13,7 +13,7 @@ const FRESH_MS = 180_000;
 export function codeField(send, name = "code", label = t("Code", "验证码")) {
   const ready = t("Send a code", "获取验证码");
   const button = h("button", { type: "button" }, ready);
-  const input = field(label, name, { inputmode: "numeric", autocomplete: "one-time-code", maxlength: 6, required: true });
+  const input = field(label, name, { inputmode: "numeric", autocomplete: "one-time-code", required: true });
   const countDown = (untilMs) => {
     const seconds = Math.ceil((untilMs - Date.now()) / 1000);
     fill(button, seconds > 0 ? t(`Again in ${seconds} s`, `${seconds} 秒后重发`) : ready).disabled = seconds > 0;

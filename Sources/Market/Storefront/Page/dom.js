@@ -3,7 +3,7 @@
 import { get } from "./api.js";
 import { forgetInput, place } from "./place.js";
 import { explain, sentence } from "./problems.js";
-import { fen, integer, t } from "./text.js";
+import { fen, integer, t, visible } from "./text.js";
 
 export * from "./text.js";
 export { explain, sentence };
@@ -83,6 +83,10 @@ export function field(label, name, { tag = "input", options, hint, value, ...att
   const control = h(options ? "select" : tag, { id, name, "aria-describedby": `${id}-hint ${id}-error`, ...attributes },
     options?.map(([key, text, disabled]) => h("option", { value: key, disabled }, text)));
   if (value != null) control.value = value;
+  // The browser would reject a pasted address for marks that the user cannot see.
+  if (attributes.type === "email") {
+    control.addEventListener("input", () => visible(control.value) === control.value || (control.value = visible(control.value)));
+  }
   return h("div.field", h("label", { for: id }, label), control,
     hint && h("small", { id: `${id}-hint` }, hint), h("p.error", { id: `${id}-error`, role: "alert" }));
 }
@@ -121,7 +125,14 @@ export function shield({ detail, clientX, clientY }) {
 // Calls `submit(values, form)`. The values include the name and value of the button that was pressed.
 export function form(selector, submit, ...children) {
   const element = h(selector, children, h("p.error", { role: "alert" }));
-  element.addEventListener("click", (event) => event.target.closest("button")?.type === "submit" && shield(event));
+  // iOS 15 does not tell a form which button has submitted it. The Enter key clicks the first one.
+  let pressed;
+  element.addEventListener("click", (event) => {
+    const button = event.target.closest("button");
+    if (button?.type !== "submit") return;
+    pressed = button.name ? { [button.name]: button.value } : {};
+    shield(event);
+  });
   element.addEventListener("submit", async (event) => {
     event.preventDefault();
     if (element.ariaBusy) return;
@@ -130,7 +141,7 @@ export function form(selector, submit, ...children) {
     element.ariaBusy = "true";
     try {
       const address = location.hash;
-      await submit(Object.fromEntries(new FormData(element, event.submitter)), element);
+      await submit({ ...Object.fromEntries(new FormData(element)), ...pressed }, element);
       if (location.hash !== address) forgetInput(element);
     } catch (error) {
       showError(element, error);

@@ -4,12 +4,13 @@ import { get, me, post, put, setAccount, setSession } from "./api.js";
 import { codeField, guardedAction, keepConfirmation } from "./confirm.js";
 import { emailField, newPasswordField } from "./credentials.js";
 import { action, field, form, h, panel, redraw, t, toast } from "./dom.js";
-import { authorize, canAuthorize, signInMethods } from "./wechat.js";
+import { authorize, canAuthorize, noteOwnWeChat, signInMethods } from "./wechat.js";
 
 const phoneField = () => field(t("Phone number", "手机号"), "phone", { type: "tel", autocomplete: "tel", required: true });
 
 // True if a show's rains and sales would deny this user. The account's page helps with that.
 export async function mustVerify() {
+  if (me()?.duplicate) return true;
   if (me()?.verified !== false || !(await signInMethods()).verifiedShows) return false;
   // The mail's link may have been opened in another browser.
   setAccount(await get("/v1/me"));
@@ -21,7 +22,7 @@ function enter({ confirmation, ...grant }) {
   setSession(grant);
 }
 
-export const finishSignIn = async (code) => enter(await post("/v1/sessions/wechat", { code }));
+export const finishSignIn = async (code) => enter(noteOwnWeChat(await post("/v1/sessions/wechat", { code })));
 
 export const weChatSignIn = () =>
   action(t("Sign in with WeChat", "微信登录"), () => authorize("identities.finishSignIn", null, { profile: true }), ".wechat");
@@ -40,7 +41,7 @@ function changed(grant, text = t("Linked.", "绑定成功")) {
   redraw();
 }
 
-export const finishLink = async (code, confirmation) => changed(await put("/v1/me/wechat", { code, confirmation }));
+export const finishLink = async (code, confirmation) => changed(noteOwnWeChat(await put("/v1/me/wechat", { code, confirmation })));
 
 const linkWeChat = () => guardedAction(t("Link WeChat", "绑定微信"),
   () => h("p", t("This WeChat account can then sign in, and take withdrawals.", "绑定后，可以用当前微信登录和提现。")),

@@ -77,7 +77,9 @@ function addShow(stage, first, read) {
 async function addVerificationNote(stage) {
   if (!(await mustVerify().catch(() => false))) return;
   stage.nav.after(h("a", { id: "verify", href: "#/account" },
-    h("span", t("Red packets and sales are for verified accounts.", "验证账号后才能抢红包、买商品")), h("b", t("Verify", "去验证"))));
+    h("span", me()?.duplicate
+      ? t("Another account has used your mailbox, number or WeChat, so this one cannot win or buy here yet.", "你的邮箱、手机号或微信近期用于其他账号，本账号暂不能抢红包、买商品")
+      : t("Red packets and sales are for verified accounts.", "验证账号后才能抢红包、买商品")), h("b", t("Verify", "去验证"))));
 }
 
 // `read()` fetches the show again. The stage has its own styles, so it lives in a shadow root.

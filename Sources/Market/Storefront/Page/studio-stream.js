@@ -24,6 +24,7 @@ function copyable(label, name, value, type) {
 function describe({ key, state, isServerReachable, isServerFull }, show) {
   if (!isServerReachable) return t("The streaming server does not reply. Please tell customer service.", "推流服务器暂时连不上，请联系客服。");
   if (!key) return t("Get a key to send your picture from OBS.", "获取推流码后，就可以用 OBS 推流了。");
+  if (isServerFull && show.state !== "live") return t("The server has no room for a rehearsal now. Shows that are live come first.", "推流名额已满，暂时不能彩排；已开播的直播优先使用名额。");
   if (isServerFull) return t("The server takes no further stream now. Stop your other streams, or try later.", "推流名额已满，请先停止你的其他推流，或稍后再试。");
   if (state === "waiting") return t("Waiting for OBS. Press Start Streaming there.", "等待推流，请在 OBS 里点击「开始直播」。");
   if (state === "stalled") return t("Your stream has stopped. Check OBS and your network.", "推流已中断，请检查 OBS 和网络。");

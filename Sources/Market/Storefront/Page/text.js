@@ -26,12 +26,18 @@ export const km = (value) => t(`${number(value)} km`, value < WAN ? `${value}公
 export const day = (ms) => new Date(ms).toLocaleDateString(LOCALE, { dateStyle: "medium" });
 export const time = (ms) => new Date(ms).toLocaleString(LOCALE, { dateStyle: "medium", timeStyle: "short" });
 
+/**
+ * Drops the direction marks and zero-width characters that come along with pasted text.
+ * @type {(text: string) => string}
+ */
+export const visible = (text) => text.replace(/\p{Default_Ignorable_Code_Point}/gu, "");
+
 const POWERS = { 千: 3, k: 3, 万: 4, 萬: 4, w: 4, 亿: 8 };
 
 // Reads 58000, 58,000, ５.８万, 5万8 or 5.8w, times ten to the power of `decimals`. The result is
 // undefined for an empty text, and NaN unless it is a whole number.
 function typed(text, decimals) {
-  const plain = String(text ?? "").normalize("NFKC").trim().toLowerCase().replace("。", ".")
+  const plain = visible(String(text ?? "")).normalize("NFKC").trim().toLowerCase().replace("。", ".")
     .replace(/^(\d+)万(\d)千?(?!\d)/, "$1.$2万");
   if (!plain) return undefined;
   const [, digits, unit] = plain.match(/^¥? ?((?:\d+|\d{1,3}(?:,\d{3})+)(?:\.\d+)?) ?([千k万萬w亿])? ?(?:元|块|公里|km)?$/) ?? [];

@@ -2,7 +2,7 @@
 
 import { get, getPublic, me, newKey, post } from "./api.js";
 import { action, field, fill, h, redraw, t, toast, yuan } from "./dom.js";
-import { authorize, isInWeChat, requestPayment, signInMethods } from "./wechat.js";
+import { authorize, forgetOwnWeChat, isInWeChat, isOwnWeChat, requestPayment, signInMethods } from "./wechat.js";
 
 const PENDING = "market.top-up";
 const PAYER = "market.payer";
@@ -49,6 +49,16 @@ async function awaitOrders(orders = []) {
   }
 }
 
+/**
+ * The user may have switched to another WeChat account, so the next payment asks who is paying.
+ * @type {(error: Error) => never}
+ */
+function forgetPayer(error) {
+  sessionStorage.removeItem(PAYER);
+  forgetOwnWeChat();
+  throw error;
+}
+
 // Shows a dialog until the payment ends or the user gives up, and resolves to true if it was paid.
 // With `start`, it also opens the provider's page or sheet, as soon as the provider has one.
 async function follow(payment, orders, { start = false } = {}) {
@@ -65,7 +75,7 @@ async function follow(payment, orders, { start = false } = {}) {
     const { qr, qrRows, url, parameters } = payment;
     const way = qr ?? url ?? parameters;
     if (way !== shown) {
-      const sheet = parameters && action(goOn, () => requestPayment(parameters), ".primary");
+      const sheet = parameters && action(goOn, () => requestPayment(parameters).catch(forgetPayer), ".primary");
       fill(content, sheet, url && h("a.button.primary", { href: url }, goOn),
         qrRows && [qrCode(qrRows), h("p.muted", t(`Scan the code with ${name}.`, `请使用${name}扫码付款`))]);
       if (start && !shown && sheet) sheet.dispatchEvent(new Event("submit"));
@@ -91,8 +101,8 @@ export async function pay(what) {
   const how = { method: matchMedia("(pointer: coarse)").matches ? "h5" : "qr", return: location.origin + location.pathname + location.hash };
   if (what.provider === (await weChatProvider())) {
     Object.assign(how, { method: "jsapi", payer: sessionStorage.getItem(PAYER) ?? undefined });
-    // WeChat takes a payment only with the payer's openid, which it gives without a question.
-    if (!how.payer && !me().wechat) return authorize("top-up.finishPayer", what).then(() => false);
+    // WeChat takes a payment only with the visitor's openid, and the account may be linked to another.
+    if (!how.payer && !isOwnWeChat()) return authorize("top-up.finishPayer", what).then(() => false);
   }
   const payment = await postOnce(what.orders ? "/v1/me/order-payments" : "/v1/me/payments")({ ...what, ...how });
   return follow(payment, what.orders, { start: true });

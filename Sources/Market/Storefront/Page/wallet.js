@@ -79,7 +79,7 @@ async function acceptancePanels(signal) {
         : h("p.note", t("Open this page in WeChat to accept it.", "请在微信中打开本页，确认收款。")))));
 }
 
-function earningsPanel({ sales, gifts, settling, withheld, withdrawable, settlementDays: days }, names, weChatPay) {
+function earningsPanel({ sales, gifts, settling, withheld, debt, withdrawable, settlementDays: days }, names, weChatPay) {
   const labels = { sales: t("Earned from sales", "货款收入"), gifts: t("Earned from gifts", "礼物收入") };
   const filled = Object.entries(labels).map(([key, label]) => [key, label, withdrawable[key]]).filter(([, , amount]) => amount > 0);
   return panel(t("Earnings", "我的收入"), h("div.stack",
@@ -88,6 +88,7 @@ function earningsPanel({ sales, gifts, settling, withheld, withdrawable, settlem
       gifts > 0 && [labels.gifts, yuan(gifts)],
       settling > 0 && [t("Not settled yet", "待结算"), yuan(settling)],
       withheld > 0 && [t("Withheld for refunds", "售后暂扣"), yuan(withheld)],
+      debt > 0 && [t("Debt, already deducted", "欠款（已扣减）"), yuan(debt)],
       [t("Can be withdrawn", "可提现"), h("strong", yuan(withdrawable.sales + withdrawable.gifts))],
     ]),
     h("small", t("An order's money arrives here once the buyer has received it. ", "买家确认收货后，货款才会计入收入。"),

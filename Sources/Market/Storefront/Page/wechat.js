@@ -1,9 +1,10 @@
 // The page inside WeChat: its web authorisation, and the sheets with which it pays and takes money.
 
-import { getPublic, newKey, post, Problem } from "./api.js";
+import { getPublic, me, newKey, post, Problem } from "./api.js";
 import { explain, t, toast } from "./dom.js";
 
 const AUTHORIZATION = "market.authorization";
+const OWN_WECHAT = "market.own-wechat";
 const BRIDGE_MS = 5000;
 
 export const isInWeChat = /MicroMessenger/i.test(navigator.userAgent);
@@ -13,6 +14,21 @@ export const signInMethods = async () => (known ??= await getPublic("/v1/sign-in
 
 // The demo's stand-in is one of these pages, and works in any browser.
 export const canAuthorize = ({ wechat }) => Boolean(wechat) && (isInWeChat || wechat.authorizeURL.startsWith("#"));
+
+/**
+ * Notes that the grant's account is linked to the very WeChat that shows this page.
+ * @type {<Grant extends {account: {id: number}}>(grant: Grant) => Grant}
+ */
+export function noteOwnWeChat(grant) {
+  localStorage.setItem(OWN_WECHAT, String(grant.account.id));
+  return grant;
+}
+
+/** @type {() => boolean} */
+export const isOwnWeChat = () => localStorage.getItem(OWN_WECHAT) === String(me()?.id);
+/** @type {() => void} */
+export const forgetOwnWeChat = () => localStorage.removeItem(OWN_WECHAT);
+addEventListener("session", () => me()?.wechat || forgetOwnWeChat());
 
 const home = () => location.origin + location.pathname;
 const underWay = () => JSON.parse(sessionStorage.getItem(AUTHORIZATION));
@@ -84,5 +100,7 @@ async function configureSDK() {
 // WeChat's guide configures the JS-SDK first. If that fails, the sheet is still worth a try.
 export async function requestTransfer(parameters) {
   await (configured ??= configureSDK()).catch(() => (configured = undefined));
-  await invoke("requestMerchantTransfer", parameters);
+  await invoke("requestMerchantTransfer", parameters).catch((error) => {
+    throw isOwnWeChat() ? error : new Problem(0, { type: "wechat-payee", detail: "the sheet did not open; accept it in the WeChat account that is linked" });
+  });
 }

@@ -1,0 +1,1 @@
+../../../downpour/Demo/Page/ios15.js

@@ -1,0 +1,36 @@
+import Testing
+
+@testable import Market
+
+@Suite("The market's settings")
+struct MarketSettingsTests {
+    @Test(
+        "a placeholder is found, also inside a URL",
+        arguments: [
+            ("DOWNPOUR_ADMIN_ERASE_TOKEN", "replace-me", true),
+            ("DOWNPOUR_TOKEN_KEY", "please-CHANGEME-at-once", true),
+            ("DOWNPOUR_MARKET_WECHAT_SECRET", "${SECRET}", true),
+            ("DOWNPOUR_MARKET_SMTP_URL", "smtps://shop:replace-me@example.com", true),
+            ("DOWNPOUR_MARKET_PUBLIC_URL", "https://exchange-me.example.com", false),
+            ("DOWNPOUR_MARKET_MAIL_FROM", "Shop <shop@example.com>", false),
+        ])
+    func placeholders(name: String, value: String, isFound: Bool) {
+        #expect(Settings(environment: [name: value]).placeholders == (isFound ? [name] : []))
+    }
+
+    @Test("the market's strict level overrides the shared one")
+    func levels() throws {
+        func rules(_ shared: String, own: String = "") throws -> Set<Rule> {
+            try Rule.enabled(
+                in: Settings(environment: [
+                    "DOWNPOUR_STRICT": shared, "DOWNPOUR_MARKET_STRICT": own,
+                ]))
+        }
+        #expect(try rules("0.4") == Set(Rule.allCases))
+        #expect(try rules("false", own: "0.4") == Set(Rule.allCases))
+        #expect(
+            try rules("0.4", own: "true").intersection([.oneShare, .couponCap]) == [.couponCap])
+        #expect(try rules("").isEmpty)
+        #expect(throws: SettingError.self) { try rules("0.9") }
+    }
+}
