@@ -219,6 +219,7 @@ def test_goods_are_bought_through_the_cashier_and_partly_refunded(demo, browser,
     expect(fact(page, "物流状态")).to_have_text("待发货")
     shop.goto(order)
     step(shop, "发货", {"快递公司": "顺丰", "运单号": "SF1380042917365"})
+    page.reload()
     step(page, "申请退款", {"申请原因": "少了一罐"})
     step(page, "申请平台介入", {})
     desk = phone(demo.operator, "manage/disputes")
