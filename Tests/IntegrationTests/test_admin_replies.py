@@ -144,7 +144,8 @@ def backup(api):
     return True
 
 
-def test_a_nodes_replies_have_exactly_what_the_document_declares(start_node, declared):
+@pytest.mark.parametrize("erases", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_a_nodes_replies_have_exactly_what_the_document_declares(start_node, declared, erases):
     account = subprocess.check_output(
         [BINARY, "account", "fay", "--roles", "finance", "--limit", "¥1"], input=PASSWORD,
         text=True)
@@ -168,8 +169,9 @@ def test_a_nodes_replies_have_exactly_what_the_document_declares(start_node, dec
     send("ROOM.BAN", room="live", user="troll")
     assert api("postUserDataExport", user="bob")["orders"]
     assert api("postUserDataExport", user="troll")["restrictions"]
-    assert api("postUserDataErase", user="troll")["sanctions"]
-    assert not api.unsent(of_clusters=False)
+    assert api.unsent(of_clusters=False) == {"postUserDataErase"}
+    if erases:
+        assert api("postUserDataErase", user="troll")["sanctions"]
 
 
 @pytest.mark.parametrize("forgets", [False, pytest.param(True, marks=pytest.mark.long)])
