@@ -86,11 +86,16 @@ def start_cluster(directory, make_node, spare=(), **env):
     return cluster
 
 
-def test_the_package_is_typed_small_and_of_this_version(app):
+def test_the_package_has_this_version_and_no_dependencies(app):
     installed = app / "node_modules/downpour-client"
     manifest = json.loads((installed / "package.json").read_text())
     assert manifest["version"] == downpour("--version").stdout.strip()
     assert "dependencies" not in manifest
+
+
+@pytest.mark.long
+def test_the_package_is_typed_and_small(app):
+    installed = app / "node_modules/downpour-client"
     # The size counts the code without its comments and type annotations, but not minified.
     shutil.copytree(installed / "src", app / "copy", ignore=shutil.ignore_patterns("*.ts"))
     run(app, "tsc", "typed.ts", "copy/index.js", "--strict", "--allowJs", "--removeComments",
@@ -112,7 +117,8 @@ def test_the_examples_are_short_and_the_same_in_chinese():
 
 
 def test_the_scenarios_and_the_manuals_mini_program(app, start_node):
-    node = start_node(env=SIGNED)
+    # Some scenarios do not retry, so a slow machine must not make the node shed.
+    node = start_node(env=SIGNED | {"DOWNPOUR_REQUEST_TIMEOUT": "30s"})
     write_example(app / "page.js", node)
     # They mostly wait, so they run side by side.
     with ThreadPoolExecutor(4) as pool:

@@ -70,6 +70,16 @@ await run({
     await ends(new Phone("", { getToken: ({ renew }) => (renew ? token("bo") : token("ann", -3600)) }), /another user/);
   },
 
+  async "a phone that was too slow to sign in connects again"() {
+    const phone = new Phone("slow");
+    phone.intercept = () => {
+      phone.intercept = () => undefined;
+      setTimeout(() => phone.sockets.at(-1).emit("close", 3502, "stale"));
+      return { id: 0 }; // The connect gets no reply.
+    };
+    assert.equal((await phone.client.call("wallet.info")).balance, 0);
+  },
+
   async "a room has chat, and recovers each missed event once"() {
     let gate;
     const [phone, seen] = [new Phone("", { getToken: async () => (await gate, token("chat")) }), []];

@@ -7,14 +7,17 @@ import { createContext, SourceTextModule } from "node:vm";
 import { backEnd, countOf, nodes, run, token, until, WebSocket } from "./phone.mjs";
 
 const [storage, listeners] = [new Map(), new Set()];
-let [failedConnects, losesWins, lostWins] = [0, true, 0];
+let [failedConnects, losesWins, lostWins, logins] = [0, true, 0, 0];
 
 const wx = {
   login: async () => ({ code: "mini" }),
   getStorageSync: (key) => storage.get(key) ?? "",
   setStorageSync: (key, value) => storage.set(key, value),
   request({ url, method, header, data, dataType = "json", success, fail }) {
-    if (url === "https://shop.example.com/token") return success({ statusCode: 200, data: token(data.code) });
+    // The back end is overloaded at first.
+    if (url === "https://shop.example.com/token") {
+      return success(logins++ ? { statusCode: 200, data: token(data.code) } : { statusCode: 503, data: { error: "busy" } });
+    }
     fetch(url, { method, headers: header, body: data }).then(async (reply) => success({
       statusCode: reply.status, header: Object.fromEntries(reply.headers), data: await (dataType === "json" ? reply.json() : reply.text()),
     }), () => fail({ errMsg: "request:fail" }));

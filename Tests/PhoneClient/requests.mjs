@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ENDED, OFFLINE } from "downpour-client";
-import { backEnd, countOf, Phone, run, until } from "./phone.mjs";
+import { ENDED, OFFLINE, REPEATED_TAP } from "downpour-client";
+import { backEnd, countOf, Phone, run, token, until } from "./phone.mjs";
 
 const createRain = (id, more = "") => backEnd(`RAIN.CREATE ${id} AMOUNT 900 COUNT 9 KIND equal LIMIT 9${more}`);
 const isWin = (line) => /"(granted|reserved)"/.test(line);
@@ -45,6 +45,20 @@ await run({
     const [first, second] = phone.calls("rain.grab");
     assert.ok(second.at - first.at >= 1200);
     assert.deepEqual([phone.keys("rain.grab"), wasBusy, phone.client.isBusy], [1, true, false]);
+  },
+
+  async "impatient taps without a connection pay for one gift"() {
+    let connect;
+    const signedIn = new Promise((resolve) => (connect = () => resolve(token("impatient"))));
+    const [phone, taps] = [new Phone("", { getToken: () => signedIn }), []];
+    phone.intercept = ({ rpc }) => rpc && { rpc: { data: { outcome: "sent" } } };
+    while (taps.length < 3) {
+      taps.push(phone.client.call("gift.send", { room: "lobby", gift: "rocket" }).then(({ outcome }) => outcome, ({ code }) => code));
+      await sleep(10);
+    }
+    assert.equal(phone.client.isBusy, false);
+    connect();
+    assert.deepEqual([await Promise.all(taps), phone.keys("gift.send")], [["sent", REPEATED_TAP, REPEATED_TAP], 1]);
   },
 
   async "a win whose reply is lost is won once"() {

@@ -13,6 +13,7 @@ const PROBE_TICKS = 4; // Twice as long as an overloaded node lets a command wai
 const STABLE_TICKS = 5;
 const INVALID_TOKEN = 3500;
 const TOKEN_CODES = [109, 3005, INVALID_TOKEN];
+const PASSING_CODES = [3502, 3504]; // A sign-in that took too long, and too many connections of the user.
 const SILENT = 3012;
 const LEAVE_CODES = [3001, SILENT, 3013];
 
@@ -91,7 +92,8 @@ export class Connection {
         // A break is mostly the phone's own, and then the user's node is still the best.
         avoidsNode = this.liveTicks ? LEAVE_CODES.includes(cause.code) && !this.hasSlept
           : !TOKEN_CODES.includes(cause.code);
-        const isFinal = cause.code === INVALID_TOKEN ? renew : cause.code > INVALID_TOKEN && cause.code < 4000;
+        const isFinal = cause.code === INVALID_TOKEN ? renew
+          : cause.code > INVALID_TOKEN && cause.code < 4000 && !PASSING_CODES.includes(cause.code);
         renew = isFinal || TOKEN_CODES.includes(cause.code);
         if (isFinal) cause = { code: ENDED, message: cause.message };
       } catch (error) {

@@ -18,7 +18,7 @@ export class Retries {
     this.timeoutMs = timeoutMs;
     /** @type {Map<string, {until: number, error: DownpourError}>} */
     this.holds = new Map();
-    /** @type {Set<{tap?: string}>} The calls that have had to wait. */
+    /** @type {Set<{tap: string, isHeld: boolean}>} The calls that have had to wait, for a node or a connection. */
     this.waiting = new Set();
   }
 
@@ -52,7 +52,7 @@ export class Retries {
     if (tap && [...this.waiting].some((other) => other.tap === tap)) {
       throw new DownpourError({ code: REPEATED_TAP, message: "the same call is waiting already" });
     }
-    const call = { tap };
+    const call = { tap, isHeld: false };
     try {
       for (let attempt = 0, spentMs = 0; ; attempt++) {
         const sentAt = this.clock.steady();
@@ -63,8 +63,9 @@ export class Retries {
           const waitMs = (hold ? hold.until - now : 0) + backOffMs(attempt);
           spentMs += Math.min(now - sentAt, LONGEST_ATTEMPT_MS);
           if (!retry || !error.temporary || spentMs + waitMs > this.timeoutMs) throw error;
+          this.waiting.add(call);
           if (hold) {
-            this.waiting.add(call);
+            call.isHeld = true;
             notify(onWait);
           }
           await this.clock.sleep(waitMs);

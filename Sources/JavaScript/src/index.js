@@ -56,7 +56,7 @@ export class Downpour {
   }
 
   get isBusy() {
-    return this._retries.waiting.size > 0 || this._connection.wasTurnedAway;
+    return [...this._retries.waiting].some(({ isHeld }) => isHeld) || this._connection.wasTurnedAway;
   }
 
   /** @param {string} rain */
