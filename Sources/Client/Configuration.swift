@@ -29,7 +29,7 @@ extension DownpourClient {
         public var connectTimeout = Duration.seconds(2)
         /// A connection that owes a reply and sends none for this long counts as broken.
         public var replyTimeout = Duration.seconds(3)
-        /// After this long, an idle connection is tested if calls share it, and otherwise closed.
+        /// After this long, an idle connection is tested, or closed if it is a spare one.
         public var heartbeatInterval = Duration.seconds(10)
         /// The most attempts of a command; 1 turns retries off.
         public var maxAttempts = Int.max

@@ -38,6 +38,24 @@ import Testing
         #expect(await failure { try await wrong.client().call(.raw([name])) }?.code == .syntax)
     }
 
+    @Test(
+        "a node that rejects new connections serves every call on those that it has",
+        arguments: ["-WRONGPASS no", "-ERR max number of clients reached"],
+        ["RAIN.GRAB", "ORDER.PAY"])
+    func noNewConnections(rejection: String, first: String) async throws {
+        let node = try await FakeNode(.send("+OK"))
+        let client = try node.client {
+            ($0.breakerThreshold, $0.heartbeatInterval, $0.password) = (1, .milliseconds(20), "p")
+        }
+        try await client.call(.raw([first]))
+        try await until { node.handshakes.withLock { $0.contains(["PING"]) } }
+        node.greeting.withLock { $0 = .send(rejection) }
+        let names = ["PAYMENT.CREATE", "ORDER.PAY", "WALLET.HISTORY", "RAIN.GRAB"]
+        for name in names { try await client.call(.raw([name])) }
+        #expect(node.received.map { $0[0] } == [first] + names)
+        await client.close()
+    }
+
     @Test("slow calls whose connections break together open no breaker")
     func oneFault() async throws {
         let node = try await FakeNode { _, number in number < 6 ? .stayQuiet : .send("+OK") }

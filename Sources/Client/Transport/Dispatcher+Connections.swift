@@ -16,6 +16,23 @@ extension Dispatcher {
         for node in nodes {
             for connection in node.connections(of: lane) { connection.flush() }
         }
+        if !queues[lane.rawValue].isEmpty { dispatchOnFallbacks(lane, now: now) }
+    }
+
+    /// A node that is full, or has a new password, still serves the connections that it has.
+    private func dispatchOnFallbacks(_ lane: Lane, now: NIODeadline) {
+        let available = nodes.filter(\.isAvailable)
+        let expectsConnection = available.contains {
+            $0.rejection == nil && $0.count(of: lane) > 0 && $0.isPrompt(now: now)
+        }
+        guard !expectsConnection else { return }
+        let fallbacks = available.filter { $0.rejection != nil }.flatMap { $0.fallbacks(for: lane) }
+        while let best = fallbacks.min(by: { $0.load < $1.load }),
+            let job = queues[lane.rawValue].popFirst()
+        {
+            if !job.isFinished { best.send(job, now: now) }
+        }
+        for connection in fallbacks { connection.flush() }
     }
 
     /// Gives each job a connection to itself, as far as the lane may have more connections.
@@ -110,7 +127,7 @@ extension Dispatcher {
     }
 
     func connectionOpened(_ connection: Connection) {
-        connection.node.rejectsAccount = false
+        connection.node.rejection = nil
         guard connection.lane == nil else { return }
         connection.close("the probe has ended")
         connection.node.breaker.probeEnded(succeeded: true)
@@ -120,24 +137,27 @@ extension Dispatcher {
     func connectionFailed(_ connection: Connection, _ reason: String, rejection: DownpourError?) {
         let node = connection.node
         lastFailure = reason
-        node.rejectsAccount = rejection?.rejectsAccount ?? false
+        node.rejection = rejection
+        let stillServes = rejection != nil && !node.fallbacks(for: .shared).isEmpty
         if connection.lane == nil {
             node.breaker.probeEnded(succeeded: false)
             scheduleProbe(of: node)
-        } else if connection.lane == .shared || connection.progressAt > node.failedAt {
+        } else if !stillServes, connection.lane == .shared || connection.progressAt > node.failedAt
+        {
             // The many connections of other lanes that one fault breaks count once.
             node.failedAt = .now()
             if node.breaker.connectionFailed() { scheduleProbe(of: node) }
         }
         let backoff = configuration.backoff(
             afterFailures: max(node.breaker.failures, 1), jitter: .random(in: 0...1))
-        node.reconnectAt = .now() + backoff.timeAmount
+        node.reconnectAt = .now() + (stillServes ? configuration.maxBackoff : backoff).timeAmount
 
         // Waiting does not correct a password, so callers get that error unless another node may work.
         guard let rejection, node.rejectsAccount,
             nodes.allSatisfy({ $0.rejectsAccount || $0.breaker.failures > 0 || $0.isUnlisted })
         else { return }
-        for lane in Lane.allCases where nodes.allSatisfy({ $0.count(of: lane) == 0 }) {
+        for lane in Lane.allCases
+        where nodes.allSatisfy({ $0.count(of: lane) == 0 && $0.fallbacks(for: lane).isEmpty }) {
             for job in queues[lane.rawValue] { abandon(job, rejection) }
         }
     }

@@ -217,7 +217,7 @@ final class Dispatcher: @unchecked Sendable {
         where connection.isIdle
             && now - connection.progressAt >= configuration.heartbeatInterval.timeAmount
         {
-            guard connection.lane == .shared else {
+            if connection.node.isSpare(connection) {
                 connection.close("the connection is idle")
                 continue
             }

@@ -18,8 +18,8 @@ final class Node {
     var isNear = false
     /// True if it was discovered, and is no longer listed as serving.
     var isUnlisted = false
-    /// True if its latest handshake ended in a rejection of the account.
-    var rejectsAccount = false
+    /// Its reply to the latest handshake, if that was an error.
+    var rejection: DownpourError?
     var failedAt = NIODeadline.distantPast
     /// The address of its name at which a connection failed last.
     var failedAddress: SocketAddress?
@@ -44,6 +44,8 @@ final class Node {
 
     var isAvailable: Bool { breaker.state == .closed && !isUnlisted }
 
+    var rejectsAccount: Bool { rejection?.rejectsAccount ?? false }
+
     /// False if it has just failed, or is slow to accept a connection.
     func isPrompt(now: NIODeadline) -> Bool {
         reconnectAt <= now
@@ -53,6 +55,19 @@ final class Node {
     }
 
     func connections(of lane: Lane) -> [Connection] { byLane[lane.rawValue] }
+
+    /// What a lane can use while the node rejects new connections: its own, or else other lanes'.
+    func fallbacks(for lane: Lane) -> [Connection] {
+        let ready = connections.filter { $0.state == .ready && $0.lane != .waiting }
+        let own = ready.filter { $0.lane == lane }
+        return lane == .waiting || !own.isEmpty ? own : ready
+    }
+
+    /// True if it is closed when idle. Each lane keeps one, since the node may accept no other.
+    func isSpare(_ connection: Connection) -> Bool {
+        guard let lane = connection.lane, lane != .shared, lane != .waiting else { return false }
+        return connections(of: lane).first { $0.state == .ready } !== connection
+    }
 
     func count(of lane: Lane) -> Int { connections(of: lane).count }
 }
