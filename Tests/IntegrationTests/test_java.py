@@ -68,6 +68,7 @@ def test_every_method_of(program, java, directory):
     assert sorted(passed) == sorted(re.findall(r"public void (\w+)\(\)", source))
 
 
+@pytest.mark.long
 def test_grabs_go_to_their_users_nodes(java, make_node, directory):
     cluster = Cluster(directory, make_node, regions={"n3": "there"}).start()
     with subprocess.Popen(

@@ -62,7 +62,9 @@ public final class InAService {
     }
 
     public void aSilentStoreDoesNotCountAgainstItsNode() throws Exception {
-        try (var node = new ScriptedNode(SILENCE, "-NOORDER no|", "-NOORDER no|", "-NOORDER no|");
+        String[] script = Collections.nCopies(100, "-NOORDER no|").toArray(String[]::new);
+        script[0] = SILENCE;
+        try (var node = new ScriptedNode(script);
                 var edge = client(node.address()).replyTimeout(SECOND.dividedBy(2))
                         .breaker(1, Duration.ofHours(1)).build()) {
             Expect.failure("NOORDER", () -> edge.call(orderInfo("o")));
@@ -123,6 +125,28 @@ public final class InAService {
                     second.address() + " false", second.address() + " true")));
         }
         log.setFilter(null);
+    }
+
+    public void aNodeThatRejectsNewConnectionsServesOnThoseThatItHas() throws Exception {
+        var pay = Call.raw(Call.Retry.UNSAFE, "ORDER.PAY");
+        var create = Call.raw(Call.Retry.UNSAFE, "PAYMENT.CREATE");
+        for (String rejection : List.of("-WRONGPASS no|", "-ERR max number of clients reached|")) {
+            for (var first : List.of(ECHO, pay)) {
+                try (var node = granting(); var edge = client(node.address()).breaker(1, SHORT)
+                        .heartbeatInterval(SHORT).build()) {
+                    edge.call(first);
+                    Expect.eventually("a heartbeat", () -> node.pings.get() > 0);
+                    node.rejection = rejection;
+                    node.password = "new";
+                    edge.batch(List.of(create, ECHO, pay)).forEach(CompletableFuture::join);
+                    edge.call(pay);
+                    edge.call(ECHO);
+                    Expect.equal(node.commands.stream().skip(1).map(one -> one.get(0)).toList(),
+                            List.of("PAYMENT.CREATE", "ECHO", "ORDER.PAY", "ORDER.PAY", "ECHO"));
+                    Expect.equal(edge.healthyNodes(), List.of(node.address()));
+                }
+            }
+        }
     }
 
     /** The test's hosts file gives the name a closed, a silent and a working address. */

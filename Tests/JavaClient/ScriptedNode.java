@@ -23,6 +23,7 @@ final class ScriptedNode implements AutoCloseable {
     volatile boolean isDown;
     /** If it is set, a handshake needs it. */
     volatile String password;
+    volatile String rejection = "-WRONGPASS no|";
     final AtomicInteger pings = new AtomicInteger();
     /** The connections that get no reply any more, as if a balancer had forgotten them. */
     final List<Socket> forgotten = new CopyOnWriteArrayList<>();
@@ -61,7 +62,7 @@ final class ScriptedNode implements AutoCloseable {
                 if (forgotten.contains(socket)) {
                     reply = SILENCE;
                 } else if (words.get(0).equals("HELLO")) {
-                    reply = password == null || words.contains(password) ? reply : "-WRONGPASS no|";
+                    reply = password == null || words.contains(password) ? reply : rejection;
                 } else if (words.get(0).equals("PING")) {
                     pings.incrementAndGet();
                 } else {

@@ -68,13 +68,17 @@ final class Connection {
         return isClosed;
     }
 
+    boolean isServing() {
+        return isReady && !isClosed;
+    }
+
     boolean isConnecting() {
         return !isReady && !isClosed;
     }
 
     /** True if it owes no reply, and its latest call began at least that long ago. */
     synchronized boolean isIdleFor(long nanos) {
-        return isReady && !isClosed && load == 0 && System.nanoTime() - owedSince >= nanos;
+        return isServing() && load == 0 && System.nanoTime() - owedSince >= nanos;
     }
 
     /** Returns false if the connection is closed, and has not taken the jobs. */
@@ -104,13 +108,7 @@ final class Connection {
             output.write(Call.encode(settings.handshake()));
             output.flush();
             if (reader.read() instanceof Failure rejection) {
-                if (!rejection.rejectsAccount() && !FINAL_REJECTIONS.contains(rejection.code())) {
-                    throw new IOException(rejection.toString());
-                }
-                if (!rejection.rejectsAccount()) {
-                    node.succeeded();
-                }
-                close(rejection, rejection.rejectsAccount());
+                rejected(rejection);
                 return;
             }
             isReady = true;
@@ -126,6 +124,26 @@ final class Connection {
             }
         } catch (IOException | InterruptedException | RuntimeException | Error error) {
             broke(error);
+        }
+    }
+
+    private void rejected(Failure rejection) {
+        boolean isFinal = FINAL_REJECTIONS.contains(rejection.code());
+        boolean stillServes = node.servesDespite(rejection, remote);
+        List<Job<?>> moved = new ArrayList<>();
+        if (stillServes && lane != Lane.WAITING) {
+            synchronized (this) {
+                moved.addAll(unsent);
+                unsent.clear();
+            }
+        } else if (!stillServes && isFinal) {
+            node.succeeded();
+        }
+        var lost = new Failure(DownpourException.CONNECTION_LOST, node.address + ": " + rejection);
+        close(isFinal || rejection.rejectsAccount() ? rejection : lost, !stillServes && !isFinal);
+        if (!moved.isEmpty()) {
+            // Together, so that a batch keeps its order.
+            dispatcher.begin(moved);
         }
     }
 
@@ -225,7 +243,7 @@ final class Connection {
     private void broke(Throwable error) {
         boolean isSilent = isReady && error instanceof SocketTimeoutException;
         if (isSilent) {
-            node.closeIdle(0);
+            node.closeIdle();
         }
         // Outside the shared lane, silence may be the fault of the store or a provider. If the node
         // itself is silent, its next new connection shows that.

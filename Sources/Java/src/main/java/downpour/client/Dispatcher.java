@@ -245,6 +245,10 @@ final class Dispatcher {
         }
     }
 
+    void warn(String message) {
+        callbacks.add(() -> Downpour.LOG.log(Level.WARNING, message));
+    }
+
     /** @param failure null if the node works again */
     void nodeChanged(String address, Failure failure) {
         callbacks.add(() -> {

@@ -259,7 +259,7 @@ public final class Downpour implements AutoCloseable {
             return this;
         }
 
-        /** When an idle connection is tested if calls share it, and otherwise closed (10 s). */
+        /** When an idle connection is tested, or closed if it is a spare one (10 s). */
         public Builder heartbeatInterval(Duration interval) {
             heartbeatInterval = positive("heartbeatInterval", interval);
             return this;

@@ -16,6 +16,11 @@ enum Lane {
     /** A lock or an event. Such calls never share a connection. */
     WAITING;
 
+    /** True if its idle connections are closed, except for one. */
+    boolean hasSpares() {
+        return this != SHARED && this != WAITING;
+    }
+
     int mostConnections(Settings settings) {
         return switch (this) {
             case SHARED -> settings.connectionsPerNode();

@@ -3,6 +3,7 @@ package downpour.client;
 import downpour.client.DownpourException.Failure;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashSet;
 import java.util.List;
@@ -30,6 +31,8 @@ final class Node {
     private long probedAt = System.nanoTime();
     private long failedAt = probedAt;
     private boolean isReportedHealthy = true;
+    /** True while it rejects new connections, and serves those that it has. */
+    private boolean isRejecting;
     /** The addresses of its name, and those that have failed since all of them last did. */
     private List<InetAddress> resolved = List.of();
     private final Set<InetAddress> avoided = new HashSet<>();
@@ -103,8 +106,36 @@ final class Node {
         report(failure);
     }
 
+    /**
+     * Notes a rejected handshake. A node that is full, or has a new password, still serves the
+     * connections that it has.
+     *
+     * @return false if it has none
+     */
+    synchronized boolean servesDespite(Failure rejection, InetAddress remote) {
+        if (fallback(Lane.SHARED) == null) {
+            return false;
+        }
+        if (!isRejecting) {
+            dispatcher.warn("node " + address + " rejects new connections: " + rejection);
+        }
+        isRejecting = true;
+        avoided.add(remote);
+        probedAt = System.nanoTime();
+        return true;
+    }
+
+    /** The ready connection with the least load, of this lane if it has one; or null. */
+    private Connection fallback(Lane lane) {
+        return connections.stream().filter(one -> one.isServing() && one.lane != Lane.WAITING)
+                .min(Comparator.comparing((Connection one) -> one.lane != lane)
+                        .thenComparingInt(Connection::load))
+                .orElse(null);
+    }
+
     synchronized void succeeded() {
         failures = 0;
+        isRejecting = false;
         report(null);
     }
 
@@ -126,26 +157,32 @@ final class Node {
     synchronized void tend(long now) {
         // A balancer may forget an idle connection without telling either end.
         long interval = dispatcher.settings.heartbeatInterval().toNanos();
-        closeIdle(interval);
         connections.removeIf(Connection::isClosed);
         byLane.values().forEach(lane -> lane.removeIf(Connection::isClosed));
-        for (Connection one : byLane.get(Lane.SHARED)) {
-            if (one.isIdleFor(interval)) {
+        for (Connection one : connections) {
+            if (!one.isIdleFor(interval)) {
+                continue;
+            }
+            // Each lane keeps a connection, since the node may accept no other.
+            if (one.lane.hasSpares() && byLane.get(one.lane).get(0) != one) {
+                one.close(Dispatcher.CLOSED, false);
+            } else {
                 one.add(List.of(dispatcher.ownJob(Call.Retry.UNSAFE, "PING")));
             }
         }
-        if (isSuspect() && now - probedAt >= dispatcher.settings.breakerCooldown().toNanos()
+        if ((isSuspect() || isRejecting)
+                && now - probedAt >= dispatcher.settings.breakerCooldown().toNanos()
                 && connections.stream().noneMatch(Connection::isConnecting)) {
             probedAt = now;
-            // Not in the shared lane, so that it is closed if no call needs it.
+            // Not in the shared lane, so that it is closed if it is a spare one.
             open(Lane.ARCHIVE, List.of());
         }
     }
 
-    /** Closes the connections outside the shared lane that have been idle for that long. */
-    synchronized void closeIdle(long nanos) {
+    /** Closes the idle connections outside the shared lane. */
+    synchronized void closeIdle() {
         for (Connection one : connections) {
-            if (one.lane != Lane.SHARED && one.isIdleFor(nanos)) {
+            if (one.lane != Lane.SHARED && one.isIdleFor(0)) {
                 one.close(Dispatcher.CLOSED, false);
             }
         }
@@ -162,7 +199,10 @@ final class Node {
 
     /** Puts the jobs on one connection. Returns false if none can take them now. */
     synchronized boolean add(List<? extends Job<?>> jobs, Lane lane) {
-        Connection best = null;
+        Connection best = isRejecting && lane != Lane.WAITING ? fallback(lane) : null;
+        if (best != null) {
+            return best.add(jobs);
+        }
         int count = 0;
         for (Connection one : byLane.get(lane)) {
             if (!one.isClosed()) {
@@ -171,7 +211,6 @@ final class Node {
             }
         }
         boolean fits = best != null && (lane != Lane.WAITING || best.load() == 0);
-        // A connection that has signed in outlives a change of the password.
         boolean wantsMore = !fits || (best.load() > 0 && !rejectsAccount());
         if (wantsMore && count < lane.mostConnections(dispatcher.settings)) {
             return open(lane, jobs);
