@@ -277,7 +277,7 @@ def pay_cart(market):
 
 
 def refund_at_provider(market, payment, fen):
-    refund = market.wechat.refund(payment.transaction, f"staff-{payment.id}"[-32:], fen)
+    refund = market.wechat.refund(payment.transaction, f"staff-{payment.transaction[-20:]}", fen)
     eventually(lambda: market.wechat.notify(market.node, refund).status == 200)
 
 
