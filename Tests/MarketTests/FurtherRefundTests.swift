@@ -63,6 +63,28 @@ struct FurtherRefundTests {
         }
     }
 
+    @Test("silence does not grant a part that staff have refunded since the request")
+    func refundedByStaff() async throws {
+        try await TestShop.with { shop in
+            let edge = shop.market.platform.edge
+            let orders = try await shop.paidTea(2, shipped: true)
+            try await shop.buyer.api.call("PUT \(orders[0])/dispute", Self.part)
+            for order in orders {
+                let id = try TestShop.id(await shop.staff.call("GET \(order)"))
+                let onEdge = try await edge.call(.orderDetails(String(id))).order
+                try await edge.call(.refundCreate(onEdge, fen: 4_000, request: "staff"))
+                try await shop.expect(order, refunded: 4_000)
+            }
+            try await shop.buyer.api.call("PUT \(orders[1])/dispute", Self.part)
+            try await shop.skip(toDay: 4)
+            try await shop.expect(orders[1], refunded: 8_000)
+            try await waitUntil("the operators have the first request") {
+                try await shop.text("dispute.waitingFor", of: orders[0]) == "operator"
+            }
+            try await shop.expect(orders[0], refunded: 4_000)
+        }
+    }
+
     @Test("an operator can ask for the rest when the buyer no longer can")
     func lateRemainder() async throws {
         try await TestShop.with { shop in

@@ -103,9 +103,10 @@ struct Dispute: Encodable, Sendable {
         try db.execute(
             """
             REPLACE INTO market_disputes (dispute_order, dispute_kind, dispute_state, dispute_round,
-              reason, asked_fen, wants_return, disputed_ms, decided_by)
+              reason, asked_fen, wants_return, disputed_ms, decided_by, earlier_fen)
             VALUES (\(order.id), \(kind), 'open', \((order.dispute?.round ?? 0) + 1), \(reason),
-              \(amount), \(wantsReturn), \(nowMs), \(order.dispute?.decidedBy))
+              \(amount), \(wantsReturn), \(nowMs), \(order.dispute?.decidedBy),
+              \(order.refunded + order.refunding))
             """)
     }
 

@@ -30,7 +30,7 @@ struct RefundRequests: Sendable {
             order.state == .completed
             ? try !isCovered(fen, of: order, sellerFen: sellerFen, in: db)
             : order.held != nil && fen < mostFen
-        guard needsOperator else {
+        guard try needsOperator || (decider == .clock && mayBeMet(order, in: db)) else {
             try refund(fen, of: order, by: decider, keeping: keptFen, in: db)
             return try flow.notify(.disputeAccepted, of: order.id, in: db)
         }
@@ -38,6 +38,15 @@ struct RefundRequests: Sendable {
         let restart: SQL = decider == .clock ? ", due_stage = NULL" : ""
         try Dispute.update("dispute_kind = 'dispute'\(restart)", of: order.id, in: db)
         try flow.notify(.disputeEscalated, of: order.id, in: db)
+    }
+
+    /// True if the buyer asks for a part, and staff have refunded something since. That may be the
+    /// same money, so silence must not grant it again.
+    private func mayBeMet(_ order: Order, in db: any Connection) throws -> Bool {
+        guard let asked = order.dispute?.amount, order.dispute?.verdict == nil else { return false }
+        let earlierFen = try db.integer(
+            "SELECT earlier_fen FROM market_disputes WHERE dispute_order = \(order.id)")
+        return asked < order.deposit - earlierFen && order.refunded + order.refunding > earlierFen
     }
 
     /// True if the seller has their share of a refund. Otherwise the reserve would pay it, which a

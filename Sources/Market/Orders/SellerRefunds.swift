@@ -51,7 +51,8 @@ struct SellerRefunds: Sendable {
             try $0.row("SELECT id FROM market_seller_refunds WHERE \(own) AND state = 'failed'")
         }
         guard failed == nil else {
-            let detail = "the refund has failed, and nothing was sent; try again with a new key"
+            let detail =
+                "the refund has failed, and our staff may return it another way; check the order before you try a new key"
             throw Problem.conflict("refund-failed", detail)
         }
         return try .json(await flow.advance(seen.id))
