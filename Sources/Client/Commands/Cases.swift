@@ -8,14 +8,23 @@ extension Command<Page<PaymentCase>> {
 }
 
 extension Command<PaymentCase> {
-    /// `PAYMENT.DECIDE`: books what the provider reports, or closes the case and moves nothing.
+    /// `PAYMENT.DECIDE`: books or dismisses a case. Its `action` says which options it takes.
     ///
-    /// - Parameter wallet: the wallet that made a payout, if the provider does not know it.
+    /// - Parameters:
+    ///   - wallet: the wallet that made a payout, or the buyer's, which gets a rejected refund.
+    ///   - orders: those that a provider's refund was for. Without an amount, one takes what fits.
+    ///   - payer: the wallet that bears the part of that refund which no order does.
+    ///   - transaction: your own record of a rejected refund that you have paid by hand.
     public static func paymentDecide(
-        _ id: String, book: Bool, reason: String, wallet: String? = nil
+        _ id: String, book: Bool, reason: String, wallet: String? = nil,
+        orders: [(order: String, fen: Int64?)] = [], from payer: String? = nil,
+        transaction: String? = nil
     ) -> Self {
+        let parts = orders.map { order, fen in fen.map { "\(order):\($0)" } ?? order }
         let command = Request("PAYMENT.DECIDE", .idempotent).with(id)
             .with(book ? "book" : "dismiss").with(reason).option("WALLET", wallet)
+            .option("ORDERS", parts.isEmpty ? nil : parts.joined(separator: ","))
+            .option("FROM", payer).option("TRANSACTION", transaction)
         return Self(command, changes: [CacheKey(all: .wallet), CacheKey(all: .order)]) {
             try PaymentCase($0)
         }
@@ -47,6 +56,10 @@ public struct PaymentCase: Hashable, Sendable {
     public let id: String
     /// `open`, `closed` or `dismissed`.
     public let state: String
+    /// Its kind, such as `unassigned` or `rejected`.
+    public let problem: String?
+    /// The orders that it holds while it is open.
+    public let orders: [String]
     public let reason: String?
     /// What an operator can do; nil once the case has ended.
     public let action: String?
@@ -58,6 +71,8 @@ public struct PaymentCase: Hashable, Sendable {
     init(_ reply: Reply) throws {
         id = try reply["id"].text()
         state = try reply["state"].text()
+        problem = try reply["problem"].optional?.text()
+        orders = try reply["orders"].optional?.text().split(separator: ",").map(String.init) ?? []
         reason = try reply["reason"].optional?.text()
         action = try reply["action"].optional?.text()
         fen = try reply["fen"].integer()
@@ -68,7 +83,7 @@ public struct PaymentCase: Hashable, Sendable {
 
 /// What became of a line of a bill.
 public struct Booking: Hashable, Sendable {
-    public enum Kind: String, Sendable { case payment, refund, payout, fee }
+    public enum Kind: String, Sendable { case payment, refund, payout, fee, coupon }
 
     /// Whether the bill lists the money, says that it has come back, lacks it, or has it twice.
     public enum Line: String, Sendable { case listed, returned, missing, repeated }

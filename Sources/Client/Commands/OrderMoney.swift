@@ -75,6 +75,8 @@ public struct Refund: Hashable, Sendable {
     public let payer: String?
     /// Why it has failed, or what it waits for.
     public let reason: String?
+    /// The id of the rejected refund that an operator has settled with this one.
+    public let replaces: String?
     /// The complete reply, for the fields that have no property.
     public let reply: Reply
 
@@ -84,6 +86,7 @@ public struct Refund: Hashable, Sendable {
         fen = try reply["fen"].integer()
         payer = try reply["from"].optional?.text()
         reason = try reply["reason"].optional?.text()
+        replaces = try reply["replaces"].optional?.text()
         self.reply = reply
     }
 }
@@ -123,6 +126,9 @@ public struct OrderDetails: Hashable, Sendable {
     /// What is in escrow until `orderComplete`.
     public let waitingFen: Int64
     public let completedMs: Int64?
+    /// An open case that holds the order, and its kind. Do not ship while there is one.
+    public let caseID: String?
+    public let problem: String?
     /// The complete reply, for the fields that have no property.
     public let reply: Reply
 
@@ -141,6 +147,8 @@ public struct OrderDetails: Hashable, Sendable {
         refundableFen = try reply["refundable"].integer()
         waitingFen = try reply["waiting"].integer()
         completedMs = try reply["completed"].optional?.integer()
+        caseID = try reply["case"].optional?.text()
+        problem = try reply["problem"].optional?.text()
         self.reply = reply
     }
 }
