@@ -13,10 +13,12 @@ class Line(NamedTuple):
     fen: int
     refund: str = ""
     product: str = "茶壶"
+    # The part of `fen` that the merchant's own unfunded coupon covers.
+    coupon: int = 0
 
     @property
     def fee(self) -> int:
-        return self.fen * 6 // 1000 * (-1 if self.refund else 1)
+        return (self.fen - self.coupon) * 6 // 1000 * (-1 if self.refund else 1)
 
 
 def yuan(fen: int) -> str:
@@ -30,18 +32,20 @@ def wechat(day: str, lines: Iterable[Line]) -> Iterator[str]:
            "交易类型,交易状态,付款银行,货币种类,应结订单金额,代金券金额,微信退款单号,商户退款单号,"
            "退款金额,充值券退款金额,退款类型,退款状态,商品名称,商户数据包,手续费,费率,订单金额,"
            "申请退款金额,费率备注\r\n")
-    count = payments = refunds = fees = 0
+    count = payments = refunds = fees = income = expense = 0
     for count, line in enumerate(lines, 1):
         paid, back = (0, line.fen) if line.refund else (line.fen, 0)
         payments, refunds, fees = payments + paid, refunds + back, fees + line.fee
+        got, gave = (0, back - line.coupon) if back else (paid - line.coupon, 0)
+        income, expense = income + got, expense + gave
         yield row(f"{day} 10:00:00", "wx01", 1900000001, 0, "", line.transaction, f"p{count}",
-                  "oUser", "NATIVE", "REFUND" if back else "SUCCESS", "OTHERS", "CNY", yuan(paid),
-                  "0.00", count if back else 0, line.refund or 0, yuan(back), "0.00",
+                  "oUser", "NATIVE", "REFUND" if back else "SUCCESS", "OTHERS", "CNY", yuan(got),
+                  yuan(paid - got), count if back else 0, line.refund or 0, yuan(gave), "0.00",
                   "ORIGINAL" if back else "", "SUCCESS" if back else "", line.product, "",
                   yuan(line.fee) + "000", "0.60%", yuan(paid), yuan(back), "")
     yield ("总交易单数,应结订单总金额,退款总金额,充值券退款总金额,手续费总金额,订单总金额,"
            "申请退款总金额\r\n")
-    yield row(count, *map(yuan, (payments, refunds, 0, fees, payments, refunds)))
+    yield row(count, *map(yuan, (income, expense, 0, fees, payments, refunds)))
 
 
 def alipay(day: str, lines: Iterable[Line]) -> Iterator[str]:
@@ -55,10 +59,11 @@ def alipay(day: str, lines: Iterable[Line]) -> Iterator[str]:
     totals = {"交易": (0, 0), "退款": (0, 0)}
     for line in lines:
         kind, fen = ("退款", -line.fen) if line.refund else ("交易", line.fen)
-        totals[kind] = (totals[kind][0] + 1, totals[kind][1] + fen)
+        net = fen + line.coupon if line.refund else fen - line.coupon
+        totals[kind] = (totals[kind][0] + 1, totals[kind][1] + net)
         yield (f"{line.transaction}\t,p1\t,{kind}\t,{line.product},{day} 10:00:00,{day} 10:00:05,"
-               f"\t,\t,\t,\t,*安(138****0000)\t,{yuan(fen)},{yuan(fen)},0.00,0.00,0.00,0.00,0.00,,"
-               f"0.00,0.00,{line.refund}\t,{yuan(-line.fee)},0.00,\r\n")
+               f"\t,\t,\t,\t,*安(138****0000)\t,{yuan(fen)},{yuan(net)},0.00,0.00,0.00,"
+               f"{yuan(fen - net)},0.00,,0.00,0.00,{line.refund}\t,{yuan(-line.fee)},0.00,\r\n")
     yield "#-----业务明细列表结束-----\r\n"
     for kind, (count, fen) in totals.items():
         yield f"#{kind}合计：{count}笔，商家实收共{yuan(fen)}元，商家优惠共0.00元\r\n"

@@ -21,56 +21,14 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, urlencode, urlsplit
 
 from alipay.aop.api.util.SignatureUtils import get_sign_content
-from cryptography import x509
-from cryptography.exceptions import InvalidSignature
-from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives import serialization as formats
-from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 import bills
+from provider_keys import Key, bare
 
 # Never called: a test delivers each notification itself.
 NOTIFY_URL = "https://shop.invalid/v1/payments/"
 _numbers = itertools.count(1)
-
-
-class Key:
-    def __init__(self):
-        self.key = rsa.generate_private_key(65537, 2048)
-        self.pkcs8, self.pkcs1 = (
-            self.key.private_bytes(formats.Encoding.PEM, form, formats.NoEncryption()).decode()
-            for form in (formats.PrivateFormat.PKCS8, formats.PrivateFormat.TraditionalOpenSSL))
-        self.public = self.key.public_key().public_bytes(
-            formats.Encoding.PEM, formats.PublicFormat.SubjectPublicKeyInfo).decode()
-
-    def certificate(self, serial):
-        name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "stand-in")])
-        now, day = datetime.now(timezone.utc), timedelta(days=1)
-        made = x509.CertificateBuilder(
-            name, name, self.key.public_key(), int(serial, 16), now - day, now + day)
-        return made.sign(self.key, hashes.SHA256()).public_bytes(formats.Encoding.PEM).decode()
-
-    def sign(self, text, charset="utf-8"):
-        signature = self.key.sign(text.encode(charset), padding.PKCS1v15(), hashes.SHA256())
-        return base64.b64encode(signature).decode()
-
-    def decrypt(self, text):
-        scheme = padding.OAEP(padding.MGF1(hashes.SHA1()), hashes.SHA1(), None)
-        return self.key.decrypt(base64.b64decode(text), scheme).decode()
-
-    def verifies(self, text, signature):
-        try:
-            self.key.public_key().verify(
-                base64.b64decode(signature), text.encode(), padding.PKCS1v15(), hashes.SHA256())
-        except InvalidSignature:
-            return False
-        return True
-
-
-def bare(pem):
-    """A key as Alipay's tools show it."""
-    return "".join(pem.splitlines()[1:-1])
 
 
 @dataclass
@@ -81,6 +39,10 @@ class Trade:
     note: str = ""
     state: str = "pending"
     refunded: int = 0
+    # The part of `fen` that the merchant's own unfunded coupon covers.
+    coupon: int = 0
+    is_payer_closed: bool = False
+    payee: str = ""
     app: str = ""
     # Of a refund.
     payment: "Trade | None" = None
@@ -145,8 +107,8 @@ class Provider:
         self.lost_calls = self.lost_replies = 0
         # The state of a new payout of WeChat Pay. `pending` waits for the payee.
         self.payouts = "done"
-        # The error code of each new refund, such as for an account without money.
-        self.refund_error = None
+        # The error code of each new trade of a kind, such as for an account without money.
+        self.payment_error = self.refund_error = self.payout_error = None
         # The days whose bills are ready.
         self.days = set()
         # While it is clear, calls get no reply.
@@ -172,12 +134,12 @@ class Provider:
         self.by_transaction[trade.transaction] = trade
         return trade
 
-    def pay(self, identifier):
+    def pay(self, identifier, coupon=0):
         """The payer pays, unless the payment is closed."""
         with self.lock:
             trade = self.trades[identifier]
             if trade.state == "pending":
-                trade.state = "done"
+                trade.state, trade.coupon = "done", coupon
             return trade
 
     def refund(self, transaction, identifier, fen):
@@ -186,7 +148,23 @@ class Provider:
             if payment.state != "done" or payment.refunded + fen > payment.fen:
                 return None
             payment.refunded += fen
-        return self.add("refund", identifier, fen, state="done", payment=payment)
+        before, after = (payment.coupon * total // payment.fen
+                         for total in (payment.refunded - fen, payment.refunded))
+        return self.add(
+            "refund", identifier, fen, state="done", payment=payment, coupon=after - before)
+
+    def refund_in_console(self, payment, fen=None):
+        """Staff refund at the provider, by default all that is left. None if it does not fit."""
+        with self.lock:
+            fen = fen or payment.fen - payment.refunded
+            return self.refund(payment.transaction, f"staff{next(_numbers)}", fen) if fen else None
+
+    def close_payer(self, payment):
+        """The API rejects each new refund of this payment for good."""
+        payment.is_payer_closed = True
+
+    def has_no_payer(self, transaction, refund):
+        return self.by_transaction[transaction].is_payer_closed and refund not in self.trades
 
     def bill(self):
         """The money that has moved, by the merchant's id. What went out is negative."""
@@ -203,9 +181,13 @@ class Provider:
             self.days.add(day)
 
     def lines(self, day):
-        return [bills.Line(each.payment.transaction, each.fen, each.id) if each.payment
-                else bills.Line(each.transaction, each.fen)
+        return [bills.Line(each.payment.transaction, each.fen, each.id, coupon=each.coupon)
+                if each.payment else bills.Line(each.transaction, each.fen, coupon=each.coupon)
                 for each in self.trades.values() if each.day == day and each.kind != "payout"]
+
+    def coupons(self):
+        return sum(-line.coupon if line.refund else line.coupon
+                   for day in self.days for line in self.lines(day))
 
     def fees(self):
         return sum(line.fee for day in self.days for line in self.lines(day))
@@ -228,7 +210,7 @@ class WeChatPay(Provider):
     name, merchant, app, serial = "wx", "1900000109", "wxd678efh567hg6787", "5157F09E"
     key_id, api_key = "PUB_KEY_ID_01", secrets.token_hex(16)
     states = {"pending": "NOTPAY", "done": "SUCCESS", "closed": "CLOSED"}
-    layout = "wechat"
+    layout, no_auth = "wechat", "NO_AUTH"
 
     def settings(self):
         return {"format": "wechatpay", "url": self.url, "notify_url": NOTIFY_URL + self.name,
@@ -276,6 +258,10 @@ class WeChatPay(Provider):
                                              + "&funds=1" * has_payouts}
             case ["pay", "transactions", _] if max(map(ord, body["description"])) > 0xffff:
                 return 400, "PARAM_ERROR"
+            case ["pay", "transactions", _] if self.payment_error:
+                return 403, self.payment_error
+            case ["fund-app", "mch-transfer", "transfer-bills"] if self.payout_error:
+                return 403, self.payout_error
             case ["pay", "transactions", method]:
                 trade = self.add("payment", body["out_trade_no"], body["amount"]["total"],
                                  note=body.get("attach", ""), app=body["appid"])
@@ -292,17 +278,19 @@ class WeChatPay(Provider):
             case ["refund", "domestic", "refunds"] if self.refund_error:
                 return 403, self.refund_error
             case ["refund", "domestic", "refunds"]:
+                if self.has_no_payer(body["transaction_id"], body["out_refund_no"]):
+                    return 403, "USER_ACCOUNT_ABNORMAL"
                 trade = self.refund(
                     body["transaction_id"], body["out_refund_no"], body["amount"]["refund"])
                 if not trade:
                     return 400, "INVALID_REQUEST"
                 return 200, {**self.describe(trade), "status": "PROCESSING"}
             case ["fund-app", "mch-transfer", "transfer-bills"]:
-                if body["openid"] == "nobody":
+                if body["openid"] == "nobody" or len(body["transfer_remark"]) > 32:
                     return 400, "PARAM_ERROR"
                 trade = self.add(
                     "payout", body["out_bill_no"], body["transfer_amount"], state=self.payouts,
-                    note=body["transfer_remark"], app=body["appid"])
+                    note=body["transfer_remark"], app=body["appid"], payee=body["openid"])
                 if trade.state == "unfunded":
                     trade.state = self.payouts
                 if trade.state == "unfunded":
@@ -333,7 +321,8 @@ class WeChatPay(Provider):
                      "unfunded": "PROCESSING"}
             return {"mch_id": self.merchant, "out_bill_no": trade.id, "state": state[trade.state],
                     "transfer_bill_no": trade.transaction, "transfer_amount": trade.fen,
-                    "transfer_remark": trade.note, "appid": trade.app, "update_time": at}
+                    "transfer_remark": trade.note, "appid": trade.app, "update_time": at,
+                    "openid": trade.payee}
         return {"mchid": self.merchant, "appid": trade.app or self.app, "out_trade_no": trade.id,
                 "transaction_id": trade.transaction, "attach": trade.note, "success_time": at,
                 "trade_state": "REFUND" if trade.refunded else self.states[trade.state],
@@ -360,7 +349,11 @@ class WeChatPay(Provider):
 class Alipay(Provider):
     name, merchant, app = "ali", "2088101106499364", "2021000000000001"
     states = {"pending": "WAIT_BUYER_PAY", "done": "TRADE_SUCCESS", "closed": "TRADE_CLOSED"}
-    layout = "alipay"
+    layout, no_auth = "alipay", "isv.insufficient-isv-permissions"
+    # Of replies.
+    charset = "utf-8"
+    # In certificate mode: the digest that names the certificate of `key`, and its chain in PEM.
+    cert_sn = chain = ""
     # The product that the merchant has for QR codes.
     qr_product = None
     registered = ""  # the day on which the account was opened
@@ -385,13 +378,21 @@ class Alipay(Provider):
         else:
             self.calls.append((given["method"], json.loads(given["biz_content"])))
             reply = self.route(*self.calls[-1])
-            reply = ({"code": "40004", "sub_code": reply, "sub_msg": "业务失败"}
+            code = "40006" if reply == self.no_auth else "40004"
+            reply = ({"code": code, "sub_code": reply, "sub_msg": "业务失败"}
                      if isinstance(reply, str) else {"code": "10000", **reply})
         text = json.dumps(reply, ensure_ascii=False, separators=(",", ":")).replace("/", "\\/")
         name = given["method"].replace(".", "_")
-        return 200, {}, f'{{"{name}_response":{text},"sign":"{self.key.sign(text)}"}}'
+        rest = f',"alipay_cert_sn":"{self.cert_sn}"' if self.cert_sn else ""
+        if "alipay_cert_content" not in reply:
+            rest += f',"sign":"{self.key.sign(text, self.charset)}"'
+        whole = f'{{"{name}_response":{text}{rest}}}'
+        return 200, {}, whole if self.charset == "utf-8" else whole.encode(self.charset)
 
     def route(self, method, body):
+        if method == "alipay.open.app.alipaycert.download":
+            assert body == {"alipay_cert_sn": self.cert_sn}
+            return {"alipay_cert_content": base64.b64encode(self.chain.encode()).decode()}
         if method == "alipay.data.dataservice.bill.downloadurl.query":
             day, kind = body["bill_date"], body["bill_type"]
             if day < self.registered:
@@ -408,6 +409,12 @@ class Alipay(Provider):
         match method.removeprefix("alipay."):
             case "trade.precreate" if body.get("product_code") != self.qr_product:
                 return "ACQ.ACCESS_FORBIDDEN"
+            case "trade.precreate" | "trade.create" if self.payment_error:
+                return self.payment_error
+            case "fund.trans.uni.transfer" if self.payout_error:
+                return self.payout_error
+            case "trade.refund" if self.has_no_payer(body["trade_no"], identifier):
+                return "ACQ.BUYER_ENABLE_STATUS_FORBID"
             case "trade.refund" if self.refund_error:
                 return self.refund_error
             case ("trade.precreate" | "trade.create" | "trade.wap.pay" | "trade.app.pay"
