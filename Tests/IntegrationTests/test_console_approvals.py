@@ -100,6 +100,29 @@ def test_restocking_a_paid_order_counts_with_the_money_that_its_shop_will_refund
     assert fay("refunds", {**restock, "order": order, "fen": 1})["state"] == "succeeded"
 
 
+def test_a_second_person_approves_a_change_of_who_gets_money(start_node):
+    node = start_node(env={**settings(), "DOWNPOUR_STRICT": "0.4"})
+    lin, wei = person(node, "小林"), person(node, "wei")
+    done = lin("gifts/rose/set", {"price": 100, "share": 3000})
+    assert lin("gifts/rose/set", {"price": 200, "share": 3000}) == done != "over-limit"
+    assert lin("gifts/rose/set", {"price": 200, "share": 10000}) == "over-limit"
+    assert lin("gifts/car/set", {"price": 200}) == "over-limit"
+    payment = {"provider": "wx", "request": "a", "fen": 1, "order": "1001z00000000", "to": "user:2"}
+    assert wei("payments", payment) == "over-limit"
+
+    for title in "first", "second":
+        assert eventually(lambda title=title: lin(
+            "rooms/hall/open", {"host": "mei", "title": title}) == done)
+    friend = {"host": "friend"}
+    assert lin("rooms/hall/open", friend) == "over-limit"
+    assert lin("rooms/hall/close", {"lock": None}) == done
+    assert lin("rooms/hall/open", friend, "mei is ill") == "awaiting-approval"
+    approval = wei("approvals")["approvals"][0]["id"]
+    assert wei(f"approvals/{approval}/approve", {"reason": "seen"}) == "approved"
+    assert lin("rooms/hall/open", friend) == done
+    assert lin("rooms/hall")["host"] == "friend"
+
+
 def test_a_second_person_approves_the_end_of_a_pause(start_node, directory):
     with providers.WeChatPay() as wechat:
         node = start_node()

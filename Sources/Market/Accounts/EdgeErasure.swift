@@ -69,8 +69,9 @@ struct EdgeErasure: Sendable {
     }
 
     private func erase(_ user: String, at url: String, token: String) async throws {
+        let body = ["user": user, "merchant": Deposits.wallet(ofSeller: Int64(user) ?? 0)]
         let reply = try await curl.http(
-            "POST", url + "/v1/user-data/erase", body: JSONEncoder().encode(["user": user]),
+            "POST", url + "/v1/user-data/erase", body: JSONEncoder().encode(body),
             headers: ["Authorization: Bearer \(token)", "X-Actor: market"],
             timeoutMs: Int(MarketClock.hourMs))
         guard reply.status == 200 else {

@@ -17,9 +17,11 @@ enum AdminCommands {
 
     static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
         for command in RoomCommand.allCases {
-            add(command.spec, to: router) {
-                try await runner.ask(command.call($0, settings: runner.options.rooms))
-                    .named(as: command.spec.reply)
+            add(command.spec, to: router) { arguments in
+                let call = try command.call(arguments, settings: runner.options.rooms)
+                return try await AdminLimits(runner).run(
+                    amount: { try await AdminAmounts(runner).fen(of: command.spec, arguments) },
+                    { await runner.ask(call).named(as: command.spec.reply) })
             }
         }
         for command in DomainCommands.all {

@@ -152,6 +152,9 @@ enum AdminHealth {
         if let failover = runner.cluster?.replicas?.failover {
             fields.append(.init("failover", failover.status))
         }
+        if case let lines = runner.providerRejections, !lines.isEmpty {
+            fields.append(.init("provider_rejections", .array(lines.map(Value.text))))
+        }
         if let redis = runner.follower?.status { fields += MetricsText.fields(redis) }
         fields.append(MetricsText.field(await runner.breakers()))
         fields.append(MetricsText.field(groups: await runner.groupWatch?.groups()))

@@ -26,6 +26,7 @@ enum AdminUserData {
                       required: [user]
                       properties:
                         user: {type: string}
+                        merchant: {type: string, description: Only for an erasure.}
               responses:
                 "200": {$ref: "#/components/responses/done"}
                 default: {$ref: "#/components/responses/problem"}
@@ -35,25 +36,29 @@ enum AdminUserData {
 
     static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
         router.post("v1/user-data/export") { request, _ in
-            let data = try await data(of: user(request), runner)
+            let data = try await data(of: user(AdminBody(request, keys: ["user"])), runner)
             do { return AdminJSON.response(try await data.export()) } catch { throw problem(error) }
         }
         router.post("v1/user-data/erase") { request, _ in
-            let user = try await user(request)
+            let body = try await AdminBody(request, keys: ["user", "merchant"])
+            let (user, merchant) = (try user(body), try body.wallet("merchant"))
+            guard merchant == nil || merchant?.kind == .merchant else {
+                throw AdminProblem.badRequest("merchant must be a wallet such as merchant:42")
+            }
             guard !Erasure.isPseudonym(user.idBytes) else {
                 throw AdminProblem.badRequest("\(user) is a pseudonym already")
             }
             let data = try data(of: user, runner)
             do {
-                let erased = try await data.erase()
+                let erased = try await data.erase(merchant: merchant)
                 AdminAction.describe(subject: erased.pseudonym)
                 return AdminJSON.response(value(erased, runner.options))
             } catch { throw problem(error) }
         }
     }
 
-    private static func user(_ request: Hummingbird.Request) async throws -> UserName {
-        let text = try await AdminBody(request, keys: ["user"]).text("user")
+    private static func user(_ body: AdminBody) throws -> UserName {
+        let text = try body.text("user")
         guard let user = UserName(text ?? "") else { throw AdminProblem.badRequest(UserName.rule) }
         return user
     }

@@ -39,6 +39,14 @@ extension MetricsText {
         gauge(
             "downpour_trades_due", "Pending trades that wait for a query of their provider.",
             runner.shared.dueTrades.load(ordering: .relaxed))
+        gauge(
+            "downpour_provider_rejected_products",
+            "Kinds of trade that a provider rejects for the whole account.",
+            runner.providerRejections.count)
+        text.add(
+            "downpour_provider_rejected_trades_total", "counter",
+            "Payments, refunds and payouts that a provider has rejected.", "",
+            Double(runner.rejectedTradeCount))
         text.add(
             "downpour_provider_failures_total", "counter",
             "Calls to payment providers without a usable reply.", "",

@@ -25,7 +25,9 @@ extension NodeRunner {
             let texts = valid.compactMap(\.respUsers).reversed()
             shared.respUsers.replace(with: try texts.flatMap { try RESPUser.parse($0) })
         case "DOWNPOUR_PAYMENT_PROVIDERS":
-            shared.providers.replace(with: try PaymentProviders(newest.payments.providers ?? ""))
+            shared.providers.replace(
+                with: try PaymentProviders(
+                    newest.payments.providers ?? "", gates: shared.providers.value.gates))
         case "DOWNPOUR_PAYMENT_SECRETS":
             let all = try valid.compactMap(\.paymentSecrets).map { try PaymentSecrets($0) }
             shared.paymentSecrets.replace(with: PaymentSecrets(joining: all))

@@ -123,6 +123,7 @@ public final class NodeRunner: Sendable {
         settings.retention = options.retention
         settings.events = eventFeed
         settings.log = log
+        settings.providers = try Self.providers(options, log: log)
         settings.staleSpending = OptionalRule(isOn: options.hasStrictRevocations)
             .warning(of: "strict-revocations", to: log)
         settings.strictRules = options.wallets.strictRules.warning(of: "strict", to: log)
@@ -266,7 +267,6 @@ public final class NodeRunner: Sendable {
         settings.proxyProtocolSenders = options.proxyProtocolSenders
         if let users = options.respUsers { settings.respUsers = try RESPUser.parse(users) }
         settings.payments = options.payments
-        if let text = options.payments.providers { settings.providers = try .init(text) }
         if let secrets = options.paymentSecrets { settings.paymentSecrets = try .init(secrets) }
         settings.adminAccounts = options.adminAccounts ?? []
         settings.adminTokens = options.adminToken.map { [$0] } ?? []

@@ -1,7 +1,7 @@
+import Cashier
 import EdgeTypes
 import Foundation
 import HTTPCalls
-import JSON
 import NodeBasics
 import OutboundHTTP
 import Procedures
@@ -13,14 +13,6 @@ struct Alipay: PaymentProvider {
     private static let transfer: [String: String] = [
         "product_code": "TRANS_ACCOUNT_NO_PWD", "biz_scene": "DIRECT_TRANSFER",
     ]
-    /// Parts of the error codes that call for another try with the same id.
-    private static let passing = [
-        "SYSTEM_ERROR", "PROCESSING", "FREQUEN", "RESOURCE_LIMIT", "UNKNOW", "QUERY_ERROR",
-    ]
-    /// The codes of a refund that succeeds later under the same id, perhaps after the merchant acts.
-    private static let waiting = [
-        "SELLER_BALANCE_NOT_ENOUGH", "REFUND_CHARGE_ERROR", "TRADE_SETTLE_ERROR",
-    ]
 
     /// A merchant has QR codes through one of two products, and only a call tells which.
     private final class QRProduct: Sendable {
@@ -28,61 +20,44 @@ struct Alipay: PaymentProvider {
     }
 
     private let name: String
-    private let app: String
     private let seller: String
-    private let privateKey: RSAKey
-    private let publicKeys: [RSAKey]
-    private let gateway: String
+    private let gateway: AlipayGateway
+    private let gate: AccountGate
     private let notifyURL: String
     private let scene: String?
     private let sceneReport: [String: String]
-    private let poster: HTTPPoster
     private let qrProduct = QRProduct()
-    private var common = [
-        "format": "JSON", "charset": "utf-8", "sign_type": "RSA2", "version": "1.0",
-    ]
 
     init(_ settings: inout ProviderSettings) throws {
         name = settings.name
-        app = try settings.text("app_id")
+        gateway = try AlipayGateway(&settings)
         seller = try settings.text("merchant_id")
-        privateKey = try settings.privateKey()
-        publicKeys = Array(try settings.publicKeys().values)
+        gate = settings.gates.gate(of: "alipay:" + seller, limits: [:])
         notifyURL = try settings.url("notify_url").text
         scene = try settings.optional("transfer_scene")
         sceneReport = try settings.texts("transfer_report")
-        let url = try settings.url("url")
-        (gateway, poster) = (url.text, try HTTPPoster(url.parsed))
-        for key in ["app_cert_sn", "alipay_root_cert_sn"] {
-            common[key] = try settings.optional(key)
-        }
     }
 
     // MARK: Calls
 
     func perform(_ call: ProviderCall, _ trade: Trade, nowMs: UnixMs) async throws -> ProviderResult
     {
+        guard call == .start else {
+            return try await perform(call, trade, isOrderCode: false, nowMs: nowMs)
+        }
+        return try await gate.start(trade) { try await start(trade, nowMs: nowMs) }
+    }
+
+    private func start(_ trade: Trade, nowMs: UnixMs) async throws -> ProviderResult {
         let isOrderCode = qrProduct.isOrderCode.load(ordering: .relaxed)
-        let first = try await perform(call, trade, isOrderCode: isOrderCode, nowMs: nowMs)
-        guard call == .start, trade.method == "qr", first.reason.hasPrefix("ACQ.ACCESS_FORBIDDEN")
+        let first = try await perform(.start, trade, isOrderCode: isOrderCode, nowMs: nowMs)
+        guard trade.method == "qr", first.reason.hasPrefix("ACQ.ACCESS_FORBIDDEN")
         else { return first }
-        let second = try await perform(call, trade, isOrderCode: !isOrderCode, nowMs: nowMs)
+        let second = try await perform(.start, trade, isOrderCode: !isOrderCode, nowMs: nowMs)
         if second.state == .pending {
             qrProduct.isOrderCode.store(!isOrderCode, ordering: .relaxed)
         }
         return second
-    }
-
-    private func signed(
-        _ method: String, _ content: [String: Any], _ more: [String: String] = [:], nowMs: UnixMs
-    ) throws -> [String: String] {
-        var fields = common.merging(more) { $1 }
-        (fields["app_id"], fields["method"]) = (app, method)
-        fields["timestamp"] = ProviderText.time(nowMs)
-        fields["biz_content"] = ProviderJSON.text(content)
-        fields["sign"] = try privateKey.sign(
-            fields.sorted { $0.key < $1.key }.map { "\($0)=\($1)" }.joined(separator: "&"))
-        return fields
     }
 
     private func perform(_ call: ProviderCall, _ trade: Trade, isOrderCode: Bool, nowMs: UnixMs)
@@ -97,36 +72,30 @@ struct Alipay: PaymentProvider {
         }
         var more = isCheckout ? ["notify_url": notifyURL] : [:]
         if isInBrowser, !trade.returnURL.isEmpty { more["return_url"] = trade.returnURL }
-        let fields = try signed(method, content, more, nowMs: nowMs)
+        let fields = try gateway.signed(method, content, more, nowMs: nowMs)
         // The payer's browser or app sends these itself.
         if isInBrowser {
-            return ProviderResult(.pending, url: gateway + "?" + ProviderText.form(fields))
+            return ProviderResult(.pending, url: gateway.url + "?" + ProviderText.form(fields))
         }
         if isCheckout, trade.method == "app" {
             return ProviderResult(
                 .pending, parameters: ProviderJSON.text(["orderStr": ProviderText.form(fields)]))
         }
-        let reply = try await send(fields, method)
+        let reply = try await gateway.send(fields, nowMs: nowMs)
         guard reply["code"] == "10000" else {
             let (code, reason) = (reply["sub_code"], "\(reply["sub_code"]): \(reply["sub_msg"])")
-            if call == .start, trade.kind == .refund, Self.waiting.contains(where: code.hasSuffix) {
-                return ProviderResult(.incomplete, reason: reason)
+            if call == .start {
+                return try Rejection(alipay: code, group: reply["code"], of: trade.kind).result(
+                    reason: reason)
             }
+            // A signed callback may have an id that is not in Alipay's form.
             let isAbsent =
-                switch call {
-                // A signed callback may have an id that is not in Alipay's form.
-                case .query where trade.kind == .receipt && code == "ACQ.INVALID_PARAMETER": true
-                case .query:
-                    ["ACQ.TRADE_NOT_EXIST", "TRADE_NOT_EXIST", "ORDER_NOT_EXIST"].contains(code)
-                case .start:
-                    ["40004", "40006"].contains(reply["code"])
-                        && !Self.passing.contains { code.contains($0) }
-                case .close: false
-                }
-            guard isAbsent else {
+                ["ACQ.TRADE_NOT_EXIST", "TRADE_NOT_EXIST", "ORDER_NOT_EXIST"].contains(code)
+                || (trade.kind == .receipt && code == "ACQ.INVALID_PARAMETER")
+            guard call == .query, isAbsent else {
                 throw ProviderError("code \(reply["code"]), \(reason.prefix(200))")
             }
-            return ProviderResult(.absent, reason: call == .start ? reason : "")
+            return ProviderResult(.absent)
         }
         let (id, asked) =
             switch trade.kind {
@@ -196,7 +165,7 @@ struct Alipay: PaymentProvider {
                 content[
                     Self.type(ofAccount: trade.account) == "ALIPAY_USER_ID"
                         ? "buyer_id" : "buyer_open_id"] = trade.account
-                content["op_app_id"] = app
+                content["op_app_id"] = gateway.app
             }
             let verb =
                 ["h5": "wap.pay", "app": "app.pay", "mini": "create", "page": "page.pay"][
@@ -212,7 +181,8 @@ struct Alipay: PaymentProvider {
             let content = [
                 "bill_type": hasPayouts ? "signcustomer" : "trade", "bill_date": "\(day)",
             ]
-            let reply = try await send(signed(method, content, nowMs: nowMs), method)
+            let reply = try await gateway.send(
+                gateway.signed(method, content, nowMs: nowMs), nowMs: nowMs)
             let code = reply["sub_code"].uppercased()
             bills.append(BillDownload(hasPayouts: hasPayouts))
             let isEmpty = ["NO_BILL_DATA", "BILL_DATE_BEFORE_REGISTRATION"].contains(code)
@@ -224,7 +194,7 @@ struct Alipay: PaymentProvider {
             }
             // Alipay names its host for bills with http, and also serves them with https.
             let given = reply["bill_download_url"]
-            let isLocal = poster.url.isLoopback && OutboundURL(given)?.isLoopback == true
+            let isLocal = gateway.isLoopback && OutboundURL(given)?.isLoopback == true
             let text = isLocal || !given.hasPrefix("http:") ? given : "https" + given.dropFirst(4)
             guard reply["code"] == "10000", let url = OutboundURL(text) else {
                 throw ProviderError("code \(reply["code"].prefix(8)), \(code.prefix(64))")
@@ -239,30 +209,6 @@ struct Alipay: PaymentProvider {
         let isNumber = account.allSatisfy { $0.isNumber || $0 == "-" }
         if isNumber, account.count == 16, account.hasPrefix("2088") { return "ALIPAY_USER_ID" }
         return isNumber || account.contains("@") ? "ALIPAY_LOGON_ID" : "ALIPAY_OPEN_ID"
-    }
-
-    private func send(_ fields: [String: String], _ method: String) async throws -> ProviderJSON {
-        let reply = try await poster.call(
-            poster.url.path + "?" + ProviderText.form(fields.filter { $0.key != "biz_content" }),
-            body: Array(ProviderText.form(fields.filter { $0.key == "biz_content" }).utf8),
-            headers: [("Content-Type", "application/x-www-form-urlencoded;charset=utf-8")])
-        let key = method.replacingOccurrences(of: ".", with: "_") + "_response"
-        // The signature covers the inner object's bytes as they were sent.
-        let signed = reply.body.withUnsafeBytes { bytes in
-            JSONSlice(validating: bytes)?.distinctFields(limit: 16)?.first {
-                $0.key == key || $0.key == "error_response"
-            }.map { Array($0.value.bytes) }
-        }
-        guard let signed, let inner = ProviderJSON(signed), let outer = ProviderJSON(reply.body)
-        else {
-            throw ProviderError("status \(reply.status), and the reply is not the gateway's JSON")
-        }
-        guard publicKeys.contains(where: { $0.verifies(outer["sign"], of: signed) }) else {
-            throw ProviderError(
-                "the reply is not signed by one of public_keys; it says \(inner["code"].prefix(8)) \(inner["sub_code"].prefix(64))"
-            )
-        }
-        return inner
     }
 
     // MARK: Replies
@@ -304,7 +250,9 @@ struct Alipay: PaymentProvider {
             guard isPaid(reply) || (isClosed && !reply["send_pay_date"].isEmpty) else {
                 return ProviderResult(isClosed ? .failed : .pending)
             }
-            return try payment(reply, time: "send_pay_date")
+            var result = try payment(reply, time: "send_pay_date")
+            result.isRefunded = isClosed
+            return result
         }
     }
 
@@ -330,7 +278,7 @@ struct Alipay: PaymentProvider {
     // MARK: Notifications
 
     /// Alipay repeats a notification for a day, so its age says nothing. A replay counts as a repeat.
-    func read(headers: [String: String], body: [UInt8], nowMs: UnixMs) throws(HTTPProblem)
+    func read(headers: [String: String], body: [UInt8], nowMs: UnixMs) async throws(HTTPProblem)
         -> ProviderNotice
     {
         let raw = ProviderText.fields(ofForm: body) ?? [:]
@@ -339,14 +287,15 @@ struct Alipay: PaymentProvider {
             $0.key < $1.key
         }
         // Alipay's own libraries differ on whether empty values are signed.
-        let isSigned = [covered, covered.filter { !$0.value.isEmpty }].contains { pairs in
-            let message = Array(pairs.map { Array("\($0)=".utf8) + $1 }.joined(separator: "&".utf8))
-            return publicKeys.contains { $0.verifies(fields["sign"], of: message) }
+        let spellings = [covered, covered.filter { !$0.value.isEmpty }].map { pairs -> [UInt8] in
+            Array(pairs.map { Array("\($0)=".utf8) + $1 }.joined(separator: "&".utf8))
         }
-        guard fields["sign_type"] == "RSA2", isSigned else {
+        guard fields["sign_type"] == "RSA2",
+            await gateway.verifies(notification: spellings, fields["sign"], nowMs: nowMs)
+        else {
             throw .badSignature("no RSA2 signature matches the public_keys of provider \(name)")
         }
-        guard fields["app_id"] == app else {
+        guard fields["app_id"] == gateway.app else {
             throw HTTPProblem(.noPermission, "the notification is for another app")
         }
         // A refund in full closes the payment, and may have no number.
@@ -366,6 +315,7 @@ struct Alipay: PaymentProvider {
             id: ["", payment.reference].contains(number) ? payment.transaction : number, fen: 0,
             trust: .known)
         fact.payment = payment.transaction
+        fact.totalRefundedFen = min(ProviderText.fen(yuan: fields["refund_fee"]), payment.fen)
         return try .sent(fact, of: payment)
     }
 

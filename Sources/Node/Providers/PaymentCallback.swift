@@ -1,3 +1,4 @@
+import Cashier
 import EdgeMemory
 import EdgeTypes
 import JSON

@@ -1,3 +1,4 @@
+import Cashier
 import EdgeTypes
 import HTTPCalls
 import NodeBasics

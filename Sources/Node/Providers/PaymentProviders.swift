@@ -1,3 +1,4 @@
+import Cashier
 import Foundation
 import JSON
 import OutboundHTTP
@@ -14,9 +15,13 @@ package struct PaymentProviders: Sendable {
     /// The account of each name.
     package private(set) var accounts: [String: ProviderAccount] = [:]
 
-    package init() {}
+    package let gates: AccountGates
 
-    package init(_ text: String) throws {
+    package init(gates: AccountGates = AccountGates()) { self.gates = gates }
+
+    /// - Parameter gates: a reload passes those of the settings that it replaces.
+    package init(_ text: String, gates: AccountGates = AccountGates()) throws {
+        self.gates = gates
         let bytes = Array(text.utf8.dropFirst(text.unicodeScalars.first == "\u{feff}" ? 3 : 0))
         guard let all = ProviderJSON(bytes)?.fields, (1...64).contains(all.count) else {
             throw ProviderError(
@@ -40,7 +45,7 @@ package struct PaymentProviders: Sendable {
                 )
             }
             do {
-                var settings = try ProviderSettings(name, in: all)
+                var settings = try ProviderSettings(name, in: all, gates: gates)
                 try settings.join(&byKey)
                 guard let format = Self.formats[try settings.text("format")] else {
                     throw ProviderError(
@@ -64,10 +69,12 @@ package struct PaymentProviders: Sendable {
 /// One provider's settings. Reading a key removes it, so that a misspelt one is noticed.
 package struct ProviderSettings {
     let name: String
+    let gates: AccountGates
     var unread: [String: Any]
 
     /// A further app names its `account`, and has that name's keys unless it gives its own.
-    init(_ name: String, in all: [String: Any]) throws {
+    init(_ name: String, in all: [String: Any], gates: AccountGates) throws {
+        self.gates = gates
         (self.name, unread) = (name, all[name] as? [String: Any] ?? [:])
         guard let first = try optional("account") else { return }
         guard let shared = all[first] as? [String: Any], shared["account"] == nil else {

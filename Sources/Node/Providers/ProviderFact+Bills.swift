@@ -4,10 +4,18 @@ import Procedures
 import Wallets
 
 extension ProviderFact {
-    /// What a difference between a bill and the books says. Nil for a line of no money.
+    /// What a difference between a bill and the books says. Nil if there is nothing to book.
     package init?(_ found: BillComparison.Difference, provider: String, trust: Trust) {
         let fen = found.bill?.fen ?? found.books?.fen ?? 0
         guard fen != 0 else { return nil }
+        let timeMs = found.day.map { BillDay(number: $0).startMs } ?? 0
+        if found.problem == .coupon {
+            // Unlike a day's fees, a coupon belongs to one line, so a shared account books it too.
+            guard found.isOfKnownLine || trust >= .unknown else { return nil }
+            self.init(.coupon, provider: provider, id: found.couponID, fen: fen, trust: .unknown)
+            (line, self.timeMs) = (found.kind == .refund ? .returned : .listed, timeMs)
+            return
+        }
         let kind: Kind =
             switch found.kind {
             case .payment: .payment
@@ -16,7 +24,7 @@ extension ProviderFact {
             }
         self.init(kind, provider: provider, id: found.id, fen: abs(fen), trust: trust)
         line = found.bill == nil ? .missing : fen < 0 && kind == .payout ? .returned : .listed
-        (payment, timeMs) = (found.payment, found.day.map { BillDay(number: $0).startMs } ?? 0)
+        (payment, self.timeMs) = (found.payment, timeMs)
         if found.problem == .repeated { line = .repeated }
     }
 

@@ -86,6 +86,25 @@ enum ProviderText {
         return plain.isEmpty ? String("款项".prefix(count)) : plain
     }
 
+    /// The text in another character set; empty if it is not valid in its own.
+    static func converted(_ text: [UInt8], from source: String, to target: String) -> [UInt8] {
+        guard let converter = iconv_open(target, source), Int(bitPattern: converter) != -1 else {
+            return []
+        }
+        defer { iconv_close(converter) }
+        var (input, output) = (text, [UInt8](repeating: 0, count: 2 * text.count))
+        var (left, room) = (input.count, output.count)
+        // SAFETY: iconv stays within `left` and `room`.
+        input.withUnsafeMutableBytes { input in
+            output.withUnsafeMutableBytes { output in
+                var from = input.baseAddress?.assumingMemoryBound(to: CChar.self)
+                var to = output.baseAddress?.assumingMemoryBound(to: CChar.self)
+                _ = iconv(converter, &from, &left, &to, &room)
+            }
+        }
+        return left == 0 ? output.dropLast(room) : []
+    }
+
     static func escaped(_ text: String) -> String {
         text.addingPercentEncoding(withAllowedCharacters: unreserved) ?? ""
     }

@@ -9,7 +9,7 @@ final class RSAKey: @unchecked Sendable {
 
     /// - Parameter text: PEM, its Base64 alone, or the absolute path of a file with either. A public
     ///   key may be a certificate.
-    init(_ text: String, isPrivate: Bool, what: String) throws {
+    convenience init(_ text: String, isPrivate: Bool, what: String) throws {
         let content = text.hasPrefix("/") ? try SecretFile.read(text) : text
         let parts = content.components(separatedBy: "-----")
         let base64 = (parts.count > 2 ? parts[2] : content).filter { !$0.isWhitespace }
@@ -25,6 +25,10 @@ final class RSAKey: @unchecked Sendable {
             defer { X509_free(certificate) }
             return X509_get_pubkey(certificate)
         }
+        try self.init(owning: read, isPrivate: isPrivate, what: what)
+    }
+
+    init(owning read: OpaquePointer?, isPrivate: Bool, what: String) throws {
         guard let read, EVP_PKEY_get_base_id(read) == EVP_PKEY_RSA, EVP_PKEY_get_bits(read) >= 2_048
         else {
             EVP_PKEY_free(read)

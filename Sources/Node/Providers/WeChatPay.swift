@@ -1,4 +1,5 @@
 import COpenSSL
+import Cashier
 import EdgeTypes
 import Foundation
 import HTTPCalls
@@ -12,12 +13,11 @@ struct WeChatPay: PaymentProvider {
     private static let payments = "/v3/pay/transactions"
     private static let refunds = "/v3/refund/domestic/refunds"
     private static let transfers = "/v3/fund-app/mch-transfer/transfer-bills"
-    /// The error codes, besides those of frequency, that call for another try with the same id.
-    private static let passing: Set = [
-        "", "SYSTEM_ERROR", "SYSTEMERROR", "BANK_ERROR", "BIZERR_NEED_RETRY", "ALREADY_EXISTS",
-        "RATELIMIT_EXCEEDED",
+    /// WeChat Pay takes 150 refunds a second, but only 5,000 a minute of payments older than a month.
+    private static let limits: [Trade.Kind: CallLimit] = [
+        .refund: CallLimit(callsPerSecond: 80, failuresPerSecond: 6),
+        .payout: CallLimit(callsPerSecond: 100, failuresPerSecond: 100),
     ]
-    private static let remarkCharacters = 32
 
     private let name: String
     private let merchant: String
@@ -30,6 +30,7 @@ struct WeChatPay: PaymentProvider {
     private let scene: String?
     private let sceneReport: [String: String]
     private let poster: HTTPPoster
+    private let gate: AccountGate
 
     init(_ settings: inout ProviderSettings) throws {
         name = settings.name
@@ -47,11 +48,19 @@ struct WeChatPay: PaymentProvider {
         scene = try settings.optional("transfer_scene")
         sceneReport = try settings.texts("transfer_report")
         poster = try HTTPPoster(settings.url("url").parsed)
+        gate = settings.gates.gate(of: "wechatpay:" + merchant, limits: Self.limits)
     }
 
     // MARK: Calls
 
     func perform(_ call: ProviderCall, _ trade: Trade, nowMs: UnixMs) async throws -> ProviderResult
+    {
+        guard call == .start else { return try await send(call, trade, nowMs: nowMs) }
+        return try await gate.start(trade) { try await send(call, trade, nowMs: nowMs) }
+    }
+
+    private func send(_ call: ProviderCall, _ trade: Trade, nowMs: UnixMs) async throws
+        -> ProviderResult
     {
         if trade.kind == .payout, scene == nil, trade.attempts <= 1, call == .start {
             return ProviderResult(
@@ -71,23 +80,18 @@ struct WeChatPay: PaymentProvider {
         let (status, reply) = (raw.status, ProviderJSON(raw.body) ?? ProviderJSON())
         guard raw.isSuccess else {
             let (code, reason) = (reply["code"], "\(reply["code"]): \(reply["message"])")
-            // A refund waits until the merchant's account covers it.
-            if call == .start, trade.kind == .refund, code == "NOT_ENOUGH" {
-                return ProviderResult(.incomplete, reason: reason)
+            if call == .start, !code.isEmpty {
+                return try Rejection(weChat: code, status: Int(status), of: trade.kind).result(
+                    reason: reason)
             }
+            // A signed callback may have an id that is not in WeChat Pay's form.
             let isAbsent =
-                switch call {
-                // A signed callback may have an id that is not in WeChat Pay's form.
-                case .query where trade.kind == .receipt && code == "PARAM_ERROR": true
-                case .query: ["ORDER_NOT_EXIST", "RESOURCE_NOT_EXISTS", "NOT_FOUND"].contains(code)
-                case .start:
-                    [400, 403, 404].contains(status)
-                        && !Self.passing.contains(code)
-                        && !code.hasPrefix("FREQUENCY")
-                case .close: false
-                }
-            guard isAbsent else { throw ProviderError("status \(status), \(reason.prefix(200))") }
-            return ProviderResult(.absent, reason: call == .start ? reason : "")
+                ["ORDER_NOT_EXIST", "RESOURCE_NOT_EXISTS", "NOT_FOUND"].contains(code)
+                || (trade.kind == .receipt && code == "PARAM_ERROR")
+            guard call == .query, isAbsent else {
+                throw ProviderError("status \(status), \(reason.prefix(200))")
+            }
+            return ProviderResult(.absent)
         }
         switch (trade.kind, call) {
         case (.payment, .start): return try checkout(reply, trade, nowMs: nowMs)
@@ -130,7 +134,9 @@ struct WeChatPay: PaymentProvider {
             var body: [String: Any] = [
                 "appid": app, "out_bill_no": trade.id, "openid": trade.account,
                 "transfer_amount": trade.fen,
-                "transfer_remark": Self.remark(of: trade), "notify_url": notifyURL,
+                "transfer_remark": PayoutRemark.text(
+                    subject: trade.subject, wallet: trade.wallet, payee: trade.account),
+                "notify_url": notifyURL,
             ]
             body["transfer_scene_id"] = scene
             body["transfer_scene_report_infos"] = sceneReport.sorted { $0.key < $1.key }.map {
@@ -168,23 +174,6 @@ struct WeChatPay: PaymentProvider {
             let paths = ["qr": "native", "page": "native", "mini": "jsapi"]
             return ("\(Self.payments)/\(paths[trade.method] ?? trade.method)", body)
         }
-    }
-
-    /// The remark is all of a payout that WeChat Pay gives back, so it ends with the wallet if that
-    /// fits. The subject loses its colons, so that it cannot pass for a wallet.
-    private static func remark(of payout: Trade) -> String {
-        let subject = payout.subject.replacingOccurrences(of: ":", with: "：")
-        let room = remarkCharacters - payout.wallet.unicodeScalars.count
-        guard room >= 0, payout.wallet.unicodeScalars.allSatisfy(ProviderText.isPlain) else {
-            return ProviderText.fitted(subject, to: remarkCharacters)
-        }
-        return (room > 2 ? ProviderText.fitted(subject, to: room - 1) + " " : "") + payout.wallet
-    }
-
-    private static func wallet(inRemark remark: String) -> String {
-        guard let colon = remark.firstIndex(of: ":") else { return "" }
-        let space = remark[..<colon].lastIndex(of: " ")
-        return String(remark[(space.map(remark.index(after:)) ?? remark.startIndex)...])
     }
 
     /// Payouts are on the bill of the operating account.
@@ -302,6 +291,7 @@ struct WeChatPay: PaymentProvider {
                 .succeeded, transaction: reply["transaction_id"], fen: amount.fen("total"),
                 timeMs: ProviderText.timeMs(reply["success_time"]))
             (result.reference, result.note) = (reply["out_trade_no"], reply["attach"])
+            result.isRefunded = reply["trade_state"] == "REFUND"
             result.app = reply["appid"]
             return result
         case "CLOSED", "REVOKED": return ProviderResult(.failed)
@@ -323,7 +313,7 @@ struct WeChatPay: PaymentProvider {
                 .succeeded, transaction: reply["transfer_bill_no"],
                 fen: reply.fen("transfer_amount"), timeMs: ProviderText.timeMs(reply["update_time"])
             )
-            result.note = Self.wallet(inRemark: reply["transfer_remark"])
+            result.note = PayoutRemark.wallet(in: reply["transfer_remark"], payee: reply["openid"])
             result.app = reply["appid"]
             return result
         case "ABNORMAL":

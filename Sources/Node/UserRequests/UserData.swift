@@ -9,6 +9,7 @@ import NodeRuntime
 import PersonalData
 import Procedures
 import StoreRetention
+import Wallets
 
 /// Exports or erases one user's data in the whole cluster, from one node.
 package struct UserData: Sendable {
@@ -57,16 +58,25 @@ package struct UserData: Sendable {
     }
 
     /// It may be interrupted anywhere. Another call, on any node, goes on with the same pseudonym.
-    package func erase() async throws -> Erased {
+    ///
+    /// - Parameter merchant: the user's wallet as a seller. Its payouts lose their accounts.
+    package func erase(merchant: WalletName?) async throws -> Erased {
         // A rain's payout takes two hops: to its escrow, and from there to the winner.
         for _ in 0..<2 { try await settle() }
         let survey = try await askShards(pseudonym: nil)
         let found = try await inStore { try $0.inspect() }
-        let obstacles = found.obstacles + survey.obstacles.filter { !found.obstacles.contains($0) }
+        let payouts = try await inStore { store in
+            try merchant.map { try store.payouts(of: $0) } ?? []
+        }
+        var obstacles = found.obstacles + survey.obstacles.filter { !found.obstacles.contains($0) }
+        obstacles += payouts.filter(\.isOpen).map { "payout \($0.id) is \($0.state.rawValue)" }
         guard obstacles.isEmpty else { throw Failure.inUse(obstacles) }
         let drawn = Erasure.pseudonym { UInt64.random(in: 0 ... .max) }
         let erasure = try await inStore { try $0.begin(pseudonym: drawn) }
-        do { return try await carryOut(erasure, found) } catch {
+        do {
+            for payout in payouts { try await eraseAccount(of: payout) }
+            return try await carryOut(erasure, found)
+        } catch {
             throw Failure.unfinished("\(error)")
         }
     }
@@ -90,6 +100,36 @@ package struct UserData: Sendable {
         return Erased(
             pseudonym: erasure.pseudonym.description, rows: rows, sanctions: sanctions,
             poolsInMemory: found.poolsInMemory, exports: exports)
+    }
+
+    /// The change goes through the payout's shard, so that memory, store and audit agree.
+    private func eraseAccount(of payout: Trade) async throws {
+        precondition(!payout.isOpen)
+        var erased = payout
+        erased.account = ""
+        let id = Array(payout.id.utf8)
+        var given = [
+            "id": id, "change": TradeChange(from: payout, to: erased).bytes,
+            "checked": Array("0".utf8),
+        ]
+        // A shard that has forgotten the payout replies with its own number and a position in its
+        // log. The store's row is current, because nothing else changes a payout that has ended.
+        if case .array(let place) = try await ask(.tradeGet, ["id": id]), place.count == 2,
+            case .integer(let sequence) = place[1]
+        {
+            given["checked"] = Array(String(sequence).utf8)
+        }
+        guard try await ask(.tradePut, given) != .null else {
+            throw Failure.unavailable("payout \(payout.id) has just changed")
+        }
+    }
+
+    private func ask(_ command: WalletCommand, _ given: [String: [UInt8]]) async throws -> Value {
+        let answer = try await runner.loops[0].ask(
+            command.declared, CommandArguments(command.spec, named: given))
+        if case .body(let value) = answer { return value }
+        guard case .error(_, let text) = answer else { throw Failure.unavailable("\(answer)") }
+        throw Failure.unavailable(text)
     }
 
     private func askShards(pseudonym: UserName?) async throws -> UserSurvey {

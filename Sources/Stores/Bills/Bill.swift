@@ -40,6 +40,8 @@ public struct Bill {
     /// In days since 1970.
     private(set) var days: ClosedRange<Int>?
     private(set) var entries: [Entry] = []
+    /// The merchant's own unfunded coupons, for the entries that have one.
+    private(set) var coupons: [(entry: Int, fen: Fen)] = []
     private let isDayGiven: Bool
     /// By day, and then by `Kind`.
     private var fees: [Int: [Int64]] = [:]
@@ -102,6 +104,11 @@ public struct Bill {
     /// What the provider has kept, less what it has returned with refunds.
     public var feesFen: Fen { Self.rounded(fees.values.joined().reduce(0, &+)) }
 
+    /// What the merchant's own coupons have covered, less their part of refunds.
+    public var couponsFen: Fen {
+        coupons.reduce(0) { $0 &+ (entries[$1.entry].kind == .refund ? -$1.fen : $1.fen) }
+    }
+
     /// The fees of each day and kind that are not 0. Days are counted since 1970.
     public var dailyFees: [(day: Int, kind: Kind, fen: Fen)] {
         fees.sorted { $0.key < $1.key }.flatMap { day, amounts in
@@ -142,7 +149,8 @@ public struct Bill {
     ///   - payment: of a refund. Only the cashier's numbers of refunds are unique without it.
     ///   - day: nil for the bill's first.
     mutating func add(
-        _ kind: Kind, id: BillCell, payment: BillCell = [], fen: Fen, fee: Int64, line: Int,
+        _ kind: Kind, id: BillCell, payment: BillCell = [], fen: Fen, fee: Int64,
+        couponFen: Fen = 0, line: Int,
         day: Int?
     ) throws {
         let day = day ?? days?.lowerBound ?? 0
@@ -152,6 +160,7 @@ public struct Bill {
         guard entries.count < Self.lineLimit, ids.count < Int(UInt32.max) else {
             throw BillError("a bill may have \(Self.lineLimit) lines")
         }
+        if couponFen > 0 { coupons.append((entries.count, couponFen)) }
         entries.append(
             Entry(
                 fen: fen, feeFen: Self.rounded(fee), idStart: UInt32(ids.count),

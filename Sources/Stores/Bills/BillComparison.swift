@@ -17,6 +17,8 @@ public struct BillComparison {
             case state
             /// An earlier line of the bill has the same id.
             case repeated
+            /// The books lack the line's coupon, or have another amount. The amounts are the coupon's.
+            case coupon
         }
 
         public var problem: Problem
@@ -30,6 +32,13 @@ public struct BillComparison {
         public var bill: (line: Int, fen: Fen, feeFen: Fen)?
         /// The time is that of Beijing.
         public var books: (fen: Fen, state: String, time: String)?
+        /// Of a coupon: true if the books have its payment or refund, so it is not another system's.
+        public var isOfKnownLine = false
+
+        /// The id under which the line's coupon is booked.
+        public var couponID: String {
+            String(("coupon:" + id + (payment.isEmpty ? "" : ":" + payment)).prefix(255))
+        }
     }
 
     /// Clocks differ and notifications are late, so a line may be booked on another day.
@@ -46,6 +55,8 @@ public struct BillComparison {
     private let report: (Difference) -> Void
     /// By entry of the bill.
     private var isSeen: [Bool]
+    /// The fees and coupons of the books, by the ids of their facts.
+    private var costs: [String: (fen: Fen, timeMs: UnixMs)] = [:]
 
     /// O(the bill's lines, and the provider's rows).
     ///
@@ -58,15 +69,31 @@ public struct BillComparison {
         isSeen = Array(repeating: false, count: bill.entries.count)
         try history.asOfOneMoment { history in
             let accounts = try history.rows(TradeCase.open(.bill, limit: 1_000))
-                .compactMap { Trade(row: $0)?.refunds.split(separator: " ").map(String.init) }
+                .compactMap { Trade(row: $0).flatMap { BillCursor($0) }?.names }
             for name in accounts.first(where: { $0.contains(provider) }) ?? [provider] {
                 try read(name, history.engine)
             }
         }
         for (number, entry) in bill.entries.enumerated() where !isSeen[number] {
-            let isFirst =
-                bill.key(of: entry).withUnsafeBytes { bill.find(entry.kind, $0) } == number
-            add(difference(isFirst ? .notInBooks : .repeated, at: entry))
+            add(difference(isFirst(number) ? .notInBooks : .repeated, at: entry))
+        }
+        compareCoupons()
+    }
+
+    private func isFirst(_ number: Int) -> Bool {
+        let entry = bill.entries[number]
+        return bill.key(of: entry).withUnsafeBytes { bill.find(entry.kind, $0) } == number
+    }
+
+    private mutating func compareCoupons() {
+        for (number, fen) in bill.coupons where isFirst(number) {
+            var found = difference(.coupon, at: bill.entries[number])
+            let booked = costs[found.couponID]
+            guard booked?.fen != fen else { continue }
+            found.bill?.fen = fen
+            found.books = booked.map { ($0.fen, "succeeded", Bill.text(ofMs: $0.timeMs)) }
+            found.isOfKnownLine = isSeen[number]
+            add(found)
         }
     }
 
@@ -99,7 +126,7 @@ public struct BillComparison {
                     UNION ALL SELECT id FROM trades WHERE provider = ? AND ended_at IS NULL
                 ) ids GROUP BY id
             ) recent CROSS JOIN trades ON id = wanted
-            WHERE kind IN ('receipt', 'refund', 'payout')
+            WHERE kind IN ('receipt', 'refund', 'payout', 'fee')
             """, values + [.text(provider)]
         ) { row in
             switch row.text(4) {
@@ -108,6 +135,7 @@ public struct BillComparison {
                     row.integer(5) < period.upperBound && row.integer(6) >= period.lowerBound
                 if !compare(.payment, row), mayRecur { unlisted.insert(Array(row.bytes(0))) }
             case "refund": compare(.refund, row)
+            case "fee": costs[row.text(7)] = (row.integer(1), row.integer(3))
             default:
                 let isPaid = row.text(2) == "succeeded" && period.contains(row.integer(3))
                 if isPaid { payouts.add(row.integer(1)) }

@@ -14,6 +14,8 @@ struct BillLayout {
     private let kind: Int
     private let paid: Int
     private let refund: (id: Int, amount: Int)?
+    /// By `Bill.Kind`: the column of the amount less the merchant's own unfunded coupons.
+    private let settled: [Int?]
     private let currency: Int?
     private let product: Int?
 
@@ -36,6 +38,7 @@ struct BillLayout {
         (currency, product) = (names.firstIndex(of: "货币种类"), names.firstIndex(of: "商品名称"))
         // The other amounts are less coupons, and so differ from what the books have.
         paid = try column("订单金额", "总金额")
+        settled = (isAlipay ? ["商家实收", "商家实收"] : ["应结订单金额", "退款金额"]).map(names.firstIndex)
         if isAlipay {
             (transaction, kind) = (try column("支付宝交易号"), try column("业务类型"))
             (time, fee) = (try column("完成时间"), try column("服务费"))
@@ -86,6 +89,13 @@ struct BillLayout {
             )
         default: throw problem(cells, kind, "is not a payment, or a refund with its columns")
         }
+    }
+
+    /// The part of a payment or refund that the provider has not moved, because the merchant's own
+    /// coupon covers it. A coupon that someone has funded is settled like cash.
+    func couponFen(_ cells: [BillCell], of kind: Bill.Kind, fen totalFen: Fen) throws -> Fen {
+        guard let place = settled[Int(kind.rawValue)] else { return 0 }
+        return max(0, totalFen - abs(try fen(cells, place)))
     }
 
     func amount(_ cells: [BillCell], _ place: Int) throws -> Int64 {

@@ -85,7 +85,7 @@ struct BillParser {
         let fee = cells[layout.fee].bare.isEmpty ? 0 : try layout.amount(cells, layout.fee)
         try bill.add(
             kind, id: id, payment: payment, fen: fen, fee: layout.isAlipay ? -fee : fee,
-            line: number, day: day)
+            couponFen: layout.couponFen(cells, of: kind, fen: fen), line: number, day: day)
     }
 
     // MARK: Summaries

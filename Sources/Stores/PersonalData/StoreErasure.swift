@@ -117,6 +117,14 @@ public final class StoreErasure {
         return found.sorted()
     }
 
+    /// A wallet's payouts that still name their payee's account at the provider.
+    package func payouts(of wallet: WalletName) throws -> [Trade] {
+        try source.rows(
+            Trade.table, where: "wallet = ? AND kind = 'payout'", [.text(wallet.description)]
+        )
+        .compactMap { Trade(row: $0) }.filter { !$0.account.isEmpty }
+    }
+
     /// The pools that the user has entered and may still win in, which would store the id again.
     private func openDraws() throws -> [String] {
         var keys = Set<Int64>()

@@ -122,7 +122,9 @@ struct ReconcileCommand: AsyncParsableCommand {
 
     private func summary(_ bill: Bill, _ result: BillComparison) -> String {
         func text(_ total: Bill.Total) -> String { "\(total.count), \(Self.yuan(total.fen))" }
-        let netFen = bill.payments.fen &- bill.refunds.fen &- bill.payouts.fen &- bill.feesFen
+        let netFen =
+            bill.payments.fen &- bill.refunds.fen &- bill.payouts.fen &- bill.feesFen
+            &- bill.couponsFen
         var lines = [
             "bill of \(bill.firstDay)"
                 + (bill.lastDay == bill.firstDay ? "" : " to \(bill.lastDay)"),
@@ -130,6 +132,7 @@ struct ReconcileCommand: AsyncParsableCommand {
             "fees: \(Self.yuan(bill.feesFen))", "net: \(Self.yuan(netFen))",
             "matched: \(text(result.matched))",
         ]
+        if bill.couponsFen != 0 { lines.insert("coupons: \(Self.yuan(bill.couponsFen))", at: 4) }
         if result.suspended.count > 0 {
             lines.append("of these in suspense: \(text(result.suspended))")
         }
@@ -178,6 +181,7 @@ struct ReconcileCommand: AsyncParsableCommand {
                 $0.add(sum, total.fen)
             }
             $0.add("feesFen", bill.feesFen)
+            if bill.couponsFen != 0 { $0.add("couponsFen", bill.couponsFen) }
             $0.add("differences", result.differences)
         }
     }

@@ -1,4 +1,5 @@
 import EdgeMachine
+import EdgeServer
 import EdgeTypes
 import Foundation
 import NodeRuntime
@@ -39,6 +40,8 @@ extension NodeSettings {
             let level = try StrictLevel($0)
             options.wallets.strictRules.isOn = level.includes(.first)
             options.rejectsSeededDraws = level.includes(.second)
+            options.payments.guardsPrices = level.includes(.second)
+            options.guardsRedirections = level.includes(.second)
         }
         try take("strict-wallets") { options.wallets.selfPayments.isOn = try Self.flag($0) }
         try take("strict-cron") { options.isCronStrict = try Self.flag($0) }

@@ -14,9 +14,11 @@ private struct UserOptions: ParsableArguments {
         if UserName(user) == nil { throw ValidationError(UserName.rule) }
     }
 
-    func send(_ verb: String) async throws -> AdminClient.Answer {
-        try await admin.client.require(
-            "POST", "/v1/user-data/\(verb)", ["user": user], timeoutSeconds: Self.timeoutSeconds)
+    func send(_ verb: String, merchant: String? = nil) async throws -> AdminClient.Answer {
+        var body = ["user": user]
+        body["merchant"] = merchant
+        return try await admin.client.require(
+            "POST", "/v1/user-data/\(verb)", body, timeoutSeconds: Self.timeoutSeconds)
     }
 }
 
@@ -46,11 +48,17 @@ struct UserEraseCommand: AsyncParsableCommand {
             "A backup, or a directory of backups, to name in the result. May be repeated.",
             valueName: "directory"), completion: .directory)
     var backups: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "The user's wallet as a seller, whose payouts lose their accounts.", valueName: "wallet"
+        ))
+    var merchant: String?
 
     func run() async throws {
         let copies = try backups.flatMap(Self.backups(in:))
         let answer: AdminClient.Answer
-        do { answer = try await options.send("erase") } catch let code as ExitCode
+        do { answer = try await options.send("erase", merchant: merchant) } catch let code
+            as ExitCode
             where code == Exit.unreachable
         {
             Console.note("downpour: the erasure may have stopped part of the way; run it again")

@@ -722,6 +722,22 @@ tests:
           - exp_labels: {severity: critical, job: downpour}
             exp_annotations: {summary: "Calls to a payment provider fail."}
 
+  - name: DownpourProviderRejectsAccount
+    interval: 30s
+    input_series:
+      - series: 'downpour_provider_rejected_products{job="other",instance="n1"}'
+        values: 0+0x60
+      - series: 'downpour_provider_rejected_products{job="downpour",instance="n2"}'
+        values: 0 1x59
+    alert_rule_test:
+      - {alertname: DownpourProviderRejectsAccount, eval_time: 2m, exp_alerts: []}
+      - alertname: DownpourProviderRejectsAccount
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour}
+            exp_annotations:
+              summary: "A provider rejects all payments, refunds or payouts of an account."
+
   - name: DownpourPaymentNoticesRejected
     interval: 30s
     input_series:

@@ -328,6 +328,13 @@ groups:
         annotations:
           summary: "Calls to a payment provider fail."
 
+      - alert: DownpourProviderRejectsAccount
+        expr: sum by (job) (downpour_provider_rejected_products) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "A provider rejects all payments, refunds or payouts of an account."
+
       - alert: DownpourPaymentNoticesRejected
         expr: sum by (job) (increase(downpour_provider_rejected_notifications_total[5m])) > 10
         for: 10m

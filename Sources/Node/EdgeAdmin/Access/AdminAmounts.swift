@@ -23,7 +23,9 @@ struct AdminAmounts {
     init(_ runner: NodeRunner) { self.runner = runner }
 
     func fen(of spec: CommandSpec, _ given: CommandArguments) async throws -> Fen? {
-        guard !spec.isReadOnly, spec.spending != .nothing else { return nil }
+        guard !spec.isReadOnly else { return nil }
+        if try await AdminRedirections(runner).needsApproval(spec, given) { return Self.unknownFen }
+        guard spec.spending != .nothing else { return nil }
         if let text = given.text("fen") {
             let fen: Fen
             do { fen = try Money.fen(text, in: 0...Limits.amountFen) } catch {
@@ -89,14 +91,17 @@ struct AdminAmounts {
             field)
     }
 
-    private func giftFen(_ given: CommandArguments) async throws -> Fen? {
+    func gifts() async throws -> [[String: Value]] {
         let list = WalletCommand.giftList
         let catalogue = try await runner.loops[0]
             .ask(list.declared, CommandArguments(list.spec, words: []))
             .named(as: list.spec.reply).fields()
-        guard case .array(let gifts)? = catalogue["gifts"] else { return nil }
-        let gift = try gifts.map { try CoreAnswer.body($0).fields() }
-            .first { $0.text("id") == given.text("gift") }
+        guard case .array(let gifts)? = catalogue["gifts"] else { return [] }
+        return try gifts.map { try CoreAnswer.body($0).fields() }
+    }
+
+    private func giftFen(_ given: CommandArguments) async throws -> Fen? {
+        let gift = try await gifts().first { $0.text("id") == given.text("gift") }
         return gift.map { $0.number("price") * Fen(given.number("count") ?? 1) }
     }
 

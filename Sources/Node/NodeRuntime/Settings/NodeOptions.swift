@@ -58,6 +58,8 @@ public struct NodeOptions: Sendable {
     public var isCronStrict = false
     /// Rejects a draw whose creator gives its seed.
     public var rejectsSeededDraws = false
+    /// A person with a daily limit needs an approval to change who gets money.
+    public var guardsRedirections = false
     public var adminToken: String?
     public var adminReadToken: String?
     /// Allows nothing but erasing a user.

@@ -1,0 +1,81 @@
+import Cashier
+import Testing
+import Wallets
+
+@testable import Providers
+
+@Suite("The rules for speaking to payment providers")
+struct ProviderRuleTests {
+    private static let openid = "oUpF8uMuAJO_M2pxb1Q9zNjWeS6o"
+
+    @Test(
+        "a code that is not known to be final ends no refund or payout",
+        arguments: ["TRANS_ORDER_DEALING", "ACQ.SYSTEM_ERROR", "ALREADY_EXISTS", "NEW_CODE", ""],
+        [Trade.Kind.refund, .payout])
+    func unknownCode(code: String, kind: Trade.Kind) {
+        #expect(Rejection(alipay: code, group: "40004", of: kind) == .unknown)
+        #expect(Rejection(weChat: code, status: 400, of: kind) == .unknown)
+    }
+
+    @Test("a code's meaning depends on the trade, and on the status of its reply")
+    func knownCodes() {
+        #expect(Rejection(weChat: "NOT_ENOUGH", status: 403, of: .refund) == .waiting)
+        #expect(Rejection(weChat: "NOT_ENOUGH", status: 403, of: .payout) == .ofAccount)
+        #expect(Rejection(weChat: "PARAM_ERROR", status: 400, of: .payout) == .ofTrade)
+        #expect(Rejection(weChat: "PARAM_ERROR", status: 500, of: .payout) == .unknown)
+        #expect(Rejection(alipay: "PAYEE_NOT_EXIST", group: "20000", of: .payout) == .unknown)
+    }
+
+    @Test("many different trades in a row blame the account, until one is accepted")
+    func streak() {
+        var watch = RejectionWatch()
+        func add(_ state: ProviderResult.State, _ id: Int, _ product: String = "qr") -> Bool {
+            watch.add(ProviderResult(state, reason: "no"), id: "\(id)", product: product, nowMs: 0)
+        }
+        let retries = (0..<50).filter { _ in add(.absent, 1) }
+        let blamed = (1...21).filter { add(.absent, $0) }
+        #expect(retries.isEmpty)
+        #expect(blamed == [20, 21])
+        _ = add(.pending, 0, "h5")
+        #expect(watch.reasons(nowMs: 1) == ["qr": "no"])
+        #expect(watch.reasons(nowMs: RejectionWatch.memoryMs).isEmpty)
+        _ = add(.pending, 0)
+        #expect(watch.reasons(nowMs: 1).isEmpty)
+    }
+
+    @Test(
+        "all nodes together use most of a limit, and no more", arguments: [1, 3, 9], [true, false])
+    func pace(nodes: Int, fails: Bool) {
+        var pacer = CallPacer(CallLimit(callsPerSecond: 80, failuresPerSecond: 6), nodes: nodes)
+        var (running, calls) = (0, 0)
+        for nowMs in stride(from: Int64(0), to: 60_000, by: 100) {
+            for _ in 0..<running { pacer.end(hasFailed: fails, nowMs: nowMs) }
+            running = 0
+            while pacer.begin(nowMs: nowMs) { running += 1 }
+            calls += running * nodes
+        }
+        let allowed = 60 * (fails ? 6 : 80)
+        #expect((allowed / 2...allowed).contains(calls))
+    }
+
+    @Test(
+        "a payout's remark gives its wallet back",
+        arguments: [
+            "user:1", "merchant:a b:c", "user:" + openid, "user@east:" + openid,
+            "merchant:o6_bmasdasdsad6_2sgVt7hMZOPfL", "user:0123456789abcdef0123456789abcdef",
+            "user@east:123e4567-e89b-12d3-a456-426614174000",
+            "user:123E4567-E89B-12D3-A456-426614174000",
+        ])
+    func remark(wallet: String) {
+        let text = PayoutRemark.text(subject: "提现 user:2", wallet: wallet, payee: Self.openid)
+        #expect(text.unicodeScalars.count <= 32)
+        #expect(PayoutRemark.wallet(in: text, payee: Self.openid) == wallet)
+    }
+
+    @Test("a wallet that fits no remark is not mistaken for another")
+    func longRemark() {
+        let wallet = "user:" + String(repeating: "a", count: 40)
+        let text = PayoutRemark.text(subject: "u:2", wallet: wallet, payee: Self.openid)
+        #expect(PayoutRemark.wallet(in: text, payee: Self.openid).isEmpty)
+    }
+}
