@@ -26,7 +26,9 @@ enum AdminHistory {
             let user = try AdminUser.inPath(context)
             let limit = try limit(request)
             let (rows, exported) = try await readNotingExports(request, runner) { history in
-                try history.orders(of: user.storedNumber, text: user.text, limit: limit)
+                try history.withTrueAmounts(
+                    history.orders(of: user.storedNumber, text: user.text, limit: limit),
+                    accountID: runner.accountID)
             }
             return AdminJSON.response(
                 .map([.init("orders", .array(rows.map { value($0, namesUser: false) }))] + exported)

@@ -1,3 +1,4 @@
+import Cashier
 import EdgeServer
 import EdgeTypes
 import NodeBasics
@@ -13,6 +14,9 @@ extension NodeRunner {
 
     /// The providers through which the cashier can refund.
     package var cashierProviders: [String] { shared.providers.value.byName.keys.sorted() }
+
+    /// Gives the id that an order has among the trades if it is priced.
+    package var accountID: (OrderID) -> String { loops[0].cashier.accountID(of:) }
 
     /// The ids that the receipt of a provider's transaction would have, one for each provider.
     package func receiptIDs(ofTransaction id: String) -> [String] {

@@ -27,7 +27,7 @@ enum DeclaredCommands {
         [
             ("room", "Open, list and moderate live rooms, and publish to them."),
             ("user", "Send to a user, manage follows, connections and bans, export and erase."),
-            ("payment", "Start, show, refund and settle payments at providers."),
+            ("payment", "Take payments with create and info; staff use cases and decide."),
             ("payout", "Send a wallet's money to an account at a provider."),
             ("refund", "Give an order's money back the way that it came."),
             ("events", EventCommand.help),
@@ -175,13 +175,7 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
         else {
             return options.show(answer)
         }
-        // Users choose their ids, so control characters must not reach the terminal.
-        for user in users {
-            let isPlain = !user.unicodeScalars.contains {
-                $0.properties.generalCategory == .control
-            }
-            Console.say(isPlain ? user : user.debugDescription)
-        }
+        for user in users { Console.say(ReplyText.printable(user)) }
         if let cursor = answer.string("cursor"), cursor != "0" {
             Console.note("there are more: repeat the command with CURSOR \(cursor)")
         }

@@ -148,12 +148,7 @@ struct AdminOptions: ParsableArguments {
             Console.say(answer.text)
             return
         }
-        let width = fields.keys.map(\.count).max() ?? 0
-        for key in fields.keys.sorted() {
-            let name = key.padding(toLength: width, withPad: " ", startingAt: 0)
-            let value = fields[key].map { $0 is NSNull ? "-" : "\($0)" } ?? "-"
-            Console.say("\(name)  \(value)" + Readable.remark(key: key, value: fields[key]))
-        }
+        for line in ReplyText.lines(fields) { Console.say(line) }
     }
 
     func done(_ answer: AdminClient.Answer) { Console.say(json ? answer.text : "OK") }

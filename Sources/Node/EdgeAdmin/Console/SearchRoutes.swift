@@ -98,7 +98,10 @@ struct SearchRoutes: Sendable {
         let after = try cursor(request).map { ($0.value, Int64($0.name) ?? 0) } ?? (.max, .max)
         let (found, exported) = try await AdminHistory.readNotingExports(request, runner) {
             history in
-            try history.orders(ofSKU: sku, state: state, after: after, limit: count + 1).map {
+            try history.orders(
+                ofSKU: sku, state: state, after: after, limit: count + 1,
+                accountID: runner.accountID
+            ).map {
                 (
                     "\($0.position.atMs)~\($0.position.id)",
                     AdminHistory.value($0.order, namesUser: true)

@@ -42,6 +42,7 @@ struct ShowRoutes: Sendable {
             return try await AdminHistory.read(request, runner) { history in
                 var show = last ?? ShowTotals(room: room)
                 try show.advance(epoch: epoch, in: history, isOver: Self.timer())
+                try show.useTrueAmounts(in: history, accountID: runner.accountID)
                 return show
             }
         }

@@ -90,6 +90,13 @@ package struct ShowTotals: Sendable {
         ) { DayTotals.Sum(count: $0.integer(0), fen: $0.integer(1)) }[0]
     }
 
+    /// Gives the priced ones among `orders` their own amounts.
+    package mutating func useTrueAmounts(in history: StoreHistory, accountID: (OrderID) -> String)
+        throws
+    {
+        orders = try history.withTrueAmounts(orders, accountID: accountID)
+    }
+
     // MARK: Pools
 
     /// A room gets a new epoch when it has been unused, so a past show's events have another.

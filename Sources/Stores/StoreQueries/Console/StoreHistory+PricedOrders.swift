@@ -1,3 +1,5 @@
+import EdgeLedger
+import EdgeMemory
 import EdgeStores
 import EdgeTypes
 import Wallets
@@ -19,6 +21,39 @@ extension StoreHistory {
     func pricedPayments(in period: Range<UnixMs>) throws -> [PricedPayment] {
         try ownTrades("order_id, fen, refunded", .order, by: "paid_at", in: period) {
             PricedPayment(order: $0.text(0), fen: $0.integer(1), refundedFen: $0.integer(2))
+        }
+    }
+
+    /// Gives the priced ones among some orders the amounts that their buyers have paid and got back.
+    /// Refunds that are on their way count too. O(log n) for each order.
+    ///
+    /// - Parameter accountID: the id that an order has in `trades` if it is priced.
+    package func withTrueAmounts(_ orders: [StoredOrder], accountID: (OrderID) -> String) throws
+        -> [StoredOrder]
+    {
+        let paid = orders.filter { $0.record.paidMs != 0 }
+        guard !paid.isEmpty else { return orders }
+        let found = try fetch(
+            "SELECT order_id, fen, refunded FROM trades WHERE id = ? AND paid_at IS NOT NULL",
+            each: paid.map { [.text(accountID($0.record.order))] }
+        ) { PricedPayment(order: $0.text(0), fen: $0.integer(1), refundedFen: $0.integer(2)) }
+        let priced = Dictionary(found.map { ($0.order, $0) }) { first, _ in first }
+        return orders.map { listed in
+            guard let payment = priced[listed.record.order.text] else { return listed }
+            var order = listed
+            (order.record.paidFen, order.record.refundedFen) = (payment.fen, payment.refundedFen)
+            return order
+        }
+    }
+
+    /// A page of a SKU's orders with their true amounts.
+    package func orders(
+        ofSKU sku: String, state: String?, after: OrderPosition, limit: Int,
+        accountID: (OrderID) -> String
+    ) throws -> [(position: OrderPosition, order: StoredOrder)] {
+        let page = try orders(ofSKU: sku, state: state, after: after, limit: limit)
+        return try zip(page, withTrueAmounts(page.map(\.order), accountID: accountID)).map {
+            ($0.position, $1)
         }
     }
 

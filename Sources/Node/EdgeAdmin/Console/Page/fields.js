@@ -56,7 +56,7 @@ export function field(command, argument, value) {
     ? h("select", names, h("option"), words.map((one) => h("option", { value: one, selected: one === value }, word(one))))
     : h("input", { autocomplete: "off", autocapitalize: "none", value, ...TYPES[type]?.input, ...names });
   const title = labelOf(command, argument);
-  const hint = lookUp(`${command.name} ${name}?`, `${name}?`) ?? TYPES[type]?.hint ?? (title === name && help);
+  const hint = argument.hint ?? lookUp(`${command.name} ${name}?`, `${name}?`) ?? TYPES[type]?.hint ?? (title === name && help);
   return h(required ? "div.field.required" : "div.field", null,
     h("label", { for: names.id }, type === "fen" ? t("{0} (¥)", title) : title),
     input, h("small", { id: names["aria-describedby"] }, hint));

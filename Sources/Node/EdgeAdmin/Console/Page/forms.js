@@ -74,7 +74,7 @@ function open(command, given, options) {
         if (!skipsErrors) throw error;
       }
     }
-    return found;
+    return { ...found, ...options.derive?.(found) };
   }
 
   /** Repeats the values as they are understood, so that a wrong amount is seen before it is sent. */
@@ -150,13 +150,17 @@ function open(command, given, options) {
  * A button that asks for the arguments that are not `given`, and runs the command.
  *
  * Options: its `text` and `style`; `atOnce`, to ask nothing; the fields' `defaults`, arguments to do
- * `without`, and `extra` ones; a `note` and `facts` to show; and `done(reply, values)`.
+ * `without`, and `extra` ones; a `note` and `facts` to show; `derive(values)`, for further values;
+ * `done(reply, values)`; and `load()`, which fetches further options at the click.
  */
 export function action(name, given = {}, options = {}) {
   const command = commands.get(name);
   const disabled = command.method !== "GET" && !may(name);
+  const onclick = () => (options.load
+    ? options.load().then((more) => open(command, given, { ...options, ...more }), (error) => showResult(label(name), notice("bad", error.message)))
+    : open(command, given, options));
   return h(`button${options.style ?? (consequence(name) ? ".danger" : "")}`, {
-    type: "button", onclick: () => open(command, given, options), disabled,
+    type: "button", onclick, disabled,
     title: disabled && t("Your role or token does not allow this."),
   }, options.text ?? label(name));
 }

@@ -1,11 +1,13 @@
 // What waits for finance, and the pages of a wallet and of a payment.
 
 import { at, get } from "./api.js";
-import { badge, card, h, heading, link, linkTo, missing, reload, select, tiles, userText } from "./dom.js";
+import { CASE_COLUMNS } from "./cases.js";
+import { badge, card, heading, link, missing, reload, select, tiles, userText } from "./dom.js";
 import { exportButton } from "./downloads.js";
 import * as format from "./format.js";
 import { action } from "./forms.js";
-import { label, lookUp, t, word } from "./language.js";
+import { label, t, word } from "./language.js";
+import { inLanguage, reasonText } from "./reasons.js";
 import { Listing, buttons, exportNote, loadAll, record, rowsTable, stateBadge } from "./records.js";
 import { moment, money, plain } from "./results.js";
 import { DayTotals } from "./totals.js";
@@ -26,21 +28,6 @@ function tradeActions({ id, kind, state, fen, refunded, order, wallet }) {
   ];
 }
 
-/** The cases that close with their trade, and those that only a correction by hand can settle. */
-const OF_TRADES = ["suspense", "no-reply", "waiting", "overdue"];
-const UNBOOKABLE = [...OF_TRADES, "conflict"];
-
-function caseActions({ id, problem, trade, fen, reason }) {
-  const facts = [[label("problem"), word(`case ${problem}`)], [label("details of case"), userText(reason)], ...(fen ? [[label("fen"), format.yuan(fen)]] : [])];
-  const decide = (decision, without) => action("payment.decide", { id, decision }, { facts, without, text: word(decision) });
-  const isAboutBill = trade?.startsWith("b");
-  return [
-    trade && !isAboutBill && h("a", { href: linkTo("payments", trade) }, t("Details")),
-    !UNBOOKABLE.includes(problem) && decide("book", problem === "no-wallet" ? [] : ["wallet"]),
-    (!OF_TRADES.includes(problem) || isAboutBill) && decide("dismiss", ["wallet"]),
-  ];
-}
-
 export function financePage() {
   const totals = new DayTotals();
   const cases = new Listing("cases?count=20", "cases");
@@ -55,12 +42,11 @@ export function financePage() {
       heading(t("Finance"), t("Search above for any wallet, order or payment"),
         ["wallet.find", "wallet.holdinfo", "audit", "wallet.transfer", "payout.create"].map((name) => action(name))),
       totals.draw(),
-      cases.card(label("payment.cases"), null, [
-        [label("problem"), ({ problem }) => [word(`case ${problem}`), h("br"), h("small", null, lookUp(`case ${problem}?`))]],
-        "provider.wide", "fen", "reason.wide", [label("open for"), ({ age }) => format.duration(age), ".tight"], buttons(caseActions)]),
+      cases.card(label("payment.cases"), null, CASE_COLUMNS),
       trades.card(t("Payments, refunds and payouts"),
         select(label("state"), states, state, (chosen) => { state = chosen; trades = list(); reload(); }),
-        [[label("id"), ({ id }) => link("payments", id), ".name"], "kind.wide", "provider.wide", "fen", "reason", "created.wide", buttons(tradeActions)]),
+        [[label("id"), ({ id }) => link("payments", id), ".name"], "kind.wide", "provider.wide", "fen",
+          [label("reason"), ({ reason }) => reasonText(reason), ".name"], "created.wide", buttons(tradeActions)]),
       frozen.card(label("wallet.frozen"), action("wallet.freeze", { wallet: "all" }, { text: t("Freeze all wallets") }),
         ["wallet", "reason", "actor.wide", "at.wide", buttons(({ wallet }) => action("wallet.unfreeze", { wallet }))]),
     ],
@@ -96,7 +82,7 @@ export function paymentPage(id) {
     draw: () => (!trades.length && !payments.length ? [...missing(id), exportNote({ exportedBefore })] : [
       heading(userText(id), label("payment")),
       trades.map((trade) => card(t("Details"), [stateBadge(trade.state), tradeActions(trade)],
-        record(trade, ["id", "kind", "provider", "fen", "refunded", "wallet", "order", "transaction", "reason", "created"]))),
+        record({ ...trade, reason: inLanguage(trade.reason) }, ["id", "kind", "provider", "fen", "refunded", "wallet", "order", "transaction", "reason", "created"]))),
       payments.length > 0 && card(t("In the books"), null, rowsTable(["provider.wide", "order", "wallet", "outcome", "fen", "at.wide"], payments)),
     ]),
   };

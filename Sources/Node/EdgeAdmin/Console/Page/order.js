@@ -1,10 +1,12 @@
 // The page of an order: its amounts, how it was paid, its history and its refunds.
 
-import { at, get, getIfAny } from "./api.js";
+import { at, get, getIfAny, getPart } from "./api.js";
+import { CASE_COLUMNS } from "./cases.js";
 import { card, h, heading, link, missing, notice, table, tiles, userText } from "./dom.js";
 import * as format from "./format.js";
 import { action } from "./forms.js";
 import { label, t, word } from "./language.js";
+import { inLanguage } from "./reasons.js";
 import { buttons, record, rowsTable, stateBadge } from "./records.js";
 
 const inYuan = (fen) => (fen / 100).toFixed(2);
@@ -44,7 +46,7 @@ const history = (order) => [
   { at: order.paid, what: t("Paid"), fen: order.fen, note: order.provider ?? word(order.way ?? "") },
   { at: order.completed, what: t("Released to the payee"), note: order.payee },
   ...order.refunds.map(({ created, fen, state, actor, reason }) => (
-    { at: created, what: t("Refund"), fen, state, note: [actor, reason].filter(Boolean).join(" · ") })),
+    { at: created, what: t("Refund"), fen, state, note: [actor === "provider" ? label("provider") : actor, inLanguage(reason)].filter(Boolean).join(" · ") })),
 ].filter((row) => row.at).sort((one, other) => one.at - other.at);
 
 const historyTable = (rows) => table([
@@ -55,6 +57,7 @@ const historyTable = (rows) => table([
 function warnings(order) {
   const isFree = order.payment && order.fen === 0 && !order.priced;
   return [
+    order.case && notice("warn", t("A case holds this order: {0}. Do not ship it until the case is closed.", word(`case ${order.problem}`))),
     isFree && notice("warn", t("Downpour does not know this order's amount. Refund it in the shop that took the money.")),
     order.way === "cashier" && !order.priced && order.recorded > 0 && notice("warn",
       t("{0} is recorded as refunded, but Downpour has not sent it. If the payer did not get it, refund the payment.", format.yuan(order.recorded)),
@@ -64,13 +67,14 @@ function warnings(order) {
 
 /** `id` may also be the shop's own number of the order. */
 export function orderPage(id) {
-  let order, due, found;
+  let order, due, found, cases;
   return {
     async load() {
       const details = await getIfAny(at`orders/${id}/details`);
       const listed = details ? (await get(at`orders/${details.order}`)).due : [];
       found = await Promise.all(listed.map(({ payment }) => get(at`search/payments?id=${payment}`)));
-      [order, due] = [details, listed];
+      const page = details?.case ? await getPart(at`cases?cursor=${details.case}&count=1`) : {};
+      [order, due, cases] = [details, listed, page.cases?.filter((one) => one.id === details.case) ?? []];
     },
     draw() {
       if (!order) return missing(id);
@@ -83,6 +87,7 @@ export function orderPage(id) {
           order.refundable > 0 ? refundButton(order)
             : mayRestock && action("refund.create", { order: order.order, fen: 0 }, { without: ["from"], text: t("Put back on sale") })),
         warnings(order),
+        cases.length > 0 && card(label("payment.cases"), null, rowsTable(CASE_COLUMNS, cases)),
         tiles([t("Total"), totalOf(order), makeUp(order)],
           (fen > 0 || order.priced > 0) && [label("refunded"), format.yuan(order.refunded)],
           order.refunding > 0 && [t("Being refunded"), format.yuan(order.refunding)],

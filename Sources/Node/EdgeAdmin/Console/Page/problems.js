@@ -3,11 +3,32 @@
 import * as format from "./format.js";
 import { label, word } from "./language.js";
 
+const SHOW = {
+  "": String, "¥": (fen) => (/^\d+$/.test(fen) ? format.yuan(Number(fen)) : fen),
+  ":": (name) => label(name.toLowerCase(), name), "=": (words) => words.split(", ").map(word).join("、"),
+};
+
 /**
- * By the beginning of the node's text, in which each `{}` is a value. In the Chinese, `{0}` is the
- * first value: as it is, or as yuan from fen (`{0¥}`), a field's label (`{0:}`) or words (`{0=}`).
+ * Translates by the beginning of the node's text, in which each `{}` is a value. In the Chinese, `{0}` is the first
+ * value: as it is, as yuan from fen (`{0¥}`), a field's label (`{0:}`), words (`{0=}`) or translated too (`{0*}`).
+ *
+ * @param {[string, string][]} texts
+ * @returns {(text: string) => string | undefined}
  */
-const DETAILS = [
+export function translator(texts) {
+  const patterns = texts.map(([english, chinese]) => {
+    const parts = english.split("{}").map((part) => part.replace(/[.*+?^$()|[\]\\]/g, "\\$&"));
+    return [new RegExp(`^${parts.join("(.+?)")}${english.endsWith("{}") ? "$" : ""}`, "s"), chinese];
+  });
+  return function translate(text) {
+    const [pattern, chinese] = patterns.find(([one]) => one.test(text)) ?? [];
+    const values = pattern?.exec(text).slice(1);
+    return chinese?.replace(/\{(\d)([¥:=*]?)\}/g, (_, place, how) =>
+      (how === "*" ? translate(values[place]) ?? values[place] : SHOW[how](values[place])));
+  };
+}
+
+const translateDetail = translator([
   // Access
   ["the roles of {} ({}) do not allow {}", "{0} 的角色是{1=}，不能执行“{2:}”。"],
   ["the read token does not allow", "只读令牌不能做修改，请换用账号或管理令牌登录。"],
@@ -67,6 +88,14 @@ const DETAILS = [
   ["payment {} is closed", "支付单 {0} 已关闭。"],
   ["new payouts and refunds are paused", "提现与退款已暂停，请先处理资金异常。"],
   ["the store does not show transfer {} yet", "数据库里还没有流水 {0}，请核对编号后重试。"],
+  // Cases
+  ["order {} is held by case", "订单 {0} 有资金异常，请先处理。"],
+  ["name the ORDERS that the {} fen", "请填写这 {0¥} 在各订单的金额，或指定出资钱包。"],
+  ["the ORDERS come to {} fen, and the case has {};", "各订单合计 {0¥}，而退款是 {1¥}。不足的部分可由出资钱包承担。"],
+  ["{} fen exceed the {} fen still refundable on order {}", "{0¥} 超过了订单 {2} 的可退金额 {1¥}。"],
+  ["give either the buyer's WALLET, {}, or", "请填写买家的钱包 {0}，或线下转账单号。"],
+  ["the provider is still working on", "渠道还在处理这笔交易，暂时不能人工确认。"],
+  ["{} may still be on its way; look at the provider again in {} minutes", "请求可能还在途中，请 {1} 分钟后再到渠道核实。"],
   // Rooms
   ["room {} has {} pools;", "直播间已挂满 {1} 个活动，请先结束或移除一个。"],
   ["room {} is live with another host", "直播间 {0} 正由其他主播直播，请先下播。"],
@@ -84,10 +113,7 @@ const DETAILS = [
   ["{} must be 1 to {} bytes", "“{0:}”须有 1 到 {1} 字节（一个汉字占 3 字节）。"],
   ["{} must be 1-64 of", "“{0:}”只能用 1 到 64 个字母、数字或 . _ : -。"],
   ["{} must be 64 hexadecimal digits", "“{0:}”须是 64 位十六进制数。"],
-].map(([english, chinese]) => {
-  const parts = english.split("{}").map((part) => part.replace(/[.*+?^$()|[\]\\]/g, "\\$&"));
-  return [new RegExp(`^${parts.join("(.+?)")}${english.endsWith("{}") ? "$" : ""}`, "s"), chinese];
-});
+]);
 
 /** By the code. These say all that the node's text does for a person. */
 const COMPLETE = {
@@ -118,16 +144,9 @@ const GENERAL = {
   "audit": "核对未能完成。",
 };
 
-const SHOW = {
-  "": String, "¥": (fen) => (/^\d+$/.test(fen) ? format.yuan(Number(fen)) : fen),
-  ":": (name) => label(name.toLowerCase(), name), "=": (words) => words.split(", ").map(word).join("、"),
-};
-
 export function inChinese(code, detail) {
-  for (const [pattern, chinese] of DETAILS) {
-    const values = pattern.exec(detail)?.slice(1);
-    if (values) return chinese.replace(/\{(\d)([¥:=]?)\}/g, (_, place, how) => SHOW[how](values[place]));
-  }
+  const translated = translateDetail(detail);
+  if (translated) return translated;
   if (Object.hasOwn(COMPLETE, code)) return COMPLETE[code];
   return `${Object.hasOwn(GENERAL, code) ? GENERAL[code] : "操作失败。"}（节点原文：${detail}）`;
 }

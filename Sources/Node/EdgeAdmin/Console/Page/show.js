@@ -96,7 +96,7 @@ export class Show {
 
   orders() {
     const { orders = [] } = this.reply;
-    const amount = [label("fen"), ({ price, qty }) => format.orderYuan(price * qty), ".number"];
+    const amount = [label("fen"), ({ price, qty, paidAt, paidFen }) => format.orderYuan(paidAt ? paidFen : price * qty), ".number"];
     const placed = [label("at"), ({ reservedAt }) => format.clock(reservedAt), ".tight.wide"];
     return card(t("Newest orders"), null, orders.length ? rowsTable([placed, "order", "sku", "user.wide", "state", amount], orders) : note(t("None.")));
   }
