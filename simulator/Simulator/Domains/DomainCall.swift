@@ -1,3 +1,4 @@
+import Cashier
 import EdgeCore
 import EdgeMachine
 import EdgeMemory
@@ -14,6 +15,8 @@ struct DomainCall {
         case request(Request, Payload?)
         /// Makes the procedure for one copy of the call.
         case procedure(() throws -> any Procedure)
+        /// The same, with the cashier of the node that gets the copy.
+        case cashier((Cashier) throws -> any Procedure)
     }
 
     private static let commands =
@@ -33,6 +36,13 @@ struct DomainCall {
         work = .procedure(procedure)
     }
 
+    /// A provider's notification, or a node's own work for the cashier.
+    init(ofCashier text: String, procedure: @escaping (Cashier) -> any Procedure) {
+        self.text = text
+        name = .method(String(text.prefix { $0 != " " }))
+        work = .cashier(procedure)
+    }
+
     /// A command of a domain or of the pools.
     init(_ words: [String], _ world: World) {
         text = words.joined(separator: " ")
@@ -49,18 +59,12 @@ struct DomainCall {
         switch command.inListener {
         case nil: work = .request(request, .command(payload))
         case .rainTop: preconditionFailure("the model of the store has no query for winners")
-        case .cashier:
-            let cashier = SimulatedProvider.cashier(world)
-            work = .procedure { try cashier.run(TradeCommand(command) ?? .info, arguments) }
-        case .order:
-            let cashier = SimulatedProvider.cashier(world)
-            work = .procedure { try cashier.run(OrderCommand(command) ?? .details, arguments) }
+        case .cashier: work = .cashier { try $0.run(TradeCommand(command) ?? .info, arguments) }
+        case .order: work = .cashier { try $0.run(OrderCommand(command) ?? .details, arguments) }
         case .giftSend: work = .procedure { try GiftSend(arguments) }
         case .walletFind: work = .procedure { try RequestFind(arguments) }
         case .walletHoldInfo: work = .procedure { HoldFind(arguments) }
-        case .walletReverse:
-            let cashier = SimulatedProvider.cashier(world)
-            work = .procedure { try TransferReverse(arguments, cashier: cashier).flow }
+        case .walletReverse: work = .cashier { try $0.reverse(arguments) }
         case .rainEntries, .stockEntries, .walletHistory, .walletStatement, .walletFrozen,
             .events:
             preconditionFailure("\(words[0]) is not simulated")

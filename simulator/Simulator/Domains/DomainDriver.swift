@@ -1,6 +1,8 @@
+import Cashier
 import EdgeCore
 import EdgeMemory
 import EdgeTypes
+import Procedures
 
 /// Sends the commands of the domains' workloads to random nodes, and brings the replies back.
 ///
@@ -99,16 +101,19 @@ final class DomainDriver {
         world.received.insert(call.name)
         calls[number].watcher?.delivered()
         localShow?.delivered(call, number: number, node: node.index)
-        switch world.distorted(call).work {
-        case .request(let request, let payload):
-            submit(request, payload, number, copy: copy, at: node, core: core)
-        case .procedure(let make):
-            guard let procedure = try? make() else {
+        func run(_ procedure: (any Procedure)?) {
+            guard let procedure else {
                 preconditionFailure("a workload wrote an invalid call: \(call.text)")
             }
             SimulatedListener(self, node, core: core).run(procedure) { [unowned self] in
                 reply(CallResult($0), to: number)
             }
+        }
+        switch world.distorted(call).work {
+        case .request(let request, let payload):
+            submit(request, payload, number, copy: copy, at: node, core: core)
+        case .procedure(let make): run(try? make())
+        case .cashier(let make): run(try? make(SimulatedProvider.cashier(at: node, self)))
         }
     }
 

@@ -1,3 +1,4 @@
+import Cashier
 import EdgeCore
 import EdgeLedger
 import EdgeMachine
@@ -5,6 +6,7 @@ import EdgeReconciler
 import EdgeTypes
 import Procedures
 import Rooms
+import Wallets
 
 /// One event loop, for one life of its process, as it carries out the steps of `Procedure`s.
 ///
@@ -22,13 +24,15 @@ struct SimulatedListener {
         boot = node.boot
     }
 
+    private var cashier: Cashier { SimulatedProvider.cashier(at: node, driver) }
+
     func run(_ procedure: any Procedure, then: @escaping (CoreAnswer) -> Void) {
         perform(procedure.start(), of: procedure, then: then)
     }
 
     /// Checks a trade that its shard has signalled.
     func check(trade id: String) {
-        post(afterMs: 0) { run(SimulatedProvider.cashier(driver.world).check(id)) { _ in } }
+        post(afterMs: 0) { run(cashier.check(id)) { _ in } }
     }
 
     private func perform(
@@ -64,9 +68,38 @@ struct SimulatedListener {
                 resume(node.store.read(query).map(reply) ?? .storeIsDown)
             }
         case .provider(let call, let trade):
-            resume(
-                driver.provider?.perform(call, trade) ?? .error(.unknown, "there is no provider"))
+            guard let provider = driver.provider else {
+                return resume(.error(.unknown, "there is no provider"))
+            }
+            guard trade.kind == .bill else { return provider.receive(call, trade, reply: resume) }
+            reconcile(BillDay(atMs: trade.paidMs), at: provider, then: resume)
         case .reply(let answer): then(answer)
+        }
+    }
+
+    /// Books the lines of a bill that the store lacks, and some others, as a lagging store would cause.
+    private func reconcile(
+        _ day: BillDay, at provider: SimulatedProvider, then: @escaping (CoreAnswer) -> Void
+    ) {
+        guard let bill = provider.bill(of: day) else {
+            return then(ProviderResult(.pending).answer)
+        }
+        let books = ProviderOracle(provider, StoredWallets(node.store))
+        let lines = bill.filter {
+            $0.kind == .fee || books.bookings(of: $0) == 0 || driver.below(4) == 0
+        }
+        var results: [CallResult] = []
+        for line in lines {
+            run(cashier.book(line)) { answer in
+                results.append(CallResult(answer))
+                guard results.count == lines.count else { return }
+                guard results.allSatisfy({ $0.value != nil }) else {
+                    return then(.error(.unknown, "a line could not be booked"))
+                }
+                let cases = Fen(results.count { $0.value?["outcome"] == .text("case") })
+                let booked = ProviderResult(.succeeded, transaction: "\(day)", fen: 1)
+                then((cases > 0 ? ProviderResult(.incomplete, fen: cases) : booked).answer)
+            }
         }
     }
 

@@ -1,6 +1,6 @@
-# Payments, refunds and payouts at a provider that loses calls, replies and notifications, while
-# ended trades leave memory. An operator resolves those that get stuck. The provider also
-# refunds on its own, and has trades that the cluster has forgotten, which a bill brings back.
+# Payments, refunds and payouts at a provider that loses, delays and rejects calls, while ended
+# trades leave memory. The provider also refunds on its own, and has trades that the cluster has
+# forgotten, which its daily bills bring back. Payments expire, and staff close the cases.
 kind: faults
 name: wallets-cashier
 nodes: 3

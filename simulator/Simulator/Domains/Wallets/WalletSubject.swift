@@ -55,3 +55,19 @@ enum WalletSubject: Equatable {
         }
     }
 }
+
+extension LossLedger {
+    /// True if a loss has changed a wallet's money, or has come while some was on its way there.
+    func concerns(wallet: String) -> Bool {
+        func amounts(_ store: StoredWallets) -> (balance: Fen, held: Fen, posted: Fen) {
+            let row = store.wallets.first { $0.text("wallet") == wallet }
+            return (
+                row?.number("balance") ?? 0, row?.number("held") ?? 0, store.postedFen[wallet] ?? 0
+            )
+        }
+        return wallets.contains {
+            let (before, after) = (amounts($0.before), amounts($0.after))
+            return before != after || after.balance + after.held != after.posted
+        }
+    }
+}

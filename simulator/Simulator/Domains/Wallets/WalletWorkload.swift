@@ -33,6 +33,8 @@ final class WalletWorkload: DomainWorkload {
     var partlyReversed: [(transfer: String, fen: Fen)] = []
     var staff: [String: Fen] = [:]
     var redPacketRates = UserBuckets(RainSend.rate, users: 16)
+    /// Nil in a run without the cashier.
+    private var finance: SimulatedStaff?
     private var serial = 0
     /// The requests without a final reply, and the steps that clients have scheduled.
     var pending = 0
@@ -53,7 +55,10 @@ final class WalletWorkload: DomainWorkload {
             prepareRooms()
             createSKUs()
         }
-        if scenario.hasCashier == true { driver.provider = SimulatedProvider(self) }
+        if scenario.hasCashier == true {
+            let provider = SimulatedProvider(self)
+            (driver.provider, finance) = (provider, SimulatedStaff(self, provider))
+        }
         for _ in 0..<Self.clients { later(ms: 500 + driver.below(500), act) }
         if driver.world.scenario.isArchiving { later(ms: 1_000, leave) }
     }
@@ -203,7 +208,8 @@ final class WalletWorkload: DomainWorkload {
             return fail("a reply lacks the balance of \(wallet)")
         }
         // A lost credit may leave a wallet overdrawn until the repair, which `RepairOracle` judges.
-        guard fen < 0, !wallet.hasPrefix("external:"), !driver.world.hasLostMoney else { return }
+        guard fen < 0, !wallet.hasPrefix("external:"), !driver.world.lost.concerns(wallet: wallet)
+        else { return }
         fail("\(wallet) has \(fen) fen")
     }
 
@@ -223,7 +229,7 @@ final class WalletWorkload: DomainWorkload {
         if awaitsLastRepair { return driver.books?.close() ?? true }
         let world = driver.world
         let store = StoredWallets(world.nodes[0].store)
-        if driver.provider?.followStuckTrades(in: store) == true { return false }
+        if finance?.resume(with: store) == true { return false }
         // Holds and gift events go by the wall clock, which may be behind a shard's last entry.
         let clocksMs = world.nodes.map(\.now.wallMs)
         let latestMs = (clocksMs + world.histories[0].live.timesMs).reduce(0, max)
@@ -256,6 +262,7 @@ final class WalletWorkload: DomainWorkload {
     private func problem(in store: StoredWallets) -> String? {
         // A step of the clock must not pass for the end of a retention.
         let retentionMs = scenario.mayForgetRequests ? scenario.walletSettings.retentionMs : .max
+        if let problem = finance?.problem(in: store) { return problem }
         return WalletOracle(
             requests: requests, users: Self.users, walletOfUser: scenario.wallet(ofUser:),
             store: store, retentionMs: retentionMs,

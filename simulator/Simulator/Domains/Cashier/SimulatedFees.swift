@@ -61,10 +61,6 @@ final class SimulatedFees {
         _ words: [String], until fits: @escaping (Value) -> Bool = { _ in true },
         then: @escaping () -> Void
     ) {
-        clients.insist(words, finalErrors: [.frozen, .insufficient, .noTransfer]) {
-            [unowned self] reply in
-            guard reply == .null || !fits(reply) else { return then() }
-            clients.later(ms: 700) { [unowned self] in repeating(words, until: fits, then: then) }
-        }
+        clients.repeating(words, passing: [.noTransfer], until: fits) { _ in then() }
     }
 }

@@ -1,0 +1,106 @@
+import Cashier
+import EdgeTypes
+import Wallets
+
+/// Finance staff, who read the list of cases and close each as the manual says. A run ends only
+/// when all cases and trades have ended, and all bills are booked.
+final class SimulatedStaff {
+    /// They take at least five minutes.
+    private static let mostRounds = 200
+
+    private unowned let clients: WalletWorkload
+    private unowned let provider: SimulatedProvider
+    private let payers: SimulatedPayers
+    private let shop: SimulatedShop
+    private let fees: SimulatedFees
+    private var rounds = 0
+    private var driver: DomainDriver { clients.driver }
+
+    /// Also starts the cashier's other clients.
+    init(_ clients: WalletWorkload, _ provider: SimulatedProvider) {
+        (self.clients, self.provider) = (clients, provider)
+        (payers, shop) = (SimulatedPayers(clients, provider), SimulatedShop(clients, provider))
+        fees = SimulatedFees(clients)
+        let watch = DomainCall(ofCashier: "bills") { $0.watchBills(of: SimulatedProvider.account) }
+        clients.later(ms: 0) { [unowned self] in
+            clients.insist(watch, nil) { [unowned self] _ in readCases() }
+        }
+    }
+
+    /// Takes the work up again if the store shows any, such as a trade that a second copy of a
+    /// rejected request has made.
+    ///
+    /// - Returns: false if there is none.
+    func resume(with store: StoredWallets) -> Bool {
+        let open = store.trades.filter {
+            $0.text("kind") == "bill"
+                ? $0.number("paid_at") < SimulatedProvider.yesterday.startMs
+                : ["pending", "due", "stuck", "open"].contains($0.text("state"))
+        }
+        guard !open.isEmpty else { return false }
+        rounds += 1
+        if rounds > Self.mostRounds {
+            let names = open.map { "\($0.text("id")) \($0.text("reason"))" }
+            clients.fail("these trades and cases do not end: \(names)")
+        }
+        // The shards' own signals become rare as a trade ages.
+        for row in open where driver.below(row.text("kind") == "bill" ? 2 : 6) == 0 {
+            driver.call(["payment.check", row.text("id")]) { _ in }
+        }
+        readCases()
+        return true
+    }
+
+    /// What does not hold once all work has ended, or nil.
+    func problem(in store: StoredWallets) -> String? {
+        shop.refundWithoutCase.map { "the rejected refund \($0) has no case" }
+            ?? ProviderOracle(provider, store).finalProblem
+    }
+
+    private func readCases() {
+        clients.insist(["payment.cases"]) { [unowned self] page in
+            if case .array(let cases) = page[1] { for one in cases { work(on: one) } }
+            clients.later(ms: 1_500) { [unowned self] in
+                let store = StoredWallets(driver.world.nodes[0].store)
+                if let problem = ProviderOracle(provider, store).excess { clients.fail(problem) }
+                // This step is pending itself.
+                if !resume(with: store), clients.pending > 1 { readCases() }
+            }
+        }
+    }
+
+    private func work(on item: Value) {
+        let (id, trade) = (item["id"].text ?? "", item["trade"].text ?? "")
+        switch TradeCase(rawValue: item["problem"].text ?? "") {
+        case .noReply, .waiting:
+            if [.refund, .payout].contains(Trade.kind(ofID: trade)) { return resolve(trade) }
+            if Trade.kind(ofID: trade) == .repayment,
+                item["reason"].text?.contains("rejected") == true
+            {
+                shop.repay(surplus: trade, case: id)
+            }
+        case .rejected: shop.decide(rejected: item)
+        // The clients' history has both the transfer and the refund.
+        case .maybeTwice, .account:
+            driver.call(["payment.decide", id, "dismiss", "checked"]) { _ in }
+        // The client that has caused one of these knows what is right, and closes it.
+        case .suspense, .paused, .unassigned: break
+        case .overdue, .unknownPayment, .noWallet, .maybeRecorded, .conflict, .bill, nil:
+            clients.fail("nothing in this run explains the case \(item)")
+        }
+    }
+
+    /// Looks a refund or payout up at the provider, and records the result.
+    private func resolve(_ id: String) {
+        driver.call(["payment.info", id]) { [unowned self] trade in
+            guard let trade, ["pending", "stuck"].contains(trade["state"].text) else { return }
+            // The nodes may send it again, unless all their queries about it fail.
+            if trade["state"] != .text("stuck") || !provider.isMute(id) { provider.block(id) }
+            let state = provider.lookUp(id)
+            guard state != .pending else { return }
+            driver.call(["payment.resolve", id, state == .succeeded ? "succeeded" : "failed"]) {
+                _ in
+            }
+        }
+    }
+}
