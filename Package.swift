@@ -44,7 +44,7 @@ let modulesByFolder: KeyValuePairs<String, [String]> = [
     "Node": [
         "EdgeAdmin", "UserRequests", "Backups", "NodeRuntime", "EdgeServer", "Sinks", "Providers",
         "EdgeBus", "Authentication", "OutboundHTTP", "NodeBasics", "EdgeWebSocket", "EdgeReplica",
-        "EdgeRecovery", "Procedures", "EdgeCore", "Admission",
+        "EdgeRecovery", "Cashier", "Procedures", "EdgeCore", "Admission",
     ],
     "Stores": [
         "Audit", "PersonalData", "Bills", "StoreQueries", "StoreRetention", "Checkpoints",
@@ -108,6 +108,11 @@ var targets: [Target] = [
         dependencies: [
             "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Inboxes", "Quantities",
             "RoomTypes", "Rooms", "Wallets",
+        ], swiftSettings: strict),
+    .target(
+        name: "Cashier",
+        dependencies: [
+            "EdgeMachine", "EdgeMemory", "EdgeTypes", "Procedures", "Quantities", "Wallets",
         ], swiftSettings: strict),
     // Who waits and who is shed under overload, in the server and in the capacity simulator.
     .target(name: "Admission", swiftSettings: strict),
@@ -190,6 +195,7 @@ var targets: [Target] = [
     .target(
         name: "Simulator",
         dependencies: [
+            "Cashier",
             "EdgeRecovery", "EdgeCore", "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
             "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol",
             "EdgeMachine", "Locks", "Timers", "RateLimits", "Inboxes", "RoomTypes", "Wallets",
@@ -273,6 +279,7 @@ var targets: [Target] = [
     .testTarget(
         name: "EdgeCoreTests",
         dependencies: [
+            "Cashier",
             "EdgeCore", "EdgeLedger", "ViewerProtocol", "Pools", "Timers", "Rooms", "RoomTypes",
             "Wallets", "EdgeMachine", "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes",
             "Procedures",
@@ -467,6 +474,7 @@ if !coreOnly {
         .target(
             name: "Providers",
             dependencies: [
+                "Cashier",
                 "Authentication", "Bills", "COpenSSL", "EdgeMemory", "EdgeTypes", "HTTPCalls",
                 "JSON", "NodeBasics", "OutboundHTTP", "Procedures", "Wallets",
             ], swiftSettings: strict),
@@ -481,6 +489,7 @@ if !coreOnly {
         .target(
             name: "EdgeServer",
             dependencies: [
+                "Cashier",
                 "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
                 "Rooms", "EdgeMachine", "ViewerProtocol", "EdgeWebSocket", "COpenSSL", "Timers",
@@ -501,6 +510,7 @@ if !coreOnly {
         .target(
             name: "NodeRuntime",
             dependencies: [
+                "Cashier",
                 "Arbiters", "Audit", "Authentication", "COpenSSL", "Checkpoints", "EdgeBus",
                 "EdgeCluster", "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeMachine", "EdgeMemory",
                 "EdgeReconciler", "EdgeRecovery", "EdgeReplica", "EdgeServer", "EdgeStores",
@@ -526,13 +536,14 @@ if !coreOnly {
             name: "UserRequests",
             dependencies: [
                 "EdgeMachine", "EdgeServer", "EdgeStores", "EdgeTypes", "NodeBasics", "NodeRuntime",
-                "PersonalData", "Procedures", "StoreRetention",
+                "PersonalData", "Procedures", "StoreRetention", "Wallets",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
             ], swiftSettings: strict),
         .target(
             name: "EdgeAdmin",
             dependencies: [
+                "Cashier",
                 "EdgeServer", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
                 "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery", "Wallets", "Pages",
@@ -578,6 +589,7 @@ if !coreOnly {
         .executableTarget(
             name: "downpour",
             dependencies: [
+                "Cashier",
                 "EdgeServer", "EdgeCore", "EdgeCluster", "EdgeStores", "EdgeReconciler",
                 "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
@@ -655,7 +667,7 @@ if !coreOnly {
                 "EdgeServer", "EdgeStores", "EdgeWire", "EdgeCluster", "EdgeJournal", "EdgeMemory",
                 "EdgeTypes", "EdgeMachine", "Pools", "Rooms", "COpenSSL", "CAllocationCounter",
                 "EdgeReplica", "Authentication", "EdgeBus", "EventQueues", "NodeBasics",
-                "NodeRuntime", "Providers", "Sinks",
+                "NodeRuntime", "Providers", "Sinks", "Cashier", "Wallets",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

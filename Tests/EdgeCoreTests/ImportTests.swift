@@ -12,7 +12,7 @@ struct ImportTests {
     static let deterministic: Set<String> = [
         "EdgeCore", "Pools", "EdgeLedger", "Rooms", "RoomTypes", "ViewerProtocol", "WordFilter",
         "Inboxes", "Wallets", "Locks", "Timers", "RateLimits", "EdgeMachine", "EdgeCluster",
-        "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON", "Quantities", "Procedures",
+        "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON", "Quantities", "Procedures", "Cashier",
     ]
 
     /// The modules with a state machine. None of them imports another.
@@ -31,7 +31,7 @@ struct ImportTests {
         "EdgeServer": [
             "NodeRuntime", "Backups", "UserRequests", "Audit", "StoreDumps", "PersonalData",
         ],
-        "EdgeCore": ["Procedures"],
+        "EdgeCore": ["Procedures", "Cashier"],
     ]
 
     static let sources = URL(fileURLWithPath: #filePath).deletingLastPathComponent()

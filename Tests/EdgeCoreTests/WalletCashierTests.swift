@@ -1,3 +1,4 @@
+import Cashier
 import EdgeCore
 import EdgeMachine
 import EdgeMemory
@@ -20,6 +21,8 @@ final class Till {
     var rejected: [ProviderCall] = []
     var accounts: [String: ProviderAccount] = [:]
     var keepsRejectedPayouts = false
+    var holdsCases = true
+    var rejectsAccount = false
     /// How far the listener's clock is ahead of the core's.
     var aheadMs: Int64 = 0
 
@@ -39,12 +42,13 @@ final class Till {
             }
         }
         (cashier.accounts, cashier.keepsRejectedPayouts) = (accounts, keepsRejectedPayouts)
+        cashier.holdsCases = holdsCases
         return cashier
     }
 
     /// The reply's fields as texts; none if the listener has died after `steps` steps.
     @discardableResult
-    func run(_ start: Flow, steps: Int = 100) throws -> [String: String] {
+    func run(_ start: CashierProcedure, steps: Int = 100) throws -> [String: String] {
         var (flow, step) = (start, start.start())
         for _ in 0..<steps {
             if case .reply(let answer) = step { lastReply = answer }
@@ -89,6 +93,11 @@ final class Till {
         if trade.kind == .receipt {
             return remote.values.first { $0.transaction == trade.transaction }
                 ?? ProviderResult(.absent)
+        }
+        if rejectsAccount {
+            var result = ProviderResult(.absent, reason: "NO_AUTH")
+            result.blame = .account
+            return result
         }
         if call == .close { remote[trade.id]?.state = .failed }
         if call == .start, remote[trade.id] == nil {
@@ -151,7 +160,7 @@ final class Till {
             Array($0.utf8)
         }
         let given = try CommandArguments(WalletCommand.reverse.spec, words: words)
-        return try run(TransferReverse(given, cashier: cashier).flow)
+        return try run(cashier.reverse(given))
     }
 
     func balances(_ wallets: String...) throws -> [Fen] {

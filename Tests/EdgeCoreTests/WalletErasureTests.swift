@@ -1,3 +1,4 @@
+import Cashier
 import EdgeCore
 import EdgeMachine
 import EdgeMemory

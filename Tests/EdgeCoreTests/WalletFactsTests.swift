@@ -1,3 +1,4 @@
+import Cashier
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -28,7 +29,7 @@ extension Till {
         return fen
     }
 
-    fileprivate var openCases: [Trade] {
+    var openCases: [Trade] {
         core.walletRows(TradeCase.open(.case, limit: 100)).compactMap(Trade.init(row:))
     }
 
@@ -75,7 +76,7 @@ struct WalletFactsTests {
         let given = try CommandArguments(
             WalletCommand.reverse.spec, words: words.map { Array($0.utf8) })
         if isReportedFirst { try till.refundAtProvider(payment, fen) }
-        let reply = try till.run(TransferReverse(given, cashier: till.cashier).flow)
+        let reply = try till.run(till.cashier.reverse(given))
         let expected = !isReportedFirst ? "reversed" : fen == 100 ? "already" : nil
         #expect(reply["outcome"] == expected)
         #expect(try till.refundAtProvider(payment, fen)["outcome"] == "repeat")

@@ -1,3 +1,4 @@
+import Cashier
 import EdgeCore
 import EdgeMachine
 import EdgeMemory
@@ -267,7 +268,7 @@ extension DomainCore {
         var procedure: (any Procedure)?
         if command == .find { procedure = try RequestFind(given) }
         let cashier = Cashier(shards: shards, nowMs: 0, providers: [], booksOrders: false) { $0 }
-        if command == .reverse { procedure = try TransferReverse(given, cashier: cashier).flow }
+        if command == .reverse { procedure = try cashier.reverse(given) }
         if command == .holdInfo { procedure = HoldFind(given) }
         var step = procedure?.start() ?? .command(command.declared, given)
         while true {

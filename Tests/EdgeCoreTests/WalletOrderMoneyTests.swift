@@ -1,3 +1,4 @@
+import Cashier
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -9,7 +10,7 @@ import Wallets
 extension Till {
     /// The reply's texts and numbers; an array's first word is `outcome`.
     @discardableResult
-    fileprivate func order(_ command: OrderCommand, _ line: String, steps: Int = 200) throws
+    func order(_ command: OrderCommand, _ line: String, steps: Int = 200) throws
         -> [String: String]
     {
         let words = line.split(separator: " ").map { Array($0.utf8) }
@@ -28,13 +29,13 @@ extension Till {
         return fields
     }
 
-    fileprivate func details(_ id: String, _ keys: String...) throws -> [String] {
+    func details(_ id: String, _ keys: String...) throws -> [String] {
         let fields = try order(.details, id)
         return keys.map { fields[$0] ?? "-" }
     }
 
     /// An order of 1,000 fen, with 150 for shipping, 50 off and a fee of 10 %.
-    fileprivate func priced(user: UserID = 1) throws -> String {
+    func priced(user: UserID = 1) throws -> String {
         _ = try core.create(.stock, "sku", fen: 1_000)
         let id = try core.order(of: user, then: .orderPay).order.text
         let terms = "to merchant:\(user) shipping 150 discount 50 fee platform:fees 1000"
@@ -42,14 +43,14 @@ extension Till {
         return id
     }
 
-    fileprivate func fund(_ wallet: String, _ fen: Fen) throws {
+    func fund(_ wallet: String, _ fen: Fen) throws {
         _ = try core.ask("wallet.transfer external:bank \(wallet) \(fen) fund-\(fen)")
         core.pass(ms: 100)
         core.settle()
     }
 
     /// A priced order that a wallet or the provider has paid.
-    fileprivate func bought(fromWallet: Bool) throws -> String {
+    func bought(fromWallet: Bool) throws -> String {
         let id = try priced()
         if fromWallet {
             try fund("user:1", 1_100)
@@ -60,7 +61,7 @@ extension Till {
         return id
     }
 
-    fileprivate func pools(
+    func pools(
         _ operation: Operation, _ id: String, _ payload: Payload? = nil, fen: Fen = -1
     ) throws -> Value {
         var request = DomainCore.request(operation, .stock, "")
@@ -69,19 +70,18 @@ extension Till {
     }
 
     /// What has gone back to the buyer, by either way.
-    fileprivate func returnedFen() throws -> Fen { try sentFen + balances("user:1")[0] }
+    func returnedFen() throws -> Fen { try sentFen + balances("user:1")[0] }
 
-    fileprivate func escrowFen(_ id: String) throws -> Fen {
+    func escrowFen(_ id: String) throws -> Fen {
         try core.money(OrderAccount.escrow(of: id)).reduce(0, +)
     }
 
-    fileprivate func crash(after steps: Int) throws {
+    func crash(after steps: Int) throws {
         try core.restart(fromSnapshots: steps % 2 == 0)
         try wait(seconds: 30)
     }
 
-    fileprivate func bookRefund(_ number: String, _ fen: Fen, of payment: String) throws -> String?
-    {
+    func bookRefund(_ number: String, _ fen: Fen, of payment: String) throws -> String? {
         remote[number] = ProviderResult(.succeeded, transaction: "t" + number, fen: fen)
         return try run(.book, "wx refund \(number) \(fen) payment \(payment)")["outcome"]
     }
@@ -231,6 +231,7 @@ struct WalletOrderMoneyTests {
         till.outcome = .absent
         #expect(try till.order(.refund, "\(id) a 400 from platform:reserve")["state"] == "failed")
         try till.crash(after: 0)
+        try till.run(.decide, till.details(id, "case")[0] + " dismiss why")
         #expect(try till.order(.complete, id)["waiting"] == "400")
         #expect(try till.balances("merchant:1", "platform:fees") == [990, 110])
         till.outcome = .succeeded
@@ -239,6 +240,8 @@ struct WalletOrderMoneyTests {
         // The payee's own share of a rejected refund is released again.
         till.outcome = .absent
         #expect(try till.order(.refund, "\(id) c 100")["state"] == "failed")
+        #expect(try till.order(.complete, id)["waiting"] == "100")
+        try till.run(.decide, till.details(id, "case")[0] + " dismiss why")
         #expect(try till.order(.complete, id)["waiting"] == "0")
         #expect(try till.balances("merchant:1", "platform:fees") == [990, 110])
     }
@@ -358,7 +361,7 @@ struct WalletOrderMoneyTests {
         let words = [posting.leg.transfer.description, "r", "wallet", "merchant:1"]
         let given = try CommandArguments(
             WalletCommand.reverse.spec, words: words.map { Array($0.utf8) })
-        let reply = try till.run(TransferReverse(given, cashier: till.cashier).flow)
+        let reply = try till.run(till.cashier.reverse(given))
         #expect(reply["outcome"] == (fen == 400 ? "reversed" : "already"))
         try till.wait(seconds: 10)
         #expect(try till.balances("merchant:1", "platform:fees") == [Fen(1_000 - fen), 70])
@@ -378,7 +381,7 @@ struct WalletOrderMoneyTests {
         let given = try CommandArguments(
             WalletCommand.reverse.spec, words: words.map { Array($0.utf8) })
         try till.order(.refund, "\(id) a 400", steps: steps)
-        let reply = try till.run(TransferReverse(given, cashier: till.cashier).flow)
+        let reply = try till.run(till.cashier.reverse(given))
         #expect(reply["outcome"] == "reversed")
         try till.crash(after: steps)
         #expect(try till.order(.refund, "\(id) a 400")["state"] == "succeeded")

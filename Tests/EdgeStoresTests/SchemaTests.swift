@@ -60,6 +60,7 @@ struct SchemaTests {
     private func downgrade(_ path: String) throws {
         let views = [
             "rains", "rain_totals", "claims", "orders", "stock_totals", "users", "payments",
+            "priced_orders", "order_refunds", "cases",
         ]
         let projected = [
             "room_message_details", "inbox_message_details", "winner_names", "draw_entries",

@@ -102,6 +102,8 @@ public enum ProtocolVersion {
     public static let layouts: UInt16 = 21
     /// A dismissal names the loss that it is for.
     public static let namedDismissals: UInt16 = 21
+    /// Cases that hold orders, the clearing wallet, and coupons.
+    public static let heldCases: UInt16 = 21
     /// Healthy links are probed less often, and shard 0's node announces new revocations.
     public static let quietMesh: UInt16 = 21
     /// Consumer groups and sinks have partitions, and the store shows schema 18.

@@ -72,6 +72,7 @@ public enum WalletReplies {
             .text("id"), .text("provider").orNull, .text("state"), .text("problem").orNull,
             .text("reason").orNull, .text("action").orNull, .text("trade").orNull,
             .text("transaction").orNull, .integer("fen"), .integer("created"), .integer("age"),
+            .text("orders").orAbsent,
         ])
 
     private static let way = ReplyField.word("way", "wallet", "cashier", "outside")
@@ -83,6 +84,7 @@ public enum WalletReplies {
             .word("state", "pending", "succeeded", "recorded", "failed"), .integer("fen"),
             .integer("restock"), way, .text("from").orNull, .text("reason").orNull,
             .text("actor").orNull, .integer("created"), .integer("ended").orNull,
+            .text("replaces").orAbsent,
         ])
 
     private static let detailState = ReplyField.word(
@@ -100,6 +102,7 @@ public enum WalletReplies {
             .integer("waiting"), .integer("fee"), .integer("refunded"), .integer("refunding"),
             .integer("recorded"), .integer("refundable"), .integer("created").orNull,
             .integer("paid").orNull, .integer("completed").orNull,
-            .list("refunds", of: .either(refund, trade)),
+            .list("refunds", of: .either(refund, trade)), .text("case").orAbsent,
+            .text("problem").orAbsent,
         ])
 }

@@ -66,6 +66,8 @@ struct AdminPools: Sendable {
             case .request(let request): await runner.ask(request, payload: nil)
             case .payload(let request, let payload) where command == .orderRefund:
                 await record(refund: request, payload)
+            case .payload(let request, let payload) where command == .orderPay:
+                await runner.loops[0].pay(guarded: request, payload)
             case .payload(let request, let payload): await runner.ask(request, payload: payload)
             case .create(let request, let draft): try await create(request, draft, input)
             case .refused(let refusal): throw AdminProblem.badRequest(refusal.text)

@@ -1,3 +1,4 @@
+import Cashier
 import EdgeJournal
 import EdgeServer
 import EdgeTypes
@@ -50,7 +51,7 @@ extension NodeRunner {
             "after a restore or a loss, new payouts and refunds wait; see `downpour payment cases`")
     }
 
-    private func succeeds(_ make: @escaping @Sendable (Cashier) -> Flow) async -> Bool {
+    private func succeeds(_ make: @escaping @Sendable (Cashier) -> CashierProcedure) async -> Bool {
         let isKnown = try? await loops[0].eventLoop.submit { self.loops[0].cashier.booksFacts }
             .get()
         guard isKnown == true else { return false }

@@ -70,7 +70,7 @@ public struct PaymentTake: Procedure {
     }
 
     /// The error for an amount that is not the price of the order with these fields.
-    static func mismatch(of fields: [Value.Field], order: String, fen: Fen) -> CoreAnswer? {
+    private static func mismatch(of fields: [Value.Field], order: String, fen: Fen) -> CoreAnswer? {
         var totalFen: Fen = 1
         for field in fields where ["qty", "price"].contains(field.key) {
             if case .integer(let factor) = field.value { totalFen &*= factor }

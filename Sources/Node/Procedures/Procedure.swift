@@ -34,7 +34,8 @@ public enum ProcedureStep: Sendable {
     case reply(CoreAnswer)
 
     /// The step that sends a command, or the reply that rejects its arguments.
-    static func send(_ command: DeclaredCommand, _ given: [String: [UInt8]]) -> ProcedureStep {
+    public static func send(_ command: DeclaredCommand, _ given: [String: [UInt8]]) -> ProcedureStep
+    {
         send(command, value: { given[$0] })
     }
 
@@ -49,4 +50,14 @@ public enum ProcedureStep: Sendable {
 extension Ticket {
     /// Stands in for the ticket of a request until it is submitted.
     public static let unassigned = Ticket(core: 0, generation: 0, connection: 0, position: 0)
+}
+
+/// What the cashier asks of a provider. Each call is safe to repeat, because it has the trade's id.
+public enum ProviderCall: Sendable {
+    /// Starts a payment, or sends a refund or a payout.
+    case start
+    /// For a receipt, it asks which payment has the provider's id `transaction`.
+    case query
+    /// Closes a payment, or cancels a payout. A provider that cannot cancel replies as to a query.
+    case close
 }

@@ -4,14 +4,14 @@ import Wallets
 
 extension ProcedureStep {
     /// Reads the store. The procedure gets the result as `CoreAnswer.storedRows`.
-    static func readRows(_ query: RowQuery) -> ProcedureStep {
+    public static func readRows(_ query: RowQuery) -> ProcedureStep {
         .read(query) { rows in .body(.array(rows.map { .array($0.map(\.replyValue)) })) }
     }
 }
 
 extension CoreAnswer {
     /// The rows of a `ProcedureStep.readRows`; nil if the store could not be read.
-    var storedRows: [[Projection.Cell]]? {
+    public var storedRows: [[Projection.Cell]]? {
         guard case .body(.array(let rows)) = self else { return nil }
         return rows.map { row in
             guard case .array(let values) = row else { return [] }

@@ -9,7 +9,7 @@ package struct EventFilter: Sendable {
         "refund.due", "refund.settled", "rain.closed", "rain.claimed", "timer.fired", "room.opened",
         "room.closed", "wallet.topped_up", "gift.sent", "payment.paid", "payment.closed",
         "wallet.reversed", "order.funded", "order.completed", "order.repaid",
-        "order.repayment_failed",
+        "order.repayment_failed", "order.held", "order.hold_ended",
         "payment.failed", "payment.unapplied", "payment.suspended", "payment.settled",
         "refund.succeeded", "refund.failed", "payout.succeeded", "payout.failed", "chat.sent",
         "refund.stuck", "payout.stuck", "rain.prize", "case.opened", "case.closed",

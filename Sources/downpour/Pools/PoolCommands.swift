@@ -34,6 +34,11 @@ enum PoolCommands {
     private struct Order: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "order", abstract: "Orders of flash sales.",
+            discussion: """
+                To sell with escrow, you need price, charge (or `payment create`), details, \
+                complete and `refund create`. pay and refund are for orders without a price of \
+                their own.
+                """,
             subcommands: declared(in: "order") + DeclaredCommands.subcommands(of: "order"))
     }
 

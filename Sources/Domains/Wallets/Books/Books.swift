@@ -57,6 +57,7 @@ enum PostingKind: String {
     case payout
     case providerRefund = "provider_refund"
     case providerFee = "provider_fee"
+    case coupon
     case gift
     case giftShare = "gift_share"
     /// The undoing of another posting, and what a debt wallet has advanced for it.

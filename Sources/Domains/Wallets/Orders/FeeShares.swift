@@ -4,51 +4,43 @@ import EdgeTypes
 ///
 /// A refund and the fee's reversal both change this trade by compare-and-set before they move money,
 /// so no part of the fee goes back twice. Once a reversal has begun, refunds take no more.
-public struct FeeShares: Sendable {
+public struct FeeShares: TradeRecord {
+    struct Share: Equatable {
+        let repayment: String
+        let fen: Fen
+        var isReturned = false
+    }
+
     /// Bounds the row's size. Further refunds leave their share to a reversal.
-    private static let markLimit = 4 * Trade.refundLimit
+    private static let shareLimit = 4 * Trade.refundLimit
 
-    /// Its `refunds` has `+FEN:ID` for each repayment, with `-` once that has given its share back.
-    public private(set) var trade: Trade
+    public static let kinds = [Trade.Kind.claim]
+    public var stored: Trade
+    var shares: [Share] = []
+    var isClosed = false
 
-    public init(id: String) {
-        trade = Trade(id: id, kind: .claim, provider: Trade.ownProvider, fen: 0)
-        trade.state = .closed
-    }
-
-    public init(_ trade: Trade) {
-        precondition(trade.kind == .claim)
-        self.trade = trade
-    }
-
-    private static func fen(of mark: Substring) -> Fen { Fen(mark.dropFirst().dropLast(33)) ?? 0 }
-
-    private var isClosed: Bool { !trade.reason.isEmpty }
+    public init(stored: Trade) { self.stored = stored }
 
     /// What refunds have taken, or are about to take.
-    public var takenFen: Fen {
-        trade.refundMarks.filter { $0.hasPrefix("+") }.reduce(0) { $0 + Self.fen(of: $1) }
-    }
+    public var takenFen: Fen { shares.filter { !$0.isReturned }.reduce(0) { $0 + $1.fen } }
 
     /// The share that `reserve` has given a repayment. It never changes.
     public func share(of repayment: String) -> Fen {
-        trade.refundMarks.first { $0.hasSuffix(repayment) }.map(Self.fen) ?? 0
+        shares.first { $0.repayment == repayment }?.fen ?? 0
     }
 
     public mutating func reserve(_ fen: Fen, for repayment: String) {
         precondition(fen > 0)
-        let marks = trade.refundMarks
-        guard !isClosed, marks.count < Self.markLimit, share(of: repayment) == 0 else { return }
-        trade.refunds += (marks.isEmpty ? "" : " ") + "+\(fen):\(repayment)"
+        guard !isClosed, shares.count < Self.shareLimit, share(of: repayment) == 0 else { return }
+        shares.append(Share(repayment: repayment, fen: fen))
     }
 
     /// Call it once a failed repayment's share is back in the fee's wallet.
     public mutating func release(_ repayment: String) {
-        trade.refunds = trade.refundMarks
-            .map { $0.hasSuffix(repayment) ? "-" + $0.dropFirst() : String($0) }
-            .joined(separator: " ")
+        guard let index = shares.firstIndex(where: { $0.repayment == repayment }) else { return }
+        shares[index].isReturned = true
     }
 
     /// From now on, `takenFen` does not grow.
-    public mutating func close() { trade.reason = "the fee was reversed" }
+    public mutating func close() { isClosed = true }
 }

@@ -5,7 +5,7 @@ import EdgeTypes
 ///
 /// What was paid is at any time refunded, released to the payee and the fee's wallet, or waiting in
 /// the order's escrow wallet. It is stored as a trade of the kind `order`, on that wallet's shard.
-public struct OrderAccount: Equatable, Sendable {
+public struct OrderAccount: TradeRecord {
     /// What `ORDER.PRICE` sets. It never changes.
     public struct Terms: Equatable, Sendable {
         /// The order's quantity times its SKU's price, against which the pools record refunds.
@@ -24,8 +24,16 @@ public struct OrderAccount: Equatable, Sendable {
 
         public var totalFen: Fen { goodsFen + shippingFen - discountFen }
 
-        /// The fee within an amount that has been released.
-        public func fee(in fen: Fen) -> Fen { fen.share(basisPoints: feeBasisPoints) }
+        /// Splits the difference between two released totals. The fee is rounded on the totals, so
+        /// any series of releases and refunds leaves the same fee as a single release would.
+        public func shares(between lowFen: Fen, and highFen: Fen) -> (payeeFen: Fen, feeFen: Fen) {
+            precondition(lowFen >= 0, "more is taken back than was released")
+            precondition(lowFen <= highFen)
+            let feeFen =
+                highFen.share(basisPoints: feeBasisPoints)
+                - lowFen.share(basisPoints: feeBasisPoints)
+            return (highFen - lowFen - feeFen, feeFen)
+        }
     }
 
     /// The decision about one repayment, which is made once.
@@ -41,40 +49,28 @@ public struct OrderAccount: Equatable, Sendable {
         public var listedFen: Fen = 0
     }
 
-    public private(set) var trade: Trade
-    public let terms: Terms
-    public private(set) var refunds: [Refund] = []
+    public static let kinds = [Trade.Kind.order]
+    public var stored: Trade
+    public internal(set) var order = ""
+    public internal(set) var terms = Terms()
+    /// The id of the receipt or the charge that has paid it.
+    public internal(set) var source = ""
+    public internal(set) var refunds: [Refund] = []
+    /// Pending refunds count as made.
+    public internal(set) var refundedFen: Fen = 0
+    /// What the payee and the fee's wallet have got, and not returned.
+    public internal(set) var releasedFen: Fen = 0
+    public internal(set) var paidMs: UnixMs = 0
+    public internal(set) var completedMs: UnixMs = 0
+    /// The ids of the cases that keep its money from being released.
+    public internal(set) var holds: [String] = []
+
+    public init(stored: Trade) { self.stored = stored }
 
     public init(id: String, order: OrderID, terms: Terms) {
         precondition(terms.totalFen >= 0, "a discount exceeds its order")
-        self.terms = terms
-        trade = Trade(id: id, kind: .order, provider: Trade.ownProvider, fen: terms.totalFen)
-        (trade.state, trade.order, trade.reference) = (.closed, order.text, terms.reference)
-        (trade.wallet, trade.orderPayment) = (terms.payee, terms.feeWallet)
-        trade.transaction = Trade.text(of: [
-            terms.listedFen, terms.goodsFen, terms.shippingFen, terms.discountFen,
-            terms.feeBasisPoints,
-        ])
-    }
-
-    /// Nil for a trade of another kind.
-    public init?(_ trade: Trade) {
-        let numbers = Trade.numbers(in: trade.transaction[...])
-        guard trade.kind == .order, numbers.count == 5 else { return nil }
-        var terms = Terms()
-        (terms.listedFen, terms.goodsFen, terms.shippingFen) = (numbers[0], numbers[1], numbers[2])
-        (terms.discountFen, terms.feeBasisPoints) = (numbers[3], numbers[4])
-        (terms.payee, terms.feeWallet) = (trade.wallet, trade.orderPayment)
-        terms.reference = trade.reference
-        (self.trade, self.terms) = (trade, terms)
-        for mark in trade.refunds.split(separator: " ") {
-            let parts = Trade.numbers(in: mark.dropFirst(33))
-            guard parts.count == 4 else { return nil }
-            refunds.append(
-                Refund(
-                    id: String(mark.prefix(32)), fen: parts[0], payeeFen: parts[1],
-                    feeFen: parts[2], listedFen: parts[3]))
-        }
+        self.init(id: id, fen: terms.totalFen, state: .closed)
+        (self.order, self.terms) = (order.text, terms)
     }
 
     /// No rain has this wallet, since a rain's id cannot contain `=`.
@@ -82,15 +78,13 @@ public struct OrderAccount: Equatable, Sendable {
 
     public static let escrowPrefix = "escrow:order="
 
-    public var isPaid: Bool { trade.state != .closed }
-    public var isCompleted: Bool { trade.state == .settled }
-    /// The id of the receipt or the charge that has paid it.
-    public var source: String { trade.receipt }
-    /// When it was completed; 0 before that.
-    public var completedMs: UnixMs { trade.expiresMs }
-    /// Pending refunds count as made.
-    public var refundableFen: Fen { isPaid ? trade.fen - trade.refundedFen : 0 }
-    public var waitingFen: Fen { isPaid ? trade.restFen : 0 }
+    public var isPaid: Bool { state != .closed }
+    public var isCompleted: Bool { state == .settled }
+    public var isHeld: Bool { !holds.isEmpty }
+    public var refundableFen: Fen { isPaid ? fen - refundedFen : 0 }
+    public var waitingFen: Fen { refundableFen - releasedFen }
+    /// What the fee's wallet has of `releasedFen`.
+    public var feeFen: Fen { terms.shares(between: 0, and: releasedFen).feeFen }
 
     /// The part of `waitingFen` that other wallets have paid for refunds that then failed. The payee
     /// has had this money already, so only a refund can use it.
@@ -102,10 +96,7 @@ public struct OrderAccount: Equatable, Sendable {
 
     /// What a refund would take from the payee and from the fee's wallet.
     public func shares(ofRefund fen: Fen) -> (payeeFen: Fen, feeFen: Fen) {
-        let (releasedFen, takenFen) = (trade.settledFen, max(0, fen - waitingFen))
-        precondition(takenFen <= releasedFen, "a refund exceeds its order")
-        let feeFen = terms.fee(in: releasedFen) - terms.fee(in: releasedFen - takenFen)
-        return (takenFen - feeFen, feeFen)
+        terms.shares(between: releasedFen - max(0, fen - waitingFen), and: releasedFen)
     }
 
     // MARK: Changes. Each may be repeated.
@@ -113,14 +104,23 @@ public struct OrderAccount: Equatable, Sendable {
     /// The first payment counts.
     public mutating func fund(by source: String, nowMs: UnixMs) {
         guard !isPaid else { return }
-        (trade.state, trade.receipt, trade.paidMs) = (.paid, source, nowMs)
+        (stored.state, self.source, paidMs) = (.paid, source, nowMs)
+        precondition(waitingFen == fen, "money has left an order before it was paid")
     }
+
+    /// Beyond the limit, the order is held anyway, and the case tries again at its next check.
+    public mutating func hold(for id: String) {
+        if isPaid, !holds.contains(id), holds.count < Trade.refundLimit { holds.append(id) }
+    }
+
+    public mutating func endHold(for id: String) { holds.removeAll { $0 == id } }
 
     /// Releases the money that is waiting.
     public mutating func complete(nowMs: UnixMs) {
-        guard isPaid, refundableFen > 0 || trade.fen == 0 else { return }
-        if !isCompleted { (trade.state, trade.expiresMs) = (.settled, nowMs) }
-        trade.settledFen += max(0, waitingFen - advancedFen)
+        guard isPaid, refundableFen > 0 || fen == 0, !isHeld else { return }
+        if !isCompleted { (stored.state, completedMs) = (.settled, nowMs) }
+        releasedFen += max(0, waitingFen - advancedFen)
+        assertConserved()
     }
 
     /// Decides whether a refund fits, and who returns its money.
@@ -130,13 +130,13 @@ public struct OrderAccount: Equatable, Sendable {
         if fen <= refundableFen {
             new.fen = fen
             (new.payeeFen, new.feeFen) = shares(ofRefund: fen)
-            trade.settledFen -= new.payeeFen + new.feeFen
-            trade.refundedFen += fen
-            let dueFen = terms.listedFen.part(trade.refundedFen, of: trade.fen)
+            releasedFen -= new.payeeFen + new.feeFen
+            refundedFen += fen
+            let dueFen = terms.listedFen.part(refundedFen, of: self.fen)
             new.listedFen = max(0, dueFen - refunds.reduce(0) { $0 + $1.listedFen })
         }
         refunds.append(new)
-        writeRefunds()
+        assertConserved()
     }
 
     /// Makes the amount of a failed refund refundable again. Its money waits in escrow.
@@ -144,18 +144,17 @@ public struct OrderAccount: Equatable, Sendable {
     /// - Parameter isAdvanced: true if another wallet has paid in place of the payee.
     public mutating func release(refund id: String, isAdvanced: Bool) {
         guard let index = refunds.firstIndex(where: { $0.id == id }) else { return }
-        trade.refundedFen -= refunds[index].fen
+        refundedFen -= refunds[index].fen
         (refunds[index].fen, refunds[index].listedFen) = (0, 0)
         if !isAdvanced { refunds[index] = Refund(id: id) }
-        writeRefunds()
+        assertConserved()
     }
 
-    private mutating func writeRefunds() {
-        precondition(trade.settledFen >= 0, "more was taken back than was released")
-        precondition(trade.restFen >= 0, "an order's money is spent twice")
-        trade.refunds = refunds.map {
-            $0.id + ":" + Trade.text(of: [$0.fen, $0.payeeFen, $0.feeFen, $0.listedFen])
-        }.joined(separator: " ")
+    private func assertConserved() {
+        precondition(releasedFen >= 0, "more was taken back than was released")
+        precondition(waitingFen >= 0, "an order's money is spent twice")
+        precondition(isCompleted || releasedFen == 0, "money was released before completion")
+        precondition(refunds.reduce(0) { $0 + $1.fen } == refundedFen, "the refunds do not add up")
     }
 }
 

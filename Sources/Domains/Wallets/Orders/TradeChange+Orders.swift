@@ -16,10 +16,12 @@ extension TradeChange {
 
     /// Its payer is a wallet of the trade's shard.
     var orderDebit: Debit? {
-        if let account = OrderAccount(after), let before, after.settledFen > before.settledFen {
+        if let account = OrderAccount(after), let earlier = before.flatMap({ OrderAccount($0) }),
+            account.releasedFen > earlier.releasedFen
+        {
             let terms = account.terms
-            let feeFen = terms.fee(in: after.settledFen) - terms.fee(in: before.settledFen)
-            let restFen = after.settledFen - before.settledFen - feeFen
+            let (restFen, feeFen) = terms.shares(
+                between: earlier.releasedFen, and: account.releasedFen)
             return Debit(
                 payer: escrow,
                 parts: [
@@ -27,21 +29,21 @@ extension TradeChange {
                 ]
             )
         }
-        if after.kind == .charge, before == nil {
-            let payee = after.account.isEmpty ? escrow : after.account
+        if before == nil, let charge = OrderCharge(after) {
+            let payee = charge.payee.isEmpty ? escrow : charge.payee
             // Only a buyer's charge waits for its order's decision.
             let kind: PostingKind = after.isOpen ? .order : .refundShare
-            return Debit(payer: after.wallet, parts: [(payee, after.fen, kind)])
+            return Debit(payer: charge.payer, parts: [(payee, after.fen, kind)])
         }
         guard let repayment = Repayment(after), after.state == .succeeded,
-            [.wallet, .booked].contains(repayment.plan.way) || repayment.isSentByHand
+            [.wallet, .booked, .cleared].contains(repayment.plan.way) || repayment.isSettledByHand
         else { return nil }
-        return Debit(payer: escrow, parts: [(after.wallet, after.fen, .refund)])
+        return Debit(payer: escrow, parts: [(repayment.plan.destination, after.fen, .refund)])
     }
 
     /// False for a receipt whose shares are not its amount.
     var hasSoundShares: Bool {
-        let shares = after.shares
+        let shares = shares
         return shares.isEmpty
             || (shares.count == after.orders.count
                 && shares.reduce(0) { $0 &+ abs($1) } == after.fen)
@@ -55,7 +57,9 @@ extension TradeChange {
                 || after.state == (after.kind == .order ? .closed : .pending)
         }
         guard before.fen == after.fen, before.order == after.order else { return false }
-        return after.kind == .order ? after.state != .closed : before.isOpen
+        guard after.kind == .order else { return before.isOpen }
+        guard let old = OrderAccount(before), let new = OrderAccount(after) else { return false }
+        return new.isPaid && !(old.isHeld && new.releasedFen > old.releasedFen)
     }
 
     func enterOrder(in books: inout some Books) {
@@ -77,24 +81,34 @@ extension TradeChange {
 
     /// Its subject is the order.
     var orderEvent: (type: String, subject: Text64, data: String)? {
-        guard let before, before.state != after.state, after.kind != .charge else { return nil }
-        let type =
-            after.kind == .order
-            ? (after.state == .paid ? "order.funded" : "order.completed")
-            : (after.state == .failed ? "order.repayment_failed" : "order.repaid")
+        guard let type = orderEventType else { return nil }
         let data = JSONObject.text {
             $0.add("order", after.order)
             $0.add("fen", after.fen)
             if let repayment = Repayment(after) {
-                $0.add("id", after.id)
-                $0.add("state", repayment.state)
+                $0.add("id", repayment.id)
+                $0.add("state", repayment.shownState)
+                if !repayment.reason.isEmpty { $0.add("reason", repayment.reason) }
+                if repayment.isReported { $0.add("origin", Trade.providerActor) }
+                if !repayment.replaces.isEmpty { $0.add("replaces", repayment.replaces) }
+            } else if let account = OrderAccount(after) {
+                if !account.terms.reference.isEmpty { $0.add("reference", account.terms.reference) }
+                if let hold = account.holds.first { $0.add("case", hold) }
             }
-            if after.kind == .order, !after.reference.isEmpty {
-                $0.add("reference", after.reference)
-            }
-            if !after.reason.isEmpty { $0.add("reason", after.reason) }
         }
         return (type, Text64(after.order), data)
+    }
+
+    private var orderEventType: String? {
+        guard let before, after.kind != .charge else { return nil }
+        if before.state == after.state {
+            guard let account = OrderAccount(after), account.isHeld != OrderAccount(before)?.isHeld
+            else { return nil }
+            return account.isHeld ? "order.held" : "order.hold_ended"
+        }
+        return after.kind == .order
+            ? (after.state == .paid ? "order.funded" : "order.completed")
+            : (after.state == .failed ? "order.repayment_failed" : "order.repaid")
     }
 }
 

@@ -119,7 +119,7 @@ public enum FinanceQueries {
     }
 
     /// A plain transfer of this amount from a top-up's wallet to its provider's, after the top-up.
-    public static func transfer(of fen: Fen, backFrom receipt: Trade) -> RowQuery {
+    public static func transfer(of fen: Fen, backFrom receipt: PaymentReceipt) -> RowQuery {
         RowQuery(
             Projection.postings,
             where: [

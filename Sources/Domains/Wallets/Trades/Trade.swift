@@ -1,7 +1,10 @@
 import EdgeMachine
 import EdgeTypes
 
-/// One thing that the cashier does with a provider. An empty text and a time of 0 mean "none".
+/// The stored form of a `TradeRecord`, which the shards keep and the providers are called with.
+///
+/// Its fields are named for payments, receipts, refunds and payouts. Read any other kind through its
+/// own type. An empty text and a time of 0 mean "none".
 public struct Trade: Equatable, Sendable {
     public enum Kind: String, CaseIterable, Sendable {
         /// A request to a payer. It moves no money; its receipt does.
@@ -10,13 +13,13 @@ public struct Trade: Equatable, Sendable {
         case receipt
         case refund
         case payout
-        /// Says which provider was the first to use a payment id for an order.
+        /// A `NameClaim`, or `FeeShares`.
         case claim
         /// Something that needs an operator; see `TradeCase`.
         case `case`
         /// The next daily bill of an account that the nodes have to reconcile.
         case bill
-        /// What a provider has kept on one day.
+        /// A `Deduction`.
         case fee
         /// An `OrderAccount`.
         case order
@@ -24,6 +27,9 @@ public struct Trade: Equatable, Sendable {
         case charge
         /// A `Repayment`.
         case repayment
+
+        /// True for the trades that keep an order's money inside the books. No provider knows them.
+        public var isOfOrder: Bool { self == .order || self == .charge || self == .repayment }
 
         /// The first character of an id. `PAYMENT.LIST` leaves out those that sort before `d`.
         var letter: String {
@@ -55,6 +61,10 @@ public struct Trade: Equatable, Sendable {
 
     /// The most refunds of one receipt, failed ones included. WeChat Pay takes no more.
     public static let refundLimit = 50
+    /// The most orders that one payment covers.
+    public static let orderLimit = 20
+    /// The `provider` of the trades that are `isOfOrder`.
+    public static let ownProvider = "downpour"
 
     public var id: String
     public var kind: Kind
@@ -73,9 +83,7 @@ public struct Trade: Equatable, Sendable {
     /// The payee at the provider, or the payer while a payment is pending.
     public var account = ""
     public var reason = ""
-    /// The ids of a receipt's refunds, each after `+` if it counts, and after `-` if it has failed.
-    /// One that has failed after a reversal follows `=`, its amount and `:`. For those
-    /// that the cashier has not started, see `ReportedRefund`.
+    /// See `PaymentReceipt.refunds`.
     public var refunds = ""
     /// Who has created or settled it.
     public var actor = ""
@@ -126,8 +134,13 @@ public struct Trade: Equatable, Sendable {
     /// What can still be refunded or settled.
     public var restFen: Fen { fen - refundedFen - settledFen }
 
-    /// True if the wallet is `other`, or may have been before its user was erased.
-    public func mayBeOf(wallet other: String) -> Bool {
+    /// A payment and its receipt may name several.
+    public var orders: [String] { order.split(separator: ",").map(String.init) }
+    /// Nil unless it is a case.
+    public var problem: TradeCase? { CashierCase(self)?.problem }
+
+    /// True if a stored wallet is `other`, or may have been before its user was erased.
+    public static func wallet(_ wallet: String, mayBe other: String) -> Bool {
         guard let own = WalletName(wallet), let other = WalletName(other) else {
             return wallet == other
         }
@@ -157,57 +170,17 @@ public struct Trade: Equatable, Sendable {
         ProviderPayment.Name(provider: provider, payment: payment).shard(of: shards)
     }
 
-    // MARK: A receipt's refunds
-
-    var refundMarks: [Substring] { refunds.split(separator: " ") }
-
-    public func counts(refund id: String) -> Bool {
-        refundMarks.contains { $0.hasSuffix(id) && "+!*".contains($0.first ?? "-") }
-    }
-
-    public func mayRefund(_ fen: Fen) -> Bool {
-        (state == .paid || wasSuspended) && fen <= restFen && refundMarks.count < Self.refundLimit
-    }
-
-    /// Decides once whether a refund fits, so that a repeated step cannot decide otherwise.
-    public mutating func reserve(_ refund: Trade) {
-        let marks = refundMarks
-        guard marks.count < Self.refundLimit, !marks.contains(where: { $0.hasSuffix(refund.id) })
-        else { return }
-        let fits = mayRefund(refund.fen) && wasSuspended == (refund.wallet == Self.suspenseWallet)
-        refunds += (marks.isEmpty ? "" : " ") + (fits ? "+" : "-") + refund.id
-        if fits { refundedFen += refund.fen }
-        restate()
-    }
-
-    /// Makes the amount of a failed refund available again. If the top-up was reversed in full
-    /// meanwhile, the amount is reversed too.
-    public mutating func release(_ refund: Trade) {
-        guard counts(refund: refund.id) else { return }
-        let isReversed = state == .paid && settledFen > 0 && restFen == 0
-        let mark = (isReversed ? "=\(refund.fen):" : "-") + refund.id
-        refunds = refundMarks.map { $0.hasSuffix(refund.id) ? mark : String($0) }.joined(
-            separator: " ")
-        refundedFen -= refund.fen
-        if isReversed { settledFen += refund.fen }
-        restate()
-    }
-
-    public var refundIDs: [String] { refundMarks.map { String($0.suffix(32)) } }
-
-    /// The amounts of the refunds that have failed after the top-up was reversed, by id.
-    public var reversedRefunds: [String: Fen] {
-        refundMarks.filter { $0.hasPrefix("=") }.reduce(into: [:]) {
-            $0[String($1.suffix(32))] = Fen($1.dropFirst().dropLast(33))
-        }
-    }
-
-    mutating func restate() {
-        guard wasSuspended else { return }
-        state = restFen > 0 ? .suspense : settledFen > 0 ? .settled : .refunded
-    }
+    // MARK: Wallets
 
     /// It is external because each receipt's own shard takes money out of it.
     public static let suspenseWallet = "external:suspense"
     public static let ordersWallet = "platform:orders"
+    /// These go below zero by the fees that providers have kept, and by the merchant's coupons.
+    public static let feesWallet = "external:provider-fees"
+    public static let couponsWallet = "external:coupons"
+    /// Is below zero by the `openFen` of all `ClearingCase`s.
+    public static let clearingWallet = "external:refund-clearing"
+    public static let writeOffWallet = "external:write-offs"
+    /// Gets the refunds that staff have paid outside the provider.
+    public static let byHandWallet = "external:paid-by-hand"
 }

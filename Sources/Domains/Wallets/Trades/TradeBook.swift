@@ -84,7 +84,8 @@ extension Trade {
     /// True if it needs `ProtocolVersion.providerFacts`.
     var isOfFacts: Bool {
         kind.isOfOrder || kind == .case || kind == .bill || kind == .fee
-            || refunds.contains(where: "!*~".contains)
+            || (!refunds.isEmpty
+                && PaymentReceipt(self)?.refunds.contains(where: \.isReported) == true)
     }
 }
 

@@ -1,7 +1,7 @@
 import EdgeMachine
 import EdgeTypes
 
-/// Money that cannot be booked or does not move. A case is kept as a trade of the kind `case`.
+/// The problem of a `CashierCase`: why money cannot be booked, or does not move.
 ///
 /// A case about a trade is opened and closed by that trade's shard, in the same step as the change
 /// that causes it. The cashier opens the others.
@@ -21,6 +21,14 @@ public enum TradeCase: String, CaseIterable, Sendable {
     case conflict
     // About an account.
     case bill, paused
+    /// The provider rejects the merchant, and not only one trade.
+    case account
+
+    // About priced orders.
+    /// See `ClearingCase`.
+    case unassigned
+    /// The provider has rejected a refund, so the buyer is still owed its amount.
+    case rejected
 
     /// The `Trade.waiting` of what a pause holds back. The pause has one case for all of them.
     public static let pausedReason = "new payouts and refunds are paused; see the open cases"
@@ -46,6 +54,9 @@ public enum TradeCase: String, CaseIterable, Sendable {
         case .conflict: "correct the books with a transfer, and dismiss it"
         case .bill: "book the bill if all its lines are this cluster's, or dismiss it"
         case .paused: "book the bills if this is the live cluster, or dismiss it to release now"
+        case .account: "correct the account at the provider; the next success closes the case"
+        case .unassigned: "book it with its ORDERS or FROM a wallet, or dismiss it to write it off"
+        case .rejected: "book it to the buyer's WALLET, or with the TRANSACTION that you have paid"
         }
     }
 
@@ -81,34 +92,4 @@ public enum TradeCase: String, CaseIterable, Sendable {
                 ("id", .below, .text(kind.letter + "g")),
             ], order: "id", isDescending: false, limit: limit)
     }
-}
-
-extension Trade {
-    /// An open case.
-    public init(case problem: TradeCase, id: String, provider: String, fen: Fen, reason: String) {
-        self.init(id: id, kind: .case, provider: provider, fen: fen)
-        (state, orderPayment, self.reason) = (.open, problem.rawValue, reason)
-    }
-
-    /// Nil unless it is a case.
-    public var problem: TradeCase? { kind == .case ? TradeCase(rawValue: orderPayment) : nil }
-
-    /// True for a case that an operator has closed without booking it.
-    public var isDismissed: Bool { kind == .case && state == .failed }
-
-    /// What an operator sees of a case. Its age is in seconds.
-    public func caseReply(nowMs: UnixMs) -> Value {
-        let texts = [
-            id, provider, isDismissed ? "dismissed" : state.rawValue, orderPayment, reason,
-            isOpen ? problem?.action ?? "" : "", receipt, transaction,
-        ]
-        let ageSeconds = max(0, (isOpen ? nowMs : endedMs) - createdMs) / 1_000
-        let values: [Value] =
-            texts.map { $0.isEmpty ? .null : .text($0) }
-            + [fen, createdMs, ageSeconds].map(Value.integer)
-        return .map(zip(TradeCase.replyKeys, values).map { .init($0, $1) })
-    }
-
-    /// Goes below zero by the fees that all providers have kept.
-    public static let feesWallet = "external:provider-fees"
 }

@@ -56,13 +56,14 @@ public struct TradeChange: Sendable {
     /// The refund has failed, but the provider has taken its payment back.
     private var isReversedRefund: Bool { after.kind == .refund && after.settledFen > 0 }
 
+    var shares: [Fen] { PaymentReceipt(after)?.shares ?? [] }
     private var external: String { "external:" + after.provider }
 
     /// The money that enters the books. A top-up enters with its `ProviderPayment` instead.
     var issuedFen: Fen {
         guard after.kind == .receipt, before?.state != after.state, before?.wasSuspended != true
         else { return 0 }
-        let isBooked = !after.wallet.isEmpty || !after.shares.isEmpty
+        let isBooked = !after.wallet.isEmpty || !shares.isEmpty
         let paysOrder = after.state == .paid && !after.order.isEmpty && isBooked
         return paysOrder || after.wasSuspended ? after.fen : 0
     }
@@ -78,7 +79,11 @@ public struct TradeChange: Sendable {
         }
         if after.kind == .fee { return false }
         if after.isOutgoing {
-            return before.isOpen && before.fen == after.fen && before.wallet == after.wallet
+            // One that has ended can only lose its payee's account, in an erasure.
+            var erased = before
+            erased.account = ""
+            if !before.isOpen { return erased.row == after.row }
+            return before.fen == after.fen && before.wallet == after.wallet
         }
         if before.state == .paid { return after.state == .paid }
         return after.wasSuspended || before.restFen == before.fen
@@ -99,17 +104,17 @@ public struct TradeChange: Sendable {
             books.pay(fen, from: from, to: to, kind, memo: memo)
         }
         let suspense = Trade.suspenseWallet
-        if after.kind == .fee {
-            // The provider pays on a day on which it returns more fees than it takes.
-            let payee = after.wallet == external ? Trade.feesWallet : external
-            move(after.fen, after.wallet, payee, .providerFee)
+        if let deduction = Deduction(after) {
+            move(
+                after.fen, deduction.payer, deduction.payee,
+                deduction.isCoupon ? .coupon : .providerFee)
         } else if after.wasSuspended {
             move(issuedFen, external, suspense, .suspense)
             move(after.settledFen - (before?.settledFen ?? 0), suspense, after.wallet, .settlement)
         } else if let before, before.wasSuspended {
             move(before.fen, suspense, external, .suspense)
-        } else if !after.shares.isEmpty {
-            for (order, fen) in zip(after.orders, after.shares) where issuedFen > 0 {
+        } else if issuedFen > 0, case let shares = shares, !shares.isEmpty {
+            for (order, fen) in zip(after.orders, shares) {
                 move(abs(fen), external, OrderAccount.escrow(of: order), .payment)
             }
         } else {
@@ -139,7 +144,8 @@ public struct TradeChange: Sendable {
             after.state == .pending ? nil : "\(after.kind.rawValue).\(after.state.rawValue)"
         case .receipt where after.state == .suspense: "payment.suspended"
         case .receipt: before?.state == .suspense ? "payment.settled" : nil
-        case .case: after.isOpen ? "case.opened" : "case.closed"
+        case .case:
+            after.state == .open ? "case.opened" : before?.state == .open ? "case.closed" : nil
         case .claim, .bill, .fee, .order, .charge, .repayment: nil
         }
     }

@@ -24,9 +24,20 @@ extension TradeCommand {
             .init("id", .id, help: "The id of a case."),
             .init(
                 "decision", .choice(["book", "dismiss"]),
-                help: "Book what the provider reports, or close the case and move nothing."),
+                help: "Book the money, or close the case without that; see the case's `action`."),
             .init("reason", .text, help: "Why, in up to 200 bytes. It is kept with the case."),
-            .init("wallet", .text, .option, value: "w", help: "The wallet that made a payout."),
+            .init(
+                "wallet", .text, .option, value: "w",
+                help: "The wallet that made a payout, or the buyer's for a rejected refund."),
+            .init(
+                "orders", .text, .option, value: "o:fen,o",
+                help: "The orders of an unassigned refund. One without an amount takes what fits."),
+            .init(
+                "from", .text, .option, value: "w",
+                help: "The wallet that bears the rest of an unassigned refund."),
+            .init(
+                "transaction", .label, .option, value: "id",
+                help: "Your record of a rejected refund that you have paid by hand."),
         ], role: .operator, reply: .plain(WalletReplies.tradeCase),
         route: .post("/v1/cases/{id}/decide"),
         effect: .keyed, help: "Books or dismisses a case.",
@@ -37,7 +48,8 @@ extension TradeCommand {
         [
             .init("provider", .id, help: "Your name for the provider."),
             .init(
-                "kind", .choice(["payment", "refund", "payout", "fee"]), help: "What has moved."),
+                "kind", .choice(ProviderFact.Kind.allCases.map(\.rawValue)), help: "What has moved."
+            ),
             .init(
                 "number", .text,
                 help: "The provider's id of a payment, or the merchant's of a refund or payout."),

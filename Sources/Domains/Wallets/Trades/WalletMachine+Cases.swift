@@ -16,9 +16,10 @@ extension WalletMachine {
         let known = trades.rows.find(Text64(id)).map { trades.rows[$0].trade }
         var next: Trade
         if let (problem, reason) = TradeCase.of(trade, nowMs: step.timeMs) {
-            next = Trade(
-                case: problem, id: id, provider: trade.provider, fen: trade.restFen, reason: reason)
-            (next.receipt, next.transaction) = (trade.id, trade.transaction)
+            var new = CashierCase(
+                problem, id: id, provider: trade.provider, fen: trade.restFen, reason: reason)
+            (new.about, new.transaction) = (trade.id, trade.transaction)
+            next = new.trade
             next.createdMs = known.flatMap { $0.isOpen ? $0.createdMs : nil } ?? step.timeMs
             next.version = known?.version ?? 0
             guard next != known else { return }

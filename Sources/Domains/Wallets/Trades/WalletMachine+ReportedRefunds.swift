@@ -10,7 +10,8 @@ extension Trade {
     /// is a refund that a wallet has paid on its provider's word.
     var handRecordKey: UInt64? {
         guard kind == .refund, actor == Self.providerActor, let from = WalletName(wallet),
-            from.kind != .escrow, let to = WalletName("external:" + provider)
+            from.kind != .escrow, wallet != Self.clearingWallet,
+            let to = WalletName("external:" + provider)
         else { return nil }
         return Self.handRecordKey(from: from, to: to, fen: fen)
     }
@@ -20,11 +21,11 @@ extension Trade {
     }
 
     /// The case for a transfer that may record this refund a second time. A refund has one at most.
-    public func doubt(ofTransfer transfer: String) -> Trade {
-        var doubt = Trade(
-            case: .maybeTwice, id: Repayment.counterpart(of: id, .case), provider: provider,
+    public func doubt(ofTransfer transfer: String) -> CashierCase {
+        var doubt = CashierCase(
+            .maybeTwice, id: Repayment.counterpart(of: id, .case), provider: provider,
             fen: fen, reason: "transfer \(transfer) may record a refund that is booked already")
-        (doubt.receipt, doubt.transaction) = (id, transaction)
+        (doubt.about, doubt.transaction) = (id, transaction)
         return doubt
     }
 }
@@ -45,7 +46,7 @@ extension WalletMachine {
         while let id = trades.reported[key]?.min() {
             trades.removeReported(id, key)
             guard let slot = trades.rows.find(Text64(id)) else { continue }
-            var doubt = trades.rows[slot].trade.doubt(ofTransfer: transfer.description)
+            var doubt = trades.rows[slot].trade.doubt(ofTransfer: transfer.description).trade
             let name = Text64(doubt.id)
             guard trades.rows.find(name) == nil, !trades.forgotten.contains(Hash64.text(name))
             else { continue }

@@ -157,7 +157,7 @@ extension WalletMachine {
         trades.outgoing.remove(slot)
         trades.stuck.remove(slot)
         trades.cases.remove(slot)
-        if row.trade.isOpen, let problem = row.trade.problem {
+        if row.trade.state == .open, let problem = row.trade.problem {
             trades.cases.insert(slot)
             if problem.followsTrade { return }
         }

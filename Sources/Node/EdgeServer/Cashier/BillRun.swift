@@ -1,4 +1,5 @@
 import Bills
+import Cashier
 import EdgeStores
 import EdgeTypes
 import NIOCore
@@ -9,7 +10,7 @@ import StoreQueries
 import Wallets
 
 /// Fetches an account's bills of one day, compares them with the store, and gives each difference to
-/// the cashier. It is the shell's part of a `BillRound`, and never runs on an event loop.
+/// the cashier. It never runs on an event loop.
 struct BillRun: Sendable {
     /// Further differences are left for the next round, which begins with the comparison again.
     private static let differenceLimit = 200_000

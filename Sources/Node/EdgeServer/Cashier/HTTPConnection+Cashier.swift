@@ -1,4 +1,5 @@
 import Authentication
+import Cashier
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes

@@ -1,3 +1,4 @@
+import Cashier
 import EdgeJournal
 import EdgeTypes
 import Foundation

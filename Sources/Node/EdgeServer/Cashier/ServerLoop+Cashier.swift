@@ -1,3 +1,4 @@
+import Cashier
 import EdgeMachine
 import EdgeMemory
 import EdgeStores
@@ -18,6 +19,8 @@ public struct PaymentOptions: Sendable {
     public var isStrict = false
     /// True if a signed callback for an order moves money in the books.
     public var booksOrders = false
+    /// True if `ORDER.PAY … WALLET` is rejected for a priced order.
+    public var guardsPrices = false
     /// Set by the node: the store with which it compares bills, and the restore that it starts from.
     package var store: StoreURL?
     package var restore: RestoredPayments?
@@ -66,7 +69,7 @@ struct CashierWork {
     }
 }
 
-/// Runs the cashier's flows, and their calls to providers.
+/// Runs the cashier's procedures, and their calls to providers.
 extension ServerLoop {
     package final var cashier: Cashier {
         let providers = shared.providers.value
@@ -79,6 +82,7 @@ extension ServerLoop {
         cashier.keepsRejectedPayouts = shared.settings.strictRules.isOn
         // The admin API also computes ids with it, on other threads.
         cashier.booksFacts = eventLoop.inEventLoop && spoken >= ProtocolVersion.providerFacts
+        cashier.holdsCases = cashier.booksFacts && spoken >= ProtocolVersion.heldCases
         cashier.isPausing =
             cashier.booksFacts && !providers.accounts.isEmpty
             && shared.historyGaps.withLock { gaps in
@@ -90,7 +94,8 @@ extension ServerLoop {
     }
 
     /// From any thread.
-    package final func runCashier(_ make: @escaping @Sendable (Cashier) -> Flow) async -> CoreAnswer
+    package final func runCashier(_ make: @escaping @Sendable (Cashier) -> CashierProcedure) async
+        -> CoreAnswer
     {
         await withCheckedContinuation { continuation in
             eventLoop.execute { [self] in

@@ -1,3 +1,4 @@
+import Cashier
 import EdgeMachine
 import EdgeTypes
 import NIOCore
@@ -47,7 +48,7 @@ extension ServerLoop {
         }
     }
 
-    private final func check(_ request: Request, _ payload: Payload) -> Flow {
+    private final func check(_ request: Request, _ payload: Payload) -> CashierProcedure {
         let payment: Text64? =
             if case .namedRefund(let named) = payload { named.payment } else { nil }
         return cashier.problem(

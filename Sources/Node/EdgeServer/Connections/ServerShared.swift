@@ -1,4 +1,5 @@
 import Authentication
+import Cashier
 import EdgeMachine
 public import EdgeTypes
 public import Logging

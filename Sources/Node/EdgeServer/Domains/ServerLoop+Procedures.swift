@@ -1,4 +1,5 @@
 import Authentication
+import Cashier
 import EdgeCore
 import EdgeLedger
 import EdgeMachine
@@ -53,7 +54,7 @@ extension ServerLoop {
             case .giftSend: send(try GiftSend(given), then: then)
             case .walletFind: run(try RequestFind(given), then: then)
             case .walletHoldInfo: run(HoldFind(given), then: then)
-            case .walletReverse: run(try TransferReverse(given, cashier: cashier).flow, then: then)
+            case .walletReverse: run(try cashier.reverse(given), then: then)
             case .walletFrozen:
                 let query = FinanceQueries.frozen(given)
                 read(query, reply: { .body(FinanceQueries.frozenPage($0, of: query)) }, then: then)

@@ -287,6 +287,9 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         case .request(let request): enqueue(request)
         case .payload(let request, let payload) where command == .orderRefund:
             record(refund: request, payload)
+        case .payload(let request, let payload) where loop.guardedPayment(in: payload) != nil:
+            loop.pay(guarded: request, payload) { [loop, ticket] in loop.deliver($0, to: ticket) }
+            sent()
         case .payload(let request, let payload): enqueue(request, payload)
         case .create(let request, let draft): create(request, draft)
         case .refused(let refusal): refuse(refusal, of: command.spec, bytes)

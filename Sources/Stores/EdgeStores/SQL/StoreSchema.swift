@@ -31,7 +31,7 @@ package enum StoreSchema {
         StoreTable.ledger + ProjectedTables.tables + LogTables.all + FeatureTables.ledgerRetention
         + ClaimUserIndex.tables + [FeatureTables.poolTitles, FeatureTables.exportFiles]
         + [FeatureTables.eventUsers.table, FeatureTables.rainFunders.table] + Closing.tables
-    static let views = StoreView.ledger + ProjectedTables.views
+    static let views = StoreView.ledger + ProjectedTables.views + CashierViews.all
 
     /// All versions, from 1 on.
     static func versions(_ dialect: Dialects) -> [Version] {

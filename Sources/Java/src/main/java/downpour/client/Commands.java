@@ -899,7 +899,7 @@ public final class Commands {
         }
 
         /** The values of KIND. */
-        public enum Kind { PAYMENT, REFUND, PAYOUT, FEE }
+        public enum Kind { PAYMENT, REFUND, PAYOUT, FEE, COUPON }
 
         /** The provider's id of a refund's payment. */
         public PaymentBookCall payment(String payment) {
@@ -1079,21 +1079,21 @@ public final class Commands {
      * PAYMENT.DECIDE: Books or dismisses a case. It needs the role operator.
      *
      * @param id The id of a case.
-     * @param decision Book what the provider reports, or close the case and move nothing.
+     * @param decision Book the money, or close the case without that; see the case's `action`.
      * @param reason Why, in up to 200 bytes. It is kept with the case.
      */
     public static PaymentDecideCall paymentDecide(String id, PaymentDecideCall.Decision decision,
             String reason) {
         return new PaymentDecideCall(new String[] {Check.id("PAYMENT.DECIDE", "id", id),
                 Check.choice("PAYMENT.DECIDE", "decision", decision), Check.text("PAYMENT.DECIDE",
-                "reason", reason), null});
+                "reason", reason), null, null, null, null});
     }
 
     /** A call of PAYMENT.DECIDE. */
     public static final class PaymentDecideCall extends Call<Case> {
         private static final Signature<Case> SIGNATURE = new Signature<>("PAYMENT.DECIDE",
-                Retry.SAFE, new String[] {null, null, null, "WALLET"}, -1, -1, reply ->
-                Case.of(reply));
+                Retry.SAFE, new String[] {null, null, null, "WALLET", "ORDERS", "FROM",
+                "TRANSACTION"}, -1, -1, reply -> Case.of(reply));
 
         private PaymentDecideCall(String[] values) {
             super(SIGNATURE, values);
@@ -1102,9 +1102,25 @@ public final class Commands {
         /** The values of DECISION. */
         public enum Decision { BOOK, DISMISS }
 
-        /** The wallet that made a payout. */
+        /** The wallet that made a payout, or the buyer's for a rejected refund. */
         public PaymentDecideCall wallet(String wallet) {
             return new PaymentDecideCall(with(3, Check.text("PAYMENT.DECIDE", "wallet", wallet)));
+        }
+
+        /** The orders of an unassigned refund. One without an amount takes what fits. */
+        public PaymentDecideCall orders(String orders) {
+            return new PaymentDecideCall(with(4, Check.text("PAYMENT.DECIDE", "orders", orders)));
+        }
+
+        /** The wallet that bears the rest of an unassigned refund. */
+        public PaymentDecideCall from(String from) {
+            return new PaymentDecideCall(with(5, Check.text("PAYMENT.DECIDE", "from", from)));
+        }
+
+        /** Your record of a rejected refund that you have paid by hand. */
+        public PaymentDecideCall transaction(String transaction) {
+            return new PaymentDecideCall(with(6, Check.label("PAYMENT.DECIDE", "transaction",
+                    transaction)));
         }
     }
 

@@ -13,8 +13,8 @@ public final class Replies {
     private Replies() {}
 
     /**
-     * Null where they do not apply: provider, problem, reason, action, trade, transaction.
-     * reply() has all that the node has sent.
+     * Null where they do not apply: provider, problem, reason, action, trade, transaction,
+     * orders. reply() has all that the node has sent.
      */
     public record Case(String id, String provider, String state, String problem, String reason,
             String action, String trade, String transaction, long fen, long created, long age, Reply
@@ -34,6 +34,8 @@ public final class Replies {
                     reply.get("age").integer(),
                     reply);
         }
+
+        public String orders() { return reply.get("orders").orNull(r0 -> r0.text()); }
     }
 
     /**
@@ -388,8 +390,8 @@ public final class Replies {
 
     /**
      * Null where they do not apply: reference, sku, user, expires, way, provider, payment,
-     * receipt, payee, created, paid, completed. refunds lacks the items of another form than
-     * Refund. reply() has all that the node has sent.
+     * receipt, payee, created, paid, completed, caseId, problem. refunds lacks the items of
+     * another form than Refund. reply() has all that the node has sent.
      */
     public record OrderDetails(String order, String reference, State state, String sku, String user,
             long qty, long restocked, Long expires, boolean priced, long fen, long goods, long
@@ -444,6 +446,10 @@ public final class Replies {
 
             private static final Map<String, Way> byWord = words(values());
         }
+
+        public String caseId() { return reply.get("case").orNull(r0 -> r0.text()); }
+
+        public String problem() { return reply.get("problem").orNull(r0 -> r0.text()); }
     }
 
     /** reply() has all that the node has sent. */
@@ -660,8 +666,8 @@ public final class Replies {
     }
 
     /**
-     * Null where they do not apply: from, reason, actor, ended. reply() has all that the node
-     * has sent.
+     * Null where they do not apply: from, reason, actor, ended, replaces. reply() has all that
+     * the node has sent.
      */
     public record Refund(String id, String order, State state, long fen, long restock, Way way,
             String from, String reason, String actor, long created, Long ended, Reply reply) {
@@ -694,6 +700,8 @@ public final class Replies {
 
             private static final Map<String, Way> byWord = words(values());
         }
+
+        public String replaces() { return reply.get("replaces").orNull(r0 -> r0.text()); }
     }
 
     /** Null where they do not apply: order. reply() has all that the node has sent. */

@@ -1,0 +1,40 @@
+import EdgeTypes
+
+/// A request to a payer. It moves no money; its `PaymentReceipt` does.
+public struct Payment: TradeRecord {
+    public static let kinds = [Trade.Kind.payment]
+    public var stored: Trade
+    /// The wallet to top up, or that gets a plain order's money. Empty for priced orders.
+    public var wallet = ""
+    public var orders: [String] = []
+    public var expiresMs: UnixMs = 0
+
+    // Known once it is paid.
+    public var receipt = ""
+    public var transaction = ""
+    public var paidMs: UnixMs = 0
+
+    // Kept only while it is pending.
+    public var method = ""
+    public var payer = ""
+    public var payerIP = ""
+    public var subject = ""
+    public var returnURL = ""
+    public var qr = ""
+    public var url = ""
+    public var parameters = ""
+
+    public init(stored: Trade) { self.stored = stored }
+
+    public var hasCheckout: Bool { !(qr.isEmpty && url.isEmpty && parameters.isEmpty) }
+
+    /// The first receipt counts, even if the payment was closed meanwhile.
+    public mutating func end(with paid: PaymentReceipt) {
+        precondition(paid.state != .pending, "the receipt is not booked yet")
+        guard receipt.isEmpty else { return }
+        let fits = paid.isFor(fen: fen, orders: orders, wallet: wallet)
+        state = paid.hasBought && fits ? .paid : .unapplied
+        (receipt, transaction, paidMs) = (paid.id, paid.transaction, paid.paidMs)
+        reason = paid.reason
+    }
+}

@@ -1,0 +1,120 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Quantities
+import Wallets
+
+/// The arguments of `PAYMENT.DECIDE`.
+struct CaseDecision: Sendable {
+    let isBooking: Bool
+    let actor: String
+    let note: String
+    let wallet: String?
+    let payer: String?
+    let transaction: String?
+    private(set) var orders: [(order: String, fen: Fen?)] = []
+
+    init(_ given: CommandArguments) throws(ArgumentError) {
+        guard let note = try given.line("reason", mostBytes: 200) else {
+            throw ArgumentError("reason is required; say why in a few words")
+        }
+        (self.note, actor) = (note, given.actor.description)
+        (isBooking, transaction) = (given.text("decision") == "book", given.text("transaction"))
+        wallet = given["wallet"] == nil ? nil : try given.wallet(at: 3, "WALLET").description
+        payer = given["from"] == nil ? nil : try given.wallet(at: 5, "FROM").description
+        if let payer, WalletName(payer)?.kind == .external, payer != Trade.writeOffWallet {
+            throw ArgumentError(
+                "FROM must be the wallet of a user, merchant or platform, or \(Trade.writeOffWallet)"
+            )
+        }
+        for word in given.text("orders")?.split(separator: ",", omittingEmptySubsequences: false)
+            ?? []
+        {
+            let parts = word.filter { $0 != " " }.split(
+                separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+            guard let order = Cashier.order(String(parts[0]))?.text,
+                orders.count < Trade.orderLimit,
+                !orders.contains(where: { $0.order == order })
+            else {
+                throw ArgumentError(
+                    "ORDERS must be 1 to \(Trade.orderLimit) different orders as ID or ID:FEN, with commas"
+                )
+            }
+            do {
+                orders.append(
+                    (
+                        order,
+                        parts.count == 1
+                            ? nil : try Money.fen(String(parts[1]), in: 1...Limits.amountFen)
+                    ))
+            } catch { throw ArgumentError("ORDERS: \(error)") }
+        }
+    }
+
+    /// Rejects an option that the case would ignore.
+    func check(for known: CashierCase) throws {
+        let owesBuyer = known.problem == .rejected || known.problem == .waiting
+        let options = [
+            ("ORDERS", !orders.isEmpty, !owesBuyer && !known.orders.isEmpty),
+            ("FROM", payer != nil, known.problem == .unassigned || known.problem == .rejected),
+            ("TRANSACTION", transaction != nil, owesBuyer),
+        ]
+        for (name, isGiven, applies) in options where isGiven && !(applies && isBooking) {
+            throw Rejection(
+                .badArgument,
+                "\(name) does not go with this decision of case \(known.id); \(known.problem.action)"
+            )
+        }
+    }
+
+    /// The orders that could take all of a refund. `WALLET` names an order by its payee.
+    func choose(among accounts: [OrderAccount], fen: Fen) -> [OrderAccount] {
+        let fitting = accounts.filter { account in
+            account.refundableFen >= fen && (wallet == nil || account.terms.payee == wallet)
+                && orders.allSatisfy { $0.order == account.order && $0.fen ?? fen == fen }
+        }
+        let exact = fitting.filter { $0.refundableFen == fen }
+        return exact.isEmpty ? fitting : exact
+    }
+
+    /// Divides a refund among the orders of its payment. What the parts leave is the `payer`'s.
+    func parts(of fen: Fen, among accounts: [OrderAccount]) throws -> [ClearingCase.Part] {
+        if orders.isEmpty, payer == nil {
+            let fitting = choose(among: accounts, fen: fen)
+            guard fitting.count == 1 else {
+                let choices = accounts.map { "\($0.order) has \($0.refundableFen)" }.joined(
+                    separator: ", ")
+                throw Rejection(
+                    .badArgument,
+                    "name the ORDERS that the \(fen) fen were for (\(choices)), or a wallet with FROM"
+                )
+            }
+            return [.init(order: fitting[0].order, fen: fen)]
+        }
+        guard wallet == nil else {
+            throw Rejection(.badArgument, "WALLET does not go with ORDERS or FROM")
+        }
+        var restFen = orders.reduce(fen) { $0 - ($1.fen ?? 0) }
+        var parts: [ClearingCase.Part] = []
+        for (order, wantedFen) in orders {
+            guard let mostFen = accounts.first(where: { $0.order == order })?.refundableFen else {
+                throw Rejection(.badArgument, "order \(order) was not bought with this payment")
+            }
+            let partFen = wantedFen ?? min(mostFen, max(0, restFen))
+            guard partFen <= mostFen else {
+                throw Rejection(
+                    .badArgument,
+                    "\(partFen) fen exceed the \(mostFen) fen still refundable on order \(order)")
+            }
+            if wantedFen == nil { restFen -= partFen }
+            if partFen > 0 { parts.append(.init(order: order, fen: partFen)) }
+        }
+        guard restFen == 0 || (restFen > 0 && payer != nil) else {
+            throw Rejection(
+                .badArgument,
+                "the ORDERS come to \(fen - restFen) fen, and the case has \(fen); FROM can bear a rest"
+            )
+        }
+        return parts
+    }
+}

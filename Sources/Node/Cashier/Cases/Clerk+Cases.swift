@@ -1,0 +1,177 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Wallets
+
+/// Checks, decides and closes cases, and keeps their holds on orders.
+extension Clerk {
+    /// Closes an open case if its cause is gone.
+    func recheck(_ known: CashierCase) throws {
+        switch known.problem {
+        case .unassigned: try advance(clearing: decode(ClearingCase.self, known.trade))
+        case .rejected: if try review(rejected: known) { try hold(known.orders, for: known.id) }
+        case .account: if try hasRecovered(known) { try close(known) }
+        case .unknownPayment, .noWallet, .maybeRecorded, .conflict:
+            if let fact = known.fact { try book(fact) }
+        case .suspense, .noReply, .waiting, .overdue, .maybeTwice, .bill, .paused: break
+        }
+    }
+
+    /// `PAYMENT.DECIDE`.
+    func decide(_ id: String, _ decision: CaseDecision) throws -> CashierCase {
+        guard let known = try load(CashierCase.self, id) else {
+            throw Rejection(.noOrder, "there is no case \(id)")
+        }
+        guard known.isOpen else { return known }
+        try decision.check(for: known)
+        try once { try carryOut(decision, on: known) }
+        let after = try find(CashierCase.self, id)
+        // These stay open until the nodes have carried the decision out.
+        let isSlow =
+            [.paused, .unassigned, .rejected].contains(known.problem)
+            || (known.problem.followsTrade && decision.isBooking)
+        guard after.isOpen, !isSlow else {
+            return after
+        }
+        throw Rejection(.mismatch, "case \(id) is still open: \(after.reason)")
+    }
+
+    private func carryOut(_ decision: CaseDecision, on known: CashierCase) throws {
+        switch known.problem {
+        case .unassigned: try assign(decode(ClearingCase.self, known.trade), decision)
+        case .rejected: try settle(rejected: known, decision)
+        case .suspense, .noReply, .waiting, .overdue: try carryOut(decision, onTradeOf: known)
+        case _ where !decision.isBooking: try close(known, by: decision)
+        case .paused:
+            try change(PauseCase.self, known.id) {
+                guard $0.isOpen, $0.stage == .asking else { return }
+                ($0.stage, $0.actor, $0.note) = (.reconciling, decision.actor, decision.note)
+                $0.reason += "; the bills are being reconciled"
+            }
+        case .bill:
+            var bill = BillCursor(
+                id: cashier.id(.bill, [known.id]), provider: known.provider, state: .open)
+            (bill.isOnce, bill.dayStartMs) = (true, known.timeMs)
+            try add(bill)
+            try close(known, by: decision)
+        case .unknownPayment, .noWallet, .maybeRecorded, .conflict, .maybeTwice, .account:
+            guard var fact = known.fact else {
+                throw Rejection(
+                    .badArgument, "case \(known.id) has nothing to book; \(known.problem.action)")
+            }
+            // To say whose payment it is does not say that its refund was never recorded.
+            fact.trust = known.problem == .unknownPayment ? .unknown : .decided
+            try book(fact, decision)
+        }
+    }
+
+    /// The trade's shard closes such a case, so a decision can only change the trade.
+    private func carryOut(_ decision: CaseDecision, onTradeOf known: CashierCase) throws {
+        let trade = try find(known.about)
+        if !decision.isBooking, let bill = BillCursor(trade) {
+            // The nodes skip a bill that they cannot get.
+            try change(bill) {
+                guard $0.waiting == known.reason else { return }
+                $0.actor = decision.actor
+                $0.finish($0.day)
+            }
+        } else if decision.isBooking, let surplus = Repayment(trade), surplus.plan.way == .surplus {
+            let wallet = try decision.destination(for: quote(surplus.order).order)
+            _ = try settle(
+                surplus: surplus, into: wallet, transaction: decision.transaction ?? known.id,
+                actor: decision.actor)
+        } else {
+            throw Rejection(
+                .badArgument,
+                "case \(known.id) closes with trade \(known.about); \(known.problem.action)")
+        }
+    }
+
+    func close(
+        _ known: CashierCase, by decision: CaseDecision? = nil, bookedAs trade: String? = nil
+    ) throws {
+        precondition(known.problem != .unassigned, "a case ends with money in the clearing wallet")
+        try endHolds(known.orders, for: known.id)
+        try change(known) {
+            guard $0.isOpen else { return }
+            ($0.state, $0.about) = (
+                decision?.isBooking == false ? .failed : .closed, trade ?? $0.about
+            )
+            if let decision { ($0.actor, $0.note) = (decision.actor, decision.note) }
+        }
+    }
+
+    // MARK: Holds
+
+    /// A case is written before its holds, and ends after them. Each check of it renews them.
+    func hold(_ orders: [String], for id: String) throws {
+        guard !orders.isEmpty else { return }
+        try changeAccounts(of: orders) { $0.hold(for: id) }
+        if try openCase(id) == nil { try endHolds(orders, for: id) }
+    }
+
+    func endHolds(_ orders: [String], for id: String) throws {
+        try changeAccounts(of: orders) { $0.endHold(for: id) }
+    }
+
+    private func changeAccounts(of orders: [String], _ edit: (inout OrderAccount) -> Void) throws {
+        try once {
+            for order in orders {
+                if let account = try account(of: order) { try change(account, edit) }
+            }
+        }
+    }
+
+    /// Ends the holds that a late procedure has left behind, and those of refunds that were made up for.
+    func reviewHolds(of account: OrderAccount) throws {
+        for id in account.holds {
+            if let known = try openCase(id) {
+                if known.problem == .rejected { try review(rejected: known) }
+            } else {
+                try endHolds([account.order], for: id)
+            }
+        }
+    }
+
+    // MARK: Accounts
+
+    /// An account has one case for each kind of trade, however many of them its provider rejects.
+    func openAccountCase(about record: some TradeRecord, _ reason: String) throws {
+        guard cashier.holdsCases else { return }
+        let kind = record.kind.rawValue
+        var new = CashierCase(
+            .account,
+            id: cashier.id(.case, ["account", cashier.account(of: record.provider).key, kind]),
+            provider: record.provider, fen: 0,
+            reason: "the provider rejects this account's \(kind)s: \(reason)")
+        (new.about, new.timeMs) = (record.id, cashier.nowMs)
+        try change(add(new)) {
+            // A crowd's rejections must not all write to one shard.
+            guard !$0.isOpen || abs(new.timeMs - $0.timeMs) > 10_000 else { return }
+            ($0.state, $0.provider, $0.reason) = (.open, new.provider, new.reason)
+            ($0.about, $0.timeMs, $0.actor, $0.note) = (new.about, new.timeMs, "", "")
+        }
+    }
+
+    /// True if a later trade of the rejected kind has succeeded. The store is asked, so that healthy
+    /// trades need no further step.
+    private func hasRecovered(_ known: CashierCase) throws -> Bool {
+        guard cashier.hasStore, let kind = Trade.kind(ofID: known.about) else { return false }
+        let state: Trade.State = kind == .payment ? .paid : .succeeded
+        let since = Projection.Cell.integer(known.timeMs + 1)
+        let query = RowQuery(
+            Trade.table,
+            where: [
+                ("provider", .equal, .text(known.provider)), ("ended_at", .atLeast, since),
+                ("created_at", .atLeast, since),
+                ("kind", .equal, .text(kind.rawValue)), ("state", .equal, .text(state.rawValue)),
+            ], order: "ended_at", isDescending: true, limit: 20)
+        return try rows(query).contains { Trade(row: $0)?.actor != Trade.providerActor }
+    }
+}
+
+extension Rejection {
+    static func held(_ order: PoolOrder, by id: String) -> Self {
+        Self(.frozen, "\(order.name) is held by case \(id); decide that first")
+    }
+}

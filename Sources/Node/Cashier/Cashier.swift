@@ -1,0 +1,124 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Procedures
+import Wallets
+
+/// The rules of payments, refunds and payouts, as procedures without I/O.
+///
+/// A procedure may die after any step, and several may work on one record. So each decision is a
+/// compare-and-set, and the shard's `TradeDue` starts a new procedure until the record ends.
+public struct Cashier: Sendable {
+    let shards: Int
+    let nowMs: UnixMs
+    /// The providers that can be called.
+    let providers: Set<String>
+    /// True if other providers' payments for orders are booked too.
+    let booksOrders: Bool
+    /// How long after its last attempt a refund or payout can no longer be on its way to the provider.
+    let quietMs: Int64
+    /// False without one store for all nodes. A wallet's top-ups cannot be traced then.
+    public var hasAllPostings = true
+    /// The account of each name in `providers`.
+    public var accounts: [String: ProviderAccount] = [:]
+    /// False until the cluster speaks `ProtocolVersion.providerFacts`.
+    public var booksFacts = true
+
+    /// False until the cluster speaks `ProtocolVersion.heldCases`.
+    public var holdsCases = true
+    /// When a surplus whose refund was rejected is sent again.
+    public var resendMs: Int64 = 24 * 3_600_000
+    /// True while this node knows of a `HistoryGap` whose pause is not recorded yet.
+    public var isPausing = false
+    public var hasStore = true
+    /// True if a payout that its wallet cannot make uses up its request id.
+    public var keepsRejectedPayouts = false
+    private let digest: @Sendable ([UInt8]) -> [UInt8]
+
+    /// - Parameter digest: a hash of at least 16 bytes whose collisions users cannot find.
+    public init(
+        shards: Int, nowMs: UnixMs, providers: Set<String>, booksOrders: Bool,
+        quietMs: Int64 = 30 * 60_000, digest: @escaping @Sendable ([UInt8]) -> [UInt8]
+    ) {
+        (self.shards, self.nowMs, self.providers) = (shards, nowMs, providers)
+        (self.booksOrders, self.quietMs, self.digest) = (booksOrders, quietMs, digest)
+    }
+
+    /// Does what can be done for a trade now, and replies with it.
+    public func check(_ id: String) -> CashierProcedure {
+        CashierProcedure(self) { try $0.show($0.advance($0.find(id))) }
+    }
+
+    // MARK: Ids
+
+    private static let hexDigits = Array("0123456789abcdef".utf8)
+
+    private func hash(_ parts: [String]) -> String {
+        var (text, digits) = ("", [UInt8]())
+        for part in parts { text += "\(part.utf8.count):\(part)" }
+        for byte in digest(Array(text.utf8)).prefix(16) {
+            digits.append(Self.hexDigits[Int(byte >> 4)])
+            digits.append(Self.hexDigits[Int(byte & 15)])
+        }
+        return String(decoding: digits, as: UTF8.self)
+    }
+
+    /// - Parameter payer: a trade that debits a wallet lives on that wallet's shard.
+    func id(_ kind: Trade.Kind, _ parts: [String], payer: String = "") -> String {
+        let hash = hash(parts)
+        let shard =
+            WalletName(payer)?.shard(of: shards)
+            ?? ShardID((Int(hash.prefix(8), radix: 16) ?? 0) % shards)
+        return Trade.id(kind, hash: hash, shard: shard)
+    }
+
+    /// A provider's id as orders and postings hold it.
+    func short(_ id: String) -> Text64 {
+        Text64(id.utf8) ?? Text64("\(id.prefix(31))~\(hash([id]))")
+    }
+
+    /// It is on the shard of the order's escrow wallet.
+    func id(_ kind: Trade.Kind, of order: String, _ parts: String...) -> String {
+        id(kind, ["order", order] + parts, payer: OrderAccount.escrow(of: order))
+    }
+
+    /// The id of a priced order's `OrderAccount`.
+    public func accountID(of order: OrderID) -> String { id(.order, of: order.text) }
+
+    func receiptID(_ provider: String, _ transaction: String) -> String {
+        let shard = Trade.shard(provider: Text64(provider), payment: short(transaction), of: shards)
+        return Trade.id(.receipt, hash: hash([provider, transaction]), shard: shard)
+    }
+
+    static func order(_ text: String) -> OrderID? {
+        Array(text.utf8).withUnsafeBytes { OrderID(text: $0) }
+    }
+}
+
+extension Clerk {
+    /// Does what can be done for a trade now.
+    func advance(_ trade: Trade) throws -> Trade {
+        guard trade.isOpen else { return trade }
+        switch trade.kind {
+        case .payment: return try watch(decode(Payment.self, trade)).trade
+        case .receipt: return try advance(receipt: decode(PaymentReceipt.self, trade)).trade
+        case .refund, .payout: return try send(decode(Outgoing.self, trade)).trade
+        case .charge: return try resume(decode(OrderCharge.self, trade)).trade
+        case .repayment: return try repay(decode(Repayment.self, trade)).trade
+        case .bill: return try reconcile(decode(BillCursor.self, trade)).trade
+        case .case:
+            try recheck(decode(CashierCase.self, trade))
+            return try find(trade.id)
+        case .order, .claim, .fee: return trade
+        }
+    }
+
+    /// A payment is shown with the refunds of its receipt.
+    func show(_ trade: Trade) throws -> CoreAnswer {
+        var shown = trade
+        if trade.kind == .payment, !trade.receipt.isEmpty {
+            shown.refundedFen = try load(PaymentReceipt.self, trade.receipt)?.refundedFen ?? 0
+        }
+        return .body(shown.reply)
+    }
+}

@@ -1,0 +1,132 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Procedures
+import Wallets
+
+/// From the arguments of an `OrderCommand` to its procedure.
+extension Cashier {
+    static let amounts: ClosedRange<Fen> = 0...Limits.amountFen
+
+    public func run(_ command: OrderCommand, _ given: CommandArguments) throws(ArgumentError)
+        -> CashierProcedure
+    {
+        let (id, actor) = (given.text("id") ?? "", given.actor.description)
+        guard booksFacts || command == .details else {
+            let version = ProtocolVersion.pricedOrders
+            return rejecting(
+                Rejection(
+                    .tryAgain, "this needs protocol \(version) on every node; finish the upgrade"))
+        }
+        switch command {
+        case .price:
+            let (terms, goodsFen) = try Self.terms(given)
+            return CashierProcedure(self) {
+                try $0.details($0.price($0.quote(id), terms, goodsFen: goodsFen))
+            }
+        case .charge:
+            let (request, region) = (try given.requestID(), given.region("wallet_region"))
+            return CashierProcedure(self) {
+                let outcome = try $0.charge(
+                    $0.quote(id), request: request, region: region, actor: actor)
+                return .body(.array([.text(outcome.rawValue)]))
+            }
+        case .complete: return CashierProcedure(self) { try $0.details($0.complete($0.quote(id))) }
+        case .details:
+            return CashierProcedure(self) { clerk in
+                try clerk.reading {
+                    try clerk.details(clerk.quote([id]).first ?? clerk.quote(reference: id))
+                }
+            }
+        case .refund: return try refund(given)
+        }
+    }
+
+    private func rejecting(_ rejection: Rejection) -> CashierProcedure {
+        CashierProcedure(self) { _ in throw rejection }
+    }
+
+    private func refund(_ given: CommandArguments) throws(ArgumentError) -> CashierProcedure {
+        let text = given.text("order") ?? ""
+        guard let order = Self.order(text)?.text else { return rejecting(.missing(order: text)) }
+        if given["fen"] == nil, let id = given.text("request"), Self.readsAsAmount(id) {
+            let text =
+                "the request id \(id) looks like an amount, and all that is left would be "
+                + "refunded; give the id first and then the amount, or use another id"
+            return rejecting(Rejection(.badArgument, text))
+        }
+        let request = RefundRequest(
+            id: id(.repayment, of: order, try given.requestID()),
+            fen: given["fen"] == nil ? nil : try given.fen(at: 2, "fen", in: Self.amounts),
+            restock: Int64(given.number("restock") ?? 0),
+            payer: given["from"] == nil ? "" : try given.innerWallet(at: 4, "FROM"),
+            actor: given.actor.description)
+        return CashierProcedure(self) { try .body($0.refund(order: order, request).reply) }
+    }
+
+    /// Longer numbers are taken for ids, such as those of a Snowflake generator.
+    private static func readsAsAmount(_ text: String) -> Bool {
+        text.utf8.count <= 9 && text.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
+    }
+
+    private static func terms(_ given: CommandArguments) throws(ArgumentError) -> (
+        OrderAccount.Terms, goodsFen: Fen?
+    ) {
+        func amount(_ name: String, at place: Int, _ what: StaticString) throws(ArgumentError)
+            -> Fen?
+        {
+            given[name] == nil ? nil : try given.fen(at: place, what, in: Self.amounts)
+        }
+        var terms = OrderAccount.Terms()
+        terms.payee = try given.innerWallet(at: 1, "TO")
+        let goodsFen = try amount("goods", at: 2, "GOODS")
+        terms.shippingFen = try amount("shipping", at: 3, "SHIPPING") ?? 0
+        terms.discountFen = try amount("discount", at: 4, "DISCOUNT") ?? 0
+        guard (given["fee"] == nil) == (given["points"] == nil) else {
+            throw ArgumentError("a fee needs its wallet and its basis points")
+        }
+        if given["fee"] != nil { terms.feeWallet = try given.innerWallet(at: 5, "FEE") }
+        terms.feeBasisPoints = Int64(given.number("points") ?? 0)
+        terms.reference = given.text("reference") ?? ""
+
+        return (terms, goodsFen)
+    }
+
+    // MARK: Commands of pools that pass the cashier by
+
+    /// Replies with a text if `ORDER.REFUND` of this amount would record a refund of money that the
+    /// cashier has taken or that is in escrow, and otherwise with null.
+    public func problem(withRecording fen: Fen, on order: OrderID, payment: Text64?)
+        -> CashierProcedure
+    {
+        CashierProcedure(self) { clerk in
+            guard let priced = try clerk.quote([order.text]).first,
+                priced.account != nil || (fen > 0 && !providers.isEmpty),
+                payment == nil || payment?.description == priced.order.payment
+            else { return .body(.null) }
+            let standing = try clerk.standing(of: priced)
+            let isTaken =
+                standing.funded.map { fen > 0 || $0.refundableFen > 0 }
+                ?? (fen > 0 && (standing.receipt != nil || standing.state == "paying"))
+            let text =
+                "ORDER.REFUND only records, and the buyer of order \(order.text) gets no money; "
+                + "use REFUND.CREATE (`downpour refund create`)"
+
+            return .body(isTaken ? .text(text) : .null)
+        }
+    }
+
+    /// Replies with an error if `ORDER.PAY … WALLET` would ignore the order's price.
+    public func problem(withPaying order: OrderID, payment: Text64) -> CashierProcedure {
+        CashierProcedure(self) { clerk in
+            // The retry of a payment that was accepted must not be told that it has failed.
+            guard try clerk.load(OrderAccount.self, accountID(of: order)) != nil,
+                try clerk.order(order.text)?.payment != payment.description
+            else { return .body(.null) }
+            throw Rejection(
+                .mismatch,
+                "ORDER.PAY ignores the price, escrow and fee of order \(order.text); use ORDER.CHARGE"
+            )
+        }
+    }
+}

@@ -1,0 +1,154 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Procedures
+import Wallets
+
+/// Reads, prices and completes orders.
+extension Clerk {
+    /// Reads orders with their accounts, up to the first that does not exist.
+    func quote(_ orders: [String]) throws -> [PricedOrder] {
+        try once {
+            var found: [PricedOrder] = []
+            for text in orders {
+                guard let order = try once({ try order(text) }) else { break }
+                let account = try reading {
+                    try load(OrderAccount.self, cashier.accountID(of: order.id))
+                }
+                found.append(PricedOrder(order: order, account: account))
+            }
+            return found
+        }
+    }
+
+    func quote(_ order: String) throws -> PricedOrder {
+        guard let found = try quote([order]).first else { throw Rejection.missing(order: order) }
+        return found
+    }
+
+    func quote(reference: String) throws -> PricedOrder {
+        guard let claim = try load(NameClaim.self, id(ofReference: reference)) else {
+            throw Rejection.missing(order: reference)
+        }
+        return try quote(claim.order)
+    }
+
+    private func id(ofReference reference: String) -> String {
+        cashier.id(.claim, ["reference", reference, ""])
+    }
+
+    func account(of order: String) throws -> OrderAccount? {
+        try load(OrderAccount.self, cashier.id(.order, of: order))
+    }
+
+    @discardableResult
+    func changeAccount(of order: String, _ edit: (inout OrderAccount) -> Void) throws
+        -> OrderAccount
+    {
+        try once { try change(OrderAccount.self, cashier.id(.order, of: order), edit) }
+    }
+
+    /// `ORDER.DETAILS`.
+    func details(_ priced: PricedOrder) throws -> CoreAnswer { try standing(of: priced).details }
+
+    /// Finds out how an order was paid, what has been refunded, and which cases hold it.
+    func standing(of priced: PricedOrder) throws -> OrderStanding {
+        try once {
+            try reading {
+                var standing = OrderStanding(order: priced.order, account: priced.account)
+                standing.source = try once { try source(of: priced) }
+                let ids =
+                    standing.funded?.refunds.map(\.id) ?? standing.receipt?.refunds.map(\.id) ?? []
+                standing.refunds = try ids.compactMap { try load($0) }
+                standing.cases = try priced.account?.holds.compactMap(openCase) ?? []
+                return standing
+            }
+        }
+    }
+
+    private func source(of priced: PricedOrder) throws -> OrderStanding.Source {
+        let (order, payment) = (priced.order, priced.order.payment)
+        if let account = priced.account, account.isPaid {
+            guard let source = try load(account.source) else {
+                throw Rejection(.noOrder, "the payment of \(order.name) has been lost")
+            }
+            return try OrderCharge(source).map { .charge($0) }
+                ?? .receipt(decode(PaymentReceipt.self, source))
+        }
+        guard !payment.isEmpty else { return .unpaid }
+        if priced.account != nil, [.receipt, .charge].contains(Trade.kind(ofID: payment)) {
+            return .paying
+        }
+        for provider in cashier.providers.sorted() {
+            // A second provider's payment has that provider's name as a prefix.
+            let bare =
+                payment.hasPrefix(provider + ":")
+                ? [String(payment.dropFirst(provider.count + 1))] : []
+            for transaction in [payment] + bare {
+                guard let receipt = try receipt(of: transaction, under: [provider]),
+                    receipt.orders == [order.id.text]
+                else { continue }
+                if receipt.state == .pending { return .paying }
+                if receipt.state == .paid, receipt.orderPayment == payment {
+                    return .receipt(receipt)
+                }
+            }
+        }
+        return try run(PayeeFind(order.id)).text("payee").map { .purchase(payee: $0) } ?? .outside
+    }
+
+    /// `ORDER.PRICE`: gives an unpaid order its account, and makes its reference lead to it.
+    func price(_ priced: PricedOrder, _ wanted: OrderAccount.Terms, goodsFen: Fen?) throws
+        -> PricedOrder
+    {
+        let order = priced.order
+        var terms = wanted
+        (terms.listedFen, terms.goodsFen) = (order.listedFen, goodsFen ?? order.listedFen)
+        guard Cashier.amounts.contains(terms.totalFen) else {
+            throw Rejection(
+                .badArgument,
+                "goods, shipping and discount come to \(terms.totalFen) fen, and must come to 0 "
+                    + "to \(Limits.amountFen)")
+        }
+        let account = try priced.account ?? addAccount(to: order, terms)
+        if Trade.wallet(account.terms.payee, mayBe: terms.payee) {
+            terms.payee = account.terms.payee
+        }
+        guard terms == account.terms else {
+            throw Rejection(.mismatch, "\(order.name) is priced already, with other values")
+        }
+        return PricedOrder(order: order, account: account)
+    }
+
+    private func addAccount(to order: PoolOrder, _ terms: OrderAccount.Terms) throws -> OrderAccount
+    {
+        guard order.isReserved else {
+            throw Rejection(.mismatch, "\(order.name) is \(order.state), so it cannot be priced")
+        }
+        if !terms.reference.isEmpty {
+            var claim = NameClaim(id: id(ofReference: terms.reference), state: .closed)
+            claim.order = order.id.text
+            // A shop whose database was restored uses its numbers again.
+            try change(add(claim)) { $0.order = order.id.text }
+        }
+        return try add(
+            OrderAccount(id: cashier.accountID(of: order.id), order: order.id, terms: terms))
+    }
+
+    /// `ORDER.COMPLETE`.
+    func complete(_ priced: PricedOrder) throws -> PricedOrder {
+        let (order, known) = (priced.order, try priced.requireAccount())
+        guard known.isPaid else {
+            throw Trade.kind(ofID: order.payment) == nil
+                ? Rejection(
+                    .mismatch, "\(order.name) has no money in escrow (it is \(order.state))")
+                : Rejection(.tryAgain, "the payment of \(order.name) is being booked; try again")
+        }
+        try reviewHolds(of: known)
+        let account = try changeAccount(of: known.order) { $0.complete(nowMs: cashier.nowMs) }
+        if !account.isCompleted, let id = account.holds.first {
+            throw Rejection.held(order, by: id)
+        }
+        return PricedOrder(order: order, account: account)
+    }
+}

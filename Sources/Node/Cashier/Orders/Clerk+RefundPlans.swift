@@ -1,0 +1,165 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Wallets
+
+/// The arguments of `REFUND.CREATE`.
+struct RefundRequest: Sendable {
+    /// The id of its repayment.
+    var id: String
+    /// Nil for all that is refundable.
+    var fen: Fen?
+    var restock: Int64
+    /// Empty unless it stands in for the payee.
+    var payer: String
+    var actor: String
+}
+
+/// Decides the way of an order's refund, and checks that it can be made. A refund that these checks
+/// reject leaves no trace, so its request id can be used again.
+extension Clerk {
+    /// `REFUND.CREATE`.
+    func refund(order: String, _ request: RefundRequest) throws -> Repayment {
+        let repayment: Repayment = try once {
+            if let known = try load(Repayment.self, request.id) { return known }
+            do {
+                let standing = try standing(of: quote(order))
+                let plan = try once { try self.plan(request, standing) }
+                let fen = request.fen ?? standing.refundableFen
+                return try add(
+                    Repayment(
+                        id: request.id, order: order, fen: fen, plan: plan, actor: request.actor))
+            } catch let rejection as Rejection
+                where [.badArgument, .insufficient, .frozen].contains(rejection.code)
+            {
+                // A copy of the request may have been accepted meanwhile, and taken what was refundable.
+                guard let known = try load(Repayment.self, request.id) else { throw rejection }
+                return known
+            }
+        }
+        // The provider does not know the units of a refund that a restore has lost.
+        guard request.fen ?? repayment.fen == repayment.fen,
+            repayment.isReported || request.restock == repayment.plan.restock
+        else {
+            throw Rejection(
+                .mismatch,
+                "this request id has refunded \(repayment.fen) fen with RESTOCK "
+                    + "\(repayment.plan.restock) on order \(order); use a new one")
+        }
+        return try repay(repayment)
+    }
+
+    func plan(_ request: RefundRequest, _ standing: OrderStanding) throws -> Repayment.Plan {
+        let (fen, order) = (request.fen ?? standing.refundableFen, standing.order)
+        try standing.check(request, fen: fen)
+        var plan = Repayment.Plan(.outside)
+        var needs: [(wallet: String, fen: Fen)] = []
+        switch standing.source {
+        case .unpaid, .paying, .outside: break
+        case .charge(let charge): (plan.way, plan.destination) = (.wallet, charge.payer)
+        case .receipt(let receipt) where !cashier.providers.contains(receipt.provider):
+            (plan.way, plan.destination) = (.booked, "external:" + receipt.provider)
+        case .receipt(let receipt):
+            (plan.way, plan.receipt) = (standing.funded == nil ? .receipt : .cashier, receipt.id)
+            needs = [(receipt.wallet, fen)]
+        case .purchase(let payee):
+            let fee = try once { try purchaseFee(of: order.id, payee: payee) }
+            let (feeFen, doneFen) = (fee?.fen ?? 0, order.refundedFen)
+            plan.feeFen =
+                feeFen.part(doneFen + fen, of: order.listedFen)
+                - feeFen.part(doneFen, of: order.listedFen)
+            (plan.way, plan.seller, plan.feeWallet) = (
+                .purchase, payee, fee?.payee.description ?? ""
+            )
+            needs = [(payee, fen - plan.feeFen), (plan.feeWallet, plan.feeFen)]
+        }
+        if let account = standing.funded {
+            let (payeeFen, feeFen) = account.shares(ofRefund: fen)
+            plan.payer = payeeFen + feeFen > 0 ? request.payer : ""
+            needs =
+                plan.payer.isEmpty
+                ? [(account.terms.payee, payeeFen), (account.terms.feeWallet, feeFen)]
+                : [(plan.payer, payeeFen + feeFen)]
+        }
+        plan.restock = request.restock
+
+        precondition(needs.reduce(0) { $0 + $1.fen } <= fen, "a refund takes more than it returns")
+        for need in needs { try require(need.fen, in: need.wallet) }
+        return plan
+    }
+
+    func require(_ fen: Fen, in name: String) throws {
+        guard fen > 0, !name.hasPrefix("external") else { return }
+        let (payer, quoted) = (try wallet(name), name.debugDescription)
+        guard !payer.isFrozen else {
+            throw Rejection(.frozen, "wallet \(quoted) is frozen, and cannot pay this refund")
+        }
+        guard payer.balanceFen >= fen else {
+            throw Rejection(
+                .insufficient,
+                "wallet \(quoted) has \(payer.balanceFen) fen, and cannot pay its \(fen) fen of this refund"
+            )
+        }
+    }
+
+    /// The fee that the payee of `ORDER.PAY … WALLET` has passed on, unless it was reversed. Only the
+    /// store's postings have it.
+    private func purchaseFee(of order: OrderID, payee: String) throws -> ReversalLeg? {
+        var found = try send(.buyerSeek, ["order": order.text]).value
+        if case .integer(let sequence) = found {
+            var query = PurchaseQuery.query(order)
+            query.seen = (order.shard, UInt64(clamping: sequence))
+            found = try rows(query).first?[1].replyValue ?? .null
+        }
+        guard case .text(let name) = found, let buyer = WalletName(name) else { return nil }
+        let paid = try rows(
+            PurchaseQuery.payment(of: order, by: buyer), after: buyer.shard(of: cashier.shards))
+        // A buyer who has paid their own wallet has no posting.
+        guard let id = paid.first?[1].text.flatMap({ TransferID($0) }) else { return nil }
+        let postings = try rows(FinanceQueries.postings(of: payee, beside: id)).compactMap(
+            StoredPosting.init)
+        guard let fee = postings.first(where: { $0.kind == "fee" })?.leg else { return nil }
+        return try reversal(of: fee) == nil ? fee : nil
+    }
+}
+
+extension OrderStanding {
+    fileprivate func check(_ request: RefundRequest, fen: Fen) throws {
+        if case .paying = source {
+            throw Rejection(.tryAgain, "the payment of \(order.name) is being booked; try again")
+        }
+        // The provider may have given this very money back already.
+        if fen > 0, let hold = cases.first(where: { $0.problem != .rejected }) {
+            throw Rejection.held(order, by: hold.id)
+        }
+        let soldUnits = order.quantity - order.restocked
+        let text: String
+        if case .unpaid = source {
+            text = "\(order.name) is not paid (it is \(order.state))"
+        } else if fen > refundableFen {
+            text =
+                "refund of \(fen) fen exceeds the \(refundableFen) fen still refundable on \(order.name)\(advice)"
+        } else if fen == 0, request.restock == 0 {
+            let what =
+                refundableFen > 0
+                ? "a refund of 0 fen without RESTOCK changes nothing" : "nothing is left to refund"
+            text = "\(what) on \(order.name)\(advice)"
+        } else if request.restock > soldUnits {
+            text =
+                "RESTOCK \(request.restock) exceeds the \(soldUnits) units still sold on \(order.name)"
+        } else if !request.payer.isEmpty, funded == nil {
+            text = "FROM needs an order that was priced with ORDER.PRICE"
+        } else if fen > 0, refunds.count >= Trade.refundLimit {
+            text = "\(order.name) has had \(Trade.refundLimit) refunds"
+        } else {
+            return
+        }
+        throw Rejection(.badArgument, text)
+    }
+
+    private var advice: String {
+        guard funded == nil, recordedFen > 0, let receipt else { return "" }
+        return "; ORDER.REFUND has recorded \(recordedFen) fen, and if the payer did not "
+            + "get those, send them with PAYMENT.REFUND \(receipt.id)"
+    }
+}

@@ -1,0 +1,255 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Wallets
+
+/// Carries repayments out.
+///
+/// The order's account reserves the amount, the payee and the fee's wallet return their shares, the
+/// money goes back, and the order records that. Every run starts at the beginning. A repayment fails
+/// only for a reason that every other run finds too; after any other error it stays pending.
+extension Clerk {
+    private enum Sending {
+        case pending, succeeded
+        case impossible(String)
+        case rejected(Outgoing)
+    }
+
+    /// Does what can be done now. It is never rejected, since later runs deal with any error.
+    @discardableResult
+    func repay(_ repayment: Repayment) throws -> Repayment {
+        guard repayment.isOpen else { return repayment }
+        do { return try once { try carryOut(repayment) } } catch let rejection as Rejection {
+            // The escrow lacks money only while that is on its way.
+            let needsPerson =
+                [.insufficient, .frozen].contains(rejection.code)
+                && !rejection.text.contains(OrderAccount.escrowPrefix)
+            // The provider has paid a reported refund already, so the books must not lag for long.
+            let isLate = repayment.isReported && cashier.nowMs - repayment.createdMs > 600_000
+            guard needsPerson || isLate else { return repayment }
+            return try ifPossible {
+                try change(Repayment.self, repayment.id) {
+                    if $0.isOpen { $0.waiting = rejection.text }
+                }
+            } ?? repayment
+        }
+    }
+
+    private func carryOut(_ repayment: Repayment) throws -> Repayment {
+        switch repayment.plan.way {
+        case .surplus: return try returnSurplus(repayment)
+        case _ where repayment.fen == 0, .purchase, .outside:
+            return try repayThroughOrder(repayment)
+        case .wallet, .booked, .cashier, .cleared: return try repayFromEscrow(repayment)
+        case .receipt:
+            switch try sendBack(repayment) {
+            case .pending: return repayment
+            case .impossible(let reason): return try end(repayment, failing: reason)
+            case .rejected(let refund): return try end(repayment, failing: refund.reason)
+            case .succeeded:
+                // The provider's refund has recorded its own amount.
+                if repayment.plan.restock > 0 {
+                    try record(repayment, fen: 0, restock: repayment.plan.restock)
+                }
+                return try end(repayment)
+            }
+        }
+    }
+
+    private func repayFromEscrow(_ repayment: Repayment) throws -> Repayment {
+        let (id, plan) = (repayment.id, repayment.plan)
+        let account = try changeAccount(of: repayment.order) {
+            $0.reserve(refund: id, fen: repayment.fen)
+        }
+        guard let refund = account.refund(id), refund.fen > 0 else {
+            // It may also be a run that was overtaken by one that has got the provider's rejection.
+            return try end(
+                repayment, failing: "the provider has rejected it, or other refunds came first")
+        }
+        precondition(
+            refund.payeeFen + refund.feeFen <= refund.fen, "a refund takes more than it returns")
+        if plan.payer.isEmpty {
+            try collect(refund.payeeFen, from: account.terms.payee, as: "payee", for: repayment)
+            try collect(refund.feeFen, from: account.terms.feeWallet, as: "fee", for: repayment)
+        } else {
+            try collect(
+                refund.payeeFen + refund.feeFen, from: plan.payer, as: "payer", for: repayment)
+        }
+        func fail(_ reason: String, heldBy hold: String?) throws -> Repayment {
+            try changeAccount(of: repayment.order) {
+                if let hold, $0.refund(id)?.fen != 0 { $0.hold(for: hold) }
+                $0.release(refund: id, isAdvanced: !plan.payer.isEmpty)
+            }
+            return try end(repayment, failing: reason)
+        }
+        let ended: Repayment
+        switch plan.way.usesProvider ? try sendBack(repayment) : .succeeded {
+        case .pending: return repayment
+        case .impossible(let reason): ended = try fail(reason, heldBy: nil)
+        case .rejected(let sent):
+            ended = try fail(sent.reason, heldBy: openRejectedCase(of: repayment, sent))
+        case .succeeded:
+            // `ORDER.REFUND` may have recorded the amount or the units meanwhile.
+            var choices: [(Fen, Int64)] = [
+                (refund.listedFen, plan.restock), (0, plan.restock), (refund.listedFen, 0),
+            ]
+            choices.removeAll { $0 == (0, 0) }
+            if account.terms.listedFen == 0, account.refundableFen == 0 { choices.append((0, 0)) }
+            _ = try choices.first { try record(repayment, fen: $0, restock: $1) == nil }
+            ended = try end(repayment)
+        }
+        try ifPossible { try reviewHolds(of: account) }
+        return ended
+    }
+
+    /// The order's own shard decides whether the refund fits, and moves a purchase's money.
+    private func repayThroughOrder(_ repayment: Repayment) throws -> Repayment {
+        let (id, plan) = (repayment.id, repayment.plan)
+        var shares: FeeShares?
+        if plan.feeFen > 0 {
+            shares = try change(feeShares(of: repayment.order, in: plan.feeWallet)) {
+                $0.reserve(plan.feeFen, for: id)
+            }
+        }
+        let shareFen = shares?.share(of: id) ?? 0
+        try collect(shareFen, from: plan.feeWallet, to: plan.seller, as: "fee", for: repayment)
+        let reason = try record(repayment, fen: repayment.fen, restock: plan.restock)
+        if reason != nil, let shares, shareFen > 0 {
+            try collect(shareFen, from: plan.seller, to: plan.feeWallet, as: "undo", for: repayment)
+            try change(shares) { $0.release(id) }
+        }
+        return try end(repayment, failing: reason)
+    }
+
+    /// They are on the shard of the fee's wallet.
+    func feeShares(of order: String, in wallet: String) throws -> FeeShares {
+        try add(
+            FeeShares(id: cashier.id(.claim, ["fee shares", order], payer: wallet), state: .closed))
+    }
+
+    /// No command can refund a surplus anew, so a rejected one is sent again under a new id.
+    private func returnSurplus(_ repayment: Repayment) throws -> Repayment {
+        switch repayment.fen == 0 || repayment.isSettledByHand
+            ? .succeeded : try sendBack(repayment)
+        {
+        case .pending: return repayment
+        case .impossible(let reason): return try end(repayment, failing: reason)
+        case .succeeded:
+            try record(repayment, fen: repayment.plan.dueFen, restock: 0)
+            return try end(repayment)
+        case .rejected(let refund):
+            let isDue = cashier.nowMs - refund.createdMs >= cashier.resendMs
+            let text =
+                "the provider has rejected it (\(refund.reason)); it is sent again every day, or pay it "
+                + "yourself and resolve it as succeeded"
+            return try change(Repayment.self, repayment.id) {
+                guard $0.isOpen, !$0.isSettledByHand, $0.rejections == repayment.rejections else {
+                    return
+                }
+                if isDue { $0.rejections += 1 }
+                $0.waiting = isDue ? "" : text
+            }
+        }
+    }
+
+    /// Gives a surplus whose refund the provider has rejected to a wallet instead.
+    func settle(surplus known: Repayment, into wallet: String, transaction: String, actor: String)
+        throws -> Repayment
+    {
+        guard known.isOpen, !known.isSettledByHand else { return try repay(known) }
+        let receipt = try find(PaymentReceipt.self, known.plan.receipt)
+        guard try load(refund(for: known, of: receipt).id)?.state == .failed else {
+            throw Rejection(.mismatch, "the provider has not rejected \(known.id)")
+        }
+        var next = known
+        next.settleByHand(into: wallet, transaction: transaction, by: actor)
+        guard let saved = try put(next, over: known) else {
+            throw Rejection(.tryAgain, "\(known.id) has just changed; try again")
+        }
+        return try repay(saved)
+    }
+
+    // MARK: Steps
+
+    /// The charge's id names a role and no wallet, since a user's erasure renames theirs.
+    private func collect(
+        _ fen: Fen, from payer: String, to payee: String = "", as role: String,
+        for repayment: Repayment
+    ) throws {
+        precondition(fen >= 0)
+        guard fen > 0 else { return }
+        try once {
+            var charge = OrderCharge(
+                id: cashier.id(.charge, [repayment.id, role], payer: payer), fen: fen,
+                state: .succeeded)
+            (charge.order, charge.payer, charge.payee) = (repayment.order, payer, payee)
+            charge.actor = repayment.actor
+            // This allows a debt. The first run does not, since the payee's money may be in transit.
+            if repayment.isReported, !repayment.waiting.isEmpty {
+                charge.reportedRefund = repayment.transaction
+            }
+            try add(charge)
+        }
+    }
+
+    private func sendBack(_ repayment: Repayment) throws -> Sending {
+        precondition(repayment.plan.way.usesProvider)
+        return try once {
+            // Its money is not in the books before it has ended.
+            guard let receipt = try load(PaymentReceipt.self, repayment.plan.receipt),
+                receipt.state != .pending
+            else { return .pending }
+            guard receipt.state == .paid else {
+                return .impossible("its payment is \(receipt.state)")
+            }
+            let new = refund(for: repayment, of: receipt)
+            if repayment.isReported {
+                let marked = try change(receipt) {
+                    $0.add(reported: new.id, fen: new.fen, as: .alone)
+                }
+                guard marked.counts(refund: new.id) else {
+                    return .impossible("it exceeds what is left of its payment")
+                }
+            }
+            let sent = try open(new)
+            return sent.isOpen ? .pending : sent.state == .succeeded ? .succeeded : .rejected(sent)
+        }
+    }
+
+    private func refund(for repayment: Repayment, of receipt: PaymentReceipt) -> Outgoing {
+        let way = repayment.plan.way
+        let wallet = way == .receipt ? receipt.wallet : OrderAccount.escrow(of: repayment.order)
+        let id =
+            way == .cashier
+            ? Repayment.counterpart(of: repayment.id, .refund)
+            : cashier.id(
+                .refund, [receipt.id, repayment.id, "\(repayment.rejections)"], payer: wallet)
+        var refund = Outgoing(refund: id, of: receipt, fen: repayment.fen, from: wallet)
+        (refund.order, refund.actor) = (repayment.order, repayment.actor)
+        if repayment.isReported {
+            refund.setReported(as: repayment.transaction, atMs: repayment.paidMs)
+        }
+        return refund
+    }
+
+    /// Records the refund with its order, or returns why the order rejects that for good.
+    @discardableResult
+    private func record(_ repayment: Repayment, fen: Fen, restock: Int64) throws -> String? {
+        let payment = repayment.plan.way == .surplus ? repayment.plan.receipt : nil
+        do {
+            try record(
+                refund: repayment.id, on: repayment.order, fen: fen, restock: restock,
+                payment: payment)
+            return nil
+        } catch let rejection as Rejection where rejection.isFinal {
+            // A mismatch says that another run has recorded it with other values.
+            return rejection.code == .mismatch ? nil : rejection.text
+        }
+    }
+
+    private func end(_ repayment: Repayment, failing reason: String? = nil) throws -> Repayment {
+        try change(repayment) {
+            $0.end(as: reason == nil ? .succeeded : .failed, reason: reason ?? "")
+        }
+    }
+}

@@ -1,0 +1,184 @@
+import EdgeMemory
+import EdgeTypes
+import Wallets
+
+/// An order as its SKU's shard has it.
+struct PoolOrder: Sendable {
+    let id: OrderID
+    let state: String
+    let sku: String
+    let user: String
+    /// Empty until it is paid.
+    let payment: String
+    let quantity: Int64
+    let restocked: Int64
+    /// The quantity times the SKU's price.
+    let listedFen: Fen
+    let refundedFen: Fen
+    let expiresMs: UnixMs
+
+    /// - Parameter info: the reply to `ORDER.INFO`.
+    init(_ id: OrderID, _ info: CoreAnswer) {
+        self.id = id
+        (state, sku) = (info.text("state") ?? "", info.text("sku") ?? "")
+        (user, payment) = (info.text("user") ?? "", info.text("payment") ?? "")
+        (quantity, restocked) = (info.number("qty") ?? 0, info.number("restocked") ?? 0)
+        listedFen = quantity &* (info.number("price") ?? 0)
+        (refundedFen, expiresMs) = (info.number("refunded") ?? 0, info.number("expires") ?? 0)
+    }
+
+    var isReserved: Bool { state == "reserved" }
+    var name: String { "order \(id.text)" }
+
+    func isOf(_ name: UserName) -> Bool { user.utf8.elementsEqual(name.description.utf8) }
+}
+
+/// An order with its account, if it has one.
+struct PricedOrder: Sendable {
+    let order: PoolOrder
+    let account: OrderAccount?
+
+    var totalFen: Fen { account?.fen ?? order.listedFen }
+
+    func requireAccount() throws -> OrderAccount {
+        guard let account else {
+            throw Rejection(.mismatch, "\(order.name) was not priced with ORDER.PRICE")
+        }
+        return account
+    }
+}
+
+extension [PricedOrder] {
+    /// The lasting reason why an amount cannot pay the orders `wanted`, of which these were found.
+    func problem(paying fen: Fen, for wanted: [String]) -> Rejection? {
+        if let text = wanted.dropFirst(count).first {
+            return Cashier.order(text) == nil
+                ? Rejection(.noOrder, "an order id has 13 letters and digits")
+                : .missing(order: text)
+        }
+        guard Set(map(\.order.id)).count == count, count <= Trade.orderLimit else {
+            return Rejection(
+                .mismatch, "a payment covers up to \(Trade.orderLimit) different orders")
+        }
+        if count > 1, let plain = first(where: { $0.account == nil }) {
+            return Rejection(
+                .mismatch, "\(plain.order.name) needs ORDER.PRICE to share a payment with others")
+        }
+        let (totalFen, names) = (reduce(0) { $0 &+ $1.totalFen }, wanted.joined(separator: ","))
+        guard totalFen != fen else { return nil }
+        let subject = count == 1 ? "order \(names) costs" : "orders \(names) cost"
+        return Rejection(.mismatch, "\(subject) \(totalFen) fen, not \(fen)")
+    }
+}
+
+/// All that is known about an order's money.
+struct OrderStanding: Sendable {
+    enum Source: Sendable {
+        case unpaid
+        /// The order is paid, and its account is about to learn that.
+        case paying
+        /// `ORDER.CHARGE`.
+        case charge(OrderCharge)
+        /// A provider has reported the money.
+        case receipt(PaymentReceipt)
+        /// `ORDER.PAY … WALLET`.
+        case purchase(payee: String)
+        case outside
+    }
+
+    let order: PoolOrder
+    let account: OrderAccount?
+    var source = Source.unpaid
+    /// The account's repayments or, without one, the receipt's refunds.
+    var refunds: [Trade] = []
+    /// The open cases that hold it.
+    var cases: [CashierCase] = []
+
+    /// The account, if the order's money has gone into its escrow.
+    var funded: OrderAccount? { account?.isPaid == true ? account : nil }
+
+    var receipt: PaymentReceipt? { if case .receipt(let receipt) = source { receipt } else { nil } }
+
+    var totalFen: Fen { order.payment.isEmpty || isInEscrow ? priced.totalFen : order.listedFen }
+
+    private var priced: PricedOrder { PricedOrder(order: order, account: account) }
+
+    private var isInEscrow: Bool { if case .paying = source { true } else { funded != nil } }
+
+    private func sum(_ isCounted: (Trade) -> Bool) -> Fen {
+        refunds.filter(isCounted).reduce(0) { $0 + $1.fen }
+    }
+
+    /// What has reached the payer.
+    var refundedFen: Fen {
+        if case .purchase = source { return order.refundedFen }
+        return sum { (Repayment($0)?.shownState ?? $0.state.rawValue) == "succeeded" }
+    }
+
+    var refundingFen: Fen { sum(\.isOpen) }
+
+    /// What is noted as refunded although Downpour has sent nothing.
+    var recordedFen: Fen {
+        guard funded == nil else { return sum { Repayment($0)?.shownState == "recorded" } }
+        return max(0, order.refundedFen - refundedFen)
+    }
+
+    /// A refund that is only recorded may have been made at the provider, so it counts.
+    var refundableFen: Fen {
+        if let funded { return funded.refundableFen }
+        return switch source {
+        case .unpaid, .paying, .charge: 0
+        case .receipt(let receipt): max(0, receipt.restFen - recordedFen)
+        case .purchase, .outside: order.listedFen - order.refundedFen
+        }
+    }
+
+    var state: String {
+        if case .paying = source { return "paying" }
+        if order.payment.isEmpty, funded == nil { return order.state }
+        let isRefunded = totalFen > 0 && refundedFen + recordedFen >= totalFen
+        guard let funded else {
+            return receipt != nil && refundedFen < totalFen ? "paid" : order.state
+        }
+        return isRefunded ? "refunded" : funded.isCompleted ? "completed" : "paid"
+    }
+
+    /// The reply to `ORDER.DETAILS`.
+    var details: CoreAnswer {
+        let terms = order.payment.isEmpty || isInEscrow ? account?.terms : nil
+        var (way, payee) = ("", terms?.payee ?? receipt?.wallet ?? "")
+        switch source {
+        case .unpaid, .paying: break
+        case .charge: way = "wallet"
+        case .receipt: way = "cashier"
+        case .purchase(let wallet): (way, payee) = ("wallet", wallet)
+        // The wallets forget a purchase that is refunded in full.
+        case .outside: way = order.state == "refunded" && totalFen > 0 ? "" : "outside"
+        }
+        let texts = [
+            "order": order.id.text, "reference": account?.terms.reference, "state": state,
+            "sku": order.sku, "user": order.user, "way": way, "provider": receipt?.provider,
+            "payment": receipt?.transaction ?? order.payment, "receipt": receipt?.id,
+            "payee": payee,
+        ]
+        var fields = texts.mapValues { Value(unlessEmpty: $0 ?? "") }
+        let numbers: [String: Int64] = [
+            "qty": order.quantity, "restocked": order.restocked, "priced": terms == nil ? 0 : 1,
+            "fen": totalFen, "goods": terms?.goodsFen ?? totalFen,
+            "shipping": terms?.shippingFen ?? 0, "discount": terms?.discountFen ?? 0,
+            "waiting": funded?.waitingFen ?? 0, "fee": funded?.feeFen ?? 0, "refunded": refundedFen,
+            "refunding": refundingFen, "recorded": recordedFen, "refundable": refundableFen,
+        ]
+        for (key, number) in numbers { fields[key] = .integer(number) }
+        fields["expires"] = Value(unlessZero: order.expiresMs)
+        fields["created"] = Value(unlessZero: account?.createdMs ?? 0)
+        fields["paid"] = Value(unlessZero: funded?.paidMs ?? receipt?.createdMs ?? 0)
+        fields["completed"] = Value(unlessZero: funded?.completedMs ?? 0)
+        fields["refunds"] = .array(refunds.map { Repayment($0)?.reply ?? $0.reply })
+        if let hold = cases.first(where: { $0.problem != .rejected }) ?? cases.first {
+            (fields["case"], fields["problem"]) = (.text(hold.id), .text(hold.problem.rawValue))
+        }
+        return .body(
+            .map(OrderCommand.detailKeys.compactMap { key in fields[key].map { .init(key, $0) } }))
+    }
+}

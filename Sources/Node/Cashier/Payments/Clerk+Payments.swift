@@ -1,0 +1,149 @@
+import EdgeMachine
+import EdgeTypes
+import Procedures
+import Wallets
+
+extension Cashier {
+    /// Takes a provider's own notification. Any reply but an error says that the money is recorded.
+    public func notified(_ report: PaymentReport) -> CashierProcedure {
+        CashierProcedure(self) { clerk in
+            try clerk.take(report).map { try clerk.show($0.trade) } ?? .ok
+        }
+    }
+
+    /// Pays a pending payment of a provider that has no money and no records of its own.
+    public func pretendPaid(_ id: String, at provider: String) -> CashierProcedure {
+        showing { clerk in
+            let payment = try clerk.find(Payment.self, id)
+            guard payment.provider == provider else { throw Rejection.missing(id) }
+            guard payment.state != .closed else {
+                throw Rejection(.mismatch, "payment \(id) is closed")
+            }
+            let report = PaymentReport(provider: provider, transaction: id, fen: payment.fen)
+            return try clerk.pay(payment, with: report).trade
+        }
+    }
+}
+
+/// Payments: started, queried, closed, and ended by their receipts.
+extension Clerk {
+    /// No payer could pay in less time.
+    private static let leastPayingMs: Int64 = 5_000
+
+    func create(_ new: Payment, for user: UserName?) throws -> Payment {
+        let payment = try once {
+            try new.orders.isEmpty
+                ? add(new) : load(Payment.self, new.id) ?? add(fit(new, toOrdersOf: user))
+        }
+        guard
+            (payment.provider, payment.fen, payment.orders) == (new.provider, new.fen, new.orders),
+            payment.wallet.isEmpty || Trade.wallet(payment.wallet, mayBe: new.wallet),
+            payment.payer.isEmpty || payment.payer == new.payer,
+            payment.method.isEmpty || payment.method == new.method
+        else { throw Rejection.reusedRequest(payment) }
+        guard payment.isOpen, !payment.hasCheckout else { return payment }
+        return try take(start(payment), for: payment, ending: .failed)
+    }
+
+    /// Checks the orders of a new payment, which ends with the first of them.
+    private func fit(_ new: Payment, toOrdersOf user: UserName?) throws -> Payment {
+        let (found, names) = (try quote(new.orders), new.orders.joined(separator: ","))
+        if let user, !found.allSatisfy({ $0.order.isOf(user) }) {
+            throw Rejection.missing(order: names)
+        }
+        // The shop that has priced an order may need an address first.
+        if user != nil, found.contains(where: { $0.account != nil }) {
+            throw Rejection(.mismatch, "order \(names) must be paid through its shop")
+        }
+        if let problem = found.problem(paying: new.fen, for: new.orders) { throw problem }
+        var payment = new
+        for order in found.map(\.order) {
+            guard order.isReserved, order.expiresMs - cashier.nowMs >= Self.leastPayingMs else {
+                let state = order.isReserved ? "about to expire" : order.state
+                throw Rejection(.mismatch, "\(order.name) is \(state), so it cannot be paid")
+            }
+            payment.expiresMs = min(payment.expiresMs, order.expiresMs)
+        }
+        guard found.first?.account != nil else { return payment }
+        guard new.wallet == Trade.ordersWallet else {
+            throw Rejection(.badArgument, "ORDER.PRICE has named the payee; leave out TO")
+        }
+        payment.wallet = ""
+        return payment
+    }
+
+    /// Queries a pending payment, and closes it if its time is over or one of its orders has ended.
+    func watch(_ payment: Payment) throws -> Payment {
+        guard cashier.nowMs < payment.expiresMs else { return try poll(payment, isClosing: true) }
+        let orders = try ifPossible { try quote(payment.orders) } ?? []
+        return try poll(payment, isClosing: orders.contains { !$0.order.isReserved })
+    }
+
+    func close(payment id: String) throws -> Payment {
+        let trade = try find(id)
+        guard let payment = Payment(trade) else {
+            throw Rejection(.badArgument, "\(id) is a \(trade.kind); only a payment can be closed")
+        }
+        return payment.isOpen ? try poll(payment, isClosing: true) : payment
+    }
+
+    private func poll(_ payment: Payment, isClosing: Bool) throws -> Payment {
+        var result = try ask(.query, payment)
+        // Alipay knows a payment only once the payer has opened it, which is possible until it expires.
+        if result.state == .absent, cashier.nowMs < payment.expiresMs { return payment }
+        if result.state == .pending, isClosing { result = try ask(.close, payment) }
+        return try take(result, for: payment, ending: .closed)
+    }
+
+    private func take(_ result: ProviderResult, for payment: Payment, ending: Trade.State) throws
+        -> Payment
+    {
+        switch result.state {
+        case .succeeded:
+            var report = PaymentReport(
+                provider: payment.provider, transaction: result.transaction, fen: result.fen)
+            report.paidMs = result.timeMs
+            return try pay(payment, with: report, isRefunded: result.isRefunded)
+        case .failed, .absent:
+            return try change(payment) { $0.end(as: ending, reason: result.reason) }
+        case .pending, .incomplete:
+            return try change(payment) {
+                guard $0.isOpen, !$0.hasCheckout else { return }
+                ($0.qr, $0.url, $0.parameters) = (result.qr, result.url, result.parameters)
+            }
+        }
+    }
+
+    /// Books a report, and returns its payment if the cashier has started that.
+    @discardableResult
+    func take(_ report: PaymentReport) throws -> Payment? {
+        try once {
+            if Trade.kind(ofID: report.reference) == .payment,
+                let payment = try load(Payment.self, report.reference),
+                payment.provider == report.provider
+            {
+                return try pay(payment, with: report)
+            }
+            _ = try receive(report)
+            return nil
+        }
+    }
+
+    fileprivate func pay(_ payment: Payment, with reported: PaymentReport, isRefunded: Bool = false)
+        throws -> Payment
+    {
+        var report = reported
+        (report.reference, report.wallet) = (payment.id, payment.wallet)
+        report.order = payment.orders.joined(separator: ",")
+        var problem: Rejection? = isRefunded ? .refundedEarly : nil
+        if report.fen != payment.fen {
+            problem = Rejection(
+                .mismatch, "payment \(payment.id) is of \(payment.fen) fen, not \(report.fen)")
+        }
+        let receipt = try receive(report, problem: problem).receipt
+        guard receipt.state != .pending else {
+            throw Rejection(.unknown, "receipt \(receipt.id) is not booked yet; try again")
+        }
+        return try change(payment) { $0.end(with: receipt) }
+    }
+}

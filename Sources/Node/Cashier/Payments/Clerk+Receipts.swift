@@ -1,0 +1,223 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Procedures
+import Wallets
+
+/// A receipt, and the reply that a signed callback gets for it.
+typealias Received = (receipt: PaymentReceipt, answer: CoreAnswer)
+
+extension Rejection {
+    /// A query does not say how much was refunded, so all of the money waits for the refund's report.
+    static let refundedEarly = Self(.mismatch, "the payment was refunded before it was booked")
+}
+
+extension Cashier {
+    /// Takes a callback in the format of Standard Webhooks.
+    public func callback(_ report: PaymentReport) -> CashierProcedure {
+        CashierProcedure(self) { clerk in
+            var report = report
+            if Self.order(report.order) != nil, providers.contains(report.provider) {
+                let new = receipt(for: report)
+                let known = try clerk.load(PaymentReceipt.self, new.id)?.state
+                if known == nil || known == .suspense || known == .failed {
+                    report.wallet = try clerk.findPayee(of: new)
+                }
+            }
+            return try clerk.receive(report).answer
+        }
+    }
+
+    package func receipt(for report: PaymentReport) -> PaymentReceipt {
+        var new = PaymentReceipt(
+            id: receiptID(report.provider, report.transaction), provider: report.provider,
+            fen: report.fen)
+        (new.transaction, new.merchantID) = (report.transaction, report.reference)
+        (new.paidMs, new.wallet) = (report.paidMs, report.wallet)
+        guard !report.order.isEmpty else { return new }
+        new.orders = (Self.order(report.order)?.text ?? report.order)
+            .split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        if new.wallet.isEmpty, booksOrders || providers.contains(new.provider) {
+            new.wallet = Trade.ordersWallet
+        }
+        return new
+    }
+}
+
+/// Receipts: money that a provider reports ends in a wallet, in an order or in suspense.
+extension Clerk {
+    /// The wallet that the creator of an order's payment has named; empty if there is none. An order
+    /// may have several payments, and only the provider knows which was paid.
+    fileprivate func findPayee(of receipt: PaymentReceipt) throws -> String {
+        let result = try ask(.query, receipt)
+        if Trade.kind(ofID: result.reference) == .payment,
+            let payment = try load(Payment.self, result.reference),
+            payment.provider == receipt.provider, payment.orders == receipt.orders
+        {
+            return payment.wallet
+        }
+        var noted = PaymentReport(
+            provider: receipt.provider, transaction: receipt.transaction, fen: receipt.fen)
+        noted.read(note: result.note)
+        return Cashier.order(noted.order)?.text == receipt.orders.first ? noted.wallet : ""
+    }
+
+    func receipt(of transaction: String, under names: [String]) throws -> PaymentReceipt? {
+        for name in names {
+            if let known = try load(PaymentReceipt.self, cashier.receiptID(name, transaction)) {
+                return known
+            }
+        }
+        return nil
+    }
+
+    /// True if a payment is counted under one of the names, with or without a receipt.
+    func isCounted(_ transaction: String, under names: [String]) throws -> Bool {
+        let payment = cashier.short(transaction)
+        return try names.contains { name in
+            let found = try send(
+                .paymentFind, ["provider": name], bytes: ["payment": payment.bytes]
+            ).value
+            guard let seen = found.storePosition else { return found != .null }
+            return try !rows(
+                PaymentQuery.query(provider: Text64(name), payment: payment, seen: seen)
+            ).isEmpty
+        }
+    }
+
+    func receive(_ report: PaymentReport, problem: Rejection? = nil) throws -> Received {
+        try once {
+            // A bill does not always tell an account's apps apart, so the money may have been booked
+            // under the name of another.
+            let new = try once {
+                var report = report
+                let others = cashier.account(of: report.provider).names.filter {
+                    $0 != report.provider
+                }
+                if let known = try receipt(of: report.transaction, under: others) {
+                    report.provider = known.provider
+                }
+                return cashier.receipt(for: report)
+            }
+            guard let problem = try problem ?? misfit(of: new) else { return try accept(new) }
+            var suspended = new
+            suspended.suspend(problem.text, forGood: problem == .refundedEarly)
+            // An earlier release may have counted it, and kept no receipt.
+            if try isCounted(new.transaction, under: [new.provider]) || new.fen == 0 {
+                (suspended.state, suspended.orderPayment) = (.failed, "")
+            }
+            return (try add(suspended), problem.answer)
+        }
+    }
+
+    private func misfit(of new: PaymentReceipt) throws -> Rejection? {
+        guard new.orders.isEmpty else {
+            return try quote(new.orders).problem(paying: new.fen, for: new.orders)
+        }
+        return new.wallet.isEmpty
+            ? Rejection(.noOrder, "the payment names no wallet and no order") : nil
+    }
+
+    /// A report that fits replaces one that did not, as long as the money is untouched in suspense.
+    private func accept(_ new: PaymentReceipt) throws -> Received {
+        let receipt = try change(add(new)) {
+            let isUntouched =
+                $0.state == .suspense && $0.orderPayment.isEmpty && $0.restFen == $0.fen
+            guard isUntouched || $0.state == .failed else { return }
+            ($0.state, $0.reason) = (.pending, "")
+            ($0.fen, $0.wallet, $0.orders) = (new.fen, new.wallet, new.orders)
+        }
+        guard receipt.agrees(with: new), !receipt.wasSuspended || !receipt.orderPayment.isEmpty
+        else { return (receipt, conflict(receipt)) }
+        return try apply(receipt)
+    }
+
+    private func conflict(_ receipt: PaymentReceipt) -> CoreAnswer {
+        .error(.mismatch, PaymentQuery.mismatch(cashier.short(receipt.transaction)))
+    }
+
+    func advance(receipt: PaymentReceipt) throws -> PaymentReceipt {
+        guard receipt.state == .due else { return try apply(receipt).receipt }
+        guard try mayRefundUnasked(receipt) else {
+            return try change(receipt) {
+                guard $0.state == .due else { return }
+                $0.state = .suspense
+                $0.reason += "; after a restore or a loss, check whether it was delivered"
+            }
+        }
+        // No client can use the empty request id.
+        _ = try refund(receipt, request: "", fen: receipt.fen, actor: "")
+        return try find(PaymentReceipt.self, receipt.id)
+    }
+
+    /// Tops up the wallet or pays the orders, and ends the receipt with the outcome.
+    private func apply(_ receipt: PaymentReceipt) throws -> Received {
+        guard receipt.shares.isEmpty, !receipt.isSuspendedForGood else {
+            return (receipt, .outcome(receipt.hasBought ? .repeat : .refund))
+        }
+        if let received = try applyToPricedOrders(receipt) { return received }
+        let payment = cashier.short(receipt.transaction)
+        guard receipt.orders.count == 1, let order = Cashier.order(receipt.orders[0]) else {
+            guard let wallet = WalletName(receipt.wallet) else {
+                throw Rejection.missing(receipt.id)
+            }
+            return try count(receipt, for: .topUp(wallet), as: payment)
+        }
+        // An order knows a payment by its id alone, so a second provider's gets a prefix.
+        let id = cashier.id(.claim, [order.text, receipt.transaction])
+        let first = try add(NameClaim(id: id, provider: receipt.provider, state: .closed))
+        let name =
+            first.provider == receipt.provider
+            ? payment : cashier.short("\(receipt.provider):\(receipt.transaction)")
+        return try count(receipt, for: .order(order), as: name)
+    }
+
+    private func count(_ receipt: PaymentReceipt, for purpose: PaymentTake.Purpose, as name: Text64)
+        throws -> Received
+    {
+        let payment = cashier.short(receipt.transaction)
+        let take = PaymentTake(
+            provider: Text64(receipt.provider), payment: payment, fen: receipt.fen, for: purpose,
+            orderPayment: name)
+        let answer = try attempt { try run(take) }.answer
+        var (state, reason) = (Trade.State.paid, "")
+        if case .error(let code, let text) = answer {
+            guard code == .mismatch || code == .noOrder else { throw Rejection(code, text) }
+            (state, reason) = (answer == conflict(receipt) ? .failed : .suspense, text)
+        } else if answer == .outcome(.refund) {
+            let isBooked = name != payment || !receipt.wallet.isEmpty
+            state =
+                cashier.providers.contains(receipt.provider)
+                ? .due : isBooked ? .suspense : .unapplied
+            reason = "order \(receipt.orders[0]) was paid already, or can no longer be paid"
+        }
+        // The outcome stands even if the receipt has to be ended later.
+        let ended = try ifPossible {
+            try change(receipt) {
+                guard $0.state == .pending, $0.agrees(with: receipt) else { return }
+                ($0.state, $0.reason) = (state, reason)
+                if case .outcome = answer { $0.orderPayment = name.description }
+                if state != .paid { $0.wallet = "" }
+            }
+        }
+        return (ended ?? receipt, answer)
+    }
+
+    /// `PAYMENT.SETTLE`.
+    func settle(_ receipt: PaymentReceipt, into wallet: String, actor: String) throws
+        -> PaymentReceipt
+    {
+        let settled = try change(receipt) { $0.settle(into: wallet, by: actor) }
+        guard settled.state == .settled, Trade.wallet(settled.wallet, mayBe: wallet) else {
+            throw Rejection(
+                .mismatch, "receipt \(settled.id) is \(settled.state), so none of it is in suspense"
+            )
+        }
+        if settled.orders.count == 1 {
+            try tell(
+                order: settled.orders[0], ofRefund: settled.id, fen: settled.settledFen,
+                payment: settled.orderPayment)
+        }
+        return settled
+    }
+}
