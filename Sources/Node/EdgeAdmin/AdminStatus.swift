@@ -78,6 +78,9 @@ enum AdminStatus {
             status.readsByReplicas = Int64(reads.byReplicas)
             status.readsTooStale = Int64(reads.stale)
         }
+        if case let lines = runner.providerRejections, !lines.isEmpty {
+            status.providerRejections = lines
+        }
         if let redis = runner.follower?.status {
             (status.redis, status.redisConnected) = (redis.state.rawValue, redis.connected)
             status.redisLagEntries = Int64(clamping: redis.lagEntries)

@@ -14,28 +14,32 @@ enum AdminUserData {
             "/v1/user-data/export", "All that the cluster holds about a user.",
             body: [.required("user")]
         ) { request, _ in
-            let data = try await data(of: user(request), runner)
+            let data = try await data(of: user(AdminBody(request, keys: ["user"])), runner)
             do { return Export(value: try await data.export()) } catch { throw problem(error) }
         }
         routes.post(
             "/v1/user-data/erase", "Erases a user, and names the copies that still hold the id.",
-            body: [.required("user")]
+            body: [.required("user"), .optional("merchant")]
         ) { request, _ in
-            let user = try await user(request)
+            let body = try await AdminBody(request, keys: ["user", "merchant"])
+            let (user, merchant) = (try user(body), try body.wallet("merchant"))
+            guard merchant == nil || merchant?.kind == .merchant else {
+                throw AdminProblem.badRequest("merchant must be a wallet such as merchant:42")
+            }
             guard !Erasure.isPseudonym(user.idBytes) else {
                 throw AdminProblem.badRequest("\(user) is a pseudonym already")
             }
             let data = try data(of: user, runner)
             do {
-                let erased = try await data.erase()
+                let erased = try await data.erase(merchant: merchant)
                 AdminAction.describe(subject: erased.pseudonym)
                 return try reply(erased, runner.options)
             } catch { throw problem(error) }
         }
     }
 
-    private static func user(_ request: Hummingbird.Request) async throws -> UserName {
-        let text = try await AdminBody(request, keys: ["user"]).text("user")
+    private static func user(_ body: AdminBody) throws -> UserName {
+        let text = try body.text("user")
         guard let user = UserName(text ?? "") else { throw AdminProblem.badRequest(UserName.rule) }
         return user
     }
