@@ -67,6 +67,15 @@ struct CaseDecision: Sendable {
         }
     }
 
+    /// Tells a person whose decision about held money has come second that it was not carried out.
+    func confirm(_ known: CashierCase) throws -> CashierCase {
+        guard known.problem == .unassigned || known.problem == .rejected,
+            (known.actor, known.note) != (actor, note)
+        else { return known }
+        let how = known.note.isEmpty ? "by a refund" : "by \(known.actor): \(known.note)"
+        throw Rejection(.mismatch, "case \(known.id) was settled already (\(how))")
+    }
+
     /// The orders that could take all of a refund. `WALLET` names an order by its payee.
     func choose(among accounts: [OrderAccount], fen: Fen) -> [OrderAccount] {
         let fitting = accounts.filter { account in

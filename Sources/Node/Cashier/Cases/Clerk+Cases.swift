@@ -22,10 +22,10 @@ extension Clerk {
         guard let known = try load(CashierCase.self, id) else {
             throw Rejection(.noOrder, "there is no case \(id)")
         }
-        guard known.isOpen else { return known }
+        guard known.isOpen else { return try decision.confirm(known) }
         try decision.check(for: known)
         try once { try carryOut(decision, on: known) }
-        let after = try find(CashierCase.self, id)
+        let after = try decision.confirm(find(CashierCase.self, id))
         // These stay open until the nodes have carried the decision out.
         let isSlow =
             [.paused, .unassigned, .rejected].contains(known.problem)

@@ -62,8 +62,8 @@ extension Clerk {
         of fen: Fen, among left: [OrderAccount], _ receipt: PaymentReceipt
     ) -> [ClearingCase.Part] {
         let leftFen = left.reduce(0) { $0 + $1.refundableFen }
-        // It may also be for a share that has bought nothing, and has not gone back yet.
-        guard !receipt.hasSurplus || receipt.restFen + fen <= leftFen else { return [] }
+        // It may also be for a share that has bought nothing, or that was returned in another way.
+        guard receipt.restFen + fen <= leftFen else { return [] }
         guard fen == leftFen || (left.count == 1 && fen < leftFen) else { return [] }
         return left.map { .init(order: $0.order, fen: min(fen, $0.refundableFen)) }
     }

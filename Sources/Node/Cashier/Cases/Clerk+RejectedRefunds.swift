@@ -80,7 +80,12 @@ extension Clerk {
             throw Rejection(
                 .mismatch, "case \(known.id) is being booked; book it again to finish that")
         }
-        try endHolds(known.orders, for: known.id)
+        guard let account = try account(of: known.orders[0]) else { return }
+        try change(account) {
+            $0.endHold(for: known.id)
+            // The payee had returned this money, and its shop does not complete an order twice.
+            if $0.isCompleted { $0.complete(nowMs: cashier.nowMs) }
+        }
     }
 
     private func replacement(_ id: String, for known: CashierCase, _ decision: CaseDecision) throws
@@ -96,7 +101,11 @@ extension Clerk {
             throw Rejection(
                 .tryAgain, "a refund of \(order.name) is pending; try again once it has ended")
         }
-        let fen = min(known.fen, standing.refundableFen)
+        // The payment has less left than its orders if a provider's refund was written off.
+        let fen = min(known.fen, standing.refundableFen, standing.receipt?.restFen ?? 0)
+        guard fen > 0 else {
+            throw Rejection(.badArgument, "the buyer has the whole payment back; dismiss the case")
+        }
         let request = RefundRequest(
             id: id, fen: fen, restock: min(failed.plan.restock, order.quantity - order.restocked),
             payer: decision.payer ?? "", actor: decision.actor)
