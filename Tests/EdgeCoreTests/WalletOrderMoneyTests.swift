@@ -242,7 +242,7 @@ struct WalletOrderMoneyTests {
         #expect(try till.order(.refund, "\(id) c 100")["state"] == "failed")
         #expect(try till.order(.complete, id)["waiting"] == "100")
         try till.run(.decide, till.details(id, "case")[0] + " dismiss why")
-        #expect(try till.order(.complete, id)["waiting"] == "0")
+        #expect(try till.details(id, "waiting", "case") == ["0", "-"])
         #expect(try till.balances("merchant:1", "platform:fees") == [990, 110])
     }
 

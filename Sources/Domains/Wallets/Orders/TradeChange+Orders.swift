@@ -59,7 +59,7 @@ extension TradeChange {
         guard before.fen == after.fen, before.order == after.order else { return false }
         guard after.kind == .order else { return before.isOpen }
         guard let old = OrderAccount(before), let new = OrderAccount(after) else { return false }
-        return new.isPaid && !(old.isHeld && new.releasedFen > old.releasedFen)
+        return new.isPaid && !(new.isHeld && new.releasedFen > old.releasedFen)
     }
 
     func enterOrder(in books: inout some Books) {

@@ -103,7 +103,10 @@ extension Clerk {
             var report = PaymentReport(
                 provider: payment.provider, transaction: result.transaction, fen: result.fen)
             report.paidMs = result.timeMs
-            return try pay(payment, with: report, isRefunded: result.isRefunded)
+            // Without a checkout, it was paid before a restore, and its creator is repeating its
+            // requests. Those include the refund.
+            let isRefunded = result.isRefunded && payment.hasCheckout
+            return try pay(payment, with: report, isRefunded: isRefunded)
         case .failed, .absent:
             return try change(payment) { $0.end(as: ending, reason: result.reason) }
         case .pending, .incomplete:
