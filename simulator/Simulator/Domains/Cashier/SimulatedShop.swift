@@ -333,9 +333,17 @@ final class SimulatedShop {
         if mayBeDismissed, driver.below(2) == 0 {
             driver.call(["payment.decide", id, "dismiss", "ours"]) { _ in }
         }
-        clients.repeating(
-            ["payment.decide", id, "book", "checked"] + options, passing: [.mismatch],
-            until: { $0["state"] != .text("open") }
-        ) { then($0["state"] == .text("closed")) }
+        let words = ["payment.decide", id, "book", "checked"] + options
+        clients.insist(words, finalErrors: [.frozen, .insufficient, .mismatch]) {
+            [unowned self] _ in
+            clients.insist(["payment.info", id]) { [unowned self] in
+                guard ["open", "pending"].contains($0["state"].text) else {
+                    return then($0["state"] == .text("closed"))
+                }
+                clients.later(ms: 700) { [unowned self] in
+                    decide(id, options, mayBeDismissed: false, then: then)
+                }
+            }
+        }
     }
 }

@@ -94,6 +94,10 @@ const translateDetail = translator([
   ["the ORDERS come to {} fen, and the case has {};", "各订单合计 {0¥}，而退款是 {1¥}。不足的部分可由出资钱包承担。"],
   ["{} fen exceed the {} fen still refundable on order {}", "{0¥} 超过了订单 {2} 的可退金额 {1¥}。"],
   ["give either the buyer's WALLET, {}, or", "请填写买家的钱包 {0}，或线下转账单号。"],
+  ["case {} was settled already (by a refund)", "这笔异常已因退款而结束，你的操作没有执行。"],
+  ["case {} was settled already (by {}:", "这笔异常已由 {1} 处理，你的操作没有执行。"],
+  ["case {} is being booked", "这笔异常正在补记，不能关闭。请再补记一次。"],
+  ["the buyer has the whole payment back", "买家已收到全部退款，请直接关闭。"],
   ["the provider is still working on", "渠道还在处理这笔交易，暂时不能人工确认。"],
   ["{} may still be on its way; look at the provider again in {} minutes", "请求可能还在途中，请 {1} 分钟后再到渠道核实。"],
   // Rooms
