@@ -43,6 +43,8 @@ class ShopWithStaff(Shop):
         payment = self.call(f"PAYMENT.CREATE {name} {number} {fen} WALLET {wallet}")
         paid = provider.pay(payment["id"])
         if dice.random() < 0.3:
+            # A query that finds the payment refunded would leave it in suspense, for staff.
+            assert self.call(f"PAYMENT.CHECK {paid.id}")["state"] == "paid"
             with provider.lock:
                 refund = provider.refund(paid.transaction, f"staff-{number}", fen // 4)
             self.report(provider, refund, name, dice)
