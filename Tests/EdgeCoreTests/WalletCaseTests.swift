@@ -187,6 +187,16 @@ struct WalletCaseTests {
         #expect(try till.balances("merchant:1") == [succeeds ? 540 : 900])
     }
 
+    @Test("a back end's next attempt does not repeat what staff have paid")
+    func attemptAfterDecision() throws {
+        let (order, id) = try till.rejectedRefund()
+        let failed = try #require(try till.order(.refund, "\(order) a 400 restock 1")["id"])
+        try till.run(.decide, "\(id) book why wallet user:1")
+        till.outcome = .succeeded
+        #expect(try till.order(.refund, "\(order) \(failed) 400 restock 1")["replaces"] == failed)
+        #expect(try till.escrowFen(order) == 700)
+    }
+
     @Test("two equal refunds that were under way together are both owed")
     func equalRefunds() throws {
         let order = try till.bought(fromWallet: false)

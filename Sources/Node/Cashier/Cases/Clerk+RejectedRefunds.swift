@@ -44,13 +44,14 @@ extension Clerk {
     /// Makes a new repayment that needs no provider. To dismiss the case leaves the money with the order.
     func settle(rejected known: CashierCase, _ decision: CaseDecision) throws {
         guard try review(rejected: known) else { return }
-        // All decisions use the same id until one has failed, so only one of them pays.
+        // Decisions and a back end's next attempt take the failed refund's id as their request id,
+        // so only one of them pays.
         let order = known.orders[0]
-        var (id, earlier) = (known.id, Repayment?.none)
+        var (id, earlier) = (known.about, Repayment?.none)
         repeat {
-            id = cashier.id(.repayment, of: order, "settles", id)
+            id = cashier.id(.repayment, of: order, id)
             earlier = try load(Repayment.self, id)
-        } while earlier?.state == .failed
+        } while earlier?.state == .failed || (earlier?.replaces == "" && earlier?.fen != known.fen)
         guard decision.isBooking || earlier != nil else { return try dismiss(known, decision) }
         let repayment: Repayment =
             try earlier
@@ -64,7 +65,7 @@ extension Clerk {
                 }
                 return try add(new)
             }
-        guard try repay(repayment).state != .failed else {
+        guard try repay(repayment).state != .failed, !repayment.replaces.isEmpty else {
             throw Rejection(.tryAgain, "another refund of order \(order) came first; try again")
         }
         try review(rejected: known)
