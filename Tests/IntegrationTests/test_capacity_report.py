@@ -80,6 +80,7 @@ def test_the_page_opens_with_the_answer_and_fits_a_phone(simulate, directory, ta
     assert tab.locator(".verdict").inner_text().startswith("The SLO does not hold: p99 is ")
     assert tab.locator(".answer").all_inner_texts() == [f"{needed} nodes", "No number is enough"]
     assert "A lost node delays its users" in tab.locator(".need").last.inner_text()
+    assert "wait over 500 ms" in tab.locator(".need").last.inner_text()
     assert tab.locator(".warning", has_text="built-in").count() == 1
     assert tab.evaluate("document.documentElement.scrollWidth") <= 360
 
@@ -148,6 +149,29 @@ def test_errors_during_a_loss_count_against_the_slo(simulate):
     report = simulate(extra, "--json", nodes=8, pools=pools.replace("kind: rain", DURABLE))
     missed = [one["name"] for one in report["objectives"] if not one["holds"]]
     assert missed == ["errors"]
+
+
+def test_the_manuals_sweep_runs_on_the_starter_scenario(directory):
+    assert downpour("init", directory / "new").returncode == 0
+    manual = (ROOT / "simulator/Capacity.md").read_text()
+    flags = manual.split("simulate sweep FILE")[1].split("#")[0].split()
+    result = downpour("simulate", "sweep", directory / "new/scenario.yaml", *flags, "--json")
+    assert result.returncode == 0, result.stderr
+    assert [row["holds"] for row in json.loads(result.stdout)] == [True] * 3
+
+
+def test_a_small_gala_loses_a_zone_and_pays_every_winner(directory):
+    text = (ROOT / "simulator/scenarios/capacity/gala.yaml").read_text()
+    for old, new in [("nodes: 500", "nodes: 30"), ("10M", "40k"), ("5M", "20k"),
+                     ("../..", str(ROOT / "simulator"))]:
+        text = text.replace(old, new)
+    (directory / "gala.yaml").write_text(text)
+    result = downpour("simulate", "capacity", directory / "gala.yaml", "--json", "--no-range")
+    assert result.returncode == 0, result.stderr
+    report = json.loads(result.stdout)
+    [run] = report["replications"]
+    assert report["pools"][0]["granted"] == 20_000 and run["settlement"]["uncredited"] == 0
+    assert run["lossImpact"]["lostNodes"] == 4 and run["lossImpact"]["waitingUsers"] > 1000
 
 
 def test_the_page_does_not_overwrite_its_scenario(simulate, directory):

@@ -6,7 +6,7 @@ import EdgeReconciler
 public struct CapacityDemands: Codable, Sendable {
     /// What the database's `max_connections` should be at least.
     public var databaseConnections: Int
-    /// One for each grant, reservation and payment.
+    /// One for each grant, reservation, payment and event, and three for each payout.
     public var databaseRows: UInt64
     /// The mean from the first row to the last.
     public var databaseRowsPerSecond: UInt64

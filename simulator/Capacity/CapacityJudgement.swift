@@ -17,6 +17,16 @@ public struct CapacityJudgement: Sendable {
             errorPercent: upper { $0.errorPart * 100 },
             // Never is as long as the run.
             doorsMs: upper { CapacityReport.ms($0.doorsNs ?? $0.endNs) })
+        for destination in Settlement.Destination.allCases {
+            guard let mostNs = scenario.mostSettlingNs[destination] else { continue }
+            add(
+                destination.rawValue, upper { $0.settlement.seconds(until: destination) ?? 0 },
+                limit: Double(mostNs) / 1e9, "s")
+        }
+        let uncredited = upper { Double($0.settlement.uncredited) }
+        if uncredited > 0, scenario.mostSettlingNs[.wallets] != nil {
+            add("uncredited", uncredited, limit: 0, "wins")
+        }
     }
 
     /// - Parameter doorsMs: nil: nobody has measured it, and it is not judged.

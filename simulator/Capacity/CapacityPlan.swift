@@ -1,12 +1,13 @@
+import EdgeTypes
 import Simulator
 
 /// Finds the fewest nodes with which a scenario keeps its SLO, by running it with other counts.
 ///
-/// Assumes that more nodes never break an SLO that fewer keep. Slices stay as they are: a node
-/// without one still accepts clients and forwards their requests.
+/// Assumes that more nodes never break an SLO that fewer keep. A pool with a layout gets that
+/// of each count; other pools keep their slices.
 public struct CapacityPlan: Sendable {
     public struct Need: Codable, Sendable, Hashable {
-        /// Nodes that are lost at the busiest moment.
+        /// Nodes that are lost at the worst moment.
         public var losses: Int
         /// The fewest nodes, including those that are lost; nil if no number is enough.
         public var nodes: Int?
@@ -18,6 +19,9 @@ public struct CapacityPlan: Sendable {
         public var causes: [String] = []
         /// The loss that was simulated.
         public var assumption: String?
+        /// What the worst loss does to the scenario's cluster, or to a larger one if the survivors
+        /// would be too few for the load.
+        public var impact: LossImpact?
     }
 
     /// One run of the search.
@@ -34,29 +38,49 @@ public struct CapacityPlan: Sendable {
     private let scenario: CapacityScenario
     private let calibration: Calibration
     private let seed: UInt64
-    private let busiestNs: UInt64
+    /// The times at which a loss may be worst.
+    private let momentsNs: [UInt64]
 
     public init(_ scenario: CapacityScenario, calibration: Calibration, seed: UInt64) {
         self.scenario = scenario
         self.calibration = calibration
         self.seed = seed
-        busiestNs = Self.busiestNs(scenario, seed: seed)
+        momentsNs = Self.momentsNs(scenario)
     }
 
-    /// The busiest tenth of a second's beginning.
-    private static func busiestNs(_ scenario: CapacityScenario, seed: UInt64) -> UInt64 {
+    /// The start of the outage in which most users arrive, and the moment shortly before the sell-out
+    /// that most users come too late for. Without backups also the opening, when slices are full.
+    private static func momentsNs(_ scenario: CapacityScenario) -> [UInt64] {
         var counts: [UInt64] = []
+        var sellOut: (losers: Int64, interval: Int)?
         for (index, pool) in scenario.pools.enumerated() {
-            let progress = PoolProgress(pool, index: index, random: RandomSource(seed: seed))
+            // One seed for all, so that the moments do not depend on the run's.
+            let progress = PoolProgress(pool, index: index, random: RandomSource(seed: 1))
+            let losers = Int64(pool.users) - pool.packets
+            var arrived: Int64 = 0
             for window in 0..<progress.plan.counts.count {
                 let interval = Int(progress.plan.edgesNs[window] / LoadMap.intervalNs)
                 while counts.count <= interval { counts.append(0) }
                 counts[interval] += UInt64(progress.plan.counts[window])
+                arrived += Int64(progress.plan.counts[window])
+                if arrived * 10 >= pool.packets * 9, losers > sellOut?.losers ?? -1 {
+                    sellOut = (losers, interval)
+                }
             }
         }
-        let busiest = counts.indices.max { counts[$0] < counts[$1] } ?? 0
-        return UInt64(busiest) * LoadMap.intervalNs
+        let outage = max(1, Int(scenario.typicalLoss.detectedAfterNs / LoadMap.intervalNs))
+        var before: [UInt64] = [0]
+        for count in counts { before.append(before[before.count - 1] + count) }
+        let hit = counts.indices.map { before[min($0 + outage, counts.count)] - before[$0] }
+        var intervals: Set = [hit.indices.max { hit[$0] < hit[$1] } ?? 0]
+        if let sellOut { intervals.insert(sellOut.interval) }
+        if scenario.replicas == 1 || scenario.pools.contains(where: { $0.durability == .memory }) {
+            intervals.insert(0)
+        }
+        return intervals.sorted().map { UInt64($0) * LoadMap.intervalNs }
     }
+
+    private var mostNodes: Int { min(scenario.shards / scenario.cores, 10_000) }
 
     /// Searches for each number of losses, in rising order. Each search begins at the answer of the
     /// one before.
@@ -70,6 +94,13 @@ public struct CapacityPlan: Sendable {
                 needs.append(
                     need(losses: count, atLeast: needs.last?.nodes ?? 1, progress: progress))
             }
+            guard count > 0, scenario.hasSLO, let forLoad = needs[0].nodes else { continue }
+            let nodes = min(max(scenario.nodes, forLoad + count), mostNodes)
+            guard nodes > count else { continue }
+            progress("\(Text.count(nodes, "node")), \(count) lost: looking for the worst moment")
+            needs[needs.count - 1].impact = candidates(count).compactMap {
+                LossImpact(run(nodes: nodes, $0))
+            }.max { $0.harm < $1.harm }
         }
         return needs
     }
@@ -79,10 +110,10 @@ public struct CapacityPlan: Sendable {
     /// - Parameter progress: receives a line for each run.
     /// - Complexity: logarithmic in the number of nodes.
     public func need(losses: Int, atLeast: Int = 1, progress: (String) -> Void = { _ in }) -> Need {
-        var need = Need(losses: losses, assumption: loss(of: losses).map(Self.text))
+        var need = Need(losses: losses, assumption: losses > 0 ? assumption : nil)
         let fewest = max(
             losses + 1, scenario.zones.count * scenario.fewestInZone, scenario.replicas, atLeast)
-        let most = min(scenario.shards / scenario.cores, 10_000)
+        let most = mostNodes
         let limit =
             "\(Text.count(scenario.shards, "shard")) allow at most \(Text.count(most, "node"))."
         guard fewest <= most else {
@@ -91,8 +122,14 @@ public struct CapacityPlan: Sendable {
         }
         guard scenario.hasSLO else { return Need(losses: losses, nodes: fewest) }
 
+        var candidates = candidates(losses)
         func attempt(_ nodes: Int) -> CapacityDiagnosis {
-            let run = self.run(nodes: nodes, losses: losses)
+            var run = self.run(nodes: nodes, candidates.first)
+            for index in candidates.indices.dropFirst() where run.judgement.holds {
+                run = self.run(nodes: nodes, candidates[index])
+                // A loss that breaks this count probably breaks the next one too.
+                if !run.judgement.holds { candidates.swapAt(0, index) }
+            }
             let trial = Trial(run)
             need.trials.append(trial)
             need.trials.sort { $0.nodes < $1.nodes }
@@ -130,47 +167,40 @@ public struct CapacityPlan: Sendable {
         return need
     }
 
-    /// A loss at the busiest moment, which is detected as fast as the scenario's own.
-    private func loss(of nodes: Int) -> CapacityScenario.Loss? {
-        guard nodes > 0 else { return nil }
-        var loss = scenario.losses.first ?? CapacityScenario.Loss(nodes: nodes, atNs: busiestNs)
-        loss.nodes = nodes
-        loss.atNs = busiestNs
-        return loss
+    /// The losses of so many nodes that may be the worst. A count must survive them all.
+    private func candidates(_ nodes: Int) -> [CapacityScenario.Loss] {
+        guard nodes > 0 else { return [] }
+        return momentsNs.flatMap { atNs in
+            [CapacityScenario.Loss.Target.busiest, .home].map { target in
+                var loss = scenario.typicalLoss
+                (loss.nodes, loss.atNs, loss.target) = (nodes, atNs, target)
+                return loss
+            }
+        }
     }
 
-    private static func text(_ loss: CapacityScenario.Loss) -> String {
-        "The loss comes at the busiest moment (\(Text.duration(ns: loss.atNs))) and is detected "
+    private var assumption: String {
+        let loss = scenario.typicalLoss
+        let moments = momentsNs.map { Text.duration(ns: $0) }.joined(separator: " or ")
+        return
+            "The busiest nodes, or the largest pool's home, are lost at \(moments). That is detected "
             + "after \(Text.duration(ns: loss.detectedAfterNs)); clients retry after "
             + "\(Text.duration(ns: loss.retryAfterNs))."
     }
 
-    private func run(nodes: Int, losses: Int) -> CapacityDiagnosis {
+    private func run(nodes: Int, _ loss: CapacityScenario.Loss?) -> CapacityDiagnosis {
         var scenario = self.scenario
         scenario.nodes = nodes
         scenario.cpus = nil
-        scenario.losses = loss(of: losses).map { [$0] } ?? []
-        let run = CapacityDiagnosis(scenario, scenario.run(seed: seed, calibration: calibration))
-        // The seed chooses the lost nodes. If they held no slice, the run was lucky.
-        guard losses > 0, run.result.quarantined == 0,
-            !run.result.nodes.contains(where: { $0.isLost && $0.granted > 0 }),
-            let other = seedThatLosesASlice(run.result.nodes)
-        else { return run }
-        return CapacityDiagnosis(scenario, scenario.run(seed: other, calibration: calibration))
-    }
-
-    /// The next seed whose first lost node, as `CapacityRun.lose` draws it, has granted units.
-    private func seedThatLosesASlice(_ nodes: [CapacityResult.NodeResult]) -> UInt64? {
-        for step in 1...UInt64(nodes.count * 20) {
-            let lost = RandomSource(seed: seed &+ step).below(
-                UInt64(nodes.count), .faultTargets, 0, 0)
-            if nodes[Int(lost)].granted > 0 { return seed &+ step }
-        }
-        return nil
+        scenario.losses = loss.map { [$0] } ?? []
+        return CapacityDiagnosis(scenario, scenario.run(seed: seed, calibration: calibration))
     }
 }
 
 extension CapacityPlan.Trial {
+    /// Nil for an objective that only some runs have, such as `errors`.
+    func judged(_ name: String) -> CapacityReport.Judged? { objectives.first { $0.name == name } }
+
     init(_ run: CapacityDiagnosis) {
         let judgement = run.judgement
         nodes = run.scenario.nodes
@@ -184,5 +214,10 @@ extension CapacityPlan.Trial {
 
 extension CapacityScenario {
     /// True if the scenario has a limit to keep.
-    public var hasSLO: Bool { !objectives.isEmpty || mostUnserved != nil || mostDoorsNs != nil }
+    public var hasSLO: Bool {
+        !objectives.isEmpty || mostUnserved != nil || mostDoorsNs != nil || !mostSettlingNs.isEmpty
+    }
+
+    /// Gives the planner's losses their times for detection and retries.
+    fileprivate var typicalLoss: Loss { losses.first ?? Loss(nodes: 1, atNs: 0) }
 }

@@ -11,10 +11,12 @@ extension CapacityReport {
         guard !trials.isEmpty else { return [] }
         let p99 = objectives.first { $0.percentile == 99 }
         var charts = [planChart("p99", unit: "ms", limit: p99?.limit) { $0.p99Ms }]
-        for (index, objective) in objectives.enumerated() where objective.percentile != 99 {
-            guard trials.contains(where: { !$0.objectives[index].holds }) else { continue }
+        for objective in objectives where objective.percentile != 99 {
+            guard trials.contains(where: { $0.judged(objective.name)?.holds == false }) else {
+                continue
+            }
             let chart = planChart(objective.name, unit: objective.unit, limit: objective.limit) {
-                $0.objectives[index].value
+                $0.judged(objective.name)?.value ?? 0
             }
             charts.append(chart)
         }

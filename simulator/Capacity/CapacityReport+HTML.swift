@@ -22,6 +22,7 @@ extension CapacityReport {
         var html = "<div class=\"box\(style)\">" + HTML.paragraph(verdict, style: "verdict")
         if let range { html += HTML.paragraph(range.sentence, style: "range") }
         html += warnings.map { HTML.paragraph($0, style: "warning") }.joined()
+        html += consequences.map { HTML.paragraph($0) }.joined()
         html += "</div>\n"
         if !needs.isEmpty {
             html += "<div class=\"needs\">" + needs.map { card($0) }.joined() + "</div>\n"
@@ -36,7 +37,8 @@ extension CapacityReport {
     }
 
     private func card(_ need: CapacityPlan.Need) -> String {
-        var html = HTML.paragraph("Needed with \(Self.label(losses: need.losses))")
+        var html = need.impact.map { HTML.paragraph("At the worst moment: " + $0.sentence) } ?? ""
+        html += HTML.paragraph("Needed " + Self.purpose(need))
         if let needed = need.nodes {
             html += HTML.paragraph(Text.count(needed, "node"), style: "answer")
             html += HTML.paragraph(comparison(needed), style: "small")
@@ -56,7 +58,7 @@ extension CapacityReport {
                 var row = [
                     "\(trial.nodes)", "\(need.losses)", trial.holds ? "holds" : "fails",
                 ]
-                row += trial.objectives.map { $0.text($0.value) }
+                row += objectives.map { $0.text(trial.judged($0.name)?.value ?? 0) }
                 row += [Text.percent(trial.utilisation), "\(trial.seed)"]
                 rows.append(row)
             }

@@ -12,6 +12,18 @@ extension CapacityReport {
         losses == 0 ? "no node lost" : "\(Text.count(losses, "node")) lost"
     }
 
+    static func purpose(_ need: CapacityPlan.Need) -> String {
+        need.losses == 0
+            ? "for the load" : "to keep the SLO even with \(label(losses: need.losses))"
+    }
+
+    /// What the scenario's own losses do, and when the money has arrived.
+    var consequences: [String] {
+        [replications[0].lossImpact?.sentence, replications[0].settlement.sentence].compactMap {
+            $0
+        }
+    }
+
     /// Compares a need with the scenario's nodes.
     func comparison(_ needed: Int) -> String {
         if needed == nodes { return "as many as the scenario has" }
@@ -26,8 +38,7 @@ extension CapacityReport {
             fewer.utilisation < 0.7
         else { return [] }
         return [
-            "Fewer nodes have enough CPU, but a loss then affects too many users. Near this count "
-                + "the result depends on which node is lost, so add a reserve."
+            "Fewer nodes have enough CPU. The others only make the users of a lost node a smaller part of all."
         ]
     }
 
@@ -35,7 +46,8 @@ extension CapacityReport {
         let loss = needs.compactMap(\.assumption).first.map {
             " Counts include the lost nodes. " + $0
         }
-        return "Each count is the smallest that kept the SLO in one run, with a CPU for each event "
+        return
+            "Each count is the smallest that kept the SLO with one seed, with a CPU for each event "
             + "loop and without a reserve." + (loss ?? "")
     }
 
@@ -130,7 +142,9 @@ extension CapacityReport {
         return rows
     }
 
-    static func assumptions(_ scenario: CapacityScenario, _ calibration: Calibration)
+    static func assumptions(
+        _ scenario: CapacityScenario, _ calibration: Calibration, _ result: CapacityResult
+    )
         -> [Assumption]
     {
         var all: [Assumption] = []
@@ -154,13 +168,16 @@ extension CapacityReport {
         add("cores", "\(Text.count(scenario.cores, "event loop")) on each node\(cpus)")
         let copies = scenario.replicas == 1 ? "1 copy" : "\(scenario.replicas) copies"
         add("replicas", "\(copies) of each shard; \(Text.count(scenario.shards, "shard"))")
-        let pools: [String] = scenario.pools.map { pool in
+        let pools: [String] = zip(scenario.pools, result.pools).map { pool, run in
+            let slices =
+                run.layoutSlices.map { "a layout of \(Text.count($0, "slice"))" }
+                ?? Text.count(pool.slices, "slice")
             let draw = pool.draw.map {
                 ", drawn in \(Text.count($0.rounds, "round")) of \($0.roundMs / 1_000) s; each user "
                     + "enters once, and does not ask again"
             }
             return
-                "\(pool.name): \(Text.count(pool.slices, "slice")), durability \(pool.durability)"
+                "\(pool.name): \(slices), durability \(pool.durability)"
                 + (pool.isFunded ? ", funded" : "") + (draw ?? "")
         }
         add("pools", list(pools))
@@ -176,10 +193,16 @@ extension CapacityReport {
                 "\(scenario.zones.count); crossing adds \(delay(scenario.links.far))")
         }
         let losses: [String] = scenario.losses.map {
-            "\(Text.count($0.nodes, "node")) at \(Text.duration(ns: $0.atNs)), detected after \(Text.duration(ns: $0.detectedAfterNs))"
+            "\(Text.count(scenario.size(of: $0), "node")) at \(Text.duration(ns: $0.atNs)), detected after \(Text.duration(ns: $0.detectedAfterNs))"
         }
         add("losses", list(losses))
-        add("store", "\(Text.count(scenario.storeRows, "row")) a second")
+        add(
+            "store",
+            "\(Text.count(scenario.storeRows, "row")) a second, and at most \(Text.grouped(scenario.writerRows)) from one node"
+        )
+        if let events = scenario.consumerEvents {
+            add("consumers", "\(Text.count(events, "event")) a second")
+        }
         add(
             "calibration",
             "\(calibration.name), measured on \(calibration.cpu), \(calibration.date.prefix(10))")
@@ -196,10 +219,10 @@ extension CapacityReport {
                 "The calibration is the built-in one, from another machine. Run `downpour simulate "
                     + "calibrate` on your hardware before you rely on these figures.")
         }
-        if scenario.pools.contains(where: \.isFunded) {
+        if scenario.pools.contains(where: \.isFunded), calibration.node?.payoutNs == nil {
             warnings.append(
-                "The cost of paying packets into wallets is not calibrated, but estimated from "
-                    + "those of a payment and of a copy.")
+                "The cost of paying packets into wallets is not calibrated, but taken from a benchmark on another machine."
+            )
         }
         if calibration.node == nil {
             warnings.append(

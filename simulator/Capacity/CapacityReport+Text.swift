@@ -6,6 +6,7 @@ extension CapacityReport {
             causes.flatMap { Text.wrapped($0, prefix: "- ") },
         ]
         if let range { sections.append(Text.wrapped(range.sentence)) }
+        sections.append(consequences.flatMap { Text.wrapped($0) })
         sections.append(planLines)
         sections.append(["\(scenario): \(headline)"])
         if !objectives.isEmpty { sections.append(Self.aligned(objectiveRows)) }
@@ -38,15 +39,19 @@ extension CapacityReport {
         guard !needs.isEmpty else { return [] }
         var lines = ["Nodes needed"]
         for need in needs {
+            if need.losses > 0 {
+                lines += ["", "\(Self.label(losses: need.losses)) at the worst moment"]
+            }
+            if let impact = need.impact { lines += Text.wrapped(impact.sentence, prefix: "  ") }
             let answer = need.nodes.map { "\(Text.count($0, "node")), \(comparison($0))" }
             lines.append(
-                "  with \(Self.label(losses: need.losses)): \(answer ?? "no number is enough")")
+                "  \(Self.purpose(need)): \(answer ?? "no number is enough")")
             for cause in explanations(need) {
                 lines += Text.wrapped(cause, prefix: "  - ")
             }
         }
         if needs.contains(where: { $0.nodes != nil }) {
-            lines += Text.wrapped(planNote, prefix: "  ")
+            lines += [""] + Text.wrapped(planNote)
         }
         return lines
     }

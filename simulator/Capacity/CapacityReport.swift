@@ -88,6 +88,10 @@ public struct CapacityReport: Codable, Sendable {
         public var seconds: Double
         public var storeDrainSeconds: Double
         public var storeLongestLagSeconds: Double
+        public var settlement: Settlement
+        public var cpu: CapacityResult.CPU
+        /// Nil if the scenario has no losses.
+        public var lossImpact: LossImpact?
         public var journalBytes: UInt64
         public var contradictions: [String]
     }
@@ -166,7 +170,7 @@ extension CapacityReport {
         let judgement = CapacityJudgement(scenario, results)
         holds = judgement.holds
         objectives = judgement.objectives
-        replications = results.map(Replication.init)
+        replications = results.map { Replication(scenario, $0) }
         overReplications = Self.figures(results)
         pools = zip(first.pools, scenario.pools).map { Pool($0.0, isSale: $0.1.isSale) }
         let diagnosis = CapacityDiagnosis(scenario, first)
@@ -174,8 +178,10 @@ extension CapacityReport {
         demands = CapacityDemands(scenario, first)
         bottleneck = Self.bottleneck(diagnosis)
         causes = diagnosis.causes(judgement)
-        assumptions = Self.assumptions(scenario, calibration)
-        warnings = Self.warnings(scenario, calibration, isBuiltIn: isBuiltIn)
+        assumptions = Self.assumptions(scenario, calibration, first)
+        warnings =
+            first.settlement.warnings(scenario)
+            + Self.warnings(scenario, calibration, isBuiltIn: isBuiltIn)
         lossSeconds = scenario.losses.map { Double($0.atNs) / 1e9 }
         latencyCurve = Self.percentiles.map {
             CurvePoint(percentile: $0, ms: Self.ms(first.percentileNs($0)))
@@ -263,7 +269,7 @@ extension CapacityReport {
 }
 
 extension CapacityReport.Replication {
-    init(_ result: CapacityResult) {
+    init(_ scenario: CapacityScenario, _ result: CapacityResult) {
         seed = result.seed
         let digits = String(result.digest, radix: 16)
         digest = String(repeating: "0", count: 16 - digits.count) + digits
@@ -285,6 +291,8 @@ extension CapacityReport.Replication {
         seconds = Double(result.endNs) / 1e9
         storeDrainSeconds = Double(result.store.drainNs) / 1e9
         storeLongestLagSeconds = Double(result.store.longestLagNs) / 1e9
+        (settlement, cpu) = (result.settlement, result.cpu)
+        lossImpact = LossImpact(CapacityDiagnosis(scenario, result))
         journalBytes = result.journalBytes
         contradictions = Array(result.contradictions.prefix(20))
     }

@@ -30,6 +30,10 @@ public struct CapacityResult: Sendable {
     public var peakInFlight: Int
     public var journalBytes: UInt64
     public var store: StoreResult
+    public var settlement: Settlement
+    public var cpu: CPU
+    /// Shards whose nodes were all lost. With replicas, the run goes on as if one had survived.
+    public var shardsWithoutCopy: Int
     /// All nodes' busy part of every tenth of a second, and that of the busiest of them.
     public var load: [(mean: Double, highest: Double)]
     /// Users who sent in each of the same intervals.
@@ -37,8 +41,18 @@ public struct CapacityResult: Sendable {
     /// What did not add up: an error in the simulator or the core.
     public var contradictions: [String]
 
+    /// The CPU time of all nodes together.
+    public struct CPU: Codable, Sendable {
+        public var loopsSeconds: Double
+        public var storeSeconds: Double
+        /// The number of CPUs that idle work keeps busy, in addition.
+        public var idleCPUs: Double
+    }
+
     public struct PoolResult: Sendable {
         public var name: String
+        /// Nil unless the pool has the cluster's layout.
+        public var layoutSlices: Int?
         public var users: UInt64
         public var packets: Int64
         /// What the nodes granted.
@@ -152,6 +166,9 @@ extension CapacityRun where Queue: ~Copyable {
             all.add(pools[index].latencies)
         }
         let nodeResults = (0..<scenario.nodes).map { nodeResult($0, &contradictions) }
+        if payouts.pending != 0, scenario.replicas > 1 || losses.isEmpty {
+            contradictions.append("\(payouts.pending) wins reached no wallet")
+        }
         return CapacityResult(
             seed: seed, digest: Hash64.mix(digest, UInt64(journalChecksum)), events: events,
             pools: poolResults, nodes: nodeResults, latencies: all, firstSendNs: firstSendNs,
@@ -166,6 +183,13 @@ extension CapacityRun where Queue: ~Copyable {
             store: CapacityResult.StoreResult(
                 rows: store.rows, drainNs: store.drainNs, longestLagNs: store.longestLagNs,
                 utilisation: store.utilisation),
+            settlement: settlement,
+            cpu: CapacityResult.CPU(
+                loopsSeconds: admissionCounts.cpuSeconds, storeSeconds: Double(storeCPUNs) / 1e9,
+                idleCPUs: load.idleShares.reduce(0, +)),
+            shardsWithoutCopy: cluster.members.count {
+                $0.allSatisfy { nodeResults[Int($0)].isLost }
+            },
             load: loadOverTime(), arrivals: arrivalsOverTime(), contradictions: contradictions)
     }
 
@@ -229,7 +253,8 @@ extension CapacityRun where Queue: ~Copyable {
             + pools[index].outcomes[Int(Outcome.repeat.rawValue)] + drawn
         let possible = min(pool.users, UInt64(pool.packets))
         return CapacityResult.PoolResult(
-            name: pool.name, users: pool.users, packets: pool.packets, granted: granted,
+            name: pool.name, layoutSlices: cluster.layout(of: pool)?.slices.shards.count,
+            users: pool.users, packets: pool.packets, granted: granted,
             grantedFen: grantedFen, answers: answers,
             waited: pools[index].waits.totalCount,
             waitP99Ns: pools[index].waits.totalCount > 0

@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 import Simulator
@@ -15,6 +16,7 @@ extension CapacityRun where Queue: ~Copyable {
         let word = random.word(isPayment ? .operators : .clients, entity, attempt)
         let zone = zones.count == 1 ? 0 : self.zone(of: flights[index])
         var node = zones.node(word, zone, scenario.entry)
+        if attempt == 0, !isPayment, let own = ownNode(of: flights[index], zone) { node = own }
         let isOwn = connections == 0 && !isPayment
         var isOpen = isOwn && attempt == 0 && scenario.entrance.isConnected
         if !losses.isEmpty, !(isOpen && scenario.entrance.hasStandingPhones) {
@@ -62,13 +64,28 @@ extension CapacityRun where Queue: ~Copyable {
     /// The event loop that holds a user's connection before any loss, as `enter` draws it.
     func firstLoop(of flight: InFlight) -> Int {
         let word = random.word(.clients, flight.entity, 0)
-        let node = zones.node(word, zones.count == 1 ? 0 : zone(of: flight), scenario.entry)
+        let zone = zones.count == 1 ? 0 : self.zone(of: flight)
+        let node = ownNode(of: flight, zone) ?? zones.node(word, zone, scenario.entry)
         return loop(of: node, Hash64.mix(word, flight.entity))
     }
 
     @inline(__always)
     private func loop(of node: Int, _ draw: UInt64) -> Int {
         node &* scenario.cores &+ Int(Hash64.reduce(draw, below: UInt64(scenario.cores)))
+    }
+
+    /// The node that a user's hint names; nil if the user does not follow it.
+    @inline(__always)
+    private func ownNode(of flight: InFlight, _ zone: Int) -> Int? {
+        let share = scenario.entrance.routedShare
+        guard share > 0, RandomSource.unit(random.word(.regions, flight.entity)) < share else {
+            return nil
+        }
+        let user = PoolUser(numeric: pools[Int(flight.pool)].userID(flight.user))
+        let shard = cluster.layout?.servingShard(
+            ofUserShard: user.shard(of: scenario.shards),
+            region: regionKeys.isEmpty ? 0 : regionKeys[zone])
+        return shard.map { Int($0) / scenario.cores }
     }
 
     /// Returns the node, or another one if it is known to be lost.

@@ -11,8 +11,15 @@ extension CapacityRun where Queue: ~Copyable {
     mutating func openPools() {
         for index in 0..<pools.count {
             var definition = pools[index].definition(opensMs: Self.epochMs)
-            shareAmongRegions(&definition, pool: index)
+            let layout = cluster.layout(of: scenario.pools[index])
+            if layout == nil {
+                shareAmongRegions(&definition, pool: index)
+            } else {
+                definition.slices = 0
+            }
+            countUsers(of: index, slices: definition.slices, layout?.slices)
             var setup = RequestBatch(capacity: 1)
+            setup.layout = layout
             setup.append(
                 Request(
                     ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0),
@@ -24,6 +31,25 @@ extension CapacityRun where Queue: ~Copyable {
         }
         guard lastClosingNs > 0 else { return }
         for node in 0..<nodes.count { passTime(node) }
+    }
+
+    /// The loop that has a pool's treasury and its escrow.
+    func home(of pool: Int) -> Int { placement.core(of: placement.home(of: pools[pool].key)) }
+
+    private var placement: Placement { Placement(shards: scenario.shards, cores: scenario.loops) }
+
+    private func loop(of pool: Int, slice: UInt32, _ layout: SliceLayout?) -> Int {
+        placement.core(of: placement.shard(of: pools[pool].key, slice: slice, layout: layout))
+    }
+
+    private mutating func countUsers(of pool: Int, slices: UInt32, _ layout: SliceLayout?) {
+        let weights = layout?.weights ?? Array(repeating: 1, count: Int(slices))
+        let users =
+            Double(scenario.pools[pool].users) / Double(layout?.table.count ?? weights.count)
+        for (slice, weight) in weights.enumerated() {
+            let node = loop(of: pool, slice: UInt32(slice), layout) / scenario.cores
+            usersOfNode[node] += users * Double(weight)
+        }
     }
 
     /// Steps node 0 with a command and delivers forwards and frames at once until all is quiet.
@@ -75,6 +101,7 @@ extension CapacityRun where Queue: ~Copyable {
             effects.removeAll()
             batch.removeAll()
             if let forward = forwarded.popLast() {
+                batch.layout = command.layout
                 if let payload = forward.payload {
                     batch.append(forward.request, payload: payload)
                 } else {
@@ -95,32 +122,28 @@ extension CapacityRun where Queue: ~Copyable {
 
     // MARK: Frames and time
 
-    /// Frames leave once durable, and arrive in the order in which they left: links between nodes
-    /// are streams, and what they carry beside grabs is too little to be queued.
-    mutating func sendFrames(from node: Int, leavesNs: UInt64) {
-        if effects.nextDeadlineMs != .max { watchDeadline(node) }
+    /// Frames leave once the disk and the backups hold the step's entries, and arrive in order.
+    ///
+    /// - Parameter durableNs: 0 if the step has nothing to wait for.
+    mutating func sendFrames(from loop: Int, durableNs: UInt64, _ clockNs: inout UInt64) {
+        if effects.nextDeadlineMs != .max { watchDeadline(loop) }
         if effects.frames.isEmpty { return }
         framesSent &+= UInt64(effects.frames.count)
+        let copiedNs = durableNs > 0 && scenario.replicas > 1 ? clockNs + 2 * links.frameNs : 0
+        var leavesNs = max(servers[loop].framesLeaveNs, durableNs, copiedNs)
+        sockets.reset()
         for index in 0..<effects.frames.count {
-            let farNs = crossesRegions(node, effects.frames[index].to.core) ? links.farFrameNs : 0
-            queue.push(
-                timeNs: leavesNs &+ links.frameNs &+ farNs,
-                payload: Happening.rare(Happening.frame, frames.put(effects.frames[index])))
+            let peer = effects.frames[index].to.core
+            // One write carries the frames for all loops of a node.
+            clockNs &+= hopNs(peer, loop) / 2 &+ linkNs(peer - peer % scenario.cores, loop)
+            leavesNs = max(leavesNs, clockNs)
+            var message = InFlight(node: UInt16(peer), peer: UInt16(loop), stage: .frame)
+            message.content = frames.put(effects.frames[index])
+            let farNs = crossesRegions(loop, peer) ? links.farFrameNs : 0
+            let slot = takeFlight(message)
+            queue.push(timeNs: leavesNs &+ links.frameNs &+ farNs, payload: slot)
         }
-    }
-
-    mutating func deliver(_ sent: OutboundFrame) {
-        let node = sent.to.core
-        if servers[node].isDown {
-            guard scenario.replicas > 1 else { return }
-            // The sender repeats the frame until a backup has taken over.
-            return queue.push(
-                timeNs: detectionNs(node) + 1,
-                payload: Happening.rare(Happening.frame, frames.put(sent)))
-        }
-        batch.removeAll()
-        batch.frames.append(sent.frame)
-        stepAside(node)
+        servers[loop].framesLeaveNs = leavesNs
     }
 
     /// Time alone has something to bring about.
@@ -130,20 +153,7 @@ extension CapacityRun where Queue: ~Copyable {
         let isOver = arrivingPools == 0 && inFlight == 0 && nowNs > lastClosingNs + 60_000_000_000
         if servers[node].isDown || isOver { return }
         batch.removeAll()
-        stepAside(node)
-    }
-
-    /// A step beside the queue of requests: those who waited for units may be answered.
-    private mutating func stepAside(_ node: Int) {
         nodes[node].step(batch, now: instant(nowNs), into: &effects)
-        for index in 0..<effects.replies.count {
-            let slot = Int(effects.replies[index].ticket.connection)
-            let outcome = PoolProgress.outcome(effects.replies[index])
-            guard outcome == Outcome.granted.rawValue || outcome == Outcome.reserved.rawValue else {
-                continue
-            }
-            pools[Int(flights[slot].pool)].waited(nowNs &- flights[slot].arrivedNs)
-        }
         var clockNs = nowNs
         route(node, &clockNs)
         write(node, &clockNs)
@@ -214,9 +224,9 @@ extension CapacityRun where Queue: ~Copyable {
             default: break
             }
         }
-        let placement = Placement(shards: scenario.shards, cores: scenario.loops)
-        for case .report(let pool, let slice, _, let totals, _) in reports {
-            let node = placement.core(of: placement.shard(of: pool, slice: slice))
+        let layout = cluster.layout(of: scenario.pools[index])?.slices
+        for case .report(_, let slice, _, let totals, _) in reports {
+            let node = loop(of: index, slice: slice, layout)
             if servers[node].isLost, !survivesLoss(index) { books.lost += totals.held }
         }
         return books

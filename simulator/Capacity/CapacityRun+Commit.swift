@@ -8,7 +8,7 @@ extension CapacityRun where Queue: ~Copyable {
     /// Charges a step's decisions to `clockNs`, and queues its replies, forwards and frames.
     @inline(__always)
     mutating func route(_ loop: Int, _ clockNs: inout UInt64) {
-        var waitsForDisk = false
+        var waitsForDisk = !effects.frames.isEmpty && effects.journal.count > 0
         for index in 0..<effects.replies.count {
             let reply = effects.replies[index]
             clockNs &+= service.decisionNs(PoolProgress.outcome(reply))
@@ -29,7 +29,7 @@ extension CapacityRun where Queue: ~Copyable {
         if servers[loop].firstRefusalNs == 0, nodes[loop].counters.doorRefusals > 0 {
             servers[loop].firstRefusalNs = max(1, clockNs)
         }
-        sendFrames(from: loop, leavesNs: max(durableNs, clockNs))
+        sendFrames(from: loop, durableNs: durableNs, &clockNs)
         effects.removeAll()
     }
 
@@ -66,6 +66,8 @@ extension CapacityRun where Queue: ~Copyable {
         if isGrant {
             pools[pool].grant(decided.shape == .grab ? decided.fen : 0)
             servers[loop].granted &+= 1
+            let waitNs = nowNs &- flights[Int(slot)].arrivedNs
+            if waitNs > 0 { pools[pool].waited(waitNs) }
             lastGrantNs = max(lastGrantNs, clockNs)
             if pools[pool].isFunded { payOut(from: loop, pool: pool, &clockNs) }
         }
@@ -74,7 +76,9 @@ extension CapacityRun where Queue: ~Copyable {
         let isEntry = outcome == Outcome.entered.rawValue
         if isGrant || isEntry || outcome == Outcome.paid.rawValue {
             if waitsForDisk { clockNs &+= service.costs.journalNs }
-            if !isEntry || stepEntries % 128 == 0 { storeRow(loop, atNs: clockNs) }
+            if !isEntry || stepEntries % 128 == 0 {
+                storeChange(loop, hasEvent: !isEntry, atNs: clockNs)
+            }
             if isEntry { stepEntries += 1 }
             if scenario.replicas > 1, copy(slot, loop, &clockNs) { return }
         }
@@ -90,9 +94,8 @@ extension CapacityRun where Queue: ~Copyable {
     private mutating func copy(_ slot: UInt32, _ loop: Int, _ clockNs: inout UInt64) -> Bool {
         let pool = Int(flights[Int(slot)].pool)
         let waits = pools[pool].durability != .memory
-        for copy in 0..<scenario.replicas - 1 {
+        for backup in cluster.backups[loop] {
             clockNs &+= service.costs.copyNs / 2
-            let backup = backup(of: loop, pool: pool, copy: copy)
             guard !isKnownLost(backup) else { continue }
             let isAwaited = waits && flights[Int(slot)].stage != .copying
             let message = isAwaited ? slot : takeFlight(InFlight())
@@ -101,16 +104,6 @@ extension CapacityRun where Queue: ~Copyable {
             outgoing.append(message)
         }
         return flights[Int(slot)].stage == .copying
-    }
-
-    /// A loop of another node of the region. Each of a pool's copies is on a different node.
-    func backup(of loop: Int, pool: Int, copy: Int) -> Int {
-        let peers = regionKeys.isEmpty ? 0..<scenario.nodes : zones.nodes(in: zone(ofLoop: loop))
-        let others = UInt64(peers.count - 1)
-        let first = random.below(others, .regions, UInt64(loop), UInt64(pool))
-        let distance = 1 + Int((first + UInt64(copy)) % others)
-        let base = peers.lowerBound * scenario.cores
-        return base + (loop - base + distance * scenario.cores) % (peers.count * scenario.cores)
     }
 
     /// Counts what the step journaled, and joins or begins a sync if a reply waits for one.
@@ -127,6 +120,13 @@ extension CapacityRun where Queue: ~Copyable {
         guard waits else { return 0 }
         // A reply that only read waits for the sync that is going on.
         if appended == 0 { return servers[loop].syncEndNs > clockNs ? servers[loop].syncEndNs : 0 }
+        return sync(loop, &clockNs)
+    }
+
+    /// Joins or begins a sync, and returns its end.
+    @inline(__always)
+    mutating func sync(_ loop: Int, _ clockNs: inout UInt64) -> UInt64 {
+        payouts.needsSync = false
         let syncs = servers[loop].syncs
         let draw = random.word(.diskDelay, UInt64(loop), syncs)
         let durableNs = servers[loop].durableNs(

@@ -16,13 +16,38 @@ extension CapacityRun where Queue: ~Copyable {
         return loss
     }
 
-    /// Kills nodes, drawn among those that live. What waits there is lost.
+    /// The living nodes that a loss takes.
+    private func victims(of index: Int) -> [Int] {
+        let loss = scenario.losses[index]
+        var chosen: [Int] = []
+        func isAlive(_ node: Int) -> Bool { !servers[node * scenario.cores].isLost }
+        switch loss.target {
+        case .zone(let zone, let region):
+            return scenario.nodes(inZone: zone, region: region).filter(isAlive)
+        case .random:
+            var draw: UInt64 = 0
+            while chosen.count < loss.nodes {
+                let node = Int(
+                    random.below(UInt64(scenario.nodes), .faultTargets, UInt64(index), draw))
+                draw += 1
+                if isAlive(node), !chosen.contains(node) { chosen.append(node) }
+            }
+            return chosen
+        case .busiest, .home:
+            var users = usersOfNode
+            let crowds = scenario.pools.map(\.users)
+            if loss.target == .home, let pool = crowds.indices.max(by: { crowds[$0] < crowds[$1] })
+            {
+                users[home(of: pool) / scenario.cores] = .infinity
+            }
+            chosen = users.indices.filter(isAlive).sorted { (users[$1], $0) < (users[$0], $1) }
+            return Array(chosen.prefix(loss.nodes))
+        }
+    }
+
+    /// Kills nodes. What waits there is lost.
     mutating func lose(_ index: Int) {
-        var draw: UInt64 = 0
-        while losses[index].nodes.count < scenario.losses[index].nodes {
-            let node = Int(random.below(UInt64(scenario.nodes), .faultTargets, UInt64(index), draw))
-            draw += 1
-            if servers[node * scenario.cores].isLost { continue }
+        for node in victims(of: index) {
             losses[index].nodes.append(node)
             for loop in loops(of: node) { servers[loop].isLost = true }
         }
@@ -63,7 +88,7 @@ extension CapacityRun where Queue: ~Copyable {
         losses[index].isDetected = true
         guard scenario.replicas > 1 else { return }
         for loop in losses[index].nodes.flatMap({ loops(of: $0) }) {
-            var heir = backup(of: loop, pool: 0, copy: 0)
+            var heir = cluster.backups[loop].first { !servers[$0].isLost } ?? loop
             while servers[heir].isLost { heir = (heir + scenario.cores) % scenario.loops }
             let cpu = servers[heir].cpu
             servers[loop].isAdopted = true
@@ -78,7 +103,14 @@ extension CapacityRun where Queue: ~Copyable {
     mutating func miss(_ slot: UInt32) {
         let flight = flights[Int(slot)]
         switch flight.stage {
-        case .copyOnly: giveBack(slot)
+        case .copyOnly, .moneyCopy: giveBack(slot)
+        case .frame, .payoutsDue, .creditsDue, .payouts, .credits:
+            // The sender repeats the message until a backup has taken over.
+            if scenario.replicas > 1 {
+                return queue.push(timeNs: detectionNs(Int(flight.node)) + 1, payload: slot)
+            }
+            if flight.stage == .frame { _ = frames.take(flight.content) }
+            giveBack(slot)
         case .copying:
             // The primary commits without this backup once it knows of the loss.
             flights[Int(slot)].stage = .syncing

@@ -76,11 +76,12 @@ extension CapacityRun where Queue: ~Copyable {
         sockets.reset()
         poll(loop, &clockNs, &taken)
         if servers[loop].deferred > 0 { serveQueued(loop, &clockNs, &taken) }
-        if !batch.requests.isEmpty {
+        if !batch.requests.isEmpty || !batch.frames.isEmpty {
             nodes[loop].step(batch, now: instant(nowNs), into: &effects)
             servers[loop].steps &+= 1
             route(loop, &clockNs)
         }
+        if payouts.needsSync { _ = sync(loop, &clockNs) }
         write(loop, &clockNs)
         let viewers = min(servers[loop].viewerWrites, Self.viewersPerTurn)
         servers[loop].viewerWrites -= viewers
@@ -167,6 +168,15 @@ extension CapacityRun where Queue: ~Copyable {
         case .copied:
             reply(slot)
             return linkNs(Int(flight.peer), loop)
+        case .frame:
+            batch.frames.append(frames.take(flight.content).frame)
+            giveBack(slot)
+            return hopNs(Int(flight.peer), loop) / 2 &+ linkNs(Int(flight.peer), loop)
+        case .payoutsDue, .creditsDue, .payouts, .credits, .moneyCopy:
+            giveBack(slot)
+            var clockNs = atNs
+            moveMoney(flight, loop, &clockNs)
+            return clockNs &- atNs
         case .copyOnly:
             giveBack(slot)
             // The acknowledgement is a write on the same link.
@@ -177,6 +187,7 @@ extension CapacityRun where Queue: ~Copyable {
     @inline(__always)
     private mutating func addRequest(_ flight: InFlight, _ slot: UInt32) {
         flights[Int(slot)].stage = .deciding
+        flights[Int(slot)].arrivedNs = nowNs
         var request = pools[Int(flight.pool)].request(flight, slot: slot)
         if flight.isPayment {
             batch.append(request, payload: .text("payment"))
@@ -230,18 +241,18 @@ extension CapacityRun where Queue: ~Copyable {
 
     @inline(__always)
     private func isSameNode(_ first: Int, _ second: Int) -> Bool {
-        scenario.cores > 1 && first / scenario.cores == second / scenario.cores
+        first == second || scenario.cores > 1 && first / scenario.cores == second / scenario.cores
     }
 
     /// Half of the work of forwarding a request and returning its reply.
     @inline(__always)
-    private func hopNs(_ peer: Int, _ loop: Int) -> UInt64 {
-        (isSameNode(peer, loop) ? service.costs.mailNs : service.costs.forwardNs) / 2
+    func hopNs(_ peer: Int, _ loop: Int) -> UInt64 {
+        (isSameNode(peer, loop) ? service.costs.mailNs : service.forwardNs) / 2
     }
 
     /// The read from a peer's link, for the first of its messages in this turn.
     @inline(__always)
-    private mutating func linkNs(_ peer: Int, _ loop: Int) -> UInt64 {
+    mutating func linkNs(_ peer: Int, _ loop: Int) -> UInt64 {
         !isSameNode(peer, loop) && sockets.isFirstUse(of: peer) ? service.costs.linkNs : 0
     }
 

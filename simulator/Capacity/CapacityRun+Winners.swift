@@ -3,32 +3,8 @@ import EdgeMemory
 import EdgeTypes
 import Simulator
 
-/// The work for winners that no reply shows: a funded rain's payouts, and the grants of a draw.
+/// The work for winners that no reply shows: the grants of a draw, and the store's rows.
 extension CapacityRun where Queue: ~Copyable {
-    /// Two postings and the wallet.
-    private static var rowsOfPayout: Int { 3 }
-
-    /// Credits a packet to its winner's wallet, in the background.
-    ///
-    /// The cores have no wallets here. The wallet's event loop and its backups each take a message
-    /// that costs as much as a copied entry, and the rain's loop works as long as for a payment.
-    @inline(never)
-    mutating func payOut(from loop: Int, pool: Int, _ clockNs: inout UInt64) {
-        clockNs &+= service.costs.payNs
-        for _ in 0..<Self.rowsOfPayout { storeRow(loop, atNs: clockNs) }
-        let wallet = Int(
-            random.below(UInt64(scenario.loops), .users, UInt64(loop), servers[loop].granted))
-        for copy in 0..<scenario.replicas {
-            clockNs &+= service.costs.copyNs / 2
-            let target = copy == 0 ? wallet : backup(of: wallet, pool: pool, copy: copy - 1)
-            guard target != loop, !isKnownLost(target) else { continue }
-            let message = takeFlight(InFlight())
-            flights[Int(message)].stage = .copyOnly
-            flights[Int(message)].node = UInt16(truncatingIfNeeded: target)
-            outgoing.append(message)
-        }
-    }
-
     /// Charges the units that the loop's core has drawn in its last step.
     ///
     /// The core counts them for all pools together, so they count as funded if any draw is.
@@ -43,15 +19,53 @@ extension CapacityRun where Queue: ~Copyable {
             servers[loop].granted += 1
             clockNs &+= service.decisionNs(Outcome.granted.rawValue) &+ service.costs.journalNs
             clockNs &+= UInt64(scenario.replicas - 1) &* service.costs.copyNs / 2
-            storeRow(loop, atNs: clockNs)
+            storeChange(loop, hasEvent: true, atNs: clockNs)
             if let funded { payOut(from: loop, pool: funded, &clockNs) }
         }
         lastGrantNs = max(lastGrantNs, clockNs)
     }
 
+    /// Stores the row of a grant, a payment or a draw's entries. An event is a further row.
     @inline(__always)
-    mutating func storeRow(_ loop: Int, atNs: UInt64) {
-        store.take(atNs)
-        processors[servers[loop].cpu].storeBacklogNs &+= service.storeRowNs
+    mutating func storeChange(_ loop: Int, hasEvent: Bool, atNs: UInt64) {
+        lastChangeNs = max(lastChangeNs, atNs)
+        let rows = hasEvent && consumers != nil ? 2 : 1
+        storeRows(rows, loop, cpuNs: UInt64(rows) * service.storeRowNs, atNs: atNs)
+        let storedNs = max(store.freeNs, writersFreeNs[loop / scenario.cores])
+        if hasEvent { consumers?.take(storedNs) }
+    }
+
+    /// A row needs the CPU of its node, that node's one writer, and the database.
+    @inline(__always)
+    mutating func storeRows(_ rows: Int, _ loop: Int, cpuNs: UInt64, atNs: UInt64) {
+        for _ in 0..<rows { store.take(atNs) }
+        let (node, writeNs) = (
+            loop / scenario.cores, UInt64(rows) * 1_000_000_000 / scenario.writerRows
+        )
+        writersFreeNs[node] = max(writersFreeNs[node], atNs) &+ max(writeNs, cpuNs)
+        processors[servers[loop].cpu].storeBacklogNs &+= cpuNs
+        storeCPUNs &+= cpuNs
+    }
+
+    var settlement: Settlement {
+        // A busy writer begins a batch this often.
+        let batchNs: UInt64 = 250_000_000
+        var storedNs = max(store.freeNs, writersFreeNs.max() ?? 0)
+        for cpu in 0..<processors.count where processors[cpu].storeBacklogNs > 0 {
+            storedNs = max(storedNs, processors[cpu].freeNs + processors[cpu].storeBacklogNs)
+        }
+        func seconds(_ fromNs: UInt64, _ toNs: UInt64) -> Double {
+            Double(toNs - min(fromNs, toNs)) / 1e9
+        }
+        var result = Settlement(
+            storeSeconds: seconds(lastChangeNs, storedNs + batchNs), uncredited: payouts.pending)
+        if let consumers {
+            result.consumersSeconds = seconds(lastChangeNs, consumers.freeNs + batchNs)
+        }
+        if scenario.pools.contains(where: \.isFunded) {
+            result.walletsSeconds = seconds(payouts.lastWinNs, payouts.lastCreditNs)
+            result.escrowWaitSeconds = seconds(0, payouts.escrowWaitNs)
+        }
+        return result
     }
 }

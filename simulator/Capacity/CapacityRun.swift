@@ -51,6 +51,9 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     let service: ServiceTimes
     let links: LinkTimes
     let zones: ZonePlan
+    let cluster: ClusterPlan
+    /// By node: the users whom its slices serve.
+    var usersOfNode: [Double]
     /// By zone: what its users name as their region. Empty without regions.
     let regionKeys: [UInt32]
 
@@ -67,6 +70,13 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     var losses: [LossProgress] = []
 
     var store: StoreDrain
+    var consumers: StoreDrain?
+    /// By node: when its writer has stored all rows so far.
+    var writersFreeNs: [UInt64]
+    var storeCPUNs: UInt64 = 0
+    /// When the last grant, entry or payment was decided.
+    var lastChangeNs: UInt64 = 0
+    var payouts: PayoutProgress
     var load: LoadMap
     var journalBytes: UInt64 = 0
     var journalChecksum: UInt32 = 0
@@ -113,6 +123,17 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
         let service = ServiceTimes(calibration, scenario)
         processors = PlainList(capacity: cpus)
         for index in 0..<cpus { processors.append(Processor(index: index, service, random)) }
+        let cluster = ClusterPlan(scenario)
+        var idleShares: [Double] = []
+        for loop in 0..<scenario.loops {
+            idleShares.append(
+                service.idleShare(
+                    isFirstLoop: loop % scenario.cores == 0,
+                    partners: cluster.partners[loop / scenario.cores], nodes: scenario.nodes))
+            processors[loop % cpus].idleShare += idleShares[loop]
+        }
+        self.cluster = cluster
+        usersOfNode = Array(repeating: 0, count: scenario.nodes)
         self.service = service
         // A local, because an autoclosure that reads `self` here makes Swift 6.3 free fields that
         // are not initialised yet.
@@ -126,7 +147,10 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
         regionKeys = scenario.regions.map { RegionKey.of(Text64($0)) }
         hasDraws = scenario.pools.contains { $0.draw != nil }
         store = StoreDrain(rowsPerSecond: scenario.storeRows)
-        load = LoadMap(nodes: scenario.loops)
+        consumers = scenario.consumerEvents.map { StoreDrain(rowsPerSecond: $0) }
+        writersFreeNs = Array(repeating: 0, count: scenario.nodes)
+        payouts = PayoutProgress(scenario)
+        load = LoadMap(idleShares: idleShares)
         digest = random.word(.plan, 0)
         losses = scenario.losses.map { LossProgress($0) }
         for (index, pool) in scenario.pools.enumerated() {
@@ -169,7 +193,6 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     private mutating func other(_ number: Int) {
         let index = number & Int(Happening.rareMask)
         switch UInt32(number) >> Happening.rareShift {
-        case Happening.frame: deliver(frames.take(index))
         case Happening.deadline: passTime(index)
         case Happening.lossBegins: lose(index)
         case Happening.roomEvent: publish(index)
@@ -262,7 +285,6 @@ enum Happening {
 
     static let rareShift: UInt32 = 27
     static let rareMask: UInt32 = (1 << rareShift) - 1
-    static let frame: UInt32 = 0
     static let deadline: UInt32 = 1
     static let lossBegins: UInt32 = 2
     static let lossIsKnown: UInt32 = 3

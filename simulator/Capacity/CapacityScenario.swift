@@ -1,3 +1,4 @@
+public import EdgeCluster
 public import EdgeTypes
 public import Simulator
 
@@ -14,6 +15,8 @@ public struct CapacityScenario: Sendable, Hashable {
     public var cpus: Int?
     /// Copies of each shard.
     public var replicas = 1
+    /// Gives the nodes their zones and weights.
+    public var topology: Topology?
     public var entrance = Entrance()
     public var rooms: [Room] = []
     /// A power of two, at least as many as event loops.
@@ -36,6 +39,13 @@ public struct CapacityScenario: Sendable, Hashable {
     public var storeRows: UInt64 = 100_000
     /// A node's CPU time for writing one row to the store; nil: as calibrated.
     public var storeRowNs: UInt64?
+    /// Rows a second that one node's writer gets into the store. In `bench/sustained`, MariaDB takes
+    /// 30 µs for a transfer's three rows.
+    public var writerRows: UInt64 = 100_000
+    /// Events a second that the slowest consumer takes; nil without consumers.
+    public var consumerEvents: UInt64?
+    /// The longest time from the last grant or payment until a destination has everything.
+    public var mostSettlingNs: [Settlement.Destination: UInt64] = [:]
     public var objectives: [Objective] = []
     /// Most users, as a part of those that units were there for, who go without.
     public var mostUnserved: Double?
@@ -208,6 +218,17 @@ public struct CapacityScenario: Sendable, Hashable {
     /// Nodes that die together and stay away. What is queued there is lost with them; a batch
     /// that has begun is finished.
     public struct Loss: Sendable, Hashable {
+        public enum Target: Sendable, Hashable {
+            case random
+            /// The nodes whose slices serve the most users.
+            case busiest
+            /// The home of the pool with the most users, and then the busiest nodes.
+            case home
+            /// All nodes of an availability zone, in one region or in all. `nodes` is ignored.
+            case zone(String, region: Int?)
+        }
+
+        public var target = Target.random
         public var nodes: Int
         public var atNs: UInt64
         /// How long after that everybody knows: balancers send nobody there any more, and nodes
@@ -229,7 +250,10 @@ public struct CapacityScenario: Sendable, Hashable {
         guard shards >= 1, shards <= Limits.shards, shards & (shards - 1) == 0 else {
             return "shards must be a power of two up to \(Limits.shards)"
         }
-        guard shards >= nodes else { return "there are more nodes than shards" }
+        guard shards >= nodes else {
+            return
+                "there are more nodes than shards; raise shards above \(shards), or use fewer nodes"
+        }
         guard cores >= 1, shards >= loops else {
             return "\(nodes) nodes with \(cores) cores need at least \(loops) shards"
         }
@@ -254,7 +278,12 @@ public struct CapacityScenario: Sendable, Hashable {
             }
         }
         guard users <= Self.usersLimit else { return "more than \(Self.usersLimit) users" }
-        guard losses.reduce(0, { $0 + $1.nodes }) < nodes else { return "no node would be left" }
+        if mostSettlingNs[.wallets] != nil, !pools.contains(where: \.isFunded) {
+            return "the SLO limits wallets, but no rain is funded"
+        }
+        if mostSettlingNs[.consumers] != nil, consumerEvents == nil {
+            return "the SLO limits consumers; add consumers: {events: N} with their events a second"
+        }
         guard losses.allSatisfy({ $0.retryAfterNs > 0 }) else {
             return "clients must wait before they try again"
         }
@@ -272,7 +301,12 @@ public struct CapacityScenario: Sendable, Hashable {
             return
                 "the \(regions.isEmpty ? "zones" : "regions")' users, and their nodes, must add up to 100%"
         }
-        return nil
+        for loss in losses {
+            guard case .zone(let zone, _) = loss.target, size(of: loss) == 0 else { continue }
+            let known = Set(topologyNodes.map(\.zone)).sorted().joined(separator: ", ")
+            return "the lost zone \(zone) has no node; the zones are \(known)"
+        }
+        return losses.reduce(0) { $0 + size(of: $1) } < nodes ? nil : "no node would be left"
     }
 
     /// What the event queue's 2^32 sequences and the report's counters are good for.

@@ -42,6 +42,8 @@ public struct Entrance: Sendable, Hashable {
     /// How often a client is shed or abandons a dial before it stops trying. The default is that
     /// of the viewer's page.
     public var attempts: UInt8 = 40
+    /// The part of the users, 0 to 1, whose first attempt follows the hint to their own node.
+    public var routedShare = 0.0
 
     public static let standardConnections = 50
     /// Connections to each node on which back ends report payments and publish room events.
@@ -100,5 +102,6 @@ public struct Entrance: Sendable, Hashable {
         }
         return name + (extras.isEmpty ? "" : " with " + extras.joined(separator: " and ")) + ", "
             + (sockets ?? own)
+            + (routedShare > 0 ? ", \(Text.percent(routedShare)) of users routed" : "")
     }
 }

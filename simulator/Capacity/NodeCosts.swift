@@ -51,6 +51,12 @@ public struct NodeCosts: Codable, Sendable, Hashable {
     /// How much later a `journal` reply leaves than a `memory` reply; empty: as a plain sync.
     public var commits: [Calibration.Quantile] = []
 
+    /// See `ClusterCosts`, which has their defaults. `simulate calibrate` does not measure these.
+    public var idleNs: UInt64?
+    public var partnerNs: UInt64?
+    public var payoutNs: UInt64?
+    public var creditRecordNs: UInt64?
+
     public init() {}
 
     /// Estimates the costs for a calibration that timed only the core, the RESP codec and sockets.
@@ -84,6 +90,9 @@ public struct NodeCosts: Codable, Sendable, Hashable {
         signaturesNs = Self.estimatedSignaturesNs.merging(signaturesNs ?? [:]) { $1 }
             .mapValues(scaled)
         joinNs = joinNs.map(scaled)
+        let cluster = ClusterCosts(self)
+        (idleNs, partnerNs) = (scaled(cluster.idleNs), scaled(cluster.partnerNs))
+        (payoutNs, creditRecordNs) = (scaled(cluster.payoutNs), scaled(cluster.recordNs))
     }
 
     private static var times: [WritableKeyPath<NodeCosts, UInt64>] {
@@ -99,7 +108,8 @@ public struct NodeCosts: Codable, Sendable, Hashable {
     var problem: String? {
         let signaturesNs = signaturesNs ?? [:]
         let allNs = Self.times.map { self[keyPath: $0] } + signaturesNs.values + [joinNs ?? 0]
-        guard allNs.allSatisfy({ $0 <= 1_000_000_000 }) else {
+        let clusterNs = [idleNs, partnerNs, payoutNs, creditRecordNs].compactMap { $0 }
+        guard (allNs + clusterNs).allSatisfy({ $0 <= 1_000_000_000 }) else {
             return "node: a cost exceeds one second"
         }
         let kinds = Self.estimatedSignaturesNs.keys.sorted()

@@ -6,7 +6,7 @@ import EdgeTypes
 struct InFlight: BitwiseCopyable {
     /// When the user meant to send.
     var sendNs: UInt64 = 0
-    /// When it reached the event loop where it is.
+    /// When it reached the event loop where it is, or that loop's core.
     var arrivedNs: UInt64 = 0
     /// When the primary's disk holds its entry, if the reply waits for that.
     var durableNs: UInt64 = 0
@@ -61,6 +61,14 @@ struct InFlight: BitwiseCopyable {
         case syncing
         /// The owner's reply goes back to the client's event loop.
         case answered
+        /// A message between a treasury, a slice or a filter's keeper.
+        case frame
+        /// The timers at which a slice sends its gathered payouts, and an escrow its credits.
+        case payoutsDue, creditsDue
+        /// A record from a slice to the escrow, and one from there to a shard of wallets.
+        case payouts, credits
+        /// A backup's copy of payouts or credits.
+        case moneyCopy
     }
 
     static let none = UInt32.max
@@ -70,6 +78,18 @@ struct InFlight: BitwiseCopyable {
     var giveUpNs: UInt64 {
         get { durableNs }
         set { durableNs = newValue }
+    }
+
+    /// A message without a user keeps its place in the `FrameTable` there, or its number of payouts.
+    var content: Int {
+        get { Int(user) }
+        set { user = UInt32(newValue) }
+    }
+
+    /// The records of a `moneyCopy`, which has no connection.
+    var records: Int {
+        get { Int(connection) }
+        set { connection = UInt16(clamping: newValue) }
     }
 
     /// Names its user in random draws.
@@ -132,6 +152,8 @@ struct NodeServer: BitwiseCopyable {
     var syncStartNs: UInt64 = 0
     var syncEndNs: UInt64 = 0
     var syncs: UInt64 = 0
+    /// When its latest frames leave. Later ones do not overtake them.
+    var framesLeaveNs: UInt64 = 0
 
     var busyNs: UInt64 = 0
     var syncBusyNs: UInt64 = 0

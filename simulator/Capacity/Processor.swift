@@ -8,6 +8,8 @@ struct Processor: BitwiseCopyable {
     /// The loop that ran last. It yields to loops that are waiting.
     var lastLoop = -1
     var waitingLoops = 0
+    /// The part of the CPU that its loops' heartbeats, probes and timers take.
+    var idleShare = 0.0
     /// CPU time that the store's thread still needs.
     var storeBacklogNs: UInt64 = 0
     /// CPU time that the scheduler owes that thread.
@@ -39,7 +41,7 @@ struct Processor: BitwiseCopyable {
     /// Ends a turn that used `costNs` of the CPU, and gives the store's thread its share.
     @inline(__always)
     mutating func end(atNs doneNs: UInt64, costNs: UInt64, storeShare: Double) {
-        freeNs = doneNs
+        freeNs = doneNs &+ UInt64(Double(costNs) * idleShare / max(0.01, 1 - idleShare))
         guard storeBacklogNs > 0 else { return }
         storeCreditNs &+= UInt64(Double(costNs) * storeShare / (1 - storeShare))
         guard storeCreditNs >= Self.sliceNs else { return }

@@ -6,6 +6,9 @@ import Simulator
 struct ServiceTimes: ~Copyable {
     private let passing = PassedByAddress()
     let costs: NodeCosts
+    let cluster: ClusterCosts
+    /// Forwarding to another node, whose link may end on another loop than the shard's.
+    let forwardNs: UInt64
     /// A read from a client's socket and a write to it, with TLS if the scenario has it.
     let readNs: UInt64
     let writeNs: UInt64
@@ -33,6 +36,9 @@ struct ServiceTimes: ~Copyable {
         let costs = calibration.node ?? NodeCosts(estimatedFrom: calibration)
         let entrance = scenario.entrance
         self.costs = costs
+        cluster = ClusterCosts(costs)
+        forwardNs =
+            costs.forwardNs + costs.mailNs * UInt64(scenario.cores - 1) / UInt64(scenario.cores)
         let grantedNs = calibration.meanNs(.granted)
         self.grantedNs = grantedNs
         repeatNs = calibration.meanNs(.repeat)
@@ -59,6 +65,17 @@ struct ServiceTimes: ~Copyable {
         if !costs.commits.isEmpty { syncs = Calibration.distribution(costs.commits) }
         if case .distributed(let given) = scenario.sync { syncs = given }
         sync = FastQuantiles(syncs, bits: 8)
+    }
+
+    /// The part of a CPU that an event loop takes without any client.
+    ///
+    /// A node's first loop has the heartbeats and links to all peers; the others link to partners.
+    /// A peer has two links, and each end of a link sends two probes a second.
+    func idleShare(isFirstLoop: Bool, partners: Int, nodes: Int) -> Double {
+        let probesNs = 4 * (2 * costs.linkNs + costs.wakeNs)
+        guard isFirstLoop else { return Double(UInt64(partners) * probesNs) / 1e9 }
+        let othersNs = UInt64(nodes - 1 - partners) * probesNs
+        return Double(cluster.idleNs + UInt64(partners) * cluster.partnerNs + othersNs) / 1e9
     }
 
     /// The core's time for deciding a request that ends in this outcome.

@@ -76,7 +76,7 @@ struct ZonePlan {
     }
 }
 
-/// The store behind all nodes: takes rows in order, each for the same time, however many wait.
+/// The store, or a consumer of its events. It takes rows in order, each for the same time.
 struct StoreDrain {
     private let rowNs: UInt64
     private(set) var rows: UInt64 = 0
@@ -120,8 +120,12 @@ struct LoadMap: ~Copyable {
     private(set) var intervals = 0
     private var busyNs: PlainList<UInt32>
 
-    init(nodes: Int) {
-        self.nodes = nodes
+    /// By loop: the part of its time that it is busy without any client.
+    let idleShares: [Double]
+
+    init(idleShares: [Double]) {
+        self.idleShares = idleShares
+        nodes = idleShares.count
         busyNs = PlainList(capacity: nodes * 64)
     }
 
@@ -156,6 +160,6 @@ struct LoadMap: ~Copyable {
 
     /// A node's busy part of an interval.
     func share(_ interval: Int, _ node: Int) -> Double {
-        min(Double(busyNs[interval * nodes + node]) / Double(Self.intervalNs), 1)
+        min(Double(busyNs[interval * nodes + node]) / Double(Self.intervalNs) + idleShares[node], 1)
     }
 }

@@ -66,6 +66,7 @@ public struct CapacityFile: Sendable {
                 (scenario.regions, scenario.zones) = (regionNames, regions.map(\.zone))
                 scenario.entry = .nearest
             }
+            scenario.topology = files.topology
             scenario.replicas = files.topology?.replicas ?? 1
             try readCluster(&map, &scenario)
             if let entrance = map.optional("entrance") {
@@ -78,7 +79,8 @@ public struct CapacityFile: Sendable {
             }
             if let losses = map.optional("losses") {
                 scenario.losses = try losses.list { (loss) throws(StrictYAMLError) in
-                    try loss.map(readLoss)
+                    try loss.map { (map) throws(StrictYAMLError) in try readLoss(&map, regionNames)
+                    }
                 }
             }
             if let slo = map.optional("slo") { try slo.map(readSLO, into: &scenario) }
@@ -127,6 +129,10 @@ public struct CapacityFile: Sendable {
             }
         }
         if let store = map.optional("store") { try store.map(readStore, into: &scenario) }
+        scenario.consumerEvents = try map.optional("consumers")?.map {
+            (map) throws(StrictYAMLError) -> UInt64 in
+            try map.required("events").count(in: 1...1_000_000_000)
+        }
     }
 
     private static func readZone(
@@ -147,6 +153,9 @@ public struct CapacityFile: Sendable {
     ) throws(StrictYAMLError) {
         if let value = map.optional("rows") {
             scenario.storeRows = try value.count(in: 1...1_000_000_000)
+        }
+        if let value = map.optional("writer-rows") {
+            scenario.writerRows = try value.count(in: 1...1_000_000_000)
         }
         if let value = map.optional("cpu") {
             let rowNs = try value.durationNs()
@@ -170,6 +179,7 @@ public struct CapacityFile: Sendable {
             entrance.hasTLS = try readSwitch(value, orKind: &entrance.certificate)
         }
         if let value = map.optional("connected") { entrance.isConnected = try value.bool() }
+        if let value = map.optional("routed") { entrance.routedShare = try value.ratio() }
         if let value = map.optional("attempts") {
             entrance.attempts = UInt8(try value.count(in: 1...100))
         }
@@ -240,12 +250,7 @@ public struct CapacityFile: Sendable {
         try readRules(&map, &pool, isSale: isSale)
         try readSlices(&map, &pool, nodes: nodes, regions: regions.count)
         if isReal || pool.isFunded || pool.draw != nil { pool.durability = .journal }
-        if let value = map.optional("region") {
-            guard let index = regions.firstIndex(of: try value.word()) else {
-                throw value.unexpected("one of the scenario's regions is needed")
-            }
-            pool.region = index
-        }
+        pool.region = try readRegionIndex(&map, regions)
         if let value = map.optional("limit") {
             pool.limit = UInt32(try value.count(in: 1...Int(Limits.packetsPerUser)))
         }
@@ -342,12 +347,28 @@ public struct CapacityFile: Sendable {
         return .notified(notification, reaction: reaction)
     }
 
-    private static func readLoss(
-        _ map: inout StrictMap
-    ) throws(StrictYAMLError) -> CapacityScenario.Loss {
-        var loss = CapacityScenario.Loss(
-            nodes: try map.required("nodes").count(in: 1...10_000),
-            atNs: try map.required("at").durationNs())
+    private static func readRegionIndex(_ map: inout StrictMap, _ regions: [String])
+        throws(StrictYAMLError) -> Int?
+    {
+        guard let value = map.optional("region") else { return nil }
+        guard let index = regions.firstIndex(of: try value.word()) else {
+            throw value.unexpected("one of the scenario's regions is needed")
+        }
+        return index
+    }
+
+    private static func readLoss(_ map: inout StrictMap, _ regions: [String])
+        throws(StrictYAMLError) -> CapacityScenario.Loss
+    {
+        var loss = CapacityScenario.Loss(nodes: 0, atNs: try map.required("at").durationNs())
+        if let zone = map.optional("zone") {
+            guard map.optional("nodes") == nil else {
+                throw zone.error("give either nodes or zone")
+            }
+            loss.target = .zone(try zone.text(), region: try readRegionIndex(&map, regions))
+        } else {
+            loss.nodes = try map.required("nodes").count(in: 1...10_000)
+        }
         if let value = map.optional("detected") { loss.detectedAfterNs = try value.durationNs() }
         if let value = map.optional("retry") { loss.retryAfterNs = try value.durationNs() }
         return loss
@@ -362,6 +383,10 @@ public struct CapacityFile: Sendable {
                 scenario.mostUnserved = try value.ratio()
                 continue
             }
+            if let destination = Settlement.Destination(rawValue: key) {
+                scenario.mostSettlingNs[destination] = try value.durationNs()
+                continue
+            }
             if key == "doors" {
                 scenario.mostDoorsNs = try value.durationNs()
                 continue
@@ -370,7 +395,7 @@ public struct CapacityFile: Sendable {
                 key == "max" ? 100 : key.first == "p" ? ExactDecimal(key.dropFirst())?.value : nil
             guard let percentile, percentile > 0, percentile <= 100 else {
                 throw value.error(
-                    "unknown objective; use a percentile (p50, p99, p99.9 …), max, unserved or doors"
+                    "unknown objective; use a percentile (p50, p99, p99.9 …), max, unserved, doors, wallets, store or consumers"
                 )
             }
             scenario.objectives.append(

@@ -8,6 +8,7 @@ enum ExampleFiles {
     static let all: [(path: String, bytes: [UInt8])] = [
         ("simulator/calibration/default.json", PackageResources.default_json),
         ("simulator/scenarios/capacity/arrivals.csv", PackageResources.arrivals_csv),
+        ("simulator/scenarios/capacity/gala.yaml", PackageResources.gala_yaml),
         (
             "simulator/scenarios/capacity/herd-after-loss.yaml",
             PackageResources.herd_after_loss_yaml

@@ -28,7 +28,12 @@ struct LoadPrediction: Encodable {
         scenario.cpus = scenario.cpus.map { min($0, scenario.loops) }
         scenario.zones = [CapacityScenario.Zone(users: 1, nodes: 1)]
         scenario.regions = []
-        for index in scenario.pools.indices { scenario.pools[index].region = nil }
+        for index in scenario.pools.indices {
+            scenario.pools[index].region = nil
+            scenario.pools[index].hasAutomaticSlices = false
+        }
+        scenario.entrance.routedShare = 0
+        scenario.mostSettlingNs = [:]
         scenario.losses = []
         scenario.mostDoorsNs = nil
         if scenario.entrance.connections != .each {

@@ -25,7 +25,7 @@ struct CapacityCommand: ParsableCommand {
     @Flag(
         inversion: .prefixedNo,
         help: """
-            Find how many nodes are needed, with none, one and more of them lost. \
+            Find the nodes needed for the load, and what losing some at the worst moment does. \
             --html does so for none and one lost, unless --no-plan is given.
             """)
     var plan: Bool?

@@ -9,13 +9,15 @@ struct SweepCommand: ParsableCommand {
         commandName: "sweep",
         abstract: "Run a capacity scenario with other values; a table.",
         discussion: """
-            --vary nodes=100,200,400 --vary pools.0.slices=100,200
+            --vary nodes=3,6,12 --vary pools.0.users=20k,200k
             Keys are those of the file, joined by dots; places in lists are numbers from 0.
             """)
 
     @Argument(help: "The scenario file (kind: capacity).") var scenario: String
     @Option(help: "KEY=VALUE,VALUE,…; once or twice.") var vary: [String]
     @Option(help: "The seed; the file's otherwise.") var seed: UInt64?
+    @Option(help: "A file from `simulate calibrate` instead of the scenario's.")
+    var calibration: String?
     @Flag(help: "Print one JSON document.") var json = false
 
     struct Row: Encodable {
@@ -27,6 +29,7 @@ struct SweepCommand: ParsableCommand {
         var unserved: UInt64
         var stranded: Int64
         var hottestUtilisation: Double
+        var settlement: Settlement
         var digest: String
     }
 
@@ -91,7 +94,8 @@ struct SweepCommand: ParsableCommand {
             Console.note("downpour: \(error)")
             throw Exit.badInput
         }
-        let (wanted, calibration) = try CapacityInput.scenario(varied, path: scenario)
+        let (wanted, named) = try CapacityInput.scenario(varied, path: scenario)
+        let calibration = try calibration.map(CapacityInput.calibration(at:)) ?? named
         let result = wanted.run(seed: seed ?? wanted.seed, calibration: calibration)
         let report = CapacityReport(
             wanted, file: scenario, calibration: calibration, results: [result],
@@ -105,7 +109,7 @@ struct SweepCommand: ParsableCommand {
             values: values, holds: report.holds, p50Ms: one.p50Ms, p99Ms: one.p99Ms,
             p999Ms: one.p999Ms, unserved: one.unserved, stranded: one.stranded,
             hottestUtilisation: report.heatMap.map(\.peakUtilisation).max() ?? 0,
-            digest: one.digest)
+            settlement: one.settlement, digest: one.digest)
     }
 
     private func tenths(_ value: Double) -> String {

@@ -37,12 +37,12 @@ struct CapacityDiagnosis {
     /// `earlier` run that had far fewer nodes and CPU to spare.
     func isBeyondMoreNodes(earlier: CapacityDiagnosis?) -> Bool {
         let before = earlier?.judgement.objectives ?? []
-        for (index, objective) in judgement.objectives.enumerated() where !objective.holds {
+        for objective in judgement.objectives where !objective.holds {
             if let percentile = objective.percentile, linkMs(percentile) > objective.limit * 1.1 {
                 return true
             }
             guard let earlier, earlier.clusterCPU < 0.5,
-                objective.value > before[index].value * 0.85
+                objective.value > (before.first { $0.name == objective.name }?.value ?? 0) * 0.85
             else { continue }
             // A loss delays each of its users equally, but more nodes make those users fewer. The
             // percentile then stays level until it drops at once.
@@ -55,7 +55,7 @@ struct CapacityDiagnosis {
     }
 
     /// The part of the users whose latency exceeds a limit.
-    private func share(aboveMs limit: Double) -> Double {
+    func share(aboveMs limit: Double) -> Double {
         var within = 0.0
         var beyond = 100.0
         for _ in 0..<24 {
@@ -90,6 +90,13 @@ struct CapacityDiagnosis {
     /// file are in backticks.
     func causes(_ judgement: CapacityJudgement) -> [String] {
         let missed = judgement.objectives.filter { !$0.holds }
+        let late = missed.compactMap { Settlement.Destination(rawValue: $0.name)?.remedy }
+        if missed.count > late.count, result.settlement.escrowLimit != nil, !isClusterSaturated {
+            let escrow =
+                "The first limit is the loop of a rain's escrow. Its own users wait, and slices get no "
+                + "packets from its treasury, so their users are told to try again. More nodes do not help."
+            return [escrow] + late
+        }
         var causes = latencyCauses(missed.filter { $0.percentile != nil })
         let gaveUp = result.admission.usersWhoGaveUp
         if gaveUp > 0, missed.contains(where: { $0.name == "unserved" || $0.name == "errors" }) {
@@ -113,7 +120,7 @@ struct CapacityDiagnosis {
                 "A node rejects locally only when a pool is sold out and a further user reaches "
                     + "that node. More nodes make this later, so relax `doors` or leave it out.")
         }
-        return causes
+        return causes + late
     }
 
     private func latencyCauses(_ missed: [CapacityReport.Judged]) -> [String] {
@@ -127,6 +134,7 @@ struct CapacityDiagnosis {
                     + (entrance.connectsForEachRequest
                         ? ", as would a proxy that keeps its connections open"
                             + (entrance.hasTLS ? " and ends TLS." : ".") : "."))
+
         } else if hottestCPU >= Self.saturation {
             causes.append(
                 "One event loop runs out of CPU while the cluster is \(Text.percent(clusterCPU)) "

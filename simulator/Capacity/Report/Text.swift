@@ -41,9 +41,11 @@ enum Text {
         "\(grouped(Int64(clamping: value))) \(noun)\(value == 1 ? "" : "s")"
     }
 
-    /// Milliseconds, or seconds from one second on.
+    /// In milliseconds, seconds, minutes or hours.
     static func duration(ms: Double) -> String {
-        ms < 1_000 ? number(ms, digits: 3) + " ms" : number(ms / 1_000, digits: 3) + " s"
+        if ms >= 7_200_000 { return number(ms / 3_600_000, digits: 3) + " h" }
+        if ms >= 300_000 { return number(ms / 60_000, digits: 3) + " min" }
+        return ms < 1_000 ? number(ms, digits: 3) + " ms" : number(ms / 1_000, digits: 3) + " s"
     }
 
     static func duration(ns: UInt64) -> String { duration(ms: Double(ns) / 1e6) }

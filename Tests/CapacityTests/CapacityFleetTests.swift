@@ -1,0 +1,157 @@
+import EdgeCluster
+import EdgeTypes
+import StrictYAML
+import Testing
+
+@testable import CapacitySimulator
+@testable import ScenarioFiles
+
+@Suite("Capacity with a cluster's costs")
+struct CapacityFleetTests {
+    private static let regions =
+        "regions: [{name: west, users: 50%, nodes: 50%}, {name: east, users: 50%, nodes: 50%}]"
+
+    private func scenario(
+        _ lines: String..., nodes: Int = 6, shards: Int = 64, replicas: Int = 2,
+        pool: String = "packets: 100k"
+    ) throws -> CapacityScenario {
+        let text = """
+            kind: capacity
+            name: fleet
+            nodes: \(nodes)
+            shards: \(shards)
+            replicas: \(replicas)
+            pools:
+              - {name: rain, kind: rain, users: 2000, amount: 2000.00 CNY, durability: journal, \(pool),
+                 arrivals: {notification: {uniform: {from: 0ms, to: 4s}}, reaction: 1ms}}
+
+            """
+        return try CapacityFileTests.read(text + lines.joined(separator: "\n")).scenario
+    }
+
+    private func run(_ scenario: CapacityScenario) -> CapacityResult {
+        let result = scenario.run(seed: 1, calibration: .constant())
+        #expect(result.contradictions == [])
+        return result
+    }
+
+    private func report(_ scenario: CapacityScenario) -> CapacityReport {
+        CapacityReport(scenario, file: "a.yaml", calibration: .constant(), results: [run(scenario)])
+    }
+
+    @Test(
+        "only users who are not routed take a hop",
+        arguments: [(100, 0...0), (50, 600...740), (0, 1_250...1_420)])
+    func routing(percent: Int, forwards: ClosedRange<Int>) throws {
+        let result = run(try scenario(Self.regions, "entrance: {via: http, routed: \(percent)%}"))
+        #expect(result.pools[0].layoutSlices == 6)
+        #expect(forwards.contains(Int(result.forwards)) && result.forwardsBetweenRegions == 0)
+    }
+
+    @Test("a backup is in another zone of the same region")
+    func backups() throws {
+        let scenario = try scenario(Self.regions, "cores: 2", nodes: 24, shards: 256)
+        let zones = scenario.topologyNodes.map(\.zone)
+        for (loop, backups) in ClusterPlan(scenario).backups.enumerated() {
+            #expect(zones[loop / 2] != zones[backups[0] / 2] && loop / 24 == backups[0] / 24)
+        }
+    }
+
+    @Test(
+        "idle work grows with a node's partners, which are few",
+        arguments: [(1, 3.9...4.1), (3, 8.9...9.1), (24, 14.0...25)])
+    func idle(nodes: Int, expectedMs: ClosedRange<Double>) throws {
+        let cpu = run(try scenario(nodes: nodes, shards: 256, replicas: min(nodes, 2))).cpu
+        #expect(expectedMs.contains(cpu.idleCPUs * 1_000 / Double(nodes)))
+    }
+
+    @Test("one escrow limits a funded rain, and several rains do not share it")
+    func escrow() throws {
+        var calibration = Calibration.constant()
+        calibration.node = NodeCosts()
+        calibration.node?.payoutNs = 40_000_000
+        var scenario = try scenario(nodes: 32, pool: "packets: 100k, funded: true")
+        #expect(scenario.run(seed: 1, calibration: calibration).settlement.escrowLimit != nil)
+        scenario.pools[0].users /= 10
+        scenario.pools = Array(repeating: scenario.pools[0], count: 10)
+        for index in 0..<10 { scenario.pools[index].name += "\(index)" }
+        let split = scenario.run(seed: 1, calibration: calibration)
+        #expect(split.settlement.escrowLimit == nil && split.contradictions == [])
+    }
+
+    @Test("more shards make a funded win dearer")
+    func shards() throws {
+        let runs = try [16, 4_096].map {
+            run(try scenario(nodes: 3, shards: $0, pool: "packets: 100k, funded: true"))
+        }
+        #expect(runs[1].cpu.storeSeconds > 1.3 * runs[0].cpu.storeSeconds)
+        #expect(runs.allSatisfy { $0.store.rows == 8_000 })
+    }
+
+    @Test(
+        "a lost zone delays users, and every win still reaches its wallet",
+        arguments: ["a", "b", "c"])
+    func zone(name: String) throws {
+        let scenario = try scenario(
+            Self.regions, "entrance: {via: websocket, tls: true, routed: 90%}",
+            "losses: [{zone: \(name), at: 1s}]",
+            nodes: 12, pool: "packets: 100k, funded: true")
+        let result = run(scenario)
+        let impact = try #require(LossImpact(CapacityDiagnosis(scenario, result)))
+        #expect(impact.lostNodes == 4 && impact.shardsWithoutCopy == 0 && impact.unserved == 0)
+        #expect((300...1_000).contains(impact.waitingUsers) && impact.longestWaitMs > 2_000)
+        #expect(result.settlement.uncredited == 0)
+        #expect(
+            result.digest == scenario.run(seed: 1, calibration: .constant(), queue: .heap).digest)
+    }
+
+    @Test("money that never arrives breaks a limit on wallets")
+    func uncredited() throws {
+        let report = report(
+            try scenario(
+                "losses: [{nodes: 1, at: 1s}]", "slo: {wallets: 1h}", replicas: 1,
+                pool: "packets: 100k, funded: true"))
+        #expect(!report.holds && report.warnings[0].hasPrefix("No wallet gets"))
+    }
+
+    @Test(
+        "a long delay is a warning, or a failure if the SLO limits it",
+        arguments: [
+            ("store: {rows: 10}", "store"), ("store: {writer-rows: 2}", "store"),
+            ("consumers: {events: 10}", "consumers"),
+        ])
+    func delays(line: String, key: String) throws {
+        let warned = report(try scenario(line, "slo: {p99: 1s}"))
+        #expect(warned.holds && warned.warnings[0].contains("`\(key)`"))
+        let limited = report(try scenario(line, "slo: {\(key): 1m}"))
+        #expect(!limited.holds && limited.causes.count == 1)
+        #expect((160...200).contains(limited.objectives[0].value))
+    }
+
+    @Test(
+        "the plan loses its node before the sell-out, whatever the seed", arguments: 1...UInt64(2))
+    func plan(seed: UInt64) throws {
+        let scenario = try scenario("slo: {p99: 500ms}", nodes: 3, pool: "packets: 1000, slices: 8")
+        let needs = CapacityPlan(scenario, calibration: .constant(), seed: seed).needs(losses: [
+            0, 1,
+        ])
+        #expect(needs.map(\.nodes) == [2, nil])
+        let impact = try #require(needs[1].impact)
+        #expect(impact.nodes == 3 && impact.atSeconds < 2 && impact.waitingUsers > 500)
+    }
+
+    @Test(
+        "mistakes are named",
+        arguments: [
+            ("losses: [{zone: d, at: 1s}]", "the zones are a, b, c"),
+            ("losses: [{zone: a, nodes: 1, at: 1s}]", "either nodes or zone"),
+            ("losses: [{zone: a, region: x, at: 1s}]", "one of the scenario's regions"),
+            ("losses: [{zone: a, at: 1s}, {nodes: 4, at: 2s}]", "no node would be left"),
+            ("slo: {wallets: 1s}", "no rain is funded"), ("slo: {consumers: 1s}", "add consumers"),
+            ("entrance: {via: http, routed: 120%}", "routed"), ("consumers: {events: 0}", "events"),
+        ])
+    func mistakes(line: String, message: String) {
+        let error = #expect(throws: StrictYAMLError.self) { try scenario(line) }
+        #expect(error?.description.contains(message) == true)
+    }
+}

@@ -1,0 +1,166 @@
+import EdgeMemory
+import Simulator
+
+/// A funded rain's money on its way: from each slice to the rain's one escrow, and from there to the
+/// shards of the winners' wallets. The cores have no wallets here, so only the work is counted.
+///
+/// The times for gathering and the size of a record are those of the wallets' `Transit`.
+extension CapacityRun where Queue: ~Copyable {
+    private static var itemsPerRecord: Int { 100 }
+    private static var mostPayouts: Int { 16_384 }
+
+    @inline(never)
+    mutating func payOut(from loop: Int, pool: Int, _ clockNs: inout UInt64) {
+        payouts.pending += 1
+        payouts.lastWinNs = max(payouts.lastWinNs, clockNs)
+        payouts.slices[loop].count += 1
+        payouts.wins[loop][pool] += 1
+        flushSlices(loop, clockNs)
+    }
+
+    /// Handles a message or a timer of the payouts.
+    @inline(never)
+    mutating func moveMoney(_ message: InFlight, _ loop: Int, _ clockNs: inout UInt64) {
+        let (pool, count) = (Int(message.pool), message.content)
+        // The read, and the write of the acknowledgement.
+        clockNs += 2 * linkNs(Int(message.peer), loop)
+        switch message.stage {
+        case .payoutsDue:
+            payouts.slices[loop].hasTimer = false
+            flushSlices(loop, clockNs)
+        case .payouts:
+            payouts.escrowWaitNs = max(payouts.escrowWaitNs, clockNs - message.arrivedNs)
+            book(count, records: 1, rows: 2 * count, loop, &clockNs)
+            payouts.escrows[pool].count += count
+            flushEscrow(loop, pool, &clockNs)
+        case .creditsDue:
+            payouts.escrows[pool].hasTimer = false
+            flushEscrow(loop, pool, &clockNs)
+        case .credits:
+            book(count, records: 1, rows: count, loop, &clockNs)
+            payouts.pending -= count
+            payouts.lastCreditNs = max(payouts.lastCreditNs, clockNs)
+        case .moneyCopy:
+            clockNs += service.cluster.work(payouts: count, records: message.records).loopNs
+        case .entering, .forwarded, .deciding, .copying, .copied, .copyOnly, .syncing, .answered,
+            .frame:
+            preconditionFailure("the message carries no money")
+        }
+    }
+
+    /// A layout puts all rains' slices of a loop on one shard, so they gather together.
+    private mutating func flushSlices(_ loop: Int, _ clockNs: UInt64) {
+        let slice = payouts.slices[loop]
+        guard slice.count > 0 else { return }
+        guard nowNs >= slice.dueNs || slice.count >= Self.mostPayouts else {
+            if !slice.hasTimer { setTimer(.payoutsDue, loop, 0, atNs: slice.dueNs) }
+            return payouts.slices[loop].hasTimer = true
+        }
+        let gatherMs = max(slice.gatherMs, min(4 * (slice.count - 1), scenario.shards / 2, 2_000))
+        payouts.slices[loop].restart(atNs: nowNs, forMs: gatherMs)
+        for pool in scenario.pools.indices where payouts.wins[loop][pool] > 0 {
+            _ = sendRecords(
+                .payouts, payouts.wins[loop][pool], pool, from: loop, to: home(of: pool), clockNs)
+            payouts.wins[loop][pool] = 0
+        }
+    }
+
+    private mutating func flushEscrow(_ loop: Int, _ pool: Int, _ clockNs: inout UInt64) {
+        let escrow = payouts.escrows[pool]
+        guard escrow.count > 0 else { return }
+        guard nowNs >= escrow.dueNs else {
+            if !escrow.hasTimer { setTimer(.creditsDue, loop, pool, atNs: escrow.dueNs) }
+            return payouts.escrows[pool].hasTimer = true
+        }
+        payouts.escrows[pool].restart(atNs: nowNs, forMs: escrow.gatherMs)
+        var credits: [Int: Int] = [:]
+        for index in 0..<UInt64(escrow.count) {
+            credits[Int(random.below(UInt64(scenario.shards), .users, nowNs, index)), default: 0] +=
+                1
+        }
+        var records = 0
+        for (shard, count) in credits.sorted(by: { $0.key < $1.key }) {
+            records += sendRecords(
+                .credits, count, pool, from: loop, to: cluster.loop(ofShard: shard), clockNs)
+        }
+        book(0, records: records, rows: 0, loop, &clockNs)
+    }
+
+    /// Charges the escrow's or the wallets' work to a loop, its backups and the store.
+    private mutating func book(
+        _ count: Int, records: Int, rows: Int, _ loop: Int, _ clockNs: inout UInt64
+    ) {
+        let work = service.cluster.work(payouts: count, records: records)
+        clockNs += work.loopNs
+        payouts.needsSync = true
+        storeRows(rows, loop, cpuNs: work.storeNs, atNs: nowNs)
+        for backup in cluster.backups[loop] where !isKnownLost(backup) {
+            var copy = InFlight(node: UInt16(backup), stage: .moneyCopy)
+            (copy.content, copy.records) = (count, records)
+            outgoing.append(takeFlight(copy))
+        }
+    }
+
+    /// - Returns: the number of records.
+    private mutating func sendRecords(
+        _ stage: InFlight.Stage, _ count: Int, _ pool: Int, from loop: Int, to target: Int,
+        _ clockNs: UInt64
+    ) -> Int {
+        var record = InFlight(
+            node: UInt16(target), peer: UInt16(loop), pool: UInt16(pool), stage: stage)
+        for sent in stride(from: 0, to: count, by: Self.itemsPerRecord) {
+            record.content = min(count - sent, Self.itemsPerRecord)
+            let slot = takeFlight(record)
+            if target == loop {
+                queue.push(timeNs: clockNs, payload: slot)
+            } else {
+                outgoing.append(slot)
+            }
+        }
+        return (count + Self.itemsPerRecord - 1) / Self.itemsPerRecord
+    }
+
+    private mutating func setTimer(_ stage: InFlight.Stage, _ loop: Int, _ pool: Int, atNs: UInt64)
+    {
+        let slot = takeFlight(
+            InFlight(node: UInt16(loop), peer: UInt16(loop), pool: UInt16(pool), stage: stage))
+        queue.push(timeNs: atNs, payload: slot)
+    }
+}
+
+/// The wins that have not reached their wallets.
+struct PayoutProgress {
+    /// What one shard has gathered and not sent.
+    struct Gathered {
+        var count = 0
+        var dueNs: UInt64 = 0
+        var hasTimer = false
+
+        /// How long to gather after these items are sent.
+        var gatherMs: Int { max(1, min(4 * (count - 1), 100), min(count / 2, 250)) }
+
+        mutating func restart(atNs: UInt64, forMs: Int) {
+            (count, dueNs) = (0, atNs + UInt64(forMs) * 1_000_000)
+        }
+    }
+
+    /// By loop.
+    var slices: [Gathered]
+    /// The same payouts by loop, and then by pool.
+    var wins: [[Int]]
+    /// By pool.
+    var escrows: [Gathered]
+    var pending = 0
+    var lastWinNs: UInt64 = 0
+    var lastCreditNs: UInt64 = 0
+    /// The longest wait of a record at an escrow's loop.
+    var escrowWaitNs: UInt64 = 0
+    /// True if the current turn has journaled money.
+    var needsSync = false
+
+    init(_ scenario: CapacityScenario) {
+        slices = Array(repeating: Gathered(), count: scenario.loops)
+        wins = Array(repeating: scenario.pools.map { _ in 0 }, count: scenario.loops)
+        escrows = scenario.pools.map { _ in Gathered() }
+    }
+}
