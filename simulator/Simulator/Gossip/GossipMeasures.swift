@@ -1,5 +1,5 @@
 import EdgeCluster
-public import EdgeTypes
+import EdgeTypes
 
 /// What membership is measured by: each is one world, or a few, and its figures.
 public enum GossipMeasures {

@@ -1,5 +1,5 @@
 public import EdgeCluster
-public import EdgeTypes
+import EdgeTypes
 
 /// What a run of the replication model has.
 public struct ReplicationScenario: Sendable {

@@ -1,4 +1,4 @@
-public import EdgeTypes
+import EdgeTypes
 import Foundation
 
 /// Everything that a run follows from, and what came of it: a failure to be replayed anywhere.

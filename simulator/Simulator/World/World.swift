@@ -1,6 +1,6 @@
 import EdgeMemory
 import EdgeReplica
-public import EdgeTypes
+import EdgeTypes
 
 /// A simulated world in which faults are looked for: nodes, clients, operators and stores under
 /// virtual time, one event at a time.
