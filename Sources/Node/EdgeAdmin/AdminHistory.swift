@@ -35,7 +35,9 @@ enum AdminHistory {
             let user = try AdminUser.inPath(context)
             let limit = try limit(request)
             let (rows, exportedMs, gaps) = try await readNotingExports(request, runner) { history in
-                try history.orders(of: user.storedNumber, text: user.text, limit: limit)
+                try history.withTrueAmounts(
+                    history.orders(of: user.storedNumber, text: user.text, limit: limit),
+                    accountID: runner.accountID)
             }
             return OrderHistory(
                 orders: rows.map { reply($0, namesUser: false) }, exportedBefore: exportedMs,
