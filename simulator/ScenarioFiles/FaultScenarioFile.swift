@@ -1,4 +1,4 @@
-public import EdgeTypes
+import EdgeTypes
 import Foundation
 public import Simulator
 public import StrictYAML
