@@ -187,14 +187,14 @@ public final class Commands {
      */
     public static EventsSetCall eventsSet(String group) {
         return new EventsSetCall(new String[] {Check.id("EVENTS.SET", "group", group), null, null,
-                null});
+                null, null});
     }
 
     /** A call of EVENTS.SET. */
     public static final class EventsSetCall extends Call<Boolean> {
         private static final Signature<Boolean> SIGNATURE = new Signature<>("EVENTS.SET",
-                Retry.SAFE, new String[] {null, "TYPES", "ATTEMPTS", "START"}, -1, -1, reply ->
-                reply.flag());
+                Retry.SAFE, new String[] {null, "TYPES", "ATTEMPTS", "START", "NARROW"}, -1, -1,
+                reply -> reply.flag());
 
         private EventsSetCall(String[] values) {
             super(SIGNATURE, values);
@@ -217,6 +217,14 @@ public final class Commands {
         /** The event that a new group starts with (oldest). */
         public EventsSetCall start(EventsSetCall.Start start) {
             return new EventsSetCall(with(3, Check.choice("EVENTS.SET", "start", start)));
+        }
+
+        /** The values of NARROW. */
+        public enum Narrow { YES, NO }
+
+        /** Whether TYPES may leave out a type that the group gets now (no). */
+        public EventsSetCall narrow(EventsSetCall.Narrow narrow) {
+            return new EventsSetCall(with(4, Check.choice("EVENTS.SET", "narrow", narrow)));
         }
     }
 
