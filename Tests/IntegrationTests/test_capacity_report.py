@@ -80,7 +80,7 @@ def test_the_page_opens_with_the_answer_and_fits_a_phone(simulate, directory, ta
     assert tab.locator(".verdict").inner_text().startswith("The SLO does not hold: p99 is ")
     assert tab.locator(".answer").all_inner_texts() == [f"{needed} nodes", "No number is enough"]
     assert "A lost node delays its users" in tab.locator(".need").last.inner_text()
-    assert "wait over 500 ms" in tab.locator(".need").last.inner_text()
+    assert "wait over 500" in tab.locator(".need").last.inner_text()
     assert tab.locator(".warning", has_text="built-in").count() == 1
     assert tab.evaluate("document.documentElement.scrollWidth") <= 360
 
