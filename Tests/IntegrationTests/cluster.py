@@ -15,9 +15,10 @@ NAMES = ["n1", "n2", "n3"]
 
 
 def free_ports(count):
-    """Ports that nobody has now, below those that connections are given. Workers of pytest each have
-    their own."""
-    sockets, ports, port = [], [], 21000 + 500 * int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:])
+    """Free ports above those that `downpour demo` takes, and below those that connections are given.
+    Each of up to six workers of pytest has its own."""
+    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:])
+    sockets, ports, port = [], [], 30300 + 400 * (worker % 6)
     while len(ports) < count:
         port += 1
         try:

@@ -48,6 +48,7 @@ def screenshot(tab, name):
         tab.screenshot(path=f"{folder}/{name}.png", full_page=True)
 
 
+@pytest.mark.long
 def test_a_moderator_misses_no_message_of_a_busy_room(stage, open_tab):
     crowd, spammer = join(stage, "u1", "茶友"), join(stage, "u2", "代购小王")
     tab = sign_in(open_tab(stage, "rooms"), "mo")

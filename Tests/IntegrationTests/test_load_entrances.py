@@ -69,6 +69,7 @@ def expect_every_user_served(result):
 
 @pytest.mark.parametrize("tls", [False, True], ids=["plain", "tls"])
 @pytest.mark.load
+@pytest.mark.long
 def test_each_entrance_carries_the_same_crowd(start_node, directory, tls):
     env, options = dict(KEY), ["--json", "--compare"]
     if tls:

@@ -39,6 +39,7 @@ def test_health_follows_a_node_from_its_start_to_its_end(directory, make_node):
     assert dead.returncode == 1 and "no reply" in dead.stderr
 
 
+@pytest.mark.long
 def test_the_man_pages_have_every_command_and_every_flag_of_the_node(directory):
     run(sys.executable, ROOT / "topology/packaging/man_pages.py", BINARY, directory)
     pages = {page.stem: page.read_text().replace("\\-", "-") for page in directory.iterdir()}
