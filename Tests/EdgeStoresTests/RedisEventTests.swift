@@ -226,7 +226,9 @@ struct RedisEventTests {
         try connection.call("FLUSHALL")
         try eventually("they are back") { try ids(connection) == [all[1], all[3]] }
         try buries([0, 1])
-        #expect(try DeadLetters.replay(connection, try DeadLetters.list(connection)) == 2)
+        // Either event may have run out of attempts first.
+        let letters = try DeadLetters.list(connection).sorted { $0.id < $1.id }
+        #expect(try DeadLetters.replay(connection, letters) == 2)
         let again = try read(connection, "g")
         #expect(again.map(\.id) == [all[1], all[3]])
         try connection.call("XACK", RedisKeys.events, "g", again[0].entry)
