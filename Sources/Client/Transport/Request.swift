@@ -50,7 +50,7 @@ struct Request: Sendable {
     }
 
     mutating func add(_ text: String) {
-        // A pool with a region in its name lies in that region, whoever the user is.
+        // A pool with a region in its name lies in that region for every user.
         if isRouted, argumentCount == 1 { isRouted = !text.utf8.contains(UInt8(ascii: "@")) }
         if isRouted, argumentCount == 2 { userKey = Routes.key(ofUser: text) }
         var text = text
