@@ -20,6 +20,7 @@ final class Callbacks {
     /** Fewer tasks than this between two looks count as a stall. */
     private static final int LEAST_PROGRESS = 8;
     private static final int TASKS_PER_WRITE = 512;
+    private static final int MOST_REPORTS = 100_000;
 
     private final Executor threads = new ThreadPoolExecutor(
             0, Integer.MAX_VALUE, 1, TimeUnit.SECONDS, new SynchronousQueue<>(),
@@ -29,6 +30,9 @@ final class Callbacks {
 
     // Guarded by this.
     private final ArrayDeque<Runnable> queue = new ArrayDeque<>();
+    private final ArrayDeque<Runnable> reports = new ArrayDeque<>();
+    private boolean isReporting;
+    private long droppedReports;
     private int workers;
     private int progress;
     private boolean isWatched;
@@ -43,6 +47,35 @@ final class Callbacks {
             queue.add(task);
         }
         ClientThread.wake(wakeUp);
+    }
+
+    /** Reports run one at a time, so that a listener that blocks holds only one thread. */
+    void report(Runnable report) {
+        Runnable task = null;
+        synchronized (this) {
+            if (reports.size() < MOST_REPORTS) {
+                reports.add(report);
+                task = isReporting ? null : this::runReports;
+                isReporting = true;
+            } else if (Long.bitCount(++droppedReports) == 1) {
+                String text = "the client's listener is too slow; calls missed: " + droppedReports;
+                task = () -> Downpour.LOG.log(Level.WARNING, text);
+            }
+        }
+        if (task != null) {
+            add(task);
+        }
+    }
+
+    private void runReports() {
+        for (Runnable report = nextReport(); report != null; report = nextReport()) {
+            run(report);
+        }
+    }
+
+    private synchronized Runnable nextReport() {
+        isReporting = !reports.isEmpty();
+        return reports.poll();
     }
 
     synchronized boolean isIdle() {
@@ -72,18 +105,22 @@ final class Callbacks {
         ClientThread.gather();
         int count = 0;
         for (Runnable task = next(); task != null; task = next()) {
-            try {
-                task.run();
-            } catch (RuntimeException | Error error) {
-                Downpour.LOG.log(Level.WARNING, "the client's listener has failed", error);
-            }
-            // An interrupt that one callback has left must not reach the next.
-            Thread.interrupted();
+            run(task);
             if (++count % TASKS_PER_WRITE == 0) {
                 ClientThread.wakeOthers();
             }
         }
         ClientThread.wakeOthers();
+    }
+
+    private static void run(Runnable task) {
+        try {
+            task.run();
+        } catch (RuntimeException | Error error) {
+            Downpour.LOG.log(Level.WARNING, "the client's listener has failed", error);
+        }
+        // An interrupt that one callback has left must not reach the next.
+        Thread.interrupted();
     }
 
     private synchronized Runnable next() {

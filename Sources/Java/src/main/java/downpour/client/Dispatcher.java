@@ -238,7 +238,8 @@ final class Dispatcher {
         Listener listener = settings.listener();
         if (listener != null && job.caller != Job.Caller.CLIENT) {
             Duration time = Duration.ofNanos(System.nanoTime() - job.startedAt);
-            callbacks.add(() -> listener.callEnded(job.call.toString(), time, job.attempts, error));
+            callbacks.report(
+                    () -> listener.callEnded(job.call.toString(), time, job.attempts, error));
         }
         if (job.isDrained()) {
             toDrain.decrementAndGet();
