@@ -63,6 +63,22 @@ struct FurtherRefundTests {
         }
     }
 
+    @Test("a seller's acceptance does not repeat a part that staff have refunded")
+    func acceptedAfterStaff() async throws {
+        try await TestShop.with(["ORDER_STEPS": "true"]) { shop in
+            let edge = shop.market.platform.edge
+            let order = try await shop.paidTea(1, shipped: true)[0]
+            try await shop.buyer.api.call("PUT \(order)/dispute", Self.part)
+            let id = try TestShop.id(await shop.staff.call("GET \(order)"))
+            let onEdge = try await edge.call(.orderDetails(String(id))).order
+            try await edge.call(.refundCreate(onEdge, fen: 4_000, request: "staff"))
+            try await shop.expect(order, refunded: 4_000)
+            try await shop.seller.api.call("POST \(order)/dispute/acceptance")
+            #expect(try await shop.text("dispute.waitingFor", of: order) == "operator")
+            try await shop.expect(order, refunded: 4_000)
+        }
+    }
+
     @Test("silence does not grant a part that staff have refunded since the request")
     func refundedByStaff() async throws {
         try await TestShop.with { shop in

@@ -30,7 +30,8 @@ struct RefundRequests: Sendable {
             order.state == .completed
             ? try !isCovered(fen, of: order, sellerFen: sellerFen, in: db)
             : order.held != nil && fen < mostFen
-        guard try needsOperator || (decider == .clock && mayBeMet(order, in: db)) else {
+        let checksRefunds = decider == .clock || platform.enforces(.orderSteps)
+        guard try needsOperator || (checksRefunds && mayBeMet(order, in: db)) else {
             try refund(fen, of: order, by: decider, keeping: keptFen, in: db)
             return try flow.notify(.disputeAccepted, of: order.id, in: db)
         }
@@ -41,7 +42,7 @@ struct RefundRequests: Sendable {
     }
 
     /// True if the buyer asks for a part, and staff have refunded something since. That may be the
-    /// same money, so silence must not grant it again.
+    /// same money, so an operator must decide.
     private func mayBeMet(_ order: Order, in db: any Connection) throws -> Bool {
         guard let asked = order.dispute?.amount, order.dispute?.verdict == nil else { return false }
         let earlierFen = try db.integer(
