@@ -115,6 +115,45 @@ struct CapacityFleetTests {
     }
 
     @Test(
+        "rows that die with their only copy break a limit on the store", arguments: [10, 100_000])
+    func unstored(rows: Int) throws {
+        let report = report(
+            try scenario(
+                "store: {rows: \(rows)}", "losses: [{nodes: 1, at: 6s}]", "slo: {store: 1h}",
+                replicas: 1))
+        #expect(report.holds == (rows > 10))
+        #expect(!report.consequences.joined().contains("everything"))
+    }
+
+    @Test("users whose packets are lost stand beside a verdict that ignores them")
+    func lostPackets() throws {
+        let report = report(
+            try scenario("losses: [{nodes: 1, at: 0s}]", "slo: {p99: 1m}", replicas: 1))
+        #expect(report.holds && report.warnings.contains { $0.contains("`unserved`") })
+    }
+
+    @Test("no SLO holds once all copies of a shard are lost, and no number of nodes prevents that")
+    func allCopies() throws {
+        let scenario = try scenario("losses: [{nodes: 2, at: 1s}]", "slo: {p99: 1m}", nodes: 3)
+        let report = report(scenario)
+        #expect(!report.holds && report.causes == [CapacityDiagnosis.copiesCause])
+        #expect(
+            CapacityPlan(scenario, calibration: .constant(), seed: 1).need(losses: 2).nodes == nil)
+    }
+
+    @Test("an escrow that is less than a second behind can explain a missed limit")
+    func escrowCause() throws {
+        var calibration = Calibration.constant()
+        calibration.node = NodeCosts()
+        calibration.node?.payoutNs = 19_000_000
+        let scenario = try scenario(
+            "slo: {p99: 100ms}", nodes: 32, pool: "packets: 100k, funded: true")
+        let run = CapacityDiagnosis(scenario, scenario.run(seed: 1, calibration: calibration))
+        #expect(run.result.settlement.escrowLimit == nil)
+        #expect(run.causes(run.judgement).first?.contains("escrow") == true)
+    }
+
+    @Test(
         "a long delay is a warning, or a failure if the SLO limits it",
         arguments: [
             ("store: {rows: 10}", "store"), ("store: {writer-rows: 2}", "store"),
@@ -123,6 +162,7 @@ struct CapacityFleetTests {
     func delays(line: String, key: String) throws {
         let warned = report(try scenario(line, "slo: {p99: 1s}"))
         #expect(warned.holds && warned.warnings[0].contains("`\(key)`"))
+        #expect(warned.notes.joined().contains("keeps up") == (key != "store"))
         let limited = report(try scenario(line, "slo: {\(key): 1m}"))
         #expect(!limited.holds && limited.causes.count == 1)
         #expect((160...200).contains(limited.objectives[0].value))
@@ -145,6 +185,7 @@ struct CapacityFleetTests {
         arguments: [
             ("losses: [{zone: d, at: 1s}]", "the zones are a, b, c"),
             ("losses: [{zone: a, nodes: 1, at: 1s}]", "either nodes or zone"),
+            ("losses: [{nodes: 1, region: x, at: 1s}]", "region needs zone"),
             ("losses: [{zone: a, region: x, at: 1s}]", "one of the scenario's regions"),
             ("losses: [{zone: a, at: 1s}, {nodes: 4, at: 2s}]", "no node would be left"),
             ("slo: {wallets: 1s}", "no rain is funded"), ("slo: {consumers: 1s}", "add consumers"),

@@ -27,6 +27,15 @@ public struct CapacityJudgement: Sendable {
         if uncredited > 0, scenario.mostSettlingNs[.wallets] != nil {
             add("uncredited", uncredited, limit: 0, "wins")
         }
+        let unstored = upper { Double($0.settlement.nodesLostWithRows) }
+        if unstored > 0, scenario.mostSettlingNs.keys.contains(where: { $0 != .wallets }) {
+            add("unstored", unstored, limit: 0, "nodes")
+        }
+        // The run lets another node serve these shards, so its figures are too good.
+        let unavailable = upper { Double($0.shardsWithoutCopy) }
+        if unavailable > 0, scenario.replicas > 1, scenario.hasSLO {
+            add("unavailable", unavailable, limit: 0, "shards")
+        }
     }
 
     /// - Parameter doorsMs: nil: nobody has measured it, and it is not judged.

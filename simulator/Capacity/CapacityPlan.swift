@@ -48,11 +48,12 @@ public struct CapacityPlan: Sendable {
         momentsNs = Self.momentsNs(scenario)
     }
 
-    /// The start of the outage in which most users arrive, and the moment shortly before the sell-out
+    /// The start of the outage in which most users arrive, and two moments shortly before the sell-out
     /// that most users come too late for. Without backups also the opening, when slices are full.
     private static func momentsNs(_ scenario: CapacityScenario) -> [UInt64] {
         var counts: [UInt64] = []
-        var sellOut: (losers: Int64, interval: Int)?
+        // By the percentage that is sold.
+        var sellOut: [Int64: (losers: Int64, interval: Int)] = [:]
         for (index, pool) in scenario.pools.enumerated() {
             // One seed for all, so that the moments do not depend on the run's.
             let progress = PoolProgress(pool, index: index, random: RandomSource(seed: 1))
@@ -63,8 +64,11 @@ public struct CapacityPlan: Sendable {
                 while counts.count <= interval { counts.append(0) }
                 counts[interval] += UInt64(progress.plan.counts[window])
                 arrived += Int64(progress.plan.counts[window])
-                if arrived * 10 >= pool.packets * 9, losers > sellOut?.losers ?? -1 {
-                    sellOut = (losers, interval)
+                for percent: Int64 in [90, 98]
+                where arrived * 100 >= pool.packets * percent
+                    && losers > sellOut[percent]?.losers ?? -1
+                {
+                    sellOut[percent] = (losers, interval)
                 }
             }
         }
@@ -73,7 +77,7 @@ public struct CapacityPlan: Sendable {
         for count in counts { before.append(before[before.count - 1] + count) }
         let hit = counts.indices.map { before[min($0 + outage, counts.count)] - before[$0] }
         var intervals: Set = [hit.indices.max { hit[$0] < hit[$1] } ?? 0]
-        if let sellOut { intervals.insert(sellOut.interval) }
+        intervals.formUnion(sellOut.values.map(\.interval))
         if scenario.replicas == 1 || scenario.pools.contains(where: { $0.durability == .memory }) {
             intervals.insert(0)
         }
@@ -121,6 +125,10 @@ public struct CapacityPlan: Sendable {
             return need
         }
         guard scenario.hasSLO else { return Need(losses: losses, nodes: fewest) }
+        guard scenario.replicas == 1 || losses < scenario.replicas else {
+            need.causes = [CapacityDiagnosis.copiesCause]
+            return need
+        }
 
         var candidates = candidates(losses)
         func attempt(_ nodes: Int) -> CapacityDiagnosis {

@@ -19,9 +19,10 @@ extension CapacityReport {
 
     /// What the scenario's own losses do, and when the money has arrived.
     var consequences: [String] {
-        [replications[0].lossImpact?.sentence, replications[0].settlement.sentence].compactMap {
-            $0
-        }
+        let impact = replications[0].lossImpact
+        let money = replications[0].settlement.sentence(
+            isWhole: impact?.shardsWithoutCopy ?? 0 == 0)
+        return [impact?.sentence, money].compactMap { $0 }
     }
 
     /// Compares a need with the scenario's nodes.
@@ -49,6 +50,9 @@ extension CapacityReport {
         return
             "Each count is the smallest that kept the SLO with one seed, with a CPU for each event "
             + "loop and without a reserve." + (loss ?? "")
+            + (replications[0].lossImpact == nil
+                ? ""
+                : " The counts leave out the scenario's own `losses`; use `simulate sweep` for those.")
     }
 
     var bottleneckSentence: String {
@@ -207,6 +211,17 @@ extension CapacityReport {
             "calibration",
             "\(calibration.name), measured on \(calibration.cpu), \(calibration.date.prefix(10))")
         return all
+    }
+
+    /// A `lost` reply is quick and is no error, so only a limit on `unserved` notices it.
+    static func lossWarnings(_ scenario: CapacityScenario, _ result: CapacityResult) -> [String] {
+        guard result.quarantined > 0, result.unserved > 0, scenario.mostUnserved == nil else {
+            return []
+        }
+        return [
+            "\(Text.count(result.unserved, "user")) go without, because their units were on a lost node. "
+                + "The verdict ignores that unless the `slo` has `unserved`."
+        ]
     }
 
     static func warnings(_ scenario: CapacityScenario, _ calibration: Calibration, isBuiltIn: Bool)

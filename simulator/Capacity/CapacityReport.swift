@@ -180,7 +180,7 @@ extension CapacityReport {
         causes = diagnosis.causes(judgement)
         assumptions = Self.assumptions(scenario, calibration, first)
         warnings =
-            first.settlement.warnings(scenario)
+            first.settlement.warnings(scenario) + Self.lossWarnings(scenario, first)
             + Self.warnings(scenario, calibration, isBuiltIn: isBuiltIn)
         lossSeconds = scenario.losses.map { Double($0.atNs) / 1e9 }
         latencyCurve = Self.percentiles.map {

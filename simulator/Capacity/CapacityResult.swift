@@ -181,7 +181,9 @@ extension CapacityRun where Queue: ~Copyable {
             peakInFlight: peakInFlight,
             journalBytes: journalBytes,
             store: CapacityResult.StoreResult(
-                rows: store.rows, drainNs: store.drainNs, longestLagNs: store.longestLagNs,
+                rows: store.rows,
+                drainNs: writersFreeNs.reduce(store.freeNs, max) - store.lastNs,
+                longestLagNs: max(store.longestLagNs, longestWriterLagNs),
                 utilisation: store.utilisation),
             settlement: settlement,
             cpu: CapacityResult.CPU(

@@ -55,8 +55,11 @@ extension CapacityRun where Queue: ~Copyable {
         displacePhones(of: index, share: Double(lost.count) / Double(livingLoops))
         livingLoops -= lost.count
         for loop in lost { kill(loop) }
-        // Without a backup, no core will reply to the requests in the lost wait queues.
         guard scenario.replicas == 1 else { return }
+        for node in losses[index].nodes where hasUnstoredRows(node) {
+            losses[index].nodesWithRows += 1
+        }
+        // Without a backup, no core will reply to the requests in the lost wait queues.
         for slot in 0..<flights.count
         where flights[slot].stage == .deciding && servers[Int(flights[slot].node)].isLost {
             miss(UInt32(slot))
@@ -139,6 +142,8 @@ struct LossProgress {
     let detectedNs: UInt64
     let retryAfterNs: UInt64
     var nodes: [Int] = []
+    /// Those of them that had the only copy of rows which the store lacked.
+    var nodesWithRows = 0
     var isDetected = false
 
     init(_ loss: CapacityScenario.Loss) {

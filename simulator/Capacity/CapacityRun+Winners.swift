@@ -43,13 +43,20 @@ extension CapacityRun where Queue: ~Copyable {
             loop / scenario.cores, UInt64(rows) * 1_000_000_000 / scenario.writerRows
         )
         writersFreeNs[node] = max(writersFreeNs[node], atNs) &+ max(writeNs, cpuNs)
+        longestWriterLagNs = max(longestWriterLagNs, writersFreeNs[node] &- atNs)
         processors[servers[loop].cpu].storeBacklogNs &+= cpuNs
         storeCPUNs &+= cpuNs
     }
 
+    /// A busy writer begins a batch this often.
+    private var batchNs: UInt64 { 250_000_000 }
+
+    /// True if the store may lack some of a node's rows now.
+    func hasUnstoredRows(_ node: Int) -> Bool {
+        writersFreeNs[node] > 0 && max(store.freeNs, writersFreeNs[node]) + batchNs > nowNs
+    }
+
     var settlement: Settlement {
-        // A busy writer begins a batch this often.
-        let batchNs: UInt64 = 250_000_000
         var storedNs = max(store.freeNs, writersFreeNs.max() ?? 0)
         for cpu in 0..<processors.count where processors[cpu].storeBacklogNs > 0 {
             storedNs = max(storedNs, processors[cpu].freeNs + processors[cpu].storeBacklogNs)
@@ -58,7 +65,8 @@ extension CapacityRun where Queue: ~Copyable {
             Double(toNs - min(fromNs, toNs)) / 1e9
         }
         var result = Settlement(
-            storeSeconds: seconds(lastChangeNs, storedNs + batchNs), uncredited: payouts.pending)
+            storeSeconds: seconds(lastChangeNs, storedNs + batchNs), uncredited: payouts.pending,
+            nodesLostWithRows: losses.reduce(0) { $0 + $1.nodesWithRows })
         if let consumers {
             result.consumersSeconds = seconds(lastChangeNs, consumers.freeNs + batchNs)
         }

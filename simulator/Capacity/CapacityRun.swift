@@ -73,6 +73,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     var consumers: StoreDrain?
     /// By node: when its writer has stored all rows so far.
     var writersFreeNs: [UInt64]
+    var longestWriterLagNs: UInt64 = 0
     var storeCPUNs: UInt64 = 0
     /// When the last grant, entry or payment was decided.
     var lastChangeNs: UInt64 = 0

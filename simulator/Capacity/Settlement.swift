@@ -6,6 +6,8 @@ public struct Settlement: Codable, Sendable {
     public var storeSeconds: Double
     /// Wins that reach no wallet, because a shard on their way was lost with its only copy.
     public var uncredited: Int
+    /// Nodes without a backup that were lost before the store had their rows.
+    public var nodesLostWithRows: Int
     /// Nil without a funded rain, as is the next.
     public var walletsSeconds: Double?
     /// The longest wait of a payout at an event loop that holds an escrow.
@@ -21,13 +23,15 @@ public struct Settlement: Codable, Sendable {
         }
     }
 
-    var sentence: String {
+    /// - Parameter isWhole: false if some shards have no copy left.
+    func sentence(isWhole: Bool) -> String {
         let times = Destination.allCases.compactMap { destination in
             seconds(until: destination).map {
                 "\(destination.place) after \(Text.duration(ms: $0 * 1_000))"
             }
         }
-        return "From the last grant or payment, everything is \(times.joined(separator: ", "))."
+        let subject = isWhole ? "everything" : "what the surviving shards have"
+        return "From the last grant or payment, \(subject) is \(times.joined(separator: ", "))."
     }
 
     /// Nil unless an escrow's loop is over a second behind.
@@ -54,6 +58,11 @@ public struct Settlement: Codable, Sendable {
                 "No wallet gets \(Text.count(uncredited, "win")), because a lost node had the only copy of a shard."
             )
         }
+        if nodesLostWithRows > 0 {
+            warnings.append(
+                "The store never gets the last rows of \(Text.count(nodesLostWithRows, "lost node")), because there is no backup."
+            )
+        }
         return warnings
     }
 }
@@ -76,7 +85,7 @@ extension Settlement.Destination {
             "Slices gather payouts for up to 2 s, and all pass their rain's one escrow. Several "
                 + "smaller rains, or fewer `shards`, get the money into wallets sooner."
         case .store:
-            "Rows come faster than the store takes them. It needs more `rows` a second, or more "
+            "A row waits up to 250 ms for its batch. Beyond that, the store needs more `rows` a second, or more "
                 + "`writer-rows` if most rows come from one node, as a funded rain's postings do."
         case .consumers:
             "Consumers get an event only once the store has it, and then at their own rate. They "

@@ -101,9 +101,6 @@ struct StoreDrain {
         longestLagNs = max(longestLagNs, freeNs &- nowNs)
     }
 
-    /// How long after the last row it has them all.
-    var drainNs: UInt64 { freeNs - lastNs }
-
     /// What it was offered, in parts of what it takes, from the first row to the last.
     var utilisation: Double {
         lastNs > firstNs ? Double(rows * rowNs) / Double(lastNs - firstNs) : 0

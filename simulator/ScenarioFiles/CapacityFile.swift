@@ -366,6 +366,8 @@ public struct CapacityFile: Sendable {
                 throw zone.error("give either nodes or zone")
             }
             loss.target = .zone(try zone.text(), region: try readRegionIndex(&map, regions))
+        } else if let region = map.optional("region") {
+            throw region.error("region needs zone")
         } else {
             loss.nodes = try map.required("nodes").count(in: 1...10_000)
         }

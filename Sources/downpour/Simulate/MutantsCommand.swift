@@ -44,8 +44,9 @@ struct SimulateMutants: ParsableCommand {
                                 }))
                     ])))
         }
+        let width = 2 + (mutants.map(\.rawValue.count).max() ?? 0)
         for mutant in mutants {
-            let name = mutant.rawValue.padding(toLength: 26, withPad: " ", startingAt: 0)
+            let name = mutant.rawValue.padding(toLength: width, withPad: " ", startingAt: 0)
             Console.say("\(name)\(mutant.summary)\(Self.isPlayable(mutant) ? "" : " *")")
         }
         if !mutants.allSatisfy(Self.isPlayable) {

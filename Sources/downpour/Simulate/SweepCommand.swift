@@ -31,6 +31,8 @@ struct SweepCommand: ParsableCommand {
         var hottestUtilisation: Double
         var settlement: Settlement
         var digest: String
+        /// The objectives that do not hold.
+        var missed: [String]
     }
 
     private struct Axis {
@@ -72,7 +74,8 @@ struct SweepCommand: ParsableCommand {
         }
         if json { return Console.say(try CapacityInput.json(rows)) }
         let keys = axes.map(\.key)
-        let heads = keys + ["SLO", "p50 ms", "p99 ms", "p99.9 ms", "unserved", "stranded", "CPU"]
+        let heads =
+            keys + ["SLO", "p50 ms", "p99 ms", "p99.9 ms", "unserved", "stranded", "CPU", "missed"]
         table(
             [heads]
                 + rows.map { row in
@@ -80,6 +83,7 @@ struct SweepCommand: ParsableCommand {
                         row.holds ? "holds" : "fails", tenths(row.p50Ms), tenths(row.p99Ms),
                         tenths(row.p999Ms), "\(row.unserved)", "\(row.stranded)",
                         tenths(row.hottestUtilisation * 100) + " %",
+                        row.missed.joined(separator: ","),
                     ]
                 })
     }
@@ -109,7 +113,8 @@ struct SweepCommand: ParsableCommand {
             values: values, holds: report.holds, p50Ms: one.p50Ms, p99Ms: one.p99Ms,
             p999Ms: one.p999Ms, unserved: one.unserved, stranded: one.stranded,
             hottestUtilisation: report.heatMap.map(\.peakUtilisation).max() ?? 0,
-            settlement: one.settlement, digest: one.digest)
+            settlement: one.settlement, digest: one.digest,
+            missed: report.objectives.filter { !$0.holds }.map(\.name))
     }
 
     private func tenths(_ value: Double) -> String {

@@ -90,11 +90,13 @@ struct CapacityDiagnosis {
     /// file are in backticks.
     func causes(_ judgement: CapacityJudgement) -> [String] {
         let missed = judgement.objectives.filter { !$0.holds }
+        if missed.contains(where: { $0.name == "unavailable" }) { return [Self.copiesCause] }
         let late = missed.compactMap { Settlement.Destination(rawValue: $0.name)?.remedy }
-        if missed.count > late.count, result.settlement.escrowLimit != nil, !isClusterSaturated {
+        if missed.count > late.count, isLimitedByEscrow(missed) {
             let escrow =
                 "The first limit is the loop of a rain's escrow. Its own users wait, and slices get no "
-                + "packets from its treasury, so their users are told to try again. More nodes do not help."
+                + "packets from its treasury, so their users are told to try again. More nodes do not help. "
+                + "Split the rain into several, or use fewer `shards`."
             return [escrow] + late
         }
         var causes = latencyCauses(missed.filter { $0.percentile != nil })
@@ -120,7 +122,24 @@ struct CapacityDiagnosis {
                 "A node rejects locally only when a pool is sold out and a further user reaches "
                     + "that node. More nodes make this later, so relax `doors` or leave it out.")
         }
+        if missed.contains(where: { $0.name == "uncredited" || $0.name == "unstored" }) {
+            causes.append(Self.copiesCause)
+        }
         return causes + late
+    }
+
+    static let copiesCause =
+        "The lost nodes can hold all copies of a shard, however many nodes there are. "
+        + "Use more `replicas` than the nodes, or zones, that you may lose at once."
+
+    /// True if an escrow's loop is far behind a typical node, by enough to explain a missed limit.
+    private func isLimitedByEscrow(_ missed: [CapacityReport.Judged]) -> Bool {
+        let waitMs = (result.settlement.escrowWaitSeconds ?? 0) * 1_000
+        let typicalNs = result.nodes.map(\.longestNs).sorted()[(result.nodes.count - 1) / 2]
+        let notableMs = missed.filter { $0.percentile != nil }.reduce(1_000) {
+            min($0, $1.limit / 2)
+        }
+        return waitMs > max(notableMs, 2 * CapacityReport.ms(typicalNs))
     }
 
     private func latencyCauses(_ missed: [CapacityReport.Judged]) -> [String] {
