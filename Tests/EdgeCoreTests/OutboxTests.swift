@@ -137,6 +137,27 @@ struct OutboxTests {
         }
     }
 
+    @Test("a log may lack a record's origin, as the stores of 0.3.0 do, but may not repeat one")
+    func missingOrigin() throws {
+        let core = DomainCore(shards: 4, domains: [Relay.domain])
+        for number in 1...3 { _ = try core.ask("relay.send from to \(number)") }
+        core.settle()
+        func change(_ number: UInt64, _ edit: (inout DomainRecord) -> Void) {
+            for index in core.journal.indices {
+                guard case .record(var record) = core.journal[index].entry,
+                    record.origin?.number == number
+                else { continue }
+                edit(&record)
+                core.journal[index].entry = .record(record)
+            }
+        }
+        change(2) { $0.origin = nil }
+        try core.restart(fromSnapshots: false)
+        #expect(try core.ask("relay.read to").parts == [1, 3].map(Value.integer))
+        change(3) { $0.origin?.number = 1 }
+        #expect(throws: ReplayError.self) { try core.restart(fromSnapshots: false) }
+    }
+
     @Test("the state of an unknown domain stops a restart")
     func unknownDomain() throws {
         let core = DomainCore()

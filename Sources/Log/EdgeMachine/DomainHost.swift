@@ -165,8 +165,10 @@ public struct DomainHost: ~Copyable {
     ) -> Bool {
         if record.domain == ShardOutbox.domain { return outboxes[local].apply(record) }
         guard let place = place(of: record.domain) else { return false }
+        // Numbers may be missing from a log that was rebuilt from the store: version 0.3.0 stored
+        // winners' notices without their origins.
         if let origin = record.origin,
-            Int(origin.shard) >= log.placement.shards || !outboxes[local].expects(origin)
+            Int(origin.shard) >= log.placement.shards || outboxes[local].hasReceived(origin)
         {
             return false
         }

@@ -86,6 +86,10 @@ struct ShardOutbox: Sendable {
         origin.number == numbers(origin.shard).received + 1
     }
 
+    func hasReceived(_ origin: DomainRecord.Origin) -> Bool {
+        origin.number <= numbers(origin.shard).received
+    }
+
     mutating func didReceive(_ origin: DomainRecord.Origin) {
         peers[add(origin.shard)].received = origin.number
     }

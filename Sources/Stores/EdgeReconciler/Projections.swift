@@ -39,7 +39,10 @@ extension Projection {
         guard case .record(let record) = entry, let index = places[Int(record.domain.rawValue)],
             let abridge = all[index].abridge
         else { return nil }
-        return .record(abridge(record))
+        var abridged = abridge(record)
+        // A rebuilt shard needs the origin, to know which records of other shards it has.
+        abridged.origin = record.origin
+        return .record(abridged)
     }
 }
 
