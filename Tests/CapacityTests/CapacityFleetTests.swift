@@ -79,6 +79,18 @@ struct CapacityFleetTests {
         #expect(split.settlement.escrowLimit == nil && split.contradictions == [])
     }
 
+    @Test(
+        "only phones on a cluster with backups pay for cold caches",
+        arguments: [("resp", 2, 0), ("http", 1, 0), ("http", 2, 2), ("websocket", 2, 2)])
+    func coldCaches(via: String, replicas: Int, seconds: Int) throws {
+        var calibration = Calibration.constant()
+        calibration.node = NodeCosts()
+        calibration.node?.coldNs = 1_000_000
+        let result = try scenario("entrance: {via: \(via)}", replicas: replicas).run(
+            seed: 1, calibration: calibration)
+        #expect(Int(result.cpu.loopsSeconds.rounded()) == seconds)
+    }
+
     @Test("more shards make a funded win dearer")
     func shards() throws {
         let runs = try [16, 4_096].map {
@@ -145,7 +157,7 @@ struct CapacityFleetTests {
     func escrowCause() throws {
         var calibration = Calibration.constant()
         calibration.node = NodeCosts()
-        calibration.node?.payoutNs = 19_000_000
+        calibration.node?.payoutNs = 17_000_000
         let scenario = try scenario(
             "slo: {p99: 100ms}", nodes: 32, pool: "packets: 100k, funded: true")
         let run = CapacityDiagnosis(scenario, scenario.run(seed: 1, calibration: calibration))

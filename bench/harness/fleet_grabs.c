@@ -4,7 +4,7 @@
 //
 // Each port gets that many connections, with one request under way on each. Before a round (see
 // client.h), the harness writes each port's requests to DIRECTORY/PORT, with a NUL after each.
-// Every reply must be a new grant, an entry, or a 503, after which the request is sent again.
+// Every reply must be a new grant, an entry, or a 503 or 504, after which the request is sent again.
 
 #include "client.h"
 
@@ -20,6 +20,8 @@ static uint64_t server_count;
 static struct request {
     char *text;
     size_t capacity;
+    // After a 504 the grab may have taken effect, so its next reply may be a repeat.
+    int is_unknown;
 } sent[MAX_CONNECTIONS];
 
 static void grab(struct connection *one) {
@@ -34,8 +36,10 @@ static void grab(struct connection *one) {
 static void on_line(struct connection *one, const char *reply, size_t length) {
     int is_served = find(reply, length, "\"outcome\":\"granted\"") ||
                     find(reply, length, "\"outcome\":\"entered\"");
-    if (!is_served || find(reply, length, "\"replayed\""))
+    int is_repeat = find(reply, length, "\"replayed\"") != NULL;
+    if (is_repeat ? !sent[one - connections].is_unknown : !is_served)
         fail("a reply is not a new grant: %.*s", (int)length, reply);
+    sent[one - connections].is_unknown = 0;
     record_latency(one->sent_ns);
     grab(one);
 }
@@ -44,14 +48,16 @@ static void on_line(struct connection *one, const char *reply, size_t length) {
 static size_t parse_http(struct connection *one, const char *bytes, size_t length) {
     const char *body = find(bytes, length, "\r\n\r\n");
     if (!body) return 0;
-    int is_rejected = !strncmp(bytes, "HTTP/1.1 503", 12);
+    int is_unknown = !strncmp(bytes, "HTTP/1.1 504", 12);
+    sent[one - connections].is_unknown |= is_unknown;
+    int is_rejected = is_unknown || !strncmp(bytes, "HTTP/1.1 503", 12);
     if (!is_rejected && strncmp(bytes, "HTTP/1.1 200", 12))
         fail("a grab failed: %.*s", (int)length, bytes);
     const char *end = memchr(body, '}', length - (size_t)(body - bytes));
     if (!end) return 0;
     if (is_rejected) {
         // Many nodes on one core can miss their leases. The pause gives them time to recover.
-        if (now_ns() - one->sent_ns > 10000000000) fail("503 for 10 s: %.*s", (int)length, bytes);
+        if (now_ns() - one->sent_ns > 30000000000) fail("30 s of errors: %.*s", (int)length, bytes);
         usleep(1000);
         const char *text = sent[one - connections].text;
         send_bytes(one, text, strlen(text));

@@ -54,6 +54,7 @@ public struct NodeCosts: Codable, Sendable, Hashable {
     /// See `ClusterCosts`, which has their defaults. `simulate calibrate` does not measure these.
     public var idleNs: UInt64?
     public var partnerNs: UInt64?
+    public var coldNs: UInt64?
     public var payoutNs: UInt64?
     public var creditRecordNs: UInt64?
 
@@ -90,6 +91,7 @@ public struct NodeCosts: Codable, Sendable, Hashable {
         signaturesNs = Self.estimatedSignaturesNs.merging(signaturesNs ?? [:]) { $1 }
             .mapValues(scaled)
         joinNs = joinNs.map(scaled)
+        coldNs = coldNs.map(scaled)
         let cluster = ClusterCosts(self)
         (idleNs, partnerNs) = (scaled(cluster.idleNs), scaled(cluster.partnerNs))
         (payoutNs, creditRecordNs) = (scaled(cluster.payoutNs), scaled(cluster.recordNs))
@@ -108,7 +110,7 @@ public struct NodeCosts: Codable, Sendable, Hashable {
     var problem: String? {
         let signaturesNs = signaturesNs ?? [:]
         let allNs = Self.times.map { self[keyPath: $0] } + signaturesNs.values + [joinNs ?? 0]
-        let clusterNs = [idleNs, partnerNs, payoutNs, creditRecordNs].compactMap { $0 }
+        let clusterNs = [idleNs, partnerNs, coldNs, payoutNs, creditRecordNs].compactMap { $0 }
         guard (allNs + clusterNs).allSatisfy({ $0 <= 1_000_000_000 }) else {
             return "node: a cost exceeds one second"
         }

@@ -36,7 +36,8 @@ struct ServiceTimes: ~Copyable {
         let costs = calibration.node ?? NodeCosts(estimatedFrom: calibration)
         let entrance = scenario.entrance
         self.costs = costs
-        cluster = ClusterCosts(costs)
+        let cluster = ClusterCosts(costs)
+        self.cluster = cluster
         forwardNs =
             costs.forwardNs + costs.mailNs * UInt64(scenario.cores - 1) / UInt64(scenario.cores)
         let grantedNs = calibration.meanNs(.granted)
@@ -57,7 +58,8 @@ struct ServiceTimes: ~Copyable {
         signatureNs = entrance.hasTokens ? costs.signatureNs(entrance.token.rawValue) : 0
         handshakeNs = costs.handshakeNs + costs.signatureNs(entrance.certificate.rawValue)
         joinStepNs = (costs.joinNs ?? costs.httpNs + 2 * costs.webSocketNs) / 2
-        userRequestNs = requestNs - min(requestNs, grantedNs)
+        let coldNs = scenario.replicas > 1 && entrance.via != .resp ? cluster.coldNs : 0
+        userRequestNs = requestNs - min(requestNs, grantedNs) + coldNs
         paymentRequestNs = costs.respNs - min(costs.respNs, grantedNs)
         storeRowNs = scenario.storeRowNs ?? costs.storeRowNs
         stall = costs.stallsPerSecond > 0 ? Calibration.distribution(costs.stalls) : nil
@@ -75,7 +77,7 @@ struct ServiceTimes: ~Copyable {
         let probesNs = 4 * (2 * costs.linkNs + costs.wakeNs)
         guard isFirstLoop else { return Double(UInt64(partners) * probesNs) / 1e9 }
         let othersNs = UInt64(nodes - 1 - partners) * probesNs
-        return Double(cluster.idleNs + UInt64(partners) * cluster.partnerNs + othersNs) / 1e9
+        return Double(cluster.idleNs(partners: partners, nodes: nodes) + othersNs) / 1e9
     }
 
     /// The core's time for deciding a request that ends in this outcome.

@@ -236,7 +236,7 @@ enum LimitSection: SettingSection {
             "Unfinished requests and unread replies of all client connections together."),
         .value(
             "request-timeout", "duration", default: "`5s`",
-            "The time within which every request [gets a reply](Errors.md#deadlines), `2s` to `1h`."
+            "The time within which a request gets a reply, with [a few exceptions](Errors.md#deadlines), `2s` to `1h`."
         ),
         .value(
             "max-wait", "duration", default: "two fifths of `--request-timeout`",

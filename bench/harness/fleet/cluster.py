@@ -1,13 +1,15 @@
 """Downpour's nodes and their MariaDB, all on the servers' core."""
 
 import json
+import os
 import re
 import secrets
 import subprocess
 from argparse import Namespace
 from collections import Counter
 from collections.abc import Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
+from functools import partial
 from typing import Any
 
 from ..generators import Sample
@@ -52,6 +54,9 @@ class Cluster:
         self.http_ports = [ports["http"] for ports in self.ports]
         self.placement = self._write_topology() if shape.nodes > 1 else f"--shards={shape.shards}"
         self.servers = [self.launch(node) for node in range(shape.nodes)]
+        # `taskset` must have run before `settle` moves a node.
+        for server in self.servers:
+            server.wait_until(partial(os.path.isdir, self.directory / server.name), timeout=60)
         self.settle()
         # A node serves before it has migrated a new store, and the views come last.
         self.servers[0].wait_until(
@@ -97,8 +102,18 @@ class Cluster:
             return bool(view.get("short") == 0 and plan.get("settled") == self.shape.shards
                         and all(one["linked"] for one in view["nodes"]))
 
+        # Two dozen nodes that dial each other on one core can time out again and again.
+        self._pin({self.context.server_core, self.context.client_core})
         for node in range(self.shape.nodes):
             self.servers[node].wait_until(is_settled, timeout=180, pause=0.25)
+        self._pin({self.context.server_core})
+
+    def _pin(self, cores: set[int]) -> None:
+        # Twice, for threads that begin during the first pass.
+        for server in 2 * self.servers:
+            for thread in os.listdir(f"/proc/{server.pid}/task"):
+                with suppress(ProcessLookupError):
+                    os.sched_setaffinity(int(thread), cores)
 
     def call(self, *words: object, node: int = 0) -> Any:
         with Connection(self.ports[node]["resp"]) as connection:

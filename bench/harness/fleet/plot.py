@@ -13,7 +13,7 @@ SERIES = [(side, Load(rain, route), f'stroke="{colour}" stroke-dasharray="{dashe
 
 def _panel(rows: Rows, figure: str, title: str) -> list[str]:
     sizes = sorted({shape.nodes for shape, _ in rows})
-    top = 50 * math.ceil(max(row["cpu_us"] for row in rows.values()) / 50)
+    top = 50 * math.ceil(max(row[figure] for row in rows.values()) / 50)
     lines = [f'<text y="-16" font-weight="bold">{title}</text>',
              f'<text x="{WIDTH / 2}" y="{HEIGHT + 34}" text-anchor="middle">nodes</text>']
     for step in range(6):
@@ -36,7 +36,7 @@ def svg(rows: Rows) -> str:
              'font-family="sans-serif" font-size="12" stroke-width="1.5">',
              '<rect width="100%" height="100%" fill="white"/>']
     for left, figure, title in ((50, "cpu_us", "CPU of a grab, µs"),
-                                (455, "net_us", "The same without idle CPU")):
+                                (455, "steady_us", "Without idle CPU, on an undisturbed core")):
         lines += [f'<g transform="translate({left} 40)">', *_panel(rows, figure, title), "</g>"]
     for place, (side, load, stroke, _) in enumerate(SERIES):
         x, y = 50 + 255 * (place // 2), 340 + 20 * (place % 2)

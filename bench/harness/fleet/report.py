@@ -9,7 +9,8 @@ from .model import BASELINE, OURS, PEER, Load, Rows, Shape
 Ratios = Iterator[tuple[str, float]]
 # Each figure's heading and decimals.
 COLUMNS = {"cpu_us": ("CPU µs", 1), "min_us": ("min", 1), "max_us": ("max", 1),
-           "net_us": ("no idle", 1), "burst_us": ("burst", 1), "database_us": ("MariaDB", 1),
+           "net_us": ("no idle", 1), "steady_us": ("steady", 1),
+           "burst_us": ("burst", 1), "database_us": ("MariaDB", 1),
            "idle_ms": ("idle", 1), "rate": ("grabs/s", 0), "p99_ms": ("p99 ms", 0),
            "forwarded_percent": ("fwd %", 0), "busiest_node": ("node", 2),
            "busiest_loop": ("loop", 2)}

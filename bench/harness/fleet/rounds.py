@@ -13,6 +13,7 @@ from ..generators import Sample, generator
 from ..process import BenchError, Server
 from ..rows import Context
 from .model import Fleet, Load
+from .speed import speedometer
 
 LIBC = ctypes.CDLL(None)
 # Distinct users in no order, as in wrk.lua.
@@ -71,6 +72,7 @@ class Rain:
         self.fleet, self.load, self.sent = fleet, load, 0
         self.grabs: int = options.grabs or (40_000 if fleet.shape.nodes == 1 else 20_000)
         self.samples: list[Sample] = []
+        self.speed = speedometer(context.server_core)
         warm_up = max(self.grabs // 4, 3 * options.connections * fleet.shape.nodes)
         fleet.open_rain(load, warm_up + options.rounds * self.grabs)
         self.directory = stack.enter_context(context.directory())
@@ -115,10 +117,13 @@ class Rain:
         if self.fleet.databases:
             seconds["database_us"] = net.database_s
         sample |= {name: value / self.grabs * 1e6 for name, value in seconds.items()}
+        sample["slowness"] = self.speed.slowness(start.wall_s, replied.wall_s)
+        sample["work"] = sample["net_us"] / sample["slowness"]
         self.samples.append(sample | {"idle_ms": idle_ms(self.fleet, idle)})
 
     def figures(self) -> Sample:
         medians = {name: statistics.median(sample[name] for sample in self.samples)
                    for name in self.samples[0]}
+        medians["steady_us"] = medians["work"] * self.speed.undisturbed()
         costs = [sample["cpu_us"] for sample in self.samples]
         return medians | self.fleet.verify(self.sent) | {"min_us": min(costs), "max_us": max(costs)}
