@@ -117,6 +117,7 @@ struct AuditCommand: AsyncParsableCommand {
                 try store.map { text throws(StoreError) in try StoreURL(text) }
                 ?? .sqlite(path: first + "/store.sqlite")
             let mirror = try redis.map { try RedisAddress($0) }
+            defer { withExtendedLifetime(data) {} }
             var report = try compare(data, store, options)
             for journal in data { try LossFile(in: journal.path).add(to: &report) }
             if let mirror { report.merge(try MirrorAudit.run(store: store, redis: mirror)) }

@@ -9,6 +9,8 @@ import HTTPCalls
 /// which goes with this object.
 ///
 /// Only what audits read is copied. The node may go on: what it writes meanwhile is not needed.
+/// The copy is deleted with this object, which an optimised build may release after its last use.
+/// Extend its lifetime for as long as `path` is read.
 final class RemoteJournal {
     let path: String
     /// How far the shards that the node leads were committed when the last copy began.

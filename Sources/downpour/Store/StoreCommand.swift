@@ -54,6 +54,7 @@ struct StoreCommand: AsyncParsableCommand {
             let events = try Self.extraEvents()
             let cluster = try await options.client.cluster()
             let journals = try members(of: cluster).map { try RemoteJournal($0) }
+            defer { withExtendedLifetime(journals) {} }
             do {
                 let committed = try Self.copy(journals, of: cluster)
                 let (store, directories) = (try StoreURL(text), try directories(journals))
