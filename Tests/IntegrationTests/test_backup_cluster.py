@@ -58,6 +58,7 @@ def restore_to_sqlite(cluster, backup, names):
         node.env["DOWNPOUR_STORE_URL"] = url
 
 
+@pytest.mark.long
 @pytest.mark.load
 def test_a_replicated_cluster_under_load_is_restored_with_mariadb(maria, directory, make_node):
     cluster = Cluster(directory, make_node, replicas=2, shards=16, store=maria.url, env=ENV)

@@ -216,6 +216,7 @@ def test_a_killed_node_takes_only_its_shards_along_until_it_is_back(cluster):
     assert {one["epoch"] for one in json.loads(result.stdout)["nodes"]} == {None}
 
 
+@pytest.mark.long
 @pytest.mark.load
 def test_nothing_told_is_lost_however_often_nodes_are_killed(cluster):
     packets = 1_000_000

@@ -35,6 +35,7 @@ def test_links_without_heartbeats_are_still_found_broken(network, directory, mak
     eventually(has_only_data_links, 120, "the recovery")
 
 
+@pytest.mark.long
 @pytest.mark.load
 def test_loops_dial_when_they_have_something_to_send(directory, make_node):
     more = [f"n{number}" for number in range(4, 11)]

@@ -33,6 +33,7 @@ def sign_in(tab, token):
     button(tab, "Sign in").click()
 
 
+@pytest.mark.long
 def test_a_rain_is_created_watched_paused_and_closed(shared, resp, name, open_tab):
     tab = open_tab(shared, "rains")
     button(tab, "New rain").click()
@@ -178,6 +179,7 @@ def test_percentiles_are_interpolated_within_buckets(shared, open_tab):
     assert found == [0.5, 1.5, 1, 2, None]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("locale", "title", "warning", "lane"), [
     ("en", "Overload", "come back later", "Phones' requests"),
     ("zh-CN", "过载情况", "稍后重试", "手机请求")])
@@ -228,6 +230,7 @@ def copies_of_third_node(tab):
     return card(tab, "Nodes").locator("tr", has_text="n3").locator("td").last
 
 
+@pytest.mark.long
 def test_a_cluster_is_charted_and_its_topology_change_is_followed(cluster, open_tab):
     first, other = cluster.nodes["n1"], cluster.nodes["n2"]
     rooms.command(first, "RAIN.CREATE rain AMOUNT 10000000 COUNT 1000000 SLICES 16")

@@ -100,6 +100,7 @@ def sell(node, sku, user, payment=None):
     return order
 
 
+@pytest.mark.long
 def test_a_show_has_its_campaigns_revenue_and_orders(stage, open_tab):
     stage.call("STOCK.CREATE tea UNITS 10 PRICE 1990")
     stage.call("STOCK.CREATE elsewhere UNITS 10 PRICE 700")

@@ -373,6 +373,7 @@ class Dialer(WebSocket):
         return True
 
 
+@pytest.mark.long
 def test_a_herd_of_handshakes_all_join(start_node, directory, stack, run_tool):
     chain, key, count = directory / "chain.pem", directory / "key.pem", 150
     run_tool("openssl", "req", "-x509", "-newkey", "rsa:4096", "-nodes", "-subj", "/CN=localhost",

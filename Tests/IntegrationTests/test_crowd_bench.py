@@ -22,6 +22,7 @@ def bench(directory):
     return run
 
 
+@pytest.mark.long
 def test_viewers_join_over_tls(bench):
     figures = bench("join --phones 100 --calm-phones 20")
     for name, count in (("calm", 20), ("herd", 100)):

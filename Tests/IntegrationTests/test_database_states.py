@@ -117,6 +117,7 @@ def wait_for_log(node, text):
     assert WAITS in node.log()
 
 
+@pytest.mark.long
 def test_a_starting_node_outlives_one_passing_state_after_another(database, member):
     read_only = "transaction_read_only" if ORACLE else "tx_read_only"
     with Relay(database.port) as relay:

@@ -101,6 +101,7 @@ def audited(cluster, told):
     assert json.loads(result.stdout)["claims"] >= len(told)
 
 
+@pytest.mark.long
 @pytest.mark.load
 def test_a_node_that_drains_is_left_without_a_failed_request(cluster, proxies):
     nginx, haproxy = proxies
@@ -150,6 +151,7 @@ def test_a_killed_node_costs_nobody_a_grant(cluster, proxies):
     audited(cluster, users.told())
 
 
+@pytest.mark.long
 @pytest.mark.load
 def test_what_a_killed_node_served_is_served_by_the_others(copies, make_proxies):
     """It stays away: whoever it has left without an answer gets one all the same."""

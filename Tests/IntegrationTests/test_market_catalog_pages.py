@@ -65,6 +65,7 @@ def file(name, content):
     return {"name": name, "mimeType": "application/octet-stream", "buffer": content}
 
 
+@pytest.mark.long
 def test_a_guest_values_a_car_and_sells_it_with_photos(demo, visit):
     page = visit("")
     shows(page, "热门车源", "home")

@@ -110,6 +110,7 @@ def say(page, text):
     expect(page.get_by_label("Message", exact=True)).to_have_value("")
 
 
+@pytest.mark.long
 def test_from_registration_to_a_paid_deposit_and_a_completed_order(demo, visit):
     page = visit(expected=[409])
     expect(region(page, "This week's offers").get_by_role("listitem")).to_have_count(4)

@@ -410,6 +410,7 @@ def test_the_crowd_of_the_demo_waits_as_long_as_an_overloaded_node_asks():
     assert report["latencyUs"][-1] >= 600_000, "the wait counts as latency"
 
 
+@pytest.mark.long
 @pytest.mark.load
 def test_the_demo_of_one_node_holds():
     report = demo("--nodes", 1, "--rate", 11000)
@@ -419,6 +420,7 @@ def test_the_demo_of_one_node_holds():
     assert report["room"]["membersAfter"] == [300] and report["room"]["moved"] == 0
 
 
+@pytest.mark.long
 @pytest.mark.load
 def test_the_demo_without_viewers_has_no_room():
     report = demo("--nodes", 1, "--viewers", 0, "--rate", 50000)

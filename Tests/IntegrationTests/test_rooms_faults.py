@@ -69,6 +69,7 @@ class Audience:
                     expected += 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("cores", [1, 2])
 def test_counts_are_exact_after_a_kill_and_a_restart(directory, make_node, make_app, cores):
     cluster = start_cluster(directory, make_node, cores=cores)

@@ -14,6 +14,7 @@ from rooms import command, error_code
 OPENID = "o6_bmjrPTlm6_2sgVt7hMZOPfL2M"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("former", [
     "14", *(pytest.param(one, marks=pytest.mark.long) for one in ("11", "release"))])
 @pytest.mark.load

@@ -188,6 +188,7 @@ def test_a_database_that_is_restored_is_fed_again(cluster, maria, mirror):
     audit(cluster, maria, mirror)
 
 
+@pytest.mark.long
 def test_a_dump_is_restored_while_users_come(maria, start_node):
     node = start_node(env={"DOWNPOUR_STORE_URL": maria.url})
     app = node.resp()

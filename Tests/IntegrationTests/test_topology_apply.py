@@ -244,6 +244,7 @@ def test_a_cluster_has_an_arbiter_from_its_start_or_never(directory, make_node):
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_moves_are_paused_resumed_and_taken_back(cluster):
     without = drained(cluster, "n2")
     # One shard at a time and few bytes: it lasts.

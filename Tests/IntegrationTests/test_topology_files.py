@@ -161,6 +161,7 @@ def test_steps_turn_one_map_into_the_other(tmp_path):
         assert len(members) == 2 and not members & set(dropped)
 
 
+@pytest.mark.long
 def test_five_hundred_nodes_stay_within_the_bound(tmp_path):
     before = large(tmp_path / "500.yaml", 500)
     for count in (501, 499, 1000):

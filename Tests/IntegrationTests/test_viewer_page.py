@@ -573,6 +573,7 @@ def test_a_follower_is_told_of_a_new_room_and_finds_its_recent_chat(demo, open_t
     expect(lines(tab, "Said before the show")).to_have_count(1)
 
 
+@pytest.mark.long
 def test_a_direct_message_is_shown_once_acknowledged_and_kept(demo, open_tab):
     sender, reader = open_tab(demo), open_tab(demo)
     markup = "<img src=x onerror=alert(1)> <b>psst</b>"

@@ -116,6 +116,7 @@ def assert_clean_in_transit(cluster, times, **options):
     pytest.fail("no audit met a credit in transit")
 
 
+@pytest.mark.long
 @pytest.mark.load
 def test_a_busy_cluster_is_clean_and_a_changed_wallet_is_named(
         directory, make_node, books):  # noqa: F811
