@@ -31,7 +31,7 @@ struct LogRestoreTests {
     }
 
     private func next(_ restore: inout LogRestore, after end: EntryHeader) throws -> [UInt64]? {
-        try restore.next(after: end)?.map(\.header.sequence)
+        try restore.next(after: end, failure: nil)?.map(\.header.sequence)
     }
 
     @Test("a short log gets all later entries, batch by batch")
@@ -59,7 +59,9 @@ struct LogRestoreTests {
         var store = Store(cut: 3, hasPieces: false)
         #expect(try store.checkpoint(after: entry(0, 1)) == nil)
         var restore = LogRestore(from: store)
-        #expect(throws: MissingRows(shard: 0, after: 1)) { try next(&restore, after: entry(0, 1)) }
+        #expect(throws: IncompleteRebuild(shard: 0, after: 1)) {
+            try next(&restore, after: entry(0, 1))
+        }
         store.isComplete = false
         restore = LogRestore(from: store)
         #expect(try next(&restore, after: entry(0, 1)) == nil)
@@ -73,8 +75,20 @@ struct LogRestoreTests {
         #expect(try Store().confirms(other) == false)
     }
 
-    @Test("restoring ends at a batch that the core did not take in full")
-    func rejectedBatch() throws {
+    @Test("an entry that cannot be applied stops a rebuild, unless the operator gives it up")
+    func failedEntry() throws {
+        var restore = LogRestore(from: Store())
+        #expect(try next(&restore, after: entry(0, 0)) == [1, 2])
+        #expect(throws: IncompleteRebuild(shard: 0, after: 1, failure: "no such pool")) {
+            try restore.next(after: entry(0, 1), failure: "no such pool")
+        }
+        restore = LogRestore(from: Store(isComplete: false))
+        #expect(try next(&restore, after: entry(0, 0)) == [1, 2])
+        #expect(try restore.next(after: entry(0, 1), failure: "no such pool") == nil)
+    }
+
+    @Test("restoring ends when the core no longer takes the store's entries")
+    func unwantedBatch() throws {
         var restore = LogRestore(from: Store())
         #expect(try next(&restore, after: entry(0, 0)) == [1, 2])
         #expect(try next(&restore, after: entry(0, 1)) == nil)

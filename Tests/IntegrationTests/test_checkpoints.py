@@ -166,6 +166,20 @@ def test_missing_rows_are_reported_and_stop_a_rebuild(directory, make_node, stor
     shop.assert_intact()
 
 
+def test_a_changed_row_stops_a_rebuild(directory, make_node, store):
+    shop = checkpoint_and_rest(make_node, store, directory)
+    node = shop.node
+    node.kill()
+    shutil.rmtree(node.data)
+    store.sql("UPDATE claims SET packet = packet + 1000")
+    node.options.append("--accept-loss")
+    assert node.launch().wait() > 0
+    assert "cannot be rebuilt: the store's rows cannot be applied" in node.log()
+    store.sql("UPDATE claims SET packet = packet - 1000")
+    node.start()
+    shop.assert_intact()
+
+
 @pytest.mark.long
 def test_a_request_renews_the_checkpoints_before_their_time(make_node, store):
     node = single(make_node, store).start()

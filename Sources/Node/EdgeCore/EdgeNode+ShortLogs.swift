@@ -42,22 +42,31 @@ extension EdgeNode {
     }
 
     /// Appends the store's entries to the log of a shard that is not served. Stops at the first
-    /// entry that does not follow; the caller sees that in `sequence(of:)`.
+    /// entry that cannot be applied, and says why in `restoreFailures`.
     mutating func restore(
         _ shard: ShardID, _ entries: [StoredEntry], into effects: inout EffectBuffer
     ) {
+        restoreFailures[shard] = nil
+        // Another node may have continued the shard since the batch was read. That is no failure.
         guard let local = log.local(shard), !log.shards[local].isServing,
-            replicas?.shards[local].wasSentNothing ?? true
+            replicas?.shards[local].wasSentNothing ?? true, let first = entries.first,
+            first.header.follows(log.shards[local].sequence, with: first.entry)
         else { return }
         // The journal may have entries of later epochs from a former copy, which these cannot follow.
         let isJournaled = replicas?.isRebuilding[local] != true
         for stored in entries {
             guard stored.header.shard == shard,
                 let entry = pools.completed(stored.entry, on: shard, log)
-            else { return }
+            else {
+                restoreFailures[shard] = "no rain of the shard can have granted this packet"
+                break
+            }
             var header = stored.header
             if case .claim = entry { header.epoch = max(header.epoch, log.shards[local].epoch) }
-            do { try replay(entry, header) } catch { return }
+            do { try replay(entry, header) } catch {
+                restoreFailures[shard] = error.reason
+                break
+            }
             guard isJournaled else { continue }
             JournalCodec.encode(entry, header: header, into: &effects.journal)
             log.counters.entries &+= 1

@@ -18,6 +18,8 @@ public struct EdgeNode: ~Copyable {
     /// Nil unless the cluster has replicas.
     var replicas: Replicas?
     public internal(set) var configuration: NodeConfiguration
+    /// By shard: why an entry of its last batch from the store could not be applied.
+    public internal(set) var restoreFailures: [ShardID: String] = [:]
 
     /// A shard that no node serves, as far as this one knows.
     public static let noOwner = ShardLog.noOwner

@@ -139,11 +139,14 @@ extension SimulatedNode {
                 continue
             }
             let end = core(of: shard).node.standing(of: shard)
-            if let entries = try? progress.next(after: end) {
+            let failure = core(of: shard).node.restoreFailures[shard]
+            if let failure { world.shortLogs.restoreFailed(world, self, after: end, failure) }
+            if let entries = try? progress.next(after: end, failure: failure) {
                 world.probe(.logRestored)
                 tell(.restored(shard, entries), shard)
                 losses?.restores.append((shard, progress))
             } else {
+                world.note("node \(index) has restored shard \(shard) up to \(end.sequence)")
                 replicas?.didRestore(to: end)
                 world.shortLogs.restored(world, self, to: end)
             }

@@ -75,6 +75,13 @@ final class ShortLogsOracle: Oracle {
         fail(world, node, end.shard, "is restored to \(end.sequence) of \(stored) entries")
     }
 
+    /// No fault changes the store's rows, so a core must be able to apply all of them.
+    func restoreFailed(
+        _ world: World, _ node: SimulatedNode, after end: EntryHeader, _ reason: String
+    ) {
+        fail(world, node, end.shard, "rejects the store's entry after \(end.sequence): \(reason)")
+    }
+
     private func fail(_ world: World, _ node: SimulatedNode, _ shard: ShardID, _ text: String) {
         world.fail(name, "node \(node.index): shard \(shard) \(text)")
     }

@@ -39,12 +39,17 @@ package struct Checkpoint: Sendable {
 }
 
 /// A rebuild has stopped, because the shard would lack what the store once had of it.
-package struct MissingRows: Error, Equatable, CustomStringConvertible {
+package struct IncompleteRebuild: Error, Equatable, CustomStringConvertible {
     let shard: ShardID
     let after: UInt64
+    /// Why the next entry could not be applied. Nil if it is missing.
+    var failure: String?
 
     package var description: String {
-        "shard \(shard) cannot be rebuilt: rows are missing from the store's log or checkpoint "
+        let cause =
+            failure.map { "the store's rows cannot be applied (\($0))" }
+            ?? "rows are missing from the store's log or checkpoint"
+        return "shard \(shard) cannot be rebuilt: \(cause) "
             + "after sequence \(after). Restore them from a backup; or give up the shard's later "
             + "entries with: DELETE FROM log_cuts WHERE shard = \(shard)"
     }
@@ -100,11 +105,16 @@ package struct LogRestore {
 
     /// The entries for the next `ReplicaInput.restored`.
     ///
-    /// - Parameter end: the log's last entry, after its core has taken the previous batch.
+    /// - Parameters:
+    ///   - end: the log's last entry, after its core has taken the previous batch.
+    ///   - failure: why the core could not apply an entry of that batch.
     /// - Returns: nil once the store has no more entries that continue the log.
-    /// - Throws: `MissingRows`, and the errors of the store.
-    package mutating func next(after end: EntryHeader) throws -> [StoredEntry]? {
+    /// - Throws: `IncompleteRebuild`, and the errors of the store.
+    package mutating func next(after end: EntryHeader, failure: String?) throws -> [StoredEntry]? {
         if let expected {
+            if let failure, store.mustBeComplete(end.shard) {
+                throw IncompleteRebuild(shard: end.shard, after: end.sequence, failure: failure)
+            }
             guard end.sequence == expected else { return nil }
         } else if try store.contradicts(end) {
             return nil
@@ -113,7 +123,7 @@ package struct LogRestore {
         guard let last = entries.last else {
             guard end.sequence < store.ends[end.shard].sequence, store.mustBeComplete(end.shard)
             else { return nil }
-            throw MissingRows(shard: end.shard, after: end.sequence)
+            throw IncompleteRebuild(shard: end.shard, after: end.sequence)
         }
         expected = last.header.sequence
         return entries

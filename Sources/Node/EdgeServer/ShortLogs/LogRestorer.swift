@@ -46,11 +46,12 @@ package final class LogRestorer: @unchecked Sendable {
         let first = end.sequence
         end = try takeCheckpoint(after: end, from: source, loop)
         var restore = LogRestore(from: source)
-        while let entries = try restore.next(after: end) {
-            end = try loop.eventLoop.submit {
+        var failure: String?
+        while let entries = try restore.next(after: end, failure: failure) {
+            (end, failure) = try loop.eventLoop.submit {
                 loop.batch.replicas.append(.restored(shard, entries))
                 loop.forceStep()
-                return loop.core.standing(of: shard)
+                return (loop.core.standing(of: shard), loop.core.restoreFailures[shard])
             }.wait()
             while try loop.eventLoop.submit({
                 loop.lastPosition > loop.committed + Self.mostUnsyncedBytes
@@ -64,7 +65,7 @@ package final class LogRestorer: @unchecked Sendable {
         ]
         if end.sequence < source.ends[shard].sequence {
             log.error(
-                "the store cannot give back all entries of a shard: rows are missing",
+                "the store cannot give back all entries of a shard: \(failure ?? "rows are missing")",
                 metadata: facts)
         } else if end.sequence > first {
             log.info("restored a shard's entries from the store", metadata: facts)
