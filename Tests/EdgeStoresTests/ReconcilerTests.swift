@@ -193,6 +193,19 @@ struct ReconcilerTests {
         #expect(try audit(scratch.file(), lanes).isClean)
     }
 
+    @Test("A background writer waits for the lock longer than a reconciler does")
+    func backgroundWriter() throws {
+        let scratch = try Scratch()
+        try SQLStore(path: scratch.file()).close()
+        let engine = try StoreURL.sqlite(path: scratch.file()).openForWriting()
+        let other = try locker(scratch.file())
+        Thread.detachNewThread {
+            Thread.sleep(forTimeInterval: Double(3 * SQLiteOptions().lockWaitMs) / 1_000)
+            try? other.close()
+        }
+        #expect(try engine.run("INSERT INTO log_cuts VALUES (0, 1, 1, 1)", []) == 1)
+    }
+
     @Test("Stopping gives up on a store that stays locked, and says that it did")
     func stopWhileLocked() throws {
         let scratch = try Scratch()

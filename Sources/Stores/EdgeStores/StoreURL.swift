@@ -77,8 +77,12 @@ extension StoreURL {
     /// A further connection that writes, to a store whose schema is up to date.
     package func openForWriting() throws(StoreError) -> any SQLEngine {
         switch self {
-        case .sqlite(let path): try SQLiteEngine(writing: path)
-        case .mysql(let address): try MySQLEngine(address)
+        case .sqlite(let path):
+            // SQLite has no queue of writers, and busy nodes leave its lock free only for moments.
+            var options = SQLiteOptions()
+            options.lockWaitMs = 5_000
+            return try SQLiteEngine(writing: path, options: options)
+        case .mysql(let address): return try MySQLEngine(address)
         }
     }
 
