@@ -10,6 +10,19 @@ library_dependencies() {
     (cd "$work/source" && dpkg-shlibdeps --warnings=0 -O "$1") | sed 's/^shlibs:Depends=//'
 }
 
+# pack_deb FOLDER FILE. xz has a filter for x86 code, which dpkg can read but not write.
+pack_deb() (
+    local filters=(--lzma2)
+    if [[ $architecture == amd64 ]]; then filters=(--x86 --lzma2); fi
+    mkdir "$work/members"
+    cd "$work/members" || exit
+    dpkg-deb --root-owner-group -Znone --build "$1" plain.deb >/dev/null
+    ar x plain.deb
+    xz --threads=1 control.tar
+    xz --threads=1 "${filters[@]}" data.tar
+    ar rcD "$2" debian-binary control.tar.xz data.tar.xz
+)
+
 build_deb() {
     local package=$work/deb debian=$root/topology/packaging/debian depends size_kib
     local usr=$work/deb/usr
@@ -41,6 +54,5 @@ Depends: $depends, passwd
 CONTROL
     install -m 755 -t "$package/DEBIAN" "$debian"/{postinst,prerm,postrm}
     (cd "$package" && find lib usr -type f -print0 | sort -z | xargs -0 md5sum >DEBIAN/md5sums)
-    dpkg-deb --root-owner-group -Zxz --build "$package" \
-        "$work/out/downpour_${version}_$architecture.deb" >/dev/null
+    pack_deb "$package" "$work/out/downpour_${version}_$architecture.deb"
 }
