@@ -238,8 +238,8 @@ def sell(host, ann, bob, won):
     look(ann, "payment")
     press(ann, "立即付款")
     press(ann, "确认支付")
-    # The order's notice may replace the page's own message at once.
-    expect(ann.locator("#toast")).to_contain_text(re.compile("支付成功|付款成功"))
+    # The order's notice may replace the page's message at once. The stage has a toast of its own.
+    expect(ann.locator("body > #toast")).to_contain_text(re.compile("支付成功|付款成功"))
     follow(ann, "退出直播间")
     expect(fact(host, "本场成交额")).to_have_text("¥99")
     host.evaluate("scrollTo(0, 0)")
