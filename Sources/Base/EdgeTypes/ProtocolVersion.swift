@@ -108,7 +108,11 @@ public enum ProtocolVersion {
     public static let quietMesh: UInt16 = 21
     /// Consumer groups and sinks have partitions, and the store shows schema 18.
     public static let eventPartitions: UInt16 = 21
-    public static let newest: UInt16 = 21
+    /// Nodes share the reads of a crowd, and report to a room's home by the clock.
+    public static let sharedReads: UInt16 = 22
+    /// The shard of a slice books the wins of a funded rain.
+    public static let localWins: UInt16 = 22
+    public static let newest: UInt16 = 22
 }
 
 /// The protocol versions that a member speaks, both ends included.
