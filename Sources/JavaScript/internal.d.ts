@@ -23,6 +23,8 @@ export interface ConnectionOwner {
   onUser(user: string): void;
   onStatus(): void;
   onPush(push: Fields): void;
+  /** True around the time at which a rain or a sale opens in a joined room. */
+  isNearOpening(): boolean;
 }
 
 /** The part of a grab or reservation that outlives a reload. */

@@ -520,11 +520,13 @@ def test_the_page_starts_on_its_users_node(demo, open_tab):
 @pytest.mark.long
 def test_the_page_stays_in_a_quiet_room_and_leaves_a_frozen_node(open_tab):
     with serve("--viewers", 0, "--rain-every", 600) as demo:
-        tab = open_tab(demo)
+        tab = open_tab(demo, "?room=quiet")
         tab.evaluate("window.firstSocket = lastSocket")
         tab.wait_for_timeout(15_000)
         assert tab.evaluate("firstSocket.readyState === WebSocket.OPEN")
         node = demo.nodes[tab.locator("#status").text_content()]
+        show_rain(demo, "quiet", "soon", "AMOUNT 888 COUNT 1 OPENS +10s")
+        expect(tab.locator("#countdown")).to_be_visible()
         os.kill(node["pid"], signal.SIGSTOP)
         try:
             # The node's own ping would be missed only after 33 s.

@@ -9,8 +9,11 @@ import { fetchToken, userOf } from "./downpour-token.js";
 const TICK_MS = 1000;
 const REPLY_TICKS = 9;
 const QUIET_TICKS = 3;
+const IDLE_TICKS = 27; // By default, the node's own ping comes sooner.
+const BUSY_TICKS = 10;
 const PROBE_TICKS = 4; // Twice as long as an overloaded node lets a command wait.
 const STABLE_TICKS = 5;
+const HTTP_TIMEOUT_MS = 15000;
 const INVALID_TOKEN = 3500;
 const TOKEN_CODES = [109, 3005, INVALID_TOKEN];
 const PASSING_CODES = [3502, 3504]; // A sign-in that took too long, and too many connections of the user.
@@ -37,11 +40,12 @@ export class Connection {
     this.lastId = 0;
     this.liveTicks = 0;
     this.quietTicks = 0;
+    this.busyTicks = 0; // The ticks with a message since the last pause.
     this.pingTicks = 0;
     this.probeTicks = 0;
     this.refreshAt = Infinity;
     this.tickedAt = clock.steady();
-    this.isInRoom = false;
+    this.httpCalls = 0;
     this.hasSlept = false;
     this.wasTurnedAway = false;
     /** @type {(cause: Types.Fields) => void} Gives the socket up. */
@@ -151,7 +155,7 @@ export class Connection {
       /** @type {Types.Socket | undefined} */
       this.socket = socket;
       this.drop = drop;
-      this.quietTicks = this.pingTicks = this.probeTicks = 0;
+      this.quietTicks = this.busyTicks = this.pingTicks = this.probeTicks = 0;
     });
   }
 
@@ -209,9 +213,18 @@ export class Connection {
     }
     if (this.status !== "live") return;
     this.liveTicks++;
-    // A rain would be over before the node's own ping is overdue.
-    if (this.quietTicks >= QUIET_TICKS && (this.isInRoom || this.pending.size)) this.probe();
+    if (this.quietTicks === 1) this.busyTicks++;
+    if (this.quietTicks >= QUIET_TICKS) {
+      if (this.needsProbe()) this.probe();
+      this.busyTicks = 0;
+    }
     if (now >= this.refreshAt) this.refresh();
+  }
+
+  // A crowd's pings are costly, so a pause is checked only if time matters or the pause is unusual.
+  needsProbe() {
+    return this.pending.size > 0 || this.httpCalls > 0 || this.owner.isNearOpening()
+      || this.busyTicks >= BUSY_TICKS || this.quietTicks >= IDLE_TICKS;
   }
 
   /**
@@ -240,6 +253,17 @@ export class Connection {
     const result = (await this.send("rpc", { method, data })).data || {};
     this.clock.observe(result.now, sentAt);
     return result;
+  }
+
+  /** @type {(path: string, body?: object, key?: string) => Promise<any>} */
+  async fetch(path, body, key) {
+    if (this.status !== "live") throw this.error();
+    this.httpCalls++;
+    try {
+      return await this.nodes.fetch(this.nodes.urlOf(path), this.token, HTTP_TIMEOUT_MS, body, key);
+    } finally {
+      this.httpCalls--;
+    }
   }
 
   /** @param {Types.Fields} message */

@@ -36,6 +36,11 @@ export class Nodes {
     return this.route && this.usesHint ? `${url}${url.includes("?") ? "&" : "?"}${this.route}` : url;
   }
 
+  /** @param {string} path */
+  urlOf(path) {
+    return this.routed(this.current.http + path);
+  }
+
   /** @type {(token: string, failures: number, avoidsCurrent: boolean) => Promise<void>} */
   async choose(token, failures, avoidsCurrent) {
     const isUsable = (/** @type {Types.Node} */ node) => !avoidsCurrent || node.socket !== this.current.socket;

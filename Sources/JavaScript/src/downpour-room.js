@@ -5,6 +5,11 @@ import { backOffMs } from "./downpour-time.js";
 
 const ALREADY_SUBSCRIBED = 105;
 const SUBSCRIBE_AGAIN = 2500;
+const NEAR_MS = 10000; // Long enough to notice a silent node and to move to another.
+const SPREAD_MS = 3000;
+
+/** @type {(pool: Types.Announcement) => boolean} */
+const isAvailable = ({ state }) => state === "early" || state === "open";
 
 export class Room {
   /**
@@ -23,6 +28,21 @@ export class Room {
     this.hasLeft = false;
     /** @type {Map<string, Types.Announcement>} */
     this.pools = new Map();
+    // A crowd must not start to ping all at once.
+    this.leadMs = NEAR_MS + SPREAD_MS * Math.random();
+  }
+
+  isNearOpening() {
+    const now = this.connection.clock.now();
+    return [...this.pools.values()]
+      .some((pool) => isAvailable(pool) && now >= pool.opensAt - this.leadMs && now < pool.opensAt + NEAR_MS);
+  }
+
+  /** @param {Types.Announcement} pool The end of a draw is kept too, because its entrants wait for it. */
+  keep(pool) {
+    this.connection.clock.observe(pool.now);
+    if (pool.draw || isAvailable(pool)) this.pools.set(`${pool.type} ${pool.id}`, { ...pool });
+    else this.pools.delete(`${pool.type} ${pool.id}`);
   }
 
   /** @type {Types.Room["say"]} */
@@ -103,8 +123,7 @@ export class Room {
     if (offset && this.position) this.position.offset = offset;
     const type = data && data.type;
     if (type === "rain" || type === "stock") {
-      this.connection.clock.observe(data.now);
-      if (data.draw) this.pools.set(`${type} ${data.id}`, { ...data });
+      this.keep(data);
       notify(type === "rain" ? this.handlers.onRain : this.handlers.onStock, data);
     }
     if (type === "chat") notify(this.handlers.onChat, data);

@@ -14,7 +14,6 @@ const { flag, handler } = is;
 const GRAB_OPTIONS = { onEntered: handler, onWait: handler, oneRound: flag };
 const CALL_OPTIONS = { retry: flag, onWait: handler };
 const KEYED_METHODS = ["rain.grab", "stock.reserve", "gift.send", "rain.send", "dm.send"];
-const HTTP_TIMEOUT_MS = 15000;
 const CLOCK_ERROR_MS = 500;
 
 /** @implements {Types.Downpour} */
@@ -35,6 +34,7 @@ export class Downpour {
     this._connection = new Connection(options, { ...detectPlatform(), ...options.platform }, this._clock, {
       onUser: (user) => this._requests.restore(user),
       onPush: (push) => this._receive(push),
+      isNearOpening: () => [...this._rooms.values()].some((room) => room.isNearOpening()),
       onStatus: () => {
         this._isInboxHandled = Promise.resolve(true);
         for (const room of [...this._rooms.values()]) room.subscribe();
@@ -47,7 +47,7 @@ export class Downpour {
     this._requests = new Requests(this._connection, {
       send: (saved, onWait) => this._retries.run(saved.type, () => this._attempt(saved), { onWait }),
       announcementOf: ({ type, id }) =>
-        [...this._rooms.values()].map(({ pools }) => pools.get(`${type} ${id}`)).find(Boolean),
+        [...this._rooms.values()].map(({ pools }) => pools.get(`${type} ${id}`)).find((pool) => pool && pool.draw),
     });
   }
 
@@ -94,14 +94,11 @@ export class Downpour {
       onRain: handler, onStock: handler, onChat: handler, onEvent: handler, onState: handler, onStatus: handler,
       onGap: handler,
     }, "handlers");
-    const room = new Room(this._connection, id, handlers, () => {
-      this._rooms.delete(room.channel);
-      this._connection.isInRoom = this._rooms.size > 0;
-    });
+    /** @type {Room} */
+    const room = new Room(this._connection, id, handlers, () => this._rooms.delete(room.channel));
     const earlier = this._rooms.get(room.channel);
     if (earlier) earlier.leave();
     this._rooms.set(room.channel, room);
-    this._connection.isInRoom = true;
     // No handler runs before the caller has the room.
     Promise.resolve().then(() => {
       if (!room.generation) room.subscribe();
@@ -145,10 +142,7 @@ export class Downpour {
     if (body !== undefined) check("body", body, is.object);
     checkOptions(options, CALL_OPTIONS);
     const [connection, key] = [this._connection, newKey()];
-    const send = async () => {
-      if (this.status !== "live") throw connection.error();
-      return connection.nodes.fetch(this.urlOf(path), connection.token, HTTP_TIMEOUT_MS, body, key);
-    };
+    const send = () => connection.fetch(path, body, key);
     const attempt = () => send()
       .catch((error) => (error.code === 401 ? connection.updateToken(true).then(send) : Promise.reject(error)));
     return this._retries.run(path, attempt, options, body && JSON.stringify([path, body]));
@@ -157,8 +151,7 @@ export class Downpour {
   /** @param {string} path */
   urlOf(path) {
     check("path", path, is.path);
-    const { nodes } = this._connection;
-    return nodes.routed(nodes.current.http + path);
+    return this._connection.nodes.urlOf(path);
   }
 
   close() {
