@@ -42,6 +42,28 @@ extension DomainCore {
         throw RepairError("no cut")
     }
 
+    /// Repairs, checks that the books add up, and gives the reasons of the corrections.
+    func repair() throws -> [Correction.Reason] {
+        let plan = try self.plan()
+        #expect(try carryOut(plan))
+        let books = JournalBooks(journal)
+        #expect(books.differingWallets().isEmpty)
+        #expect(books.wallets.values.reduce(0) { $0 + $1.balanceFen + $1.heldFen } == 0)
+        for (wallet, row) in books.wallets {
+            #expect(try money("\(wallet)") == [row.balanceFen, row.heldFen])
+        }
+        #expect(try self.plan().isEmpty)
+        var audit = TransitAudit(shards: node.shardIDs.count)
+        for (header, entry) in journal { _ = audit.enter(header, entry) }
+        let verdict = audit.verdict { _ in ShardEvidence(.complete, untilMs: now.wallMs) }
+        #expect(verdict.discrepancies.isEmpty && verdict.unarrivedFen.values.allSatisfy { $0 == 0 })
+        var summary = TransitSummary(shards: node.shardIDs.count)
+        summary.audit = audit
+        for (header, _) in journal { summary.positions[header.shard] = header.sequence }
+        #expect(summary.cutLimits == summary.positions, "the store may cut its log again")
+        return plan.corrections.map(\.reason)
+    }
+
     /// Journals a plan, or its first commands.
     ///
     /// - Returns: false if a shard has rejected one.
@@ -63,7 +85,7 @@ extension DomainCore {
 struct JournalBooks: RepairStore {
     private let entries: [StoredEntry]
     private(set) var wallets: [WalletName: StoredWallet] = [:]
-    private var funders: [WalletName: Set<WalletName>] = [:]
+    private var funders: [WalletName: [WalletName: Fen]] = [:]
     private var oldestHoldsMs: [WalletName: UnixMs] = [:]
 
     init(_ journal: [(header: EntryHeader, entry: Entry)]) {
@@ -80,7 +102,7 @@ struct JournalBooks: RepairStore {
                 if row.table == "postings" {
                     totals.postedFen += cells[1].number ?? 0
                     if cells[2].text == "rain_funding", let peer = WalletName(cells[0].text ?? "") {
-                        funders[wallet, default: []].insert(peer)
+                        funders[wallet, default: [:]][peer, default: 0] += cells[1].number ?? 0
                     }
                 } else {
                     totals.balanceFen += cells[0].number ?? 0
@@ -117,5 +139,5 @@ struct JournalBooks: RepairStore {
 
     func lastingHolds() -> [WalletName: UnixMs] { oldestHoldsMs }
 
-    func funders(of escrow: WalletName) -> Set<WalletName> { funders[escrow] ?? [] }
+    func fundings(of escrow: WalletName) -> [WalletName: Fen] { funders[escrow] ?? [:] }
 }

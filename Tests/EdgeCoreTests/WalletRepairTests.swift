@@ -47,27 +47,7 @@ struct WalletRepairTests {
         return reply.parts.first ?? reply
     }
 
-    /// Repairs, checks that the books add up, and gives the reasons of the corrections.
-    private func repair() throws -> [Correction.Reason] {
-        let plan = try core.plan()
-        #expect(try core.carryOut(plan))
-        let books = JournalBooks(core.journal)
-        #expect(books.differingWallets().isEmpty)
-        #expect(books.wallets.values.reduce(0) { $0 + $1.balanceFen + $1.heldFen } == 0)
-        for (wallet, row) in books.wallets {
-            #expect(try core.money("\(wallet)") == [row.balanceFen, row.heldFen])
-        }
-        #expect(try core.plan().isEmpty)
-        var audit = TransitAudit(shards: Self.shards)
-        for (header, entry) in core.journal { _ = audit.enter(header, entry) }
-        let verdict = audit.verdict { _ in ShardEvidence(.complete, untilMs: core.now.wallMs) }
-        #expect(verdict.discrepancies.isEmpty && verdict.unarrivedFen.values.allSatisfy { $0 == 0 })
-        var summary = TransitSummary(shards: Self.shards)
-        summary.audit = audit
-        for (header, _) in core.journal { summary.positions[header.shard] = header.sequence }
-        #expect(summary.cutLimits == summary.positions, "the store may cut its log again")
-        return plan.corrections.map(\.reason)
-    }
+    private func repair() throws -> [Correction.Reason] { try core.repair() }
 
     @Test("the funder of a lost rain gets its money back", arguments: [true, false])
     func lostRain(isUpgraded: Bool) throws {

@@ -1,4 +1,4 @@
-"""A rolling upgrade from the releases 79132b5, 2f162ea and 2f24461: every domain keeps working."""
+"""A rolling upgrade from each release since 79132b5: every domain keeps working."""
 
 import os
 
@@ -10,7 +10,8 @@ from coordination import insist
 from servers import wait_for_lag
 from wallets import await_balances, fund
 
-RELEASES = ["DOWNPOUR_PREVIOUS_BINARY", "DOWNPOUR_LATEST_BINARY", "DOWNPOUR_FOURTH_BINARY"]
+RELEASES = ["DOWNPOUR_PREVIOUS_BINARY", "DOWNPOUR_LATEST_BINARY", "DOWNPOUR_FOURTH_BINARY",
+            "DOWNPOUR_0_4_0_BINARY"]
 USERS = [f"用户{number}" for number in range(8)]
 
 

@@ -71,12 +71,33 @@ public struct ArchiveCheck: Sendable {
 /// Every replica derives it from the entry, so it is as durable as the entry itself.
 public enum PoolNotice: Sendable {
     /// The entry of a `Clearance`. `slices` is a new rain's number of slices.
-    case applied(subject: UInt64, slices: UInt32)
+    case applied(subject: UInt64, slices: UInt32, hasLocalWins: Bool = false)
     /// The next grant is paid into this wallet. Only the primary gets it; backups apply the record.
     case payee(escrow: WalletName, wallet: WalletName)
-    case granted(escrow: WalletName, user: WalletName, Fen)
+    case granted(escrow: WalletName, user: WalletName, Fen, isLocal: Bool)
     /// A slice will grant no more. What is quarantined there stays in escrow.
     case sealed(escrow: WalletName, quarantinedFen: Fen)
     /// An operator has returned a slice's quarantined packets.
     case returned(escrow: WalletName, Fen, isSealed: Bool)
+    /// In place of `sealed` and `returned`, for a rain with `PoolDefinition.hasLocalWins`.
+    case report(escrow: WalletName, SliceMoney)
+}
+
+/// Where the money of a funded rain's slice has gone so far.
+public struct SliceMoney: Equatable, Sendable {
+    public var slice: UInt32
+    /// True if the slice will grant no more.
+    public var isSealed: Bool
+    public var wonFen: Fen
+    public var quarantinedFen: Fen
+    /// What was quarantined, and an operator has returned.
+    public var returnedFen: Fen
+
+    public init(slice: UInt32, isSealed: Bool, wonFen: Fen, quarantinedFen: Fen, returnedFen: Fen) {
+        self.slice = slice
+        self.isSealed = isSealed
+        self.wonFen = wonFen
+        self.quarantinedFen = quarantinedFen
+        self.returnedFen = returnedFen
+    }
 }

@@ -113,6 +113,8 @@ public struct PoolDefinition: Hashable, Sendable {
     public var userSecret: Bits256?
     /// The wallet that pays for a rain. nil: its grants move no money.
     public var funder: WalletName?
+    /// True if the shard of each slice books its wins. Otherwise the escrow's shard books them all.
+    public var hasLocalWins = false
     public var tiers: [Tier] = []
     public var eligibility = Eligibility()
     /// nil: first come, first served.

@@ -294,6 +294,7 @@ extension JournalCodec {
     private static let drawsFlag: UInt8 = 16
     /// Its layout comes last.
     private static let layoutFlag: UInt8 = 32
+    private static let localWinsFlag: UInt8 = 64
 
     private static let pausedFlag: UInt8 = 1
     /// The control has a `drawClock`, after its `offer` if it has one.
@@ -308,7 +309,8 @@ extension JournalCodec {
         sink.integer(definition.kind.rawValue)
         sink.integer(definition.durability.rawValue)
         let secretFlag = definition.userSecret == nil ? 0 : userSecretFlag
-        let moneyFlag = definition.funder == nil ? 0 : funderFlag
+        let winsFlag = definition.hasLocalWins ? localWinsFlag : 0
+        let moneyFlag = definition.funder == nil ? 0 : funderFlag | winsFlag
         let shopFlag = definition.needsLiveShop ? liveShopFlag : 0
         let seedFlag = definition.seedWasGiven ? seedGivenFlag : 0
         let rulesFlag = definition.needsDraws ? drawsFlag : 0
@@ -354,7 +356,7 @@ extension JournalCodec {
         let durability = Durability(rawValue: reader.integer())
         if kind == nil || durability == nil { reader.fail() }
         let flags = reader.integer(UInt8.self)
-        if flags >= 2 * layoutFlag { reader.fail() }
+        if flags >= (flags & funderFlag == 0 ? 1 : 2) * localWinsFlag { reader.fail() }
         let seedWasGiven = flags & seedGivenFlag != 0
         let head = RegionsByte(rawValue: reader.integer())
         if head.count > Limits.regions { reader.fail() }
@@ -390,6 +392,7 @@ extension JournalCodec {
         }
         if flags & funderFlag != 0 {
             definition.funder = reader.wallet()
+            definition.hasLocalWins = flags & localWinsFlag != 0
             if kind == .stock { reader.fail() }
         }
         if flags & liveShopFlag != 0 {

@@ -192,7 +192,9 @@ extension PoolMachine {
     func notifyCreated(_ definition: PoolDefinition, _ key: PoolKey, _ log: inout ShardLog) {
         guard definition.funder != nil else { return }
         log.notify(
-            .applied(subject: key.rawValue, slices: definition.slices), on: placement.home(of: key))
+            .applied(
+                subject: key.rawValue, slices: definition.slices,
+                hasLocalWins: definition.hasLocalWins), on: placement.home(of: key))
     }
 
     @inline(never)
@@ -204,7 +206,20 @@ extension PoolMachine {
         exemptIfSpent(slot)
         // A named prize may hold no money.
         guard fen > 0 else { return }
-        log.notify(.granted(escrow: escrow, user: user, fen), on: slices[slot].shard)
+        let isLocal = hasLocalWins(slot)
+        log.notify(
+            .granted(escrow: escrow, user: user, fen, isLocal: isLocal), on: slices[slot].shard)
+    }
+
+    private func hasLocalWins(_ slot: Int) -> Bool {
+        pools[slices[slot].poolIndex].definition.hasLocalWins
+    }
+
+    private func money(ofSlice slot: Int) -> SliceMoney {
+        let books = slices[slot].books
+        return SliceMoney(
+            slice: slices[slot].slice, isSealed: slices[slot].isSealed, wonFen: books.grantedFen,
+            quarantinedFen: books.quarantinedFen, returnedFen: books.retiredFen)
     }
 
     /// Call it after a slice's return has been applied.
@@ -212,9 +227,12 @@ extension PoolMachine {
         guard slices[slot].isSealed, let escrow = pools[slices[slot].poolIndex].escrow else {
             return
         }
-        log.notify(
-            .sealed(escrow: escrow, quarantinedFen: slices[slot].books.quarantinedFen),
-            on: slices[slot].shard)
+        let money = money(ofSlice: slot)
+        let notice: PoolNotice =
+            hasLocalWins(slot)
+            ? .report(escrow: escrow, money)
+            : .sealed(escrow: escrow, quarantinedFen: money.quarantinedFen)
+        log.notify(notice, on: slices[slot].shard)
     }
 
     /// Call it before an operator's decision is applied to a slice.
@@ -222,9 +240,13 @@ extension PoolMachine {
         guard resolution == .retire, let escrow = pools[slices[slot].poolIndex].escrow else {
             return
         }
-        log.notify(
-            .returned(
-                escrow: escrow, slices[slot].books.quarantinedFen, isSealed: slices[slot].isSealed),
-            on: slices[slot].shard)
+        var money = money(ofSlice: slot)
+        let fen = Swift.exchange(&money.quarantinedFen, with: 0)
+        money.returnedFen += fen
+        let notice: PoolNotice =
+            hasLocalWins(slot)
+            ? .report(escrow: escrow, money)
+            : .returned(escrow: escrow, fen, isSealed: money.isSealed)
+        log.notify(notice, on: slices[slot].shard)
     }
 }

@@ -164,20 +164,26 @@ extension WalletMachine {
 
     public mutating func observe(_ notice: PoolNotice, _ step: inout ShardStep) {
         switch notice {
-        case .granted(let escrow, let user, let fen):
-            accounts.transit.addPayout(fen, from: escrow, to: user)
+        case .granted(let escrow, let user, let fen, let isLocal):
+            let payee = accounts.transit.takePayee(of: user, from: escrow)
+            let payout = Parcel.payout(escrow: escrow, user: payee, fen)
+            if isLocal { wins.add(payout) } else { accounts.transit.add(payout: payout) }
+        case .report(let escrow, let report): wins.add(.report(escrow: escrow, report))
         case .payee(let escrow, let wallet): accounts.transit.expectPayout(from: escrow, to: wallet)
         case .sealed(let escrow, let fen):
             accounts.transit.add(.sealed(escrow: escrow, quarantinedFen: fen))
         case .returned(let escrow, let fen, let isSealed):
             accounts.transit.add(.returned(escrow: escrow, fen, isSealed: isSealed))
-        case .applied(let subject, let slices):
+        case .applied(let subject, let slices, let hasLocalWins):
             guard let charge = charges.find(subject), charge.isCovered else { return }
             charges.remove(charge)
             if charge.kind == .rain {
                 escrows.put(
                     Escrow(
                         name: charge.hold.to, funder: charge.hold.from, openSlices: Int64(slices)))
+                if hasLocalWins {
+                    wins.tallies.put(EscrowTally(charge.hold.to, fundedFen: charge.hold.fen))
+                }
             } else {
                 charges.book(charge)
                 endHold(of: charge, as: .captured, &step)

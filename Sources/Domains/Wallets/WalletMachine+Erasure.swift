@@ -36,7 +36,9 @@ extension WalletMachine: ErasingMachine {
         for slot in finance.frozen.slots where isOwn(finance.frozen[slot].name) {
             obstacles.append("wallet \(finance.frozen[slot].name.quoted) is frozen")
         }
-        if accounts.transit.pays(isOwn) { obstacles.append("a credit is in transit") }
+        if accounts.transit.pays(isOwn) || wins.unbooked.contains(where: { isOwn($0.payee) }) {
+            obstacles.append("a credit is in transit")
+        }
         for slot in escrows.slots where isOwn(escrows[slot].funder) {
             obstacles.append("\(escrows[slot].name) has not returned its money")
         }

@@ -20,11 +20,6 @@ extension WalletMachine {
         }
     }
 
-    private mutating func flushTransit(_ step: inout ShardStep) {
-        guard accounts.transit.count > 0 else { return }
-        commit(WalletRecordType.flushed.rawValue, &step) { _ in }
-    }
-
     private mutating func suspend(sinceMs: UnixMs, logEnd: Int64, _ step: inout ShardStep) {
         let sequence = Int64(step.sequence + 1)
         let firstMs = min(sinceMs, step.timeMs, loss.period?.lowerBound ?? .max)
@@ -107,6 +102,7 @@ extension WalletMachine {
     mutating func apply(_ correction: Correction, _ step: ShardStep) {
         accounts.enter(arrivingFen: correction.arrivingFen) { correction.enter(in: &$0) }
         loss.version = Int64(step.sequence)
+        noteForEscrow(correction)
         if let charge = correction.charge { remember(ended: charge, step) }
         guard correction.reason == .lostDebit, let request = correction.receipt?.request,
             requests.find(request.key) == nil

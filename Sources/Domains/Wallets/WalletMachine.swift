@@ -22,6 +22,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     var trades = TradeBook()
     var charges = Charges()
     var escrows = NamedTable<Escrow>()
+    var wins = LocalWins()
     var loss = LossState()
 
     // Only on the primary.
@@ -40,8 +41,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     var dueEscrows: [WalletName] = []
     var purchaseScan = TableScan()
     var nextPurchasesMs: Int64 = 0
-    private var nextFlushMs: Int64 = 0
-    private var nextPayoutsMs: Int64 = 0
+    var nextFlushMs: Int64 = 0
+    var nextWinsMs: Int64 = 0
     private var nextForgettingMs = UnixMs.max
     private let passing = PassedByAddress()
 
@@ -65,6 +66,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         if charges.remembered > 0 { status.snapshotVersion = SnapshotVersion.shields }
         if trades.hasFacts { status.snapshotVersion = SnapshotVersion.shields }
         if finance.hasDebtsOrStaff { status.snapshotVersion = SnapshotVersion.shields }
+        if !wins.isEmpty { status.snapshotVersion = SnapshotVersion.localWins }
         guard isPrimary else { return status }
         (status.stuck, status.cases) = (trades.stuck.count, trades.cases.count)
         let hasAsks = !(charges.asks.isEmpty && finance.asks.isEmpty) && !loss.isSuspended
@@ -175,16 +177,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             forgetReversals(&step)
             if step.timeMs >= nextForgettingMs { forgetRequests(&step) }
         }
-        guard step.monotonicMs >= flushMs else { return }
-        nextFlushMs = step.monotonicMs + accounts.transit.gatherMs
-        nextPayoutsMs = step.monotonicMs + accounts.transit.payoutGatherMs(shards: step.shards)
-        commit(WalletRecordType.flushed.rawValue, &step) { _ in }
-    }
-
-    /// When the transit is sent, by the monotonic clock.
-    private var flushMs: Int64 {
-        guard accounts.transit.count > 0 else { return .max }
-        return accounts.transit.mayGatherPayouts ? nextPayoutsMs : nextFlushMs
+        flushIfDue(&step)
     }
 
     public mutating func timeWasSetBack(_ step: inout ShardStep) {
@@ -316,6 +309,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             return Charge(record).map { applyQuery(type, $0, &step) } ?? false
         case .tradeChanged, .tradeForgotten: return applyTrade(type, record, step)
         case .purchasesWritten, .purchasesForgotten: return applyPurchases(type, record, step)
+        case .winsBooked: return BookedWins(record).map { apply($0) } ?? false
         case .escrowReturned: return EscrowReturn(record).map { apply($0) } ?? false
         }
         return true
@@ -326,7 +320,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     public func beginSnapshot() -> (any SnapshotSection)? {
         let isEmpty =
             status.items + requests.count + gifts.count + accounts.transit.count == 0
-            && payments.isUnused && trades.isUnused && !hasLossSection
+            && payments.isUnused && trades.isUnused && !hasLossSection && wins.isEmpty
         guard !isEmpty else { return nil }
         let own = [
             requests.beginSnapshot(), holds.beginCountedSnapshot(), gifts.beginCountedSnapshot(),
@@ -335,11 +329,13 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         let rest =
             payments.beginSnapshot() + charges.beginSnapshot() + [lossSection]
             + finance.beginSnapshot()
-        return JoinedSections(trades.beginSnapshot() + accounts.beginSnapshot() + own + rest)
+        let marked = wins.beginSnapshot() + trades.beginSnapshot()
+        return JoinedSections(marked + accounts.beginSnapshot() + own + rest)
     }
 
     public mutating func load(_ reader: inout FieldReader) -> Bool {
-        trades.load(&reader) && accounts.load(&reader) && requests.load(&reader)
+        wins.load(&reader) && trades.load(&reader) && accounts.load(&reader)
+            && requests.load(&reader)
             && holds.load(&reader, row: HoldRow.init(reading:))
             && gifts.load(&reader, row: Gift.init(reading:))
             && escrows.load(&reader, row: Escrow.init(reading:)) && payments.load(&reader)

@@ -31,7 +31,9 @@ public enum SnapshotVersion {
 
     /// Pools and groups with a layout.
     public static let layouts: UInt32 = 15
-    public static let newest = layouts
+    /// Rains whose wins are booked by the shards of their slices.
+    public static let localWins: UInt32 = 16
+    public static let newest = localWins
 }
 
 /// A snapshot's bytes do not hold a shard.

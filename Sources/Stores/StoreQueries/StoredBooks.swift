@@ -73,13 +73,13 @@ public struct StoredBooks: RepairStore {
         return found
     }
 
-    public func funders(of escrow: WalletName) throws -> Set<WalletName> {
-        var found: Set<WalletName> = []
+    public func fundings(of escrow: WalletName) throws -> [WalletName: Fen] {
+        var found: [WalletName: Fen] = [:]
         try engine.read(
-            "SELECT peer FROM postings WHERE wallet = ? AND kind = 'rain_funding'",
+            "SELECT peer, fen FROM postings WHERE wallet = ? AND kind = 'rain_funding'",
             [.text(escrow.description)]
         ) { row in
-            if let funder = WalletName(row.text(0)) { found.insert(funder) }
+            if let funder = WalletName(row.text(0)) { found[funder, default: 0] += row.integer(1) }
         }
         return found
     }

@@ -73,7 +73,7 @@ struct FaultyMachine<Inner: ShardStateMachine & ~Copyable>: ShardStateMachine, ~
 
     mutating func observe(_ notice: PoolNotice, _ step: inout ShardStep) {
         switch (defect, notice) {
-        case (.missedGrants, .granted), (.missedOrders, .applied(_, slices: 0)): break
+        case (.missedGrants, .granted), (.missedOrders, .applied(_, slices: 0, _)): break
         default: inner.observe(notice, &step)
         }
     }

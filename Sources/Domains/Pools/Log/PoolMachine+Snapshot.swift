@@ -21,6 +21,7 @@ extension PoolMachine {
     private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
         let local = placement.localIndex(of: shard)
         let packed = small.packed.sorted[local].lazy.map(Int.init)
+        if holds(local, homes: homes, where: \.hasLocalWins) { return SnapshotVersion.localWins }
         if holds(local, homes: homes, where: \.keepsEveryEntry) {
             return SnapshotVersion.sealedDraws
         }

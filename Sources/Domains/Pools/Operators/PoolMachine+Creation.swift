@@ -53,6 +53,9 @@ extension PoolMachine {
                 definition = try shareAmongRegions(definition, request.pool, &log)
             }
         } catch { return effects.fail(request.ticket, .tryAgain, error.text) }
+        definition.hasLocalWins =
+            definition.funder != nil && !definition.liesAtHome
+            && log.spoken >= ProtocolVersion.localWins
         guard isFunded(wanted, actor, request, &log, into: &effects) else { return }
         let home = placement.home(of: request.pool)
         let header = log.append(
@@ -175,6 +178,7 @@ extension PoolDefinition {
             wanted.seedWasGiven = seedWasGiven
         }
         wanted.userSecret = userSecret
+        wanted.hasLocalWins = hasLocalWins
         wanted.draw?.createdMs = draw?.createdMs ?? 0
         wanted.draw?.keepsEveryEntry = keepsEveryEntry
         return wanted == self

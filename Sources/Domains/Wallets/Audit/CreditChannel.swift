@@ -274,7 +274,7 @@ extension CreditChannel.Batch {
     fileprivate func holds(_ arrival: Self) -> Bool {
         guard number <= arrival.number else { return false }
         guard arrival.isPart else { return fen == arrival.fen }
-        // Only an external wallet gets negative credits, which can cancel its others in this batch.
+        // Only an external wallet gets credits of both signs, which can cancel each other in a batch.
         return arrival.fen.keys.allSatisfy { fen[$0] != nil || $0.kind == .external }
     }
 }

@@ -42,6 +42,7 @@ struct RecordCredits: Books {
                 Charge(record).map { add($0, step: type) }
             case .tradeChanged: TradeChange(record)?.enter(in: &self)
             case .tradeForgotten: ()
+            case .winsBooked: BookedWins(record)?.enter(in: &self)
             case .escrowReturned: EscrowReturn(record)?.enter(in: &self)
             case .held, .requestsForgotten, .holdForgotten, .giftSet, .paymentForgotten,
                 .chargeBegun, .chargeAsked, .holdShortened, .purchasesWritten, .purchasesForgotten,

@@ -12,51 +12,40 @@ struct Transit: Sendable {
     static let itemsPerRecord = 100
     /// How many of a record's last parcels are searched for a credit to the same wallet.
     private static let mergeWindow = 4
-    /// More payouts at once would hold up the escrow's loop.
-    private static let mostPayouts = 16_384
 
     private var parcels: [Parcel] = []
     private var gifts: [GiftNote] = []
     /// How many of the parcels are payouts. Those from a snapshot do not count.
-    private var payouts = 0
+    private(set) var payouts = 0
     var receipts = PendingReceipts()
 
     var count: Int { parcels.count + gifts.count }
 
-    /// How long to gather after these items are sent. A quiet shard sends at once. With more than an
-    /// item in 4 ms the time grows to 100 ms, and with more than two a millisecond to 250 ms.
-    var gatherMs: Int64 { Int64(max(1, min(4 * (count - 1), 100), min(count / 2, 250))) }
-
-    /// The same if only a rain's payouts follow. They end on every shard, at the price of a record
-    /// for each, so a busy slice gathers them for half a millisecond a shard, and at most for 2 s.
-    func payoutGatherMs(shards: Int) -> Int64 {
-        max(gatherMs, Int64(min(4 * (payouts - 1), shards / 2, 2_000)))
-    }
-
-    /// True if `payoutGatherMs` applies.
-    var mayGatherPayouts: Bool { payouts == count && payouts < Self.mostPayouts }
-
     /// True if money is on its way to a matching wallet.
     func pays(_ matches: (WalletName) -> Bool) -> Bool {
-        parcels.contains {
-            if case .payout(_, let user, _) = $0 { matches(user) } else { matches($0.addressee) }
-        }
+        parcels.contains { matches($0.payee) }
     }
 
     mutating func add(_ parcel: Parcel) { parcels.append(parcel) }
     mutating func add(_ gift: GiftNote) { gifts.append(gift) }
 
-    /// Names the regional wallet of the next grant, as a payout of 0 fen that `addPayout` fills in.
+    /// Names the regional wallet of the next grant, as a payout of 0 fen that `takePayee` removes.
     mutating func expectPayout(from escrow: WalletName, to wallet: WalletName) {
         parcels.append(.payout(escrow: escrow, user: wallet, 0))
     }
 
-    mutating func addPayout(_ fen: Fen, from escrow: WalletName, to user: WalletName) {
-        payouts += 1
+    /// The wallet into which a user's grant is paid.
+    mutating func takePayee(of user: WalletName, from escrow: WalletName) -> WalletName {
         guard case .payout(escrow, let wallet, 0)? = parcels.last, wallet.at(nil) == user else {
-            return parcels.append(.payout(escrow: escrow, user: user, fen))
+            return user
         }
-        parcels[parcels.count - 1] = .payout(escrow: escrow, user: wallet, fen)
+        parcels.removeLast()
+        return wallet
+    }
+
+    mutating func add(payout: Parcel) {
+        payouts += 1
+        parcels.append(payout)
     }
 
     /// Lets an encoded `Receipt` travel with the parcel that was added last.

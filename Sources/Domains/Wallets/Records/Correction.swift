@@ -26,6 +26,15 @@ public struct Correction: Equatable, Sendable {
         /// The hold of a payment or refund that its order has. It is posted, and the payee's credit
         /// is then missing unless it has survived.
         case lostCapture
+        /// Wins survived, and their escrow's debit did not. The escrow is debited. It needs
+        /// `ProtocolVersion.localWins`, as do those below.
+        case missingDebit
+        /// An escrow's debit survived, and its wins did not. The escrow gets the money back.
+        case unpostedDebit
+        /// A slice's report did not reach its escrow. The escrow gets it.
+        case lostReport
+        /// A funder has the rest of a rain, and its escrow has lost that. The loss wallet gets the rest.
+        case lostReturn
 
         public var name: String {
             switch self {
@@ -38,6 +47,10 @@ public struct Correction: Equatable, Sendable {
             case .lostRain: "lost_rain"
             case .lostCharge: "lost_charge"
             case .lostCapture: "lost_capture"
+            case .missingDebit: "missing_debit"
+            case .unpostedDebit: "unposted_debit"
+            case .lostReport: "lost_report"
+            case .lostReturn: "lost_return"
             }
         }
     }
@@ -53,6 +66,8 @@ public struct Correction: Equatable, Sendable {
     var receipt: Receipt?
     /// The charge whose hold it ends, as `captured` or `voided`.
     var charge: Charge?
+    /// The report that it delivers.
+    var report: SliceMoney?
 
     /// The other wallet of that transfer or charge.
     public var peer: WalletName? {
@@ -123,6 +138,7 @@ extension Correction: RecordBody {
             lossFen: reader.integer(in: amounts))
         if reader.flag() { receipt = Receipt(reading: &reader) }
         if reason == .lostCharge || reason == .lostCapture { charge = Charge(reading: &reader) }
+        if reason == .lostReport { report = SliceMoney(reading: &reader) }
     }
 
     func write(to fields: inout FieldWriter) {
@@ -132,5 +148,6 @@ extension Correction: RecordBody {
         fields.put(flag: receipt != nil)
         receipt?.write(to: &fields)
         charge?.write(to: &fields)
+        report?.write(to: &fields)
     }
 }

@@ -80,6 +80,8 @@ enum WalletRecordType: UInt8 {
     /// A `StaffRequest`, and the id of one that is a day old. They need `ProtocolVersion.staff`.
     case staffChanged
     case staffForgotten
+    /// `BookedWins`. Only rains that were created with `ProtocolVersion.localWins` cause it.
+    case winsBooked = 128
 
     static let domain = GrantPayee.domain
 

@@ -48,6 +48,9 @@ public struct BooksCut: Sendable {
     let at: [ShardBooks]
     let after: [ShardBooks]
 
+    /// When the oldest loss began that was not repaired; nil if no shard has noticed one.
+    var lostSinceMs: UnixMs? { at.compactMap { $0.loss.period?.lowerBound }.min() }
+
     /// The first shard of which a store lacks entries that the plan needs.
     ///
     /// - Parameter stored: gives the sequence of a shard's last entry in the store.

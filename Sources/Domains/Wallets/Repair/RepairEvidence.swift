@@ -72,7 +72,7 @@ struct RepairEvidence {
     }
 
     /// The money that a record brings from another shard.
-    private static func arrivals(_ record: DomainRecord) -> [(WalletName, Fen)] {
+    static func arrivals(_ record: DomainRecord) -> [(WalletName, Fen)] {
         let type = WalletRecordType(rawValue: record.type)
         if type == .chargeAnswered, let charge = Charge(record) {
             return [(charge.hold.to, charge.arrivingFen(.chargeAnswered))]
@@ -85,9 +85,7 @@ struct RepairEvidence {
 
     /// Counts the credits and debits of each transfer that a shard sent in a period that it has lost.
     private static func surpluses(_ cut: BooksCut, _ store: some RepairStore) throws -> [Surplus] {
-        guard let sinceMs = cut.at.compactMap({ $0.loss.period?.lowerBound }).min() else {
-            return []
-        }
+        guard let sinceMs = cut.lostSinceMs else { return [] }
         var found: [Surplus] = []
         var places: [Receipt: Int] = [:]
         var starts = try cut.at.indices.map {

@@ -10,7 +10,7 @@ import RoomTypes
 /// again, or the credit is taken back where a retry has paid it a second time. The loss wallet pays for
 /// all others, and for what wallets have spent of money that they did not have.
 public struct RepairPlan: Sendable {
-    /// By wallet, in the order in which they are journaled.
+    /// By wallet, and then the slices' lost reports. Each shard journals its own in this order.
     public let corrections: [Correction]
     /// The shards with a loss that no repair has followed.
     public let shards: [ShardID]
@@ -23,11 +23,18 @@ public struct RepairPlan: Sendable {
     public init(_ cut: BooksCut, _ store: some RepairStore, spoken: UInt16) throws {
         let (evidence, lost) = (try RepairEvidence(cut, store), LostCharges(cut, store))
         if spoken < ProtocolVersion.lostRains {
-            corrections = try Self.corrections(evidence, ending: [], balance: store.balance(of:))
-        } else {
             corrections = try Self.corrections(
-                evidence, ending: lost.strandedHolds(), balance: store.balance(of:)
-            ).flatMap { try Self.returningLostRain($0, store, lost) }
+                evidence, ending: [], wins: [:], balance: store.balance(of:))
+        } else {
+            var (wins, reports) = ([WalletName: Fen](), [Correction]())
+            if spoken >= ProtocolVersion.localWins {
+                wins = try LostWins(cut, store).differences(in: evidence.missingFen)
+                reports = try LostReports(cut, store).corrections(evidence, store)
+            }
+            corrections =
+                try Self.corrections(
+                    evidence, ending: lost.strandedHolds(), wins: wins, balance: store.balance(of:)
+                ).flatMap { try Self.returningLostRain($0, store, lost) } + reports
         }
         shards = cut.at.indices.filter { cut.at[$0].loss.period != nil }.map { ShardID($0) }
         versions = cut.at.map(\.loss.version)
@@ -52,13 +59,20 @@ public struct RepairPlan: Sendable {
         var charges: [Charge] = []
         var debits: [Receipt] = []
         var doubles: [Receipt] = []
+        /// What an escrow lacks because of its wins' debits.
+        var winsFen: Fen = 0
     }
 
     private static func corrections(
-        _ evidence: RepairEvidence, ending charges: [Charge], balance: (WalletName) throws -> Fen
+        _ evidence: RepairEvidence, ending charges: [Charge], wins: [WalletName: Fen],
+        balance: (WalletName) throws -> Fen
     ) rethrows -> [Correction] {
         var missingFen = evidence.missingFen
         var dues: [WalletName: Dues] = [:]
+        for (escrow, fen) in wins {
+            dues[escrow, default: Dues()].winsFen = fen
+            missingFen[escrow, default: 0] -= fen
+        }
         for charge in charges {
             dues[charge.hold.from, default: Dues()].charges.append(charge)
             guard charge.state == .captured else { continue }
@@ -110,9 +124,12 @@ public struct RepairPlan: Sendable {
             add(.unbackedCredit, 0, lossFen: -missingFen)
         }
         if unheldFen < 0 { add(.heldAmount, -unheldFen, heldFen: unheldFen) }
-        let shortFen = dues.debits.reduce(max(0, unheldFen)) { $0 + $1.fen } - leftFen
+        if dues.winsFen > 0 { add(.unpostedDebit, dues.winsFen) }
+        let takenFen = max(0, unheldFen) + max(0, -dues.winsFen)
+        let shortFen = dues.debits.reduce(takenFen) { $0 + $1.fen } - leftFen
         if shortFen > 0, !mayOwe { add(.overdrawn, shortFen, lossFen: shortFen) }
         if unheldFen > 0 { add(.heldAmount, -unheldFen, heldFen: unheldFen) }
+        if dues.winsFen < 0 { add(.missingDebit, dues.winsFen) }
         for receipt in dues.debits { add(.lostDebit, -receipt.fen, receipt) }
         for receipt in dues.doubles {
             let takenFen = mayOwe ? receipt.fen : min(receipt.fen, leftFen)
@@ -128,7 +145,7 @@ public struct RepairPlan: Sendable {
     ) throws -> [Correction] {
         let escrow = credit.wallet
         guard credit.reason == .missingCredit, escrow.kind == .escrow else { return [credit] }
-        let funders = try store.funders(of: escrow)
+        let funders = try Set(store.fundings(of: escrow).keys)
         var leftFen = credit.balanceFen + min(0, try store.balance(of: escrow))
         var keptFen = credit.balanceFen - leftFen
         let fundings: [(funder: WalletName, fen: Fen)] =

@@ -27,8 +27,8 @@ public protocol RepairStore {
     /// The wallets for which `StoredWallet.addsUp` is false.
     func differingWallets() throws -> [WalletName: StoredWallet]
     func balance(of wallet: WalletName) throws -> Fen
-    /// The wallets that have funded a rain's escrow.
-    func funders(of escrow: WalletName) throws -> Set<WalletName>
+    /// By wallet: the sum of its fundings of a rain's escrow.
+    func fundings(of escrow: WalletName) throws -> [WalletName: Fen]
     /// By wallet: when its oldest open hold without an expiry was made.
     func lastingHolds() throws -> [WalletName: UnixMs]
 }

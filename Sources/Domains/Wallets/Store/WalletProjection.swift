@@ -107,6 +107,7 @@ private struct WalletRows: Books {
             case .chargeOverdue, .chargeQueried, .chargeQueryReturned: ()
             case .chargeDecided, .chargeAnswered, .chargeAbandoned, .chargeEnded:
                 Charge(record).map { add($0, step: type) }
+            case .winsBooked: BookedWins(record)?.enter(in: &self)
             case .escrowReturned: EscrowReturn(record)?.enter(in: &self)
             case .tradeChanged: TradeChange(record).map { add($0) }
             case .tradeForgotten: ()

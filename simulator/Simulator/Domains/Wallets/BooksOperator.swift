@@ -200,7 +200,10 @@ struct ModelBooks: RepairStore {
         return Dictionary(times, uniquingKeysWith: min)
     }
 
-    func funders(of escrow: WalletName) -> Set<WalletName> {
-        Set(fundings.filter { $0.wallet == escrow.description }.compactMap { WalletName($0.peer) })
+    func fundings(of escrow: WalletName) -> [WalletName: Fen] {
+        let amounts = fundings.filter { $0.wallet == escrow.description }.compactMap { posting in
+            WalletName(posting.peer).map { ($0, posting.fen) }
+        }
+        return Dictionary(amounts, uniquingKeysWith: +)
     }
 }

@@ -1,4 +1,5 @@
 import EdgeCore
+import EdgeLedger
 import EdgeMachine
 import EdgeTypes
 import Wallets
@@ -46,7 +47,28 @@ struct RepairOracle {
             }
             return "the debits of shard \(shard) still wait after a repair"
         }
-        return world.lost.isUnnoticed ? nil : transferProblem(store)
+        return world.lost.isUnnoticed ? nil : transferProblem(store) ?? winsProblem(store)
+    }
+
+    /// Wins are in the same log as their claims, so no loss parts them. And whatever an escrow's shard
+    /// has lost, the funder does not get the winners' money.
+    private func winsProblem(_ store: StoredWallets) -> String? {
+        for rain in store.fundedRains where rain.definition.hasLocalWins {
+            let escrow = "escrow:\(rain.definition.name)"
+            let grantedFen = store.fold.slices.filter { $0.pool == rain.key }
+                .reduce(0) { $0 + $1.books.grantedFen }
+            let paidFen = store.creditedFen("rain_payout") { $0.peer == escrow }
+            guard paidFen == grantedFen else {
+                return "\(escrow) paid \(paidFen) fen for grants of \(grantedFen)"
+            }
+            let fundedFen = store.creditedFen("rain_funding") { $0.wallet == escrow }
+            let returnedFen = store.creditedFen("rain_return") { $0.peer == escrow }
+            // The funder's debit may be lost, and a lost rain may be funded again.
+            if returnedFen + paidFen > max(fundedFen, rain.definition.amountFen) {
+                return "\(escrow) returned \(returnedFen) fen, although \(paidFen) were won"
+            }
+        }
+        return nil
     }
 
     /// Amounts identify transfers. Each one's credits, less those taken back, must be its postings.

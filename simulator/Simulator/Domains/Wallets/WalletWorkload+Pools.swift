@@ -52,12 +52,15 @@ extension WalletWorkload {
 
     func grabAndClose(_ name: String) {
         let key = PoolKey.of(.rain, Text64(name))
+        // The upgrade to local wins must find rains that are still being grabbed.
+        let openMs: UInt64 =
+            driver.world.scenario.firstProtocol == ProtocolVersion.localWins - 1 ? 8_000 : 1_000
         for user in Self.users where driver.below(5) > 0 {
-            later(ms: driver.below(1_000)) { [unowned self] in grab(name, key, user) }
+            later(ms: driver.below(openMs)) { [unowned self] in grab(name, key, user) }
         }
         // Some rains stay open until the audit, through the last power loss.
         guard driver.below(4) > 0 else { return }
-        later(ms: driver.below(2_000)) { [unowned self] in insist(["RAIN.CLOSE", name]) }
+        later(ms: driver.below(2 * openMs)) { [unowned self] in insist(["RAIN.CLOSE", name]) }
     }
 
     private func grab(_ name: String, _ key: PoolKey, _ user: String) {
