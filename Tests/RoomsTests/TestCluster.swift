@@ -39,6 +39,16 @@ final class TestCluster {
     var leader = ShardLeader(node: 0, epoch: 1, isLeased: true)
     /// Messages to and from this node are lost.
     var cutOff: UInt16?
+    /// The messages that have gone between nodes.
+    var crossings: [RoomEffects.Outbound] = []
+    /// While it is true, results stay on their way between nodes.
+    var holdsResults = false {
+        didSet {
+            for result in held { nodes[Int(result.node)].core.receive(result.message) }
+            held = []
+        }
+    }
+    private var held: [RoomEffects.Outbound] = []
     /// The state of every pool.
     var poolState = PoolAnnouncement.State.open
     var poolOpensAtMs: UnixMs = 0
@@ -66,20 +76,32 @@ final class TestCluster {
 
     /// Gives a node its one viewer, subscribed to the room.
     func join(_ node: Int, expiresMs: UnixMs = .max) {
-        nodes[node].core.open(slot: 0, format: .json, mayNameUser: true, now: now)
-        send(#"{"id":1,"connect":{"token":"t"}}"#, node)
         var identity = ViewerIdentity(user: RoomUser(Array("u\(node)".utf8))!)
         identity.hosted = [Self.room]
         identity.expiresMs = expiresMs
-        nodes[node].core.verified(slot: 0, .valid(identity))
+        connect(identity, node, slot: 0)
         send(#"{"id":2,"subscribe":{"channel":"room:a"}}"#, node)
         pass(ms: 1_200)
         _ = take(node)
     }
 
-    func send(_ json: String, _ node: Int) {
+    func connect(_ identity: ViewerIdentity, _ node: Int, slot: Int) {
+        nodes[node].core.open(slot: UInt32(slot), format: .json, mayNameUser: true, now: now)
+        send(#"{"id":1,"connect":{"token":"t"}}"#, node, slot: slot)
+        nodes[node].core.verified(slot: UInt32(slot), .valid(identity))
+    }
+
+    func counters(_ node: Int) -> RoomCounters { nodes[node].core.counters }
+
+    func speak(_ version: UInt16) {
+        for node in nodes { node.core.regions = KnownRegions(spoken: version) }
+    }
+
+    func send(_ json: String, _ node: Int, slot: Int = 0) {
         let now = now
-        Array(json.utf8).withUnsafeBytes { nodes[node].core.receive($0, slot: 0, now: now) }
+        Array(json.utf8).withUnsafeBytes {
+            nodes[node].core.receive($0, slot: UInt32(slot), now: now)
+        }
     }
 
     func isRushing(_ node: Int) -> Bool { nodes[node].core.rushingRooms(now: now) == [Self.room] }
@@ -162,6 +184,11 @@ final class TestCluster {
             nodes[number].core.storeReplied(id, .rows(rows), now: now)
         }
         for outbound in effects.outbound where cutOff != outbound.node && cutOff != UInt16(number) {
+            crossings.append(outbound)
+            if holdsResults, case .result = outbound.message {
+                held.append(outbound)
+                continue
+            }
             var sink = ByteSink()
             outbound.message.encode(into: &sink)
             let decoded = try? RoomMessage(decoding: sink.bytes)

@@ -5,7 +5,7 @@ import Testing
 
 extension MethodSpec.Field {
     /// A valid value, as JSON.
-    fileprivate var example: String {
+    var example: String {
         switch kind {
         case .room, .rain, .sku, .gift, .text, .requestID, .paymentID: #""a""#
         case .extra, .title, .cover: #""x""#

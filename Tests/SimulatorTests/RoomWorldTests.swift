@@ -47,7 +47,7 @@ struct RoomWorldTests {
         #expect(report.isFinished && report.events > 0 && report.chat > 0)
         #expect(report.recoveries > 0 && report.lostPositions > 0 && report.repeats > 0)
         #expect(report.messages > 0 && report.liveNotices > 0 && report.storeReads > 0)
-        #expect(report.stories == 32)
+        #expect(report.stories == 32 && report.histories > 0)
     }
 
     @Test("each defect fails its oracle", arguments: RoomDefect.allCases)
@@ -69,6 +69,7 @@ struct RoomWorldTests {
             case .keepsDeadNodes: "room-dead-node"
             case .ignoresBans: "room-effect"
             case .dropsLikes: "room-likes"
+            case .reusesReads: "room-stale-read"
             }
         let found = try Self.crash(defect).failure?.oracle
         #expect(found == oracle)

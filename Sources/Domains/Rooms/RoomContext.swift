@@ -68,6 +68,7 @@ struct RoomContext: ~Copyable {
     var speaksLiveShop: Bool { regions.spoken >= ProtocolVersion.liveShop }
     var speaksShields: Bool { regions.spoken >= ProtocolVersion.shields }
     var speaksSealedDraws: Bool { regions.spoken >= ProtocolVersion.sealedDraws }
+    var speaksSharedReads: Bool { regions.spoken >= ProtocolVersion.sharedReads }
 
     /// True if the node follows the rule. Otherwise the shell is told that it would have applied.
     mutating func applies(_ rule: StrictRule) -> Bool {
@@ -119,6 +120,7 @@ struct RoomContext: ~Copyable {
         guard storeReads.count < RoomLimits.storeReads else { return false }
         let id = random()
         storeReads[id] = purpose
+        counters.storeQueries += 1
         effects.storeQueries.append((id, query))
         return true
     }

@@ -8,6 +8,8 @@ extension RoomCore {
         case .publish(let room, let request, let data):
             homes.request(.publish(caller, request: request, data: data), room, &context)
         case .edit(let room, .pin(_, []), _): homes.serve(call, room, caller, &context)
+        case .query(let room, .shared(let read, let users)):
+            serve(read, in: room, users: users, caller)
         case .query(let room, .top(let count)):
             context.ask(.top(caller, room, count: Int(count)), room.shard(of: context.place.shards))
         case .edit(let room, let edit, let participant):

@@ -71,9 +71,13 @@ public struct RoomCore: ~Copyable {
     }
 
     /// A back end's command. Its result comes in `RoomEffects.results`, within five seconds.
-    public mutating func submit(_ call: RoomCall, token: UInt64, now: Instant) {
+    ///
+    /// - Parameter isForPhone: true for a phone's HTTP request, whose read is paced under a crowd.
+    public mutating func submit(
+        _ call: RoomCall, token: UInt64, isForPhone: Bool = false, now: Instant
+    ) {
         context.setTime(now)
-        hub.call(call, .backEnd(token), &context)
+        hub.call(call, .shell(token, isForPhone: isForPhone), &context)
     }
 
     /// A message from another event loop or node.
@@ -170,12 +174,14 @@ public struct RoomCore: ~Copyable {
             for message in arrived { dispatch(message, leader) }
         }
         hub.runAdmissions(&context)
+        hub.beginDueReads(&context)
         homes.runDue(&context)
         if let overdue = directory.review?.runDue(&context) {
             directory.review?.carryOut(overdue, &context)
         }
         courier.runDue(directory, &context)
         settle(leader)
+        hub.replyToReaders(&context)
         hub.fanOut(&context)
         settle(leader)
     }
@@ -214,6 +220,7 @@ public struct RoomCore: ~Copyable {
         return min(
             hub.nextDueMs, homes.nextDueMs, takeovers.nextDueMs, courier.nextDueMs,
             hub.admissions.steps.nextDueMs, directory.review?.nextDueMs ?? .max,
+            hub.reads.nextDueMs, relays.nextDueMs,
             isEmpty ? .max : housekeptMs + RoomTimes.housekeepingMs)
     }
 
@@ -224,6 +231,7 @@ public struct RoomCore: ~Copyable {
         counters.rooms = homes.rooms.count
         counters.reviewWaiting = (homes.review?.count ?? 0) + (directory.review?.count ?? 0)
         counters.barredSenders = directory.barred.count
+        counters.waitingCalls = hub.reads.readerCount
         return counters
     }
 

@@ -12,7 +12,7 @@ extension RoomResult {
         switch self {
         case .ok: return (.ok, .tryAgain, nil)
         case .failure(let code, let text): return (.error, code, .text(text))
-        case .history, .presence, .muted, .messages, .json, .refused:
+        case .history, .presence, .muted, .messages, .json, .refused, .summary, .shared:
             return (.error, .unknown, .text(Self.unexpectedText))
         case .published(let offset, let isRepeat):
             body = .array([.text(isRepeat ? "repeat" : "published"), number(offset)])

@@ -125,6 +125,16 @@ public enum RoomLimits {
     static let ratedUsers = 32_768
     /// Calls of one event loop that wait for another node.
     static let callsPerCore = 262_144
+    /// Calls of one event loop that wait for shared reads. Their users' keys fit into one message.
+    static let readersPerCore = 100_000
+    /// One run writes no more replies of shared reads than this.
+    static let replySliceReaders = 256
+    static let replySliceBytes = 512 * 1_024
+    /// Rooms or users whose rate one `CrowdLimit` remembers.
+    static let limitedTargets = 256
+    /// A node's reports to one room's home: of likes and leaves, and for subscribers who wait.
+    static let countReports = RateLimit(perSecond: 4, burst: 2)
+    static let urgentReports = RateLimit(perSecond: 40, burst: 32)
     /// A room's messages that wait for fan-out on one event loop. Beyond it they are dropped, and
     /// subscribers are told that they have lost their position.
     static let pendingBytesPerRoom = 8 << 20
@@ -176,6 +186,8 @@ enum RoomTimes {
     static let shieldRenewMs: Int64 = 2_000
     /// How long a node waits for the live list's shard before it serves the page that it has.
     static let listMs: Int64 = 1_000
+    /// A call that is shed is told to wait between this long and twice as long.
+    static let shedMs: UInt64 = 1_000
     /// When an unacknowledged message is sent again: first, and at the latest.
     static let resendMs: ClosedRange<Int64> = 5_000...60_000
 }

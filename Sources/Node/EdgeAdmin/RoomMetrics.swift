@@ -72,6 +72,19 @@ extension MetricsText {
         gauge(
             "downpour_room_barred_senders", "Mutes and bans that can stop direct messages.",
             \.barredSenders)
+        counter(
+            "downpour_room_shared_calls_total", "Calls that got the result of another call's read.",
+            \.core.sharedCalls)
+        gauge("downpour_room_waiting_calls", "Calls that wait for a shared read.", \.waitingCalls)
+        counter(
+            "downpour_room_shed_calls_total", "Calls rejected because too many viewers made them.",
+            \.core.shedCalls)
+        counter(
+            "downpour_room_store_queries_total", "Queries of the store for chat and inboxes.",
+            \.core.storeQueries)
+        counter(
+            "downpour_room_reports_total", "Reports of viewers and likes to the rooms' homes.",
+            \.core.reports)
         let (sent, received) = ("direction=\"sent\"", "direction=\"received\"")
         let batches = ("downpour_room_bus_batches_total", "Batches from a room's home to a node.")
         counter(batches.0, batches.1, labels: sent, \.bus.batchesSent)

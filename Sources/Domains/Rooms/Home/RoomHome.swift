@@ -81,12 +81,7 @@ struct RoomHome {
     func view(for viewer: Participant, nowMs: UnixMs) -> RoomResult {
         guard !isBanned(viewer.user, nowMs: nowMs) else { return .banned }
         let untilMs = state.mutes.end(for: viewer.user, nowMs: nowMs)
-        let data = JSONObject.make {
-            RoomView(state).addFields(for: viewer, mutedUntilMs: untilMs, to: &$0)
-            $0.add("shield", flag: state.isShielded)
-            $0.add("pools", state.pools) { $1.append(contentsOf: $0.json(nowMs: nowMs)) }
-        }
-        return .json(data)
+        return .json(RoomSummary(state).json(for: viewer, mutedUntilMs: untilMs, nowMs: nowMs))
     }
 
     var hasMembers: Bool { listeners.contains { $0.members > 0 } }

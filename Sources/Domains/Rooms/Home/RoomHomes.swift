@@ -132,7 +132,8 @@ struct RoomHomes {
         if let result { context.reply(result, to: caller) }
     }
 
-    private mutating func result(
+    /// Nil if the reply is sent later.
+    mutating func result(
         of call: RoomCall, _ slot: Int, _ caller: Caller, _ context: inout RoomContext
     ) -> RoomResult? {
         switch call {
@@ -161,6 +162,7 @@ struct RoomHomes {
         case .query(_, .page(let list, let cursor, let count)):
             let sanctions = list == .mutes ? rooms[slot].state.mutes : rooms[slot].state.bans
             return sanctions.page(cursor: cursor, count: Int(count), nowMs: context.wallMs)
+        case .query(_, .summary): return .summary(RoomSummary(rooms[slot].state))
         case .info: return .info(rooms[slot].info)
         case .history(_, let since, let limit, let isReversed):
             let state = rooms[slot].state

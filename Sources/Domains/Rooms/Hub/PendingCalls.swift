@@ -3,10 +3,18 @@ import RoomTypes
 /// The calls of one hub that wait for their result.
 struct PendingCalls {
     enum Purpose {
-        /// A command of a back end, by the shell's token.
-        case backEnd(UInt64)
+        /// A back end's command or a phone's HTTP request, by the shell's token.
+        case shell(UInt64, isForPhone: Bool)
         case viewer(ViewerRef, commandID: UInt32, Command, sinceNs: UInt64)
-        case listPage(ListCache.Key)
+        /// A hub's `RoomQuery.shared` that waits at the room's home.
+        indirect case hub(Caller, ReaderSanctions)
+        /// The reads that other calls share.
+        indirect case read(CrowdReads.Key)
+        indirect case listPage(ListCache.Key, known: LivePage?)
+
+        var isForPhones: Bool {
+            if case .shell(_, let isForPhone) = self { isForPhone } else { true }
+        }
     }
 
     enum Command {

@@ -173,6 +173,9 @@ extension RoomHub {
         guard let extra = Self.extra(data?["extra"]) else { throw .badRequest(Self.extraRule) }
         let waitMs = chatRates.take(identity.user.key &+ UInt64(place), nowMs: context.nowMs)
         guard waitMs == 0 else { throw .tooFast("too many chat messages; wait \(waitMs) ms") }
+        if let text = chatLimit?.take(CrowdLimit.target(room, for: identity), &context) {
+            throw .tooFast(text)
+        }
         let ref = self[slot].ref
         call(
             .chat(

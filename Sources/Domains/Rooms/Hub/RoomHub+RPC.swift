@@ -25,6 +25,13 @@ extension RoomHub {
         let given = try MethodArguments(methods.fields[entry.fields], data) {
             (room) throws(ReplyError) in try admit(slot, to: room, entry.access)
         }
+        if methodLimits[entry.method.rawValue] != nil, let identity = self[slot].identity {
+            let target =
+                given.givenRoom.map { CrowdLimit.target($0, for: identity) } ?? given.user.key
+            if let text = methodLimits[entry.method.rawValue]?.take(target, &context) {
+                throw .http(429, text)
+            }
+        }
         switch try action(of: entry.method, given, by: user, slot, &context) {
         case .shell(let task):
             context.effects.poolCalls.append(

@@ -24,41 +24,36 @@ extension RoomHub {
         if let rejection = call.rejection(context.regions) {
             return finish(purpose, .failure(rejection.code, rejection.text), &context)
         }
-        guard !calls.isFull, !list.isFull else { return finish(purpose, .busy, &context) }
         if case .list(let cursor, let count, _) = call {
-            let key = ListCache.Key(cursor: cursor, count: count)
-            list.add(purpose, key)
-            return checkList(key, &context)
+            return share(call, as: .list(.init(cursor: cursor, count: count)), purpose, &context)
         }
-        let caller = calls.add(purpose, timeoutMs: RoomTimes.callMs, context)
-        switch call {
-        case .info(let room), .visit(let room, _), .asViewer(_, .visit(let room, _)),
-            .query(let room, .roster):
-            context.send(.callAfterCounts(room, caller, call), to: context.roster(of: room))
-        default:
-            context.send(.call(caller, call), to: .leader(call.shard(of: context.place.shards)))
+        if case .viewer = purpose, context.speaksSharedReads, let (room, read) = call.sharedRead {
+            return share(call, as: .room(room, read), purpose, &context)
         }
+        guard !calls.isFull else { return finish(purpose, .busy, &context) }
+        send(call, purpose, &context)
     }
 
-    private mutating func checkList(_ key: ListCache.Key, _ context: inout RoomContext) {
-        guard let call = list.nextCheck(key) else { return }
-        let caller = calls.add(.listPage(key), timeoutMs: RoomTimes.listMs, context)
-        context.send(.call(caller, call), to: .leader(LiveList.shard))
+    mutating func send(
+        _ call: RoomCall, _ purpose: PendingCalls.Purpose, timeoutMs: Int64 = RoomTimes.callMs,
+        _ context: inout RoomContext
+    ) {
+        let caller = calls.add(purpose, timeoutMs: timeoutMs, context)
+        if let room = call.countedRoom {
+            context.send(.callAfterCounts(room, caller, call), to: context.roster(of: room))
+        } else {
+            context.send(.call(caller, call), to: .leader(call.shard(of: context.place.shards)))
+        }
     }
 
     mutating func finish(
         _ purpose: PendingCalls.Purpose, _ result: RoomResult, _ context: inout RoomContext
     ) {
         switch purpose {
-        case .backEnd(let token): context.effects.results.append((token, result))
-        case .listPage(let key):
-            if case .list(let page) = result, page.rooms != nil {
-                context.counters.listRefreshes += 1
-            }
-            let (callers, found) = list.finish(key, result)
-            let page = Self.withoutBannedHosts(found, &context)
-            for caller in callers { finish(caller, page, &context) }
-            checkList(key, &context)
+        case .shell(let token, _): context.effects.results.append((token, result))
+        case .listPage(let key, let known): finishList(key, known: known, result, &context)
+        case .read(let key): finishRead(key, result, &context)
+        case .hub(let caller, let sanctions): context.reply(.shared(sanctions, result), to: caller)
         case .viewer(let ref, let id, let command, let sinceNs):
             guard let slot = slot(of: ref) else { return }
             context.effects.finishedCalls.append((command.kind, sinceNs))
@@ -79,21 +74,6 @@ extension RoomHub {
                 resume(slot, &context)
             }
         }
-    }
-
-    /// A room's home ends the show of a banned host, but an unused room has no home. So those rooms
-    /// are left out of the live list, and are called.
-    private static func withoutBannedHosts(_ result: RoomResult, _ context: inout RoomContext)
-        -> RoomResult
-    {
-        guard case .list(var page) = result else { return result }
-        let isBanned = context.isBanned
-        let ended = (page.rooms ?? []).filter { isBanned($0.broadcast.host) }.map(\.room)
-        guard !ended.isEmpty else { return result }
-        page.rooms?.removeAll { ended.contains($0.room) }
-        let nobody = Caller(node: context.place.node, core: context.place.core, id: 0)
-        for room in ended { context.send(.call(nobody, .info(room)), to: context.home(of: room)) }
-        return .list(page)
     }
 
     mutating func joined(callID: UInt64, _ result: JoinResult, _ context: inout RoomContext) {
@@ -170,19 +150,13 @@ extension ReplyEncoder {
         case .muted(let untilMs): error(id: id, .muted(untilMs: untilMs))
         case .refused: error(id: id, .refused)
         case .published, .members, .connections, .sent, .userInfo, .messages, .list, .json,
-            .chatPage, .sanctions:
+            .chatPage, .sanctions, .summary, .shared:
             error(id: id, .unavailable(RoomResult.unexpectedText))
         }
     }
 
     fileprivate mutating func rpcResult(id: UInt32, _ result: RoomResult) {
-        switch result {
-        case .members(let cursor, let users):
-            let data = JSONObject.make {
-                $0.add("users", users) { $1.append(jsonString: $0.bytes) }
-                $0.add("cursor", String(cursor))
-            }
-            rpcResult(id: id, data)
+        switch result.asJSON {
         case .sent(let message, let isRepeat):
             let data = JSONObject.make {
                 $0.add("outcome", isRepeat ? "repeat" : "sent")
@@ -190,11 +164,6 @@ extension ReplyEncoder {
             }
             rpcResult(id: id, data)
         case .ok: rpcResult(id: id, JSONObject.make { _ in })
-        case .messages(let items):
-            let data = JSONObject.make {
-                $0.add("messages", items) { $1.append(contentsOf: $0.json) }
-            }
-            rpcResult(id: id, data)
         case .list(let page): rpcResult(id: id, page.json)
         case .json(let data): rpcResult(id: id, data)
         case .failure(.noPermission, let text): error(id: id, .http(403, text))
@@ -205,8 +174,28 @@ extension ReplyEncoder {
         case .failure(.badArgument, let text): error(id: id, .http(400, text))
         case .failure(_, let text): error(id: id, .http(503, text))
         case .published, .info, .history, .presence, .connections, .userInfo, .muted, .refused,
-            .chatPage, .sanctions:
+            .chatPage, .sanctions, .summary, .shared, .members, .messages:
             error(id: id, .http(504, RoomResult.unexpectedText))
+        }
+    }
+}
+
+extension RoomResult {
+    /// A page of members or messages as viewers get it. Other results stay as they are.
+    var asJSON: RoomResult {
+        switch self {
+        case .members(let cursor, let users):
+            let data = JSONObject.make {
+                $0.add("users", users) { $1.append(jsonString: $0.bytes) }
+                $0.add("cursor", String(cursor))
+            }
+            return .json(data)
+        case .messages(let items):
+            let data = JSONObject.make {
+                $0.add("messages", items) { $1.append(contentsOf: $0.json) }
+            }
+            return .json(data)
+        default: return self
         }
     }
 }

@@ -13,11 +13,15 @@ struct RoomHub {
     var rooms = SlotMap<RoomID, HubRoom>()
     var calls: PendingCalls
     var list = ListCache()
+    var reads = CrowdReads()
     var admissions = Admissions()
     let methods = MethodTable()
     var callRates: UserBuckets
     /// Looser than the limit at a room's home. It keeps a flood of chat from getting that far.
     var chatRates: UserBuckets
+    var chatLimit: CrowdLimit?
+    /// By `ViewerMethod.rawValue`.
+    var methodLimits: [CrowdLimit?]
     /// Rooms that gather messages, by when their next round begins.
     var gathering = DueQueue<RoomID>()
     /// Rooms with a round under way, oldest first.
@@ -32,6 +36,9 @@ struct RoomHub {
         chatRate.perSecond *= 2
         chatRate.burst *= 2
         chatRates = UserBuckets(chatRate, users: RoomLimits.ratedUsers)
+        chatLimit = CrowdLimit(ClientCommand.Kind.publish.cost, userRate: chatRate)
+        let callRate = context.settings.callRate
+        methodLimits = ViewerMethod.allCases.map { CrowdLimit($0.spec.cost, userRate: callRate) }
     }
 
     /// - Precondition: the slot has a viewer.

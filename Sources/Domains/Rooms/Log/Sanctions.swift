@@ -46,6 +46,12 @@ public struct Sanctions: Hashable, Sendable {
         return entries[index]
     }
 
+    /// As `end(for:nowMs:)`, by `RoomUser.key`.
+    func end(forKey key: UInt64, nowMs: UnixMs) -> UnixMs? {
+        let first = place { $0.key < key }
+        return entries[first...].prefix { $0.user.key == key }.first { $0.untilMs > nowMs }?.untilMs
+    }
+
     /// A cursor is the key of the page's first user, so changes between pages skip no user.
     func page(cursor: UInt64, count: Int, nowMs: UnixMs) -> RoomResult {
         let rest = entries.filter { $0.user.key >= cursor && $0.untilMs > nowMs }
@@ -95,11 +101,13 @@ public struct Sanctions: Hashable, Sendable {
         }
     }
 
-    private func place(of user: RoomUser) -> Int {
+    private func place(of user: RoomUser) -> Int { place { $0 < user } }
+
+    private func place(after isBefore: (RoomUser) -> Bool) -> Int {
         var (low, high) = (0, entries.count)
         while low < high {
             let middle = (low + high) / 2
-            if entries[middle].user < user { low = middle + 1 } else { high = middle }
+            if isBefore(entries[middle].user) { low = middle + 1 } else { high = middle }
         }
         return low
     }

@@ -5,6 +5,7 @@ import ViewerProtocol
 
 // The form of calls and results on the bus (cluster protocol 15). Tags are never reused.
 // Those from 32 on need `ProtocolVersion.liveShop`, and those from 64 on `ProtocolVersion.shields`.
+// Those from 96 on need `ProtocolVersion.sharedReads`.
 
 extension RoomCall: WireValue {
     init(from reader: inout WireReader) throws {
@@ -81,7 +82,17 @@ extension RoomCall: WireValue {
 
 extension RoomResult: WireValue {
     init(from reader: inout WireReader) throws {
-        switch try UInt8(from: &reader) {
+        let tag = try UInt8(from: &reader)
+        guard tag == 97 else {
+            try self.init(tag: tag, from: &reader)
+            return
+        }
+        // Only one level, as for calls.
+        self = try .shared(reader.get(), RoomResult(tag: reader.get(), from: &reader))
+    }
+
+    private init(tag: UInt8, from reader: inout WireReader) throws {
+        switch tag {
         case 1: self = .ok
         case 2: self = try .failure(reader.get(), reader.get())
         case 3: self = try .published(offset: reader.get(), isRepeat: reader.get())
@@ -101,6 +112,7 @@ extension RoomResult: WireValue {
         case 33: self = .refused
         case 34: self = try .chatPage(cursor: reader.get(), reader.get())
         case 35: self = try .sanctions(cursor: reader.get(), reader.get())
+        case 96: self = try .summary(reader.get())
         default: throw MalformedRoomMessage()
         }
     }
@@ -125,6 +137,8 @@ extension RoomResult: WireValue {
         case .refused: sink.put(tag: 33)
         case .chatPage(let cursor, let items): sink.put(tag: 34, cursor, items)
         case .sanctions(let cursor, let items): sink.put(tag: 35, cursor, items)
+        case .summary(let summary): sink.put(tag: 96, summary)
+        case .shared(let sanctions, let result): sink.put(tag: 97, sanctions, result)
         }
     }
 }
@@ -201,6 +215,8 @@ extension RoomQuery: WireValue {
         case 3: self = try .page(reader.get(), cursor: reader.get(), count: reader.get())
         case 64: self = try .roster(reader.get(), reader.get())
         case 65: self = try .shield(sender: reader.get(), recipient: reader.get())
+        case 96: self = .summary
+        case 97: self = try .shared(reader.get(), users: reader.get())
         default: throw MalformedRoomMessage()
         }
     }
@@ -212,6 +228,8 @@ extension RoomQuery: WireValue {
         case .page(let list, let cursor, let count): sink.put(tag: 3, list, cursor, count)
         case .roster(let user, let task): sink.put(tag: 64, user, task)
         case .shield(let sender, let recipient): sink.put(tag: 65, sender, recipient)
+        case .summary: sink.put(tag: 96)
+        case .shared(let read, let users): sink.put(tag: 97, read, users)
         }
     }
 }

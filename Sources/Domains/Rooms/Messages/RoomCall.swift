@@ -53,6 +53,16 @@ public enum RoomCall: Hashable, Sendable {
         }
     }
 
+    /// The room whose latest counts the caller's node must report before this call.
+    var countedRoom: RoomID? {
+        switch self {
+        case .info(let room), .visit(let room, _), .query(let room, .roster): room
+        case .asViewer(_, let call): call.countedRoom
+        case .query(let room, .shared(let read, _)): read.call(in: room).countedRoom
+        default: nil
+        }
+    }
+
     /// The error for the first region that the call may not name.
     func rejection(_ known: KnownRegions) -> KnownRegions.Rejection? {
         switch self {
@@ -113,6 +123,10 @@ public enum RoomQuery: Hashable, Sendable {
     case roster(RoomUser, RosterTask)
     /// More than 0 connections if the room keeps the sender's direct messages from the recipient.
     case shield(sender: RoomUser, recipient: RoomUser)
+    case summary
+    /// One read for a hub's viewers, each named by its `RoomUser.key`. It needs
+    /// `ProtocolVersion.sharedReads`.
+    indirect case shared(RoomRead, users: [UInt64])
 }
 
 /// A mute or a ban as an operator sees it.
@@ -228,6 +242,9 @@ public enum RoomResult: Hashable, Sendable {
     case refused
     case chatPage(cursor: UInt64, [HistoryItem])
     case sanctions(cursor: UInt64, [ListedSanction])
+    indirect case summary(RoomSummary)
+    /// The result of `RoomQuery.shared`.
+    indirect case shared(ReaderSanctions, RoomResult)
 
     /// Leaves out of the live list the rooms that a token does not allow; nil allows all.
     public func limited(to allowed: [RoomID]?) -> RoomResult {

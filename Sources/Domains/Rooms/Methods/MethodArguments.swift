@@ -9,7 +9,7 @@ import ViewerProtocol
 ///
 /// It points into the frame that it was read from. Reading a grab or a reserve allocates nothing.
 struct MethodArguments {
-    private var givenRoom: RoomID?
+    private(set) var givenRoom: RoomID?
     private var givenUser: RoomUser?
     private var givenPool: PoolKey?
     private var givenOrder: OrderID?

@@ -1,6 +1,8 @@
+import EdgeMachine
+
 extension MethodSpec {
     /// The headings of the manual's table of methods.
-    public static let manualColumns = ["method", "data", "caller", "meaning", "result"]
+    public static let manualColumns = ["method", "data", "caller", "cost", "meaning", "result"]
 
     /// The method's cells in that table, in Markdown.
     public var manualCells: [String] {
@@ -17,7 +19,14 @@ extension MethodSpec {
             case .moderator: "moderator"
             case .host: "host"
             }
-        return ["`\(name)`", data, caller, help, replyHelp]
+        let costText =
+            switch cost {
+            case .local: "local"
+            case .usersShard: "user's shard"
+            case .shared: "shared"
+            case .limited(let perSecond): "\(perSecond) a second"
+            }
+        return ["`\(name)`", data, caller, costText, help, replyHelp]
     }
 }
 

@@ -1,3 +1,5 @@
+public import EdgeMachine
+
 /// The one declaration of a method that viewers call with `rpc`.
 ///
 /// The parser of its data, the error that lists all methods, and the manual's table are derived
@@ -84,6 +86,8 @@ public struct MethodSpec: Sendable {
     public let access: Access
     /// True if the method changes nothing.
     public let isReadOnly: Bool
+    /// The hub enforces a limit for each room that is named, or else for each user that is named.
+    public let cost: CrowdCost
     /// One or two sentences, in Markdown.
     public let help: String
     /// The result as the manual describes it, in Markdown.
@@ -93,12 +97,13 @@ public struct MethodSpec: Sendable {
 
     init(
         _ key: StaticString, _ fields: [Field], access: Access = .user, isReadOnly: Bool = false,
-        help: String, replyHelp: String = "`{}`"
+        cost: CrowdCost, help: String, replyHelp: String = "`{}`"
     ) {
         self.key = key
         self.fields = fields
         self.access = access
         self.isReadOnly = isReadOnly
+        self.cost = cost
         self.help = help
         self.replyHelp = replyHelp
     }

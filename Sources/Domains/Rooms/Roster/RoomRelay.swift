@@ -1,12 +1,13 @@
+import EdgeMemory
 import RoomTypes
 import ViewerProtocol
 
 /// One node's link to one room. It holds the node's roster, reports the counts to the home, and
 /// passes the home's batches to the hubs that have members.
 ///
-/// At most one interest is unanswered. Subscribers that arrive meanwhile share the next one, so a
-/// crowd costs the home one message per node and round trip. The status that answers an interest
-/// also repairs what a broken link has lost.
+/// At most one interest is unanswered, and interests are paced. Subscribers, likes and leaves that
+/// arrive meanwhile share the next one, so a crowd costs the home messages by the clock. The status
+/// that answers an interest also repairs what a broken link has lost.
 struct RoomRelay {
     let id: RoomID
     private(set) var roster: Roster
@@ -27,8 +28,14 @@ struct RoomRelay {
     private var waiting: [(joiner: Joiner, after: UInt64, sinceMs: Int64)] = []
     private var sent: (version: UInt64, likes: UInt64, atMs: Int64)
     private var answered: (version: UInt64, atMs: Int64)
-    /// True if the home has not been sent the latest counts, or a batch was lost.
-    private(set) var isStale = false
+    /// True if the home has not been sent the latest counts.
+    private var hasNewCounts = false
+    /// True if a subscriber waits for the next interest, or a message of the home was lost.
+    private var needsStatus = false
+    private var countPace: TokenBucket
+    private var urgentPace: TokenBucket
+    /// When `RoomRelays` looks at this relay again, if its pace has held a report back.
+    var retryMs = Int64.max
 
     /// - Parameter version: the last version that any relay of this event loop has used.
     init(_ id: RoomID, version: UInt64, _ context: inout RoomContext) {
@@ -37,24 +44,27 @@ struct RoomRelay {
         session = context.random()
         sent = (version, 0, context.nowMs)
         answered = (version, context.nowMs)
+        countPace = TokenBucket(RoomLimits.countReports, nowMs: context.nowMs)
+        urgentPace = TokenBucket(RoomLimits.urgentReports, nowMs: context.nowMs)
     }
 
+    var isStale: Bool { hasNewCounts || needsStatus }
     var isAwaitingStatus: Bool { answered.version < sent.version }
 
     mutating func add(_ joiner: Joiner, nowMs: Int64) {
         roster.add(joiner)
         waiting.append((joiner, sent.version, nowMs))
-        isStale = true
+        needsStatus = true
     }
 
     mutating func remove(_ viewer: ViewerRef, _ user: RoomUser?) {
         roster.remove(viewer, user)
-        isStale = true
+        hasNewCounts = true
     }
 
     mutating func like(_ count: UInt32) {
         likes += UInt64(count)
-        isStale = true
+        hasNewCounts = true
     }
 
     // MARK: To the home
@@ -64,9 +74,17 @@ struct RoomRelay {
         nowMs - sent.atMs >= (isAwaitingStatus ? RoomTimes.housekeepingMs : RoomTimes.renewMs)
     }
 
+    /// Counts a report against its pace. Returns 0, or how long the report must wait.
+    mutating func takeTurn(nowMs: Int64) -> Int64 {
+        needsStatus
+            ? urgentPace.take(RoomLimits.urgentReports, nowMs: nowMs)
+            : countPace.take(RoomLimits.countReports, nowMs: nowMs)
+    }
+
     mutating func report(version: UInt64, _ context: inout RoomContext) {
         sent = (version, likes, context.nowMs)
-        isStale = false
+        (hasNewCounts, needsStatus) = (false, false)
+        context.counters.reports += 1
         let place = context.place
         let interest = Interest(
             room: id, origin: Origin(node: place.node, boot: place.boot), version: version,
@@ -94,7 +112,7 @@ struct RoomRelay {
     // MARK: From the home
 
     mutating func take(_ batch: RoomBatch, _ context: inout RoomContext) {
-        guard batch.start == position else { return isStale = true }
+        guard batch.start == position else { return needsStatus = true }
         forward(batch, &context)
     }
 
@@ -122,7 +140,7 @@ struct RoomRelay {
         rush.take(status.pools, nowMs: context.nowMs)
         catchUp(with: status, &context)
         // The bans were lost on the way. Subscribers wait until they have been sent again.
-        guard status.bansVersion == bansVersion else { return isStale = true }
+        guard status.bansVersion == bansVersion else { return needsStatus = true }
         let wallMs = context.wallMs
         let served = waiting.prefix { $0.after < status.version }
         for (joiner, _, _) in served {

@@ -6,12 +6,15 @@ struct RoomRelays {
     private var relays = SlotMap<RoomID, RoomRelay>()
     /// Relays that have changed since `reportChanges`.
     private var changed: [Int] = []
+    /// Relays whose report waits for its turn.
+    private var paced = DueQueue<RoomID>()
     private var version: UInt64
 
     /// - Parameter firstVersion: random, so that replies to an earlier process are not accepted.
     init(firstVersion: UInt64) { version = firstVersion >> 1 }
 
     var isEmpty: Bool { relays.isEmpty }
+    var nextDueMs: Int64 { paced.nextDueMs }
 
     func rushing(nowMs: Int64, wallMs: Int64) -> [RoomID] {
         relays.slots.filter {
@@ -44,13 +47,26 @@ struct RoomRelays {
     }
 
     mutating func reportChanges(_ context: inout RoomContext) {
+        while let room = paced.pop(nowMs: context.nowMs) {
+            update(room) { [nowMs = context.nowMs] in if $0.retryMs <= nowMs { $0.retryMs = .max } }
+        }
         guard !changed.isEmpty else { return }
         for slot in changed where relays.isUsed(slot) && relays[slot].isStale {
-            if !relays[slot].isAwaitingStatus || relays[slot].roster.memberCount == 0 {
+            if relays[slot].roster.memberCount == 0 {
                 report(slot, &context)
+            } else if !relays[slot].isAwaitingStatus {
+                reportInTurn(slot, &context)
             }
         }
         changed.removeAll(keepingCapacity: true)
+    }
+
+    private mutating func reportInTurn(_ slot: Int, _ context: inout RoomContext) {
+        let dueMs = context.nowMs + relays[slot].takeTurn(nowMs: context.nowMs)
+        guard dueMs > context.nowMs else { return report(slot, &context) }
+        guard dueMs < relays[slot].retryMs else { return }
+        relays[slot].retryMs = dueMs
+        paced.push(relays.key(at: slot), dueMs: dueMs)
     }
 
     mutating func housekeep(_ context: inout RoomContext) {

@@ -26,6 +26,7 @@ struct Takeovers {
         case .info, .visit, .userInfo, .disconnect, .query(_, .roster), .query(_, .shield):
             shards.slot(of: shard) != nil
         case .asViewer(_, let call): mustWait(call, on: shard)
+        case .query(let room, .shared(let read, _)): mustWait(read.call(in: room), on: shard)
         case .publish, .attach, .chat, .history, .direct, .deliver, .edit, .messages, .list, .inbox,
             .query:
             false

@@ -124,7 +124,8 @@ package final class RoomLoop {
         waiters[nextToken] = waiter
         core.isEnabled = loop.speaksRooms
         core.regions = loop.knownRegions
-        core.submit(call, token: nextToken, now: now)
+        let isForPhone = if case .connection(_, true, _) = waiter { true } else { false }
+        core.submit(call, token: nextToken, isForPhone: isForPhone, now: now)
         wake()
     }
 

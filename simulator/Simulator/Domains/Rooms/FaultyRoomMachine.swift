@@ -32,12 +32,16 @@ public enum RoomDefect: Sendable, CaseIterable {
     case ignoresBans
     /// A home ignores the likes of other nodes.
     case dropsLikes
+    /// A hub replies to `history` with the result of the read before.
+    case reusesReads
 }
 
 final class FaultyRoomMachine: RoomMachine {
     private let defect: RoomDefect
     private var writes = 0
     private var heldChat: [RoomID: [LaneItem]] = [:]
+    /// By epoch.
+    private var histories: [UInt64: RoomResult] = [:]
     private var interests: [(interest: Interest, atNs: UInt64)] = []
 
     init(_ defect: RoomDefect, place: RoomPlace, settings: RoomSettings) {
@@ -66,6 +70,13 @@ final class FaultyRoomMachine: RoomMachine {
         case (.dropsLikes, .interest(var interest)):
             interest.likes = 0
             core.receive(.interest(interest))
+        case (.reusesReads, .result(let id, let result)):
+            guard case .shared(_, .history(let position, _)) = result else {
+                return core.receive(message)
+            }
+            core.receive(
+                .result(callID: id, histories.updateValue(result, forKey: position.epoch) ?? result)
+            )
         case (.ignoresRemoteUsers, .userCount), (.ignoresRemoteUsers, .userDigest): break
         case (.keepsDeadNodes, .interest(let interest)):
             interests.removeAll {

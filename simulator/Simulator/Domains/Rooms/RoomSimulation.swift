@@ -20,6 +20,8 @@ public struct RoomReport: Sendable {
     public var liveNotices = 0
     /// Queries that the store has answered.
     public var storeReads = 0
+    /// Replies to `history` whose age has been checked.
+    public var histories = 0
     /// Stories whose effect has been checked.
     public var stories = 0
     /// True once the checks after healing have been made.
@@ -45,6 +47,7 @@ final class RoomSimulation {
     let order: RoomOrderOracle
     let gaps: RoomGapOracle
     let counts: RoomCountsOracle
+    let reads: RoomReadOracle
     let inboxes: InboxOracle
     private(set) lazy var traffic = InboxTraffic(self)
     private(set) lazy var stories = RoomStories(self)
@@ -71,6 +74,7 @@ final class RoomSimulation {
         order = RoomOrderOracle(world, viewers: workload.viewers)
         gaps = RoomGapOracle(world, viewers: workload.viewers)
         counts = RoomCountsOracle(world, rooms: workload.rooms)
+        reads = RoomReadOracle(world, workload)
         inboxes = InboxOracle(world)
         viewers = (0..<workload.viewers).map { RoomViewer(self, index: $0) }
     }

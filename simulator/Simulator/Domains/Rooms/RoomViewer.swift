@@ -1,3 +1,4 @@
+import EdgeTypes
 import RoomTypes
 import Rooms
 import ViewerProtocol
@@ -22,6 +23,8 @@ final class RoomViewer: RoomClient {
     /// The `seq` of each message of the inbox that this connection has read, in order.
     private var seen: [UInt64] = []
     private var owesAcknowledgement = false
+    private var awaitsHistory = false
+    private var nextReadNs: UInt64 = 0
 
     private static let commandNs: UInt64 = 5_000_000_000
     /// A ping interval and a pong timeout.
@@ -76,6 +79,22 @@ final class RoomViewer: RoomClient {
         socket?.sendToServer(rooms.frame(.like, #""room":"\#(rooms.ids[room].name)""#))
     }
 
+    /// All viewers of a room do this after the same events, so their reads are shared.
+    private func readWithCrowd(after offset: UInt64) {
+        guard offset % 4 == 0, rooms.isBusy, !awaitsHistory, world.nowNs >= nextReadNs else {
+            return
+        }
+        (awaitsHistory, nextReadNs) = (true, world.nowNs + 1_000_000_000)
+        rooms.reads.asks(self)
+        socket?.sendToServer(ViewerCommand.history(channel))
+        guard socket?.host.spoken ?? 0 >= ProtocolVersion.liveShop else {
+            return
+        }
+        let method = [ViewerMethod.messages, .members, .giftTop, .info][Int(offset / 4 % 4)]
+        let fields = #""room":"\#(rooms.ids[room].name)","count":1"#
+        socket?.sendToServer(rooms.frame(method, fields, as: .read))
+    }
+
     private func subscribe() {
         rooms.gaps.subscribes(self)
         send(
@@ -100,7 +119,7 @@ final class RoomViewer: RoomClient {
 
     private func disconnect() {
         socket.take()?.closeFromViewer()
-        (state, seen) = (.offline, [])
+        (state, seen, awaitsHistory) = (.offline, [], false)
     }
 
     func receive(_ message: [UInt8]) {
@@ -122,6 +141,15 @@ final class RoomViewer: RoomClient {
         // A like fails if the subscription has just ended, or the user calls too often.
         case (.done(.call), _), (.failed(.call, code: 403), _), (.failed(.call, code: 429), _):
             break
+        case (.done(.read), _), (.failed(.read, code: 429), _),
+            (.failed(.read, code: 503...504), _):
+            break
+        case (.failed(.history, code: 100), _), (.failed(.history, code: 111), _):
+            awaitsHistory = false
+        case (.history(let position), _) where awaitsHistory:
+            awaitsHistory = false
+            rooms.report.histories += 1
+            rooms.reads.replied(self, at: position)
         case (.failed(.acknowledge, _), _): owesAcknowledgement = true
         case (.inbox(let name, let id, let seq), _) where state != .connecting:
             if rooms.inboxes.read(name, id: id, seq: seq, by: user, seen: seen) {
@@ -152,6 +180,8 @@ final class RoomViewer: RoomClient {
             rooms.report.events += 1
             let position = rooms.gaps.read(self, offset: offset, number: number)
             rooms.order.read(self, event: number, at: position)
+            rooms.reads.read(self, eventAt: position)
+            readWithCrowd(after: offset)
         case .chat(let id):
             rooms.report.chat += 1
             rooms.order.read(self, chat: id)

@@ -7,6 +7,9 @@ enum ViewerCommand: UInt64 {
     case subscribe, chat, unsubscribe, acknowledge
     /// Any other `rpc`.
     case call
+    case history
+    /// An `rpc` that many viewers send at once.
+    case read
 
     static let pong = Array("{}".utf8)
 
@@ -31,6 +34,10 @@ enum ViewerCommand: UInt64 {
 
     static func unsubscribe(_ channel: String) -> [UInt8] {
         Self.unsubscribe.frame(#""unsubscribe":{"channel":"\#(channel)"}"#)
+    }
+
+    static func history(_ channel: String) -> [UInt8] {
+        Self.history.frame(#""history":{"channel":"\#(channel)"}"#)
     }
 
     func rpc(_ method: String, _ fields: String) -> [UInt8] {
@@ -65,6 +72,7 @@ enum ViewerReply {
     case done(ViewerCommand)
     case failed(ViewerCommand, code: UInt64)
     case subscribed(ViewerPosition, isRecovered: Bool, missed: [Item])
+    case history(ViewerPosition)
     case publication(Item)
     /// `name` is as in `InboxOracle`.
     case inbox(name: String, id: String, seq: UInt64)
@@ -93,6 +101,9 @@ enum ViewerReply {
         }
         guard let command = json["id"]?.unsigned.flatMap(ViewerCommand.init) else { return nil }
         if let code = json["error"]?["code"]?.unsigned { return .failed(command, code: code) }
+        if let result = json["history"], let epoch = text(result["epoch"]) {
+            return .history(ViewerPosition(epoch: epoch, offset: result["offset"]?.unsigned ?? 0))
+        }
         guard command == .subscribe else { return .done(command) }
         guard let result = json["subscribe"], let epoch = text(result["epoch"]) else { return nil }
         return .subscribed(

@@ -1,0 +1,108 @@
+import EdgeMemory
+import EdgeTypes
+import RoomTypes
+import ViewerProtocol
+
+/// Equal reads share one. Bans, mutes and roles are then applied for each reader.
+extension RoomHub {
+    mutating func share(
+        _ call: RoomCall, as key: CrowdReads.Key, _ purpose: PendingCalls.Purpose,
+        _ context: inout RoomContext
+    ) {
+        guard !calls.isFull, reads.readerCount < RoomLimits.readersPerCore else {
+            context.counters.shedCalls += 1
+            return finish(purpose, .busy, &context)
+        }
+        let caller = calls.add(purpose, timeoutMs: RoomTimes.callMs, context)
+        reads.add(.init(callID: caller.id, call: call), to: key, isPaced: purpose.isForPhones)
+        beginRead(key, &context)
+    }
+
+    mutating func beginDueReads(_ context: inout RoomContext) {
+        while let key = reads.nextDue(nowNs: context.nowNs) { beginRead(key, &context) }
+    }
+
+    private mutating func beginRead(_ key: CrowdReads.Key, _ context: inout RoomContext) {
+        guard let users = reads.begin(key, nowNs: context.nowNs) else { return }
+        switch key {
+        case .list(let page):
+            let known = list[page]
+            send(
+                .list(cursor: page.cursor, count: page.count, knownVersion: known?.version ?? 0),
+                .listPage(page, known: known), timeoutMs: RoomTimes.listMs, &context)
+        case .room(let room, let read):
+            send(.query(room, .shared(read, users: users)), .read(key), &context)
+        case .home(let room, let read): send(read.call(in: room), .read(key), &context)
+        }
+    }
+
+    mutating func finishRead(
+        _ key: CrowdReads.Key, _ result: RoomResult, _ context: inout RoomContext
+    ) {
+        context.counters.sharedCalls += UInt64(reads.finish(key, result.asJSON) - 1)
+        beginRead(key, &context)
+    }
+
+    mutating func finishList(
+        _ key: ListCache.Key, known: LivePage?, _ result: RoomResult, _ context: inout RoomContext
+    ) {
+        var page = known
+        if case .list(let changed) = result, changed.rooms != nil {
+            context.counters.listRefreshes += 1
+            list.keep(changed, for: key)
+            page = changed
+        }
+        let result = page.map { RoomResult.list(Self.withoutBannedHosts($0, &context)) }
+        finishRead(.list(key), result ?? .noLeader, &context)
+    }
+
+    /// A room's home ends the show of a banned host, but an unused room has no home. So those rooms
+    /// are left out of the live list, and are called.
+    private static func withoutBannedHosts(_ page: LivePage, _ context: inout RoomContext)
+        -> LivePage
+    {
+        var page = page
+        let isBanned = context.isBanned
+        let ended = (page.rooms ?? []).filter { isBanned($0.broadcast.host) }.map(\.room)
+        guard !ended.isEmpty else { return page }
+        page.rooms?.removeAll { ended.contains($0.room) }
+        let nobody = Caller(node: context.place.node, core: context.place.core, id: 0)
+        for room in ended { context.send(.call(nobody, .info(room)), to: context.home(of: room)) }
+        return page
+    }
+
+    /// Writes one slice of the replies, so that a large result for a crowd does not stall the loop.
+    mutating func replyToReaders(_ context: inout RoomContext) {
+        let endBytes = context.effects.encoder.sink.count + RoomLimits.replySliceBytes
+        for _ in 0..<RoomLimits.replySliceReaders {
+            guard context.effects.encoder.sink.count < endBytes,
+                let (reader, result) = reads.popReady()
+            else { return }
+            guard let purpose = calls.take(reader.callID) else { continue }
+            reply(to: reader.call, purpose, result, &context)
+        }
+    }
+
+    private mutating func reply(
+        to call: RoomCall, _ purpose: PendingCalls.Purpose, _ result: RoomResult,
+        _ context: inout RoomContext
+    ) {
+        guard case .shared(let sanctions, let common) = result else {
+            return finish(purpose, result, &context)
+        }
+        if let user = call.reader, sanctions.isBanned(user) {
+            return finish(purpose, .banned, &context)
+        }
+        switch (call, common) {
+        case (.query(_, .view(let viewer)), .summary(let room)):
+            let data = room.json(
+                for: viewer, mutedUntilMs: sanctions.muteEndMs(of: viewer.user),
+                nowMs: context.wallMs)
+            finish(purpose, .json(data), &context)
+        case (.query(_, .roster(let user, _)), .summary(let room)):
+            guard room.isHost(user) else { return finish(purpose, .privateRoster, &context) }
+            send(call, purpose, &context)
+        default: finish(purpose, common, &context)
+        }
+    }
+}
