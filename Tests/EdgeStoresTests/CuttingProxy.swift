@@ -16,6 +16,8 @@ final class CuttingProxy: @unchecked Sendable {
     private let requests = Mutex(0)
     /// True: the server is not told that a client wants multi-statements.
     let hidesMultiStatements = Mutex(false)
+    /// Runs at the start of each round trip, while the request is held back.
+    let beforeRequest = Mutex<(@Sendable () -> Void)?>(nil)
 
     init(to target: UInt16, on text: String, passesIt: Bool) throws {
         self.target = Mutex(target)
@@ -80,8 +82,15 @@ final class CuttingProxy: @unchecked Sendable {
             where waits[index].revents != 0 {
                 let count = recv(from, &buffer, buffer.count, 0)
                 guard count > 0 else { return }
-                if index == 1, isCutting { return }
-                if index == 0, lastSender == 1 { requests.withLock { $0 += 1 } }
+                if index == 1, isCutting {
+                    // The server finishes the statements of the packet, and then closes.
+                    shutdown(server, Int32(SHUT_WR))
+                    continue
+                }
+                if index == 0, lastSender == 1 {
+                    requests.withLock { $0 += 1 }
+                    beforeRequest.withLock { $0?() }
+                }
                 lastSender = index
                 // Bit 16 of the capabilities, which follow a header of four bytes.
                 if index == 0, exchange(&editsLogin, with: false) { buffer[6] &= ~1 }

@@ -107,7 +107,7 @@ struct MySQLArbiterTests {
         #expect(held.reduce(0) { $0 + Int($1.epoch) - 1 } == result.applied)
     }
 
-    @Test("An answer that was lost is applied or unknown, never refused", arguments: [true, false])
+    @Test("A change whose reply is lost is sent again, and applied once", arguments: [true, false])
     func lostAnswer(_ reaches: Bool) throws {
         let server = try MariaServer.shared.get()
         let database = try server.newDatabase()
@@ -119,7 +119,7 @@ struct MySQLArbiterTests {
         proxy.arm()
         let change = ConfigurationChange(
             expected: first(1)[0], next: first(1)[0].next(primary: b, members: [b]))
-        #expect(arbiter.compareAndSet([change]) == [reaches ? .applied : .unknown])
+        #expect(arbiter.compareAndSet([change]) == [.applied])
         #expect(arbiter.compareAndSet([change]) == [.applied])
         #expect(try direct.read(after: 0).configurations == [change.next])
     }

@@ -100,7 +100,7 @@ struct MySQLDistanceTests {
         #expect(try store.watermarks() == batch.marks)
     }
 
-    @Test("The arbiter changes 1,024 shards in two round trips, and a poll misses nothing")
+    @Test("The arbiter changes 1,024 shards in one round trip, and a poll misses nothing")
     func arbiterTrips() throws {
         let (proxy, relayed) = try counted()
         let (arbiter, other) = (try MySQLArbiter(relayed), try MySQLArbiter(address))
@@ -111,8 +111,8 @@ struct MySQLDistanceTests {
         let changes = rows.map {
             ConfigurationChange(expected: $0, next: $0.next(primary: b, members: [b]))
         }
-        #expect(try proxy.roundTrips { try arbiter.insert(rows) } == 2)
-        #expect(proxy.roundTrips { _ = arbiter.compareAndSet(Array(changes[1...])) } == 2)
+        #expect(try proxy.roundTrips { try arbiter.insert(rows) } == 1)
+        #expect(proxy.roundTrips { _ = arbiter.compareAndSet(Array(changes[1...])) } == 1)
         let news = try arbiter.poll(after: 0, version: 0).0
         #expect(news.configurations.count { $0.epoch == 2 } == 1_023)
         #expect(

@@ -13,8 +13,8 @@ public protocol Arbiter: AnyObject, Sendable {
 
     /// A node begins: it is given its number, or found by its name, and its addresses are noted.
     ///
-    /// Whatever its process before has sent is decided when this returns, as all changes wait for each
-    /// other: a node goes by the configurations that it reads next.
+    /// When this returns, a change that the node's previous process has sent is decided, or will never be
+    /// applied. The node can rely on the configurations that it reads next.
     ///
     /// - Parameter founding: who the cluster's nodes are where nobody has said so yet.
     /// - Parameter kept: the copy in the node's data directory; see `ArbiterContent.register`.

@@ -1,3 +1,4 @@
+import EdgeReconciler
 public import EdgeTypes
 
 /// What a cluster is when its first node begins.
@@ -15,5 +16,14 @@ public struct ClusterFounding: Hashable, Sendable {
         self.shards = shards
         self.nodes = nodes
         self.target = target
+    }
+
+    /// Requires that the cluster of a store's arbiter is this one.
+    func requireSame(name: String, shards held: Int) throws(StoreError) {
+        guard name == cluster, held == shards else {
+            throw .notForThis(
+                "the arbiter serves cluster \(name) of \(held) shards, not \(cluster) of \(shards); "
+                    + "correct the topology file or DOWNPOUR_STORE_URL")
+        }
     }
 }

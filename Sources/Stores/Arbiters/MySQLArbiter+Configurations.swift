@@ -5,10 +5,7 @@ import EdgeTypes
 
 /// Shards' configurations.
 extension MySQLArbiter.Session {
-    private static let columns = "shard, epoch, primary_member, members, sealed"
-
-    /// By shard; nil within for a row that makes no sense.
-    typealias Held = [ShardID: ShardConfiguration?]
+    private static let columns = MySQLArbiterWrite.shardColumns.joined(separator: ", ")
 
     mutating func read(after revision: Int64, version: Int64) throws -> (
         ArbiterNews, PlacementTarget?
@@ -38,82 +35,51 @@ extension MySQLArbiter.Session {
             configurations: rows, nodes: nodes,
             facts: state.revision == revision ? nil : try ArbiterText.facts(facts),
             revision: UInt64(state.revision))
-        known.remember(news)
-        known.remember(target)
+        memory.known.remember(news)
+        memory.known.remember(target)
         return (news, target)
     }
 
-    /// A change that is given the configurations of some shards.
-    private mutating func change<T>(
-        shards: [ShardID], needsAll: Bool, _ body: (Held, inout ArbiterState, Self) throws -> T
-    ) throws -> T {
-        var held = Held()
-        return try change(needsAll: needsAll) { session in
-            try session.queueConfigurations(of: shards) { held[$0] = .some($1) }
-        } _: { state, session in
-            try body(held, &state, session)
-        }
-    }
-
     mutating func insert(_ rows: [ShardConfiguration]) throws {
-        try change(shards: rows.map(\.shard), needsAll: true) { held, state, session in
-            let new = rows.filter { held[$0.shard] == nil }
-            let revision = try session.nextRevision(&state)
-            try session.write(new, revision)
-        }
+        try decide { $0.put(rows.sorted { $0.shard < $1.shard }, replaces: false) }
     }
 
-    mutating func compareAndSet(
-        _ changes: [ConfigurationChange]
-    ) throws -> [ConfigurationOutcome] {
-        guard !changes.isEmpty else { return [] }
-        let outcomes: [ConfigurationOutcome]
-        do {
-            outcomes = try change(shards: changes.map(\.next.shard), needsAll: true) {
-                held, state, session in
-                try session.decide(changes, held, &state)
+    mutating func compareAndSet(_ changes: [ConfigurationChange]) throws -> [ConfigurationOutcome] {
+        let engine = engine
+        var outcomes: [ConfigurationOutcome] = []
+        while outcomes.count < changes.count {
+            // A second change of a shard depends on the first, so it begins another transaction.
+            var shards = Set<ShardID>()
+            let batch = changes[outcomes.count...].prefix { shards.insert($0.next.shard).inserted }
+            var held: [ShardID: ShardConfiguration] = [:]
+            try decide {
+                $0.compareAndSet(Array(batch))
+            } reads: {
+                held = [:]
+                try engine.queueRead(
+                    "SELECT \(Self.columns) FROM arbiter_configurations\(engine.byKey) WHERE shard",
+                    in: shards.map { .integer(Int64($0)) }
+                ) { row in
+                    // A damaged row affects only its own shard.
+                    if let found = try? Self.configuration(row) { held[found.shard] = found }
+                }
             }
-        } catch StoreError.unknownOutcome {
-            outcomes = try readBack(changes)
-        }
-        for (change, outcome) in zip(changes, outcomes) {
-            switch outcome {
-            case .applied: known.remember([change.next])
-            case .refused(let held): known.remember([held])
-            case .unknown: break
-            }
+            outcomes += batch.map { memory.outcome(of: $0, leaving: held[$0.next.shard]) }
         }
         return outcomes
     }
 
-    /// Each change by itself, against what the ones before it have made.
-    private func decide(
-        _ changes: [ConfigurationChange], _ held: Held, _ state: inout ArbiterState
-    ) throws -> [ConfigurationOutcome] {
-        var held = held
-        var written: [ShardID: ShardConfiguration] = [:]
-        let outcomes = changes.map { change -> ConfigurationOutcome in
-            // A damaged row is that shard's trouble alone; so is one that is not there.
-            guard case .some(.some(let now)) = held[change.next.shard] else { return .unknown }
-            let outcome = change.outcome(against: now)
-            guard outcome == .applied, now != change.next else { return outcome }
-            held[change.next.shard] = change.next
-            written[change.next.shard] = change.next
-            return .applied
-        }
-        guard !written.isEmpty else { return outcomes }
-        let revision = try nextRevision(&state)
-        try write(written.values.sorted { $0.shard < $1.shard }, revision)
-        return outcomes
-    }
-
-    /// Nobody knows what became of a commit: what is held now says that it was applied, or nothing.
-    private mutating func readBack(
-        _ changes: [ConfigurationChange]
-    ) throws -> [ConfigurationOutcome] {
-        // Its lock waits for whatever the lost connection still does.
-        try change(shards: changes.map(\.next.shard), needsAll: false) { held, _, _ in
-            changes.map { held[$0.next.shard] == $0.next ? .applied : .unknown }
+    /// Commits a decision that is safe to repeat. The connection is not tested first, so the decision
+    /// is sent once more if its reply is lost.
+    private mutating func decide(
+        _ fill: (inout MySQLArbiterWrite) -> Void, reads: () throws -> Void = {}
+    ) throws {
+        for isLast in [false, true] {
+            var write = try beginDecision()
+            fill(&write)
+            do { return try commit(write, reads: reads) } catch StoreError.unknownOutcome
+                where !isLast
+            {}
         }
     }
 
@@ -126,36 +92,53 @@ extension MySQLArbiter.Session {
         }
     }
 
-    private func queueConfigurations(
-        of shards: [ShardID], _ take: @escaping (ShardID, ShardConfiguration?) -> Void
-    ) throws {
-        try engine.queueRead(
-            "SELECT \(Self.columns) FROM arbiter_configurations\(engine.byKey) WHERE shard",
-            in: Set(shards).sorted().map { .integer(Int64($0)) },
-            " ORDER BY shard" + engine.forUpdate
-        ) { row in
-            guard let shard = ShardID(exactly: row.integer(0)) else { return }
-            take(shard, try? Self.configuration(row))
-        }
-    }
-
-    func write(_ rows: [ShardConfiguration], _ revision: Int64) throws {
-        try engine.write(MySQLArbiterTables.configurations, rows: rows.count) { index, sink in
-            let row = rows[index]
-            sink.put(Int64(row.shard))
-            sink.put(Int64(row.epoch))
-            sink.put(ArbiterText.text(row.primary))
-            sink.put(ArbiterText.members(row))
-            sink.put(row.isSealed ? 1 : 0)
-            sink.put(revision)
-        }
-    }
-
     private static func configuration(
         _ row: any SQLRow
     ) throws(StoreError) -> ShardConfiguration {
         try ArbiterText.configuration(
             shard: row.integer(0), epoch: row.integer(1), primary: row.text(2),
             members: row.text(3), isSealed: row.integer(4) != 0)
+    }
+}
+
+extension MySQLArbiterWrite {
+    fileprivate static let shardColumns = ["shard", "epoch", "primary_member", "members", "sealed"]
+
+    private static func values(_ row: ShardConfiguration) -> [SQLValue] {
+        [
+            .integer(Int64(row.shard)), .integer(Int64(row.epoch)),
+            .text(ArbiterText.text(row.primary)),
+            .text(ArbiterText.members(row)), .integer(row.isSealed ? 1 : 0),
+        ]
+    }
+
+    mutating func put(_ rows: [ShardConfiguration], replaces: Bool) {
+        put(
+            into: "arbiter_configurations", Self.shardColumns, rows.map(Self.values),
+            replaces: replaces)
+    }
+
+    /// Has the server replace each row that is as expected. The changes are of different shards.
+    fileprivate mutating func compareAndSet(_ changes: [ConfigurationChange]) {
+        // A probe locks the rows in this order too.
+        let changes = changes.sorted { $0.next.shard < $1.next.shard }
+        for start in stride(from: 0, to: changes.count, by: Self.statementRows) {
+            let some = changes[start...].prefix(Self.statementRows)
+            let shards = some.map { String($0.next.shard) }
+            let choice = shards.map { " WHEN \($0) THEN ?" }.joined()
+            let terms = Self.shardColumns.dropFirst().map { "\($0) = CASE shard\(choice) END" }
+            func byColumn(_ rows: [ShardConfiguration]) -> [SQLValue] {
+                let values = rows.map(Self.values)
+                return Self.shardColumns.indices.dropFirst().flatMap { column in
+                    values.map { $0[column] }
+                }
+            }
+            change(
+                "UPDATE arbiter_configurations FORCE INDEX (PRIMARY) "
+                    + "SET revision = \(Self.revision), \(terms.joined(separator: ", "))",
+                where: "shard IN (\(shards.joined(separator: ","))) AND "
+                    + terms.joined(separator: " AND "),
+                byColumn(some.map(\.next)) + byColumn(some.map(\.expected)))
+        }
     }
 }

@@ -11,9 +11,6 @@ extension MySQLArbiter {
 /// The text of the `ClusterFacts` is kept in pieces, in rows -1, -2, … of `arbiter_cluster`. Earlier
 /// releases overlook those rows. With a new column they could not back the arbiter up.
 extension MySQLArbiter.Session {
-    /// The column holds 255 characters.
-    private static let pieceBytes = 200
-
     /// - Parameter take: gets the pieces in order.
     static func queueFacts(_ engine: MySQLEngine, _ take: @escaping (String) -> Void) throws {
         try engine.queueRead("SELECT name FROM arbiter_cluster WHERE id < 0 ORDER BY id DESC", []) {
@@ -22,29 +19,45 @@ extension MySQLArbiter.Session {
     }
 
     fileprivate mutating func record(_ change: ClusterFacts.Change) throws -> ClusterFacts {
-        var text = ""
-        return try self.change(needsAll: false) { session in
-            text = ""
-            try Self.queueFacts(session.engine) { text += $0 }
-        } _: { state, session in
-            let held = try ArbiterText.facts(text)
-            var facts = held
-            facts.apply(change)
-            guard facts != held else { return facts }
-            _ = try session.nextRevision(&state)
-            try session.write(facts)
-            return facts
+        let engine = engine
+        var pieces: [String] = []
+        let state = try ask {
+            pieces = []
+            try Self.queueFacts(engine) { pieces.append($0) }
         }
+        let held = try ArbiterText.facts(pieces.joined())
+        var facts = held
+        facts.apply(change)
+        guard facts != held else { return facts }
+        var write = MySQLArbiterWrite(after: state)
+        write.require(facts: pieces)
+        write.put(facts)
+        try commit(write)
+        return facts
+    }
+}
+
+extension MySQLArbiterWrite {
+    /// The column holds 255 characters.
+    private static let pieceBytes = 200
+
+    /// Requires that exactly these pieces are stored. `hex` keeps the collation out of the comparison.
+    fileprivate mutating func require(facts pieces: [String]) {
+        let count = "SELECT count(*) FROM arbiter_cluster c WHERE c.id < 0"
+        require("(\(count)) = \(pieces.count)")
+        guard !pieces.isEmpty else { return }
+        require(
+            "(\(count) AND hex(c.name) = hex(elt(-c.id, \(Self.marks(pieces.count))))) = \(pieces.count)",
+            pieces.map { .text($0) })
     }
 
-    func write(_ facts: ClusterFacts) throws {
-        try engine.queue("DELETE FROM arbiter_cluster WHERE id < 0", [])
+    mutating func put(_ facts: ClusterFacts) {
+        change("DELETE FROM arbiter_cluster", where: "id < 0")
         let bytes = Array(facts.text.utf8)
         for start in stride(from: 0, to: bytes.count, by: Self.pieceBytes) {
             let piece = String(decoding: bytes[start...].prefix(Self.pieceBytes), as: UTF8.self)
-            try engine.queue(
-                "INSERT INTO arbiter_cluster (id, name, shards) VALUES (?, ?, 0)",
-                [.integer(Int64(-1 - start / Self.pieceBytes)), .text(piece)])
+            let id = Int64(-1 - start / Self.pieceBytes)
+            insert(into: "arbiter_cluster", [.integer(id), .text(piece), .integer(0)])
         }
     }
 }

@@ -17,29 +17,19 @@ extension MySQLArbiter {
     }
 
     public func target(after version: Int64) throws(StoreError) -> PlacementTarget? {
-        try use { session in
-            let engine = session.engine
-            var target: PlacementTarget?
-            _ = try session.ask {
-                target = nil
-                try Session.queueTarget(after: version, engine) { target = $0 }
-            }
-            session.known.remember(target)
-            return target
-        }
+        try use { session in try session.target(after: version) }
     }
 
     public func decide(_ next: PlacementTarget) throws(StoreError) -> Bool {
         try use { session in
-            let isHeld = try session.change(needsAll: true) { _, session in
-                guard try session.target(after: -1)?.version ?? 0 == next.version else {
-                    return false
-                }
-                try session.write(next, version: next.version + 1)
-                return true
-            }
-            if isHeld { session.known.remember(next.decided) }
-            return isHeld
+            let version = try session.target(after: 0)?.version ?? 0
+            var write = try session.beginDecision(raisesRevision: false)
+            guard version == next.version else { return false }
+            write.require(targetVersion: version)
+            try write.put(next, version: version + 1)
+            try session.commit(write)
+            session.memory.known.remember(next.decided)
+            return true
         }
     }
 }
@@ -48,70 +38,39 @@ extension MySQLArbiter.Session {
     mutating func register(
         _ own: ClusterNode, _ founding: ClusterFounding, _ kept: ArbiterRecord?
     ) throws -> [ClusterNode] {
-        let held = try change(needsAll: false) { state, session in
-            let revision = try session.nextRevision(&state)
-            try session.found(founding, revision, state.generation)
-            return try session.update(&state, withConfigurations: state.hasUnreportedNodes) {
-                try $0.register(own, kept: kept)
-            }.record
+        var held = try currentSnapshot(withConfigurations: false)
+        if held.state.hasUnreportedNodes { held = try currentSnapshot() }
+        var next = held.content
+        if let cluster = held.cluster {
+            try founding.requireSame(name: cluster.name, shards: cluster.shards)
+        } else {
+            // The first node to register defines the cluster.
+            if next.record.nodes.isEmpty { next.record.nodes = founding.nodes }
+            next.record.target = next.record.target ?? founding.target.decided
         }
-        self.own = own
-        known.nodes = held.nodes
-        known.remember(held.target)
-        return held.nodes
+        let number = try next.register(own, kept: kept)
+        var write = try held.write(next, own: number)
+        write.requireNoRestart(of: own)
+        if held.cluster == nil {
+            write.require("NOT EXISTS (SELECT 1 FROM arbiter_cluster c WHERE c.id = 1)")
+            write.insert(
+                into: "arbiter_cluster",
+                [.integer(1), .text(founding.cluster), .integer(Int64(founding.shards))])
+        }
+        try commit(write)
+        memory.own = own
+        memory.known.nodes = next.record.nodes
+        memory.known.remember(next.record.target)
+        return next.record.nodes
     }
 
     mutating func attend(_ own: ClusterNode, kept: ArbiterRecord?) throws -> ArbiterCopy? {
-        let engine = engine
-        let (state, held) = try engine.transaction(.snapshot) {
-            let state = try self.state("")
-            return (state, try content(state, withConfigurations: false).content.record)
+        let held = try snapshot(withConfigurations: false)
+        guard let copy = try ArbiterCopy(held.content.record, for: own, kept: kept) else {
+            return nil
         }
-        guard let copy = try ArbiterCopy(held, for: own, kept: kept) else { return nil }
-        if let kept { known = kept }
-        // What is accepted next is later than this: then the node tells that it is there.
-        generation = state.generation
-        self.own = own
+        memory.attend(own, kept: kept, generation: held.state.generation)
         return copy
-    }
-
-    /// Whoever comes first says what the cluster is.
-    private func found(
-        _ founding: ClusterFounding, _ revision: Int64, _ generation: Int64
-    ) throws {
-        var held: (name: String, shards: Int64)?
-        try engine.read("SELECT name, shards FROM arbiter_cluster WHERE id = 1", []) { row in
-            held = (row.text(0), row.integer(1))
-        }
-        if let held {
-            guard held.name == founding.cluster, held.shards == founding.shards else {
-                throw StoreError.notForThis(
-                    "the arbiter serves cluster \(held.name) of \(held.shards) shards, "
-                        + "not \(founding.cluster) of \(founding.shards); correct the topology file or DOWNPOUR_STORE_URL"
-                )
-            }
-            return
-        }
-        try engine.queue(
-            "INSERT INTO arbiter_cluster (id, name, shards) VALUES (1, ?, ?)",
-            [.text(founding.cluster), .integer(Int64(founding.shards))])
-        try write(Array(founding.nodes.enumerated()), revision, generation)
-        if try target(after: -1) == nil {
-            try write(founding.target, version: founding.target.version + 1)
-        }
-    }
-
-    func write(
-        _ nodes: [(offset: Int, element: ClusterNode)], _ revision: Int64, _ generation: Int64
-    ) throws {
-        try engine.write(MySQLArbiterTables.nodes, rows: nodes.count) { index, sink in
-            let (number, node) = nodes[index]
-            sink.put(Int64(number))
-            for text in [node.name, node.region, node.zone, node.host] { sink.put(text) }
-            for port in [node.http, node.resp, node.bus, node.admin] { sink.put(Int64(port)) }
-            sink.put(revision)
-            sink.put(generation)
-        }
     }
 
     static func queueNodes(
@@ -137,14 +96,14 @@ extension MySQLArbiter.Session {
 
     // MARK: Targets
 
-    func target(after version: Int64) throws -> PlacementTarget? {
-        try Self.target(after: version, engine)
-    }
-
-    static func target(after version: Int64, _ engine: MySQLEngine) throws -> PlacementTarget? {
+    fileprivate mutating func target(after version: Int64) throws -> PlacementTarget? {
+        let engine = engine
         var target: PlacementTarget?
-        try queueTarget(after: version, engine) { target = $0 }
-        try engine.flush()
+        _ = try ask {
+            target = nil
+            try Self.queueTarget(after: version, engine) { target = $0 }
+        }
+        memory.known.remember(target)
         return target
     }
 
@@ -175,22 +134,64 @@ extension MySQLArbiter.Session {
 
     /// The row of this version has the `AppliedTopology`. Earlier releases overlook it, and delete
     /// it when they decide. With a new column they could not back the arbiter up.
-    private static let topologyRow = -1
+    fileprivate static let topologyRow: Int64 = -1
+}
 
-    func write(_ next: PlacementTarget, version: Int64) throws {
-        try engine.queue(
-            "DELETE FROM arbiter_targets WHERE version >= \(Self.topologyRow) LIMIT 2", [])
-        try engine.queue(
-            "INSERT INTO arbiter_targets VALUES (\(Self.topologyRow), 0, 0, 0, ?, '', '')",
-            [.text(try ArbiterText.text(next.topology))])
-        try engine.write(MySQLArbiterTables.targets, rows: 1) { _, sink in
-            sink.put(version)
-            sink.put(next.isPaused ? 1 : 0)
-            sink.put(Int64(next.shardsAtOnce))
-            sink.put(next.bytesPerSecond)
-            sink.put(PlacementTarget.text(next.members))
-            sink.put(PlacementTarget.text(next.previous))
-            sink.put(PlacementTarget.text(next.storedRetired))
+extension MySQLArbiterWrite {
+    /// Each start of a node writes its row. A packet of the previous process that the network has
+    /// delayed until then changes nothing.
+    mutating func requireNoRestart(of node: ClusterNode) {
+        require(
+            "NOT EXISTS (SELECT 1 FROM arbiter_nodes n WHERE n.name = ? AND n.revision > ?)",
+            [.text(node.name), .integer(state.revision)])
+    }
+
+    mutating func require(nodeCount: Int) {
+        require("(SELECT count(*) FROM arbiter_nodes) = \(nodeCount)")
+    }
+
+    /// - Parameter targetVersion: 0 if there is no target.
+    mutating func require(targetVersion: Int64) {
+        require(
+            "(SELECT coalesce(max(version), 0) FROM arbiter_targets WHERE version > 0) = ?",
+            [.integer(targetVersion)])
+    }
+
+    mutating func put(nodes numbers: [UInt16], of content: ArbiterContent) {
+        let rows = numbers.map { number -> [SQLValue] in
+            let node = content.record.nodes[Int(number)]
+            let generation = content.unreported.contains(number) ? 0 : state.generation
+            var row: [SQLValue] = [.integer(Int64(number)), .integer(generation)]
+            for text in [node.name, node.region, node.zone, node.host] { row.append(.text(text)) }
+            for port in [node.http, node.resp, node.bus, node.admin] {
+                row.append(.integer(Int64(port)))
+            }
+            return row
         }
+        let columns = [
+            "number", "generation", "name", "region", "zone", "host", "http", "resp", "bus",
+            "admin",
+        ]
+        put(into: "arbiter_nodes", columns, rows)
+    }
+
+    mutating func put(_ next: PlacementTarget, version: Int64) throws {
+        let topologyRow = MySQLArbiter.Session.topologyRow
+        change("DELETE FROM arbiter_targets", where: "version >= \(topologyRow)")
+        insert(
+            into: "arbiter_targets",
+            [
+                .integer(topologyRow), .integer(0), .integer(0), .integer(0),
+                .text(try ArbiterText.text(next.topology)), .text(""), .text(""),
+            ])
+        insert(
+            into: "arbiter_targets",
+            [
+                .integer(version), .integer(next.isPaused ? 1 : 0),
+                .integer(Int64(next.shardsAtOnce)),
+                .integer(next.bytesPerSecond), .text(PlacementTarget.text(next.members)),
+                .text(PlacementTarget.text(next.previous)),
+                .text(PlacementTarget.text(next.storedRetired)),
+            ])
     }
 }

@@ -1,3 +1,4 @@
+import EdgeCluster
 public import EdgeReconciler
 import EdgeStores
 public import EdgeTypes
@@ -40,7 +41,8 @@ struct ArbiterSummary {
 
 extension MySQLArbiter.Session {
     fileprivate mutating func isUnchanged(_ asked: UInt64, _ version: Int64) throws -> Bool {
-        guard let last = summary.take(), last.revision == asked, last.revision == revision,
+        guard let last = summary.take(), last.revision == asked,
+            last.revision == memory.seen?.revision,
             last.version <= version
         else { return false }
         var found: ArbiterSummary?

@@ -7,9 +7,7 @@ extension MySQLArbiter {
     public func probe() throws(StoreError) {
         try use(attempts: 1) { session in
             let state = try session.ask {}
-            if state.generation > 0 {
-                try session.requireReports(state)
-            }
+            if state.hasUnreportedNodes { try session.requireReports() }
             // These two change no row.
             try session.engine.run(
                 "INSERT INTO arbiter_configurations "

@@ -6,9 +6,9 @@ import Synchronization
 
 /// The arbiter of a cluster: tables in a MySQL or MariaDB database.
 ///
-/// Every call is one transaction that begins by locking the one row of `arbiter_state`: calls of all
-/// nodes take turns, so that revisions are in the order of commits and nothing deadlocks. Within it
-/// the server is asked who it is. Tables on another server than the accepted one may come from an
+/// Every change is one transaction that begins by locking the one row of `arbiter_state`, so revisions
+/// are in the order of commits. No lock is held across a round trip: see `MySQLArbiterWrite`. Every call
+/// checks which server replies. Tables on another server than the accepted one may come from an
 /// asynchronous replica or a backup, which can lack the last decisions: nothing is changed through
 /// them until an operator accepts them (`accept`). A server that restarts with its data under a new
 /// name is the same server: see `ServerPin`.
@@ -17,8 +17,8 @@ import Synchronization
 /// one that was given up and comes back with its old tables: whoever accepts another server takes
 /// the old tables away.
 ///
-/// A read takes one round trip. A change of any number of shards takes two: one locks and reads, the
-/// other writes and commits.
+/// A read takes one round trip, and so does a change of any number of shards. Other changes take two:
+/// one reads, and the other writes if what was read still holds.
 ///
 /// A lost connection is made anew at the next call; a call waits for a few seconds at most.
 public final class MySQLArbiter: Arbiter, Sendable {
@@ -33,14 +33,9 @@ public final class MySQLArbiter: Arbiter, Sendable {
     struct Session {
         // SAFETY: `engine` never leaves the lock.
         nonisolated(unsafe) let engine: MySQLEngine
-        /// The node that asks through this, once it has said so.
-        var own: ClusterNode?
-        /// The acceptance that this process goes by; nil: it has asked nothing yet.
-        var generation: Int64?
-        /// The latest revision that was read or made.
-        var revision: Int64 = 0
-        /// What was read, decided or told.
-        var known = ArbiterRecord()
+        var memory = ArbiterMemory()
+        /// The last state that passed all checks, unless a call has failed since.
+        var admitted: ArbiterState?
         /// Of the last read, unless a call has failed since.
         var summary: ArbiterSummary?
     }
@@ -58,7 +53,7 @@ public final class MySQLArbiter: Arbiter, Sendable {
         var options = MySQLOptions()
         options.timeoutSeconds = min(address.timeoutSeconds, Self.timeoutSeconds)
         options.lockWaitSeconds = Self.lockWaitSeconds
-        // A node that vanishes in a change holds up those that take over from it.
+        // With `pipeline=off`, a node that vanishes in a change holds up those that take over from it.
         options.idleSeconds = Self.lockWaitSeconds
         // For a few rows it gains nothing, and a server that refuses it would fail a call.
         options.allowsBulk = false
@@ -101,36 +96,39 @@ public final class MySQLArbiter: Arbiter, Sendable {
 
     public func raise(_ configurations: [ShardConfiguration]) throws(StoreError) {
         try use { session in
-            session.known.remember(configurations)
-            try session.change(needsAll: false) { state, session in
-                _ = try session.update(&state) { $0.record.remember(configurations) }
-            }
+            session.memory.known.remember(configurations)
+            let held = try session.currentSnapshot()
+            try session.update(held) { $0.record.remember(configurations) }
         }
     }
 
-    /// Tries again where another transaction was in the way: nothing was changed.
+    /// Runs `body`, and repeats it if another transaction was in the way.
+    ///
+    /// - Parameter attempts: how often a wait for a lock may fail.
     func use<T: Sendable>(
         attempts: Int = MySQLArbiter.attempts, _ body: (inout Session) throws -> T
     ) throws(StoreError) -> T {
         do {
             return try session.withLock { session in
                 for _ in 1..<attempts {
-                    do { return try body(&session) } catch StoreError.locked {}
+                    do { return try session.repeatAfterConflicts(body) } catch StoreError.locked {}
                 }
-                return try body(&session)
+                return try session.repeatAfterConflicts(body)
             }
         } catch {
-            session.withLock { $0.summary = nil }
+            session.withLock { ($0.summary, $0.admitted) = (nil, nil) }
             if case StoreError.otherIdentity = error {
                 // Tried again at the next call if it fails.
-                session.withLock { session in _ = try? session.revokeIfRolledBack() }
+                session.withLock { session in
+                    _ = try? session.repeatAfterConflicts { try $0.revokeIfRolledBack() }
+                }
             }
             throw StoreError.ofArbiter(error)
         }
     }
 }
 
-/// The row that all calls lock, and who answers.
+/// The row that all changes lock, and who answers.
 struct ArbiterState {
     var identity = ""
     /// The server's own name, as it was accepted.
@@ -147,111 +145,128 @@ struct ArbiterState {
     var place = ""
     /// True if some node has not reported since the last acceptance. It may be a retired one.
     var hasUnreportedNodes = false
+    /// The stored pin, even if it is void; empty if there is none.
+    var pinText = ""
+    /// Which of the engine's connections has read this.
+    var connection = 0
+    /// See `ServerFacts.conditions`.
+    var sameServer: [SQLCondition] = []
+
+    var position: ArbiterPosition { ArbiterPosition(generation: generation, revision: revision) }
 }
 
 extension MySQLArbiter.Session {
-    /// Reads in a transaction that changes nothing.
+    /// The query for the nodes that have not reported since the last acceptance.
+    static let unreportedNodes = """
+        SELECT n.number FROM arbiter_nodes n JOIN arbiter_state s ON n.generation < s.generation
+        WHERE s.id = 1 AND s.generation > 0
+        """
+
+    /// Repeats `body` for as long as a call would wait for a lock.
+    fileprivate mutating func repeatAfterConflicts<T>(_ body: (inout Self) throws -> T) throws -> T
+    {
+        var deadline: ContinuousClock.Instant?
+        while deadline.map({ .now < $0 }) ?? true {
+            do { return try body(&self) } catch is MySQLArbiterWrite.Conflict { admitted = nil }
+            deadline = deadline ?? .now + .seconds(MySQLArbiter.lockWaitSeconds)
+        }
+        throw StoreError.locked("the arbiter is busy: other nodes keep changing the same rows")
+    }
+
+    /// Reads from the accepted server, without a lock.
     ///
     /// - Parameter reads: queues the queries. It may be called again, and must then start afresh.
     mutating func ask(_ reads: () throws -> Void) throws -> ArbiterState {
         while true {
-            let pending = try engine.transaction(.snapshot) {
-                let pending = try queueState("")
-                try reads()
-                return pending
-            }
-            let state = try pending()
-            try check(state)
-            if generation == nil || generation == state.generation {
-                noted(state)
-                // Tried again at the next call if it fails.
-                if state.pinned != state.current { try? change(needsAll: false) { _, _ in } }
-                return state
-            }
-            // Accepted anew since then: what this process knows is told first.
-            try change(needsAll: false) { _, _ in }
+            let state = try readState(reads)
+            if try admit(state) { return state }
         }
     }
 
-    /// Changes something in a transaction of its own.
+    /// Checks a state that was just read.
     ///
-    /// - Parameters:
-    ///   - needsAll: only where every node has told what it knows.
-    ///   - reads: as of `ask`. Their rows have arrived when `body` runs.
-    mutating func change<T>(
-        needsAll: Bool, reads: (Self) throws -> Void = { _ in },
-        _ body: (inout ArbiterState, inout Self) throws -> T
-    ) throws -> T {
-        let engine = engine
-        let (state, answer) = try engine.transaction(.write) {
-            let pending = try queueState(engine.forUpdate)
-            try reads(self)
-            var state = try pending()
-            try check(state)
-            if state.pinned != state.current { try store(state.current) }
-            let revision = state.revision
-            try tell(&state)
-            if state.revision != revision {
-                try reads(self)
-                try engine.flush()
-            }
-            if needsAll, state.hasUnreportedNodes { try update(&state) { try $0.beginDeciding() } }
-            let answer = try body(&state, &self)
-            return (state, answer)
+    /// - Returns: false if this process had to report first. The caller then reads again.
+    mutating func admit(_ state: ArbiterState) throws -> Bool {
+        try check(state)
+        guard !memory.owesReport(at: state.position) else {
+            let held = try snapshot()
+            try check(held.state)
+            try update(held) { [memory] in try memory.report(to: &$0) }
+            memory.note(held.state.position)
+            return false
         }
-        noted(state)
-        return answer
+        memory.note(state.position)
+        admitted = state
+        if state.pinned != state.current {
+            var write = MySQLArbiterWrite(after: state, raisesRevision: false)
+            write.put(state.current)
+            // Tried again at the next read if it fails.
+            if (try? write.send(on: engine)) != nil { admitted?.pinText = state.current.text }
+        }
+        return true
     }
 
-    private mutating func noted(_ state: ArbiterState) {
-        generation = state.generation
-        revision = max(revision, state.revision)
+    /// Begins a write that needs the reports of all nodes. This usually takes no round trip, because
+    /// the write's conditions verify the last state.
+    mutating func beginDecision(raisesRevision: Bool = true) throws -> MySQLArbiterWrite {
+        var state = try admitted ?? ask {}
+        if state.hasUnreportedNodes {
+            try requireReports()
+            state = try ask {}
+        }
+        var write = MySQLArbiterWrite(after: state, raisesRevision: raisesRevision)
+        write.require("NOT EXISTS (\(Self.unreportedNodes))")
+        return write
     }
 
-    /// Another transaction's row waits; with `lock` others wait for this one.
-    func state(_ lock: String) throws -> ArbiterState { try queueState(lock)() }
+    /// Throws while reports are awaited.
+    mutating func requireReports() throws {
+        let held = try currentSnapshot()
+        try update(held) { try $0.beginDeciding() }
+    }
 
-    /// - Returns: a function that sends what is still queued, and gives the state.
-    private func queueState(_ lock: String) throws -> () throws -> ArbiterState {
+    /// Sends a write to the accepted server; see `MySQLArbiterWrite.send`.
+    mutating func commit(_ write: MySQLArbiterWrite, reads: () throws -> Void = {}) throws {
+        precondition(write.state.found == write.state.accepted)
+        var (write, state) = (write, write.state)
+        if let own = memory.own { write.requireNoRestart(of: own) }
+        admitted = nil
+        state.revision = try write.send(on: engine, reads: reads)
+        memory.note(state.position)
+        admitted = state
+    }
+
+    /// Reads the state of whichever server replies, in one snapshot with the queries of `reads`.
+    func readState(_ reads: () throws -> Void = {}) throws -> ArbiterState {
         var state: ArbiterState?
-        try engine.queueRead(
-            "SELECT identity, accepted, revision, generation, pin FROM arbiter_state WHERE id = 1"
-                + lock,
-            []
-        ) { row in
-            var held = ArbiterState()
-            held.identity = row.text(0)
-            held.accepted = row.text(1)
-            held.revision = row.integer(2)
-            held.generation = row.integer(3)
-            if !row.isNull(4), let pin = ServerPin(text: row.text(4)),
-                pin.generation == held.generation
-            {
-                held.pinned = pin
-            }
-            state = held
-        }
-        if !lock.isEmpty {
-            // A statement of its own, so that its snapshot is taken once the lock is held.
+        let facts = try engine.transaction(.snapshot) {
             try engine.queueRead(
-                "SELECT 1 FROM arbiter_nodes n JOIN arbiter_state s ON n.generation < s.generation "
-                    + "WHERE s.id = 1 AND s.generation > 0 LIMIT 1", []
-            ) { _ in state?.hasUnreportedNodes = true }
-        }
-        let facts = try ServerFacts(queuedOn: engine)
-        return { [engine] in
-            try engine.flush()
-            guard var state else { throw StoreError.badRow("arbiter_state has no row") }
-            Self.identify(facts, &state)
-            let flush = facts.variables["innodb_flush_log_at_trx_commit"] ?? ""
-            guard flush == "1" else {
-                throw StoreError.arbiterNotDurable(engine.address, flush: flush)
+                """
+                SELECT identity, accepted, revision, generation, pin, EXISTS (\(Self.unreportedNodes))
+                FROM arbiter_state WHERE id = 1
+                """, []
+            ) { row in
+                state = ArbiterState(
+                    identity: row.text(0), accepted: row.text(1), revision: row.integer(2),
+                    generation: row.integer(3), hasUnreportedNodes: row.integer(5) != 0,
+                    pinText: row.textOrNil(4) ?? "")
             }
-            guard state.current.identifiesServer else {
-                throw StoreError.arbiterUnidentified(engine.address)
-            }
-            return state
+            let facts = try ServerFacts(queuedOn: engine)
+            try reads()
+            return facts
         }
+        guard var state else { throw StoreError.badRow("arbiter_state has no row") }
+        if let pin = ServerPin(text: state.pinText), pin.generation == state.generation {
+            state.pinned = pin
+        }
+        (state.connection, state.sameServer) = (engine.connections, facts.conditions)
+        Self.identify(facts, &state)
+        let flush = facts.variables["innodb_flush_log_at_trx_commit"] ?? ""
+        guard flush == "1" else { throw StoreError.arbiterNotDurable(engine.address, flush: flush) }
+        guard state.current.identifiesServer else {
+            throw StoreError.arbiterUnidentified(engine.address)
+        }
+        return state
     }
 
     private static func identify(_ facts: ServerFacts, _ state: inout ArbiterState) {
@@ -269,20 +284,14 @@ extension MySQLArbiter.Session {
         }
     }
 
-    /// Whether the tables lack decisions that this process has read.
-    func isOlder(_ state: ArbiterState) -> Bool {
-        state.generation < generation ?? 0
-            || (state.generation == generation && state.revision < revision)
-    }
-
-    func check(_ state: ArbiterState) throws {
+    private func check(_ state: ArbiterState) throws {
         guard state.found == state.accepted else {
             throw StoreError.otherIdentity(
                 accepted: state.accepted, found: "\(state.found) (\(state.place))")
         }
-        guard !isOlder(state) else {
+        guard !memory.isAhead(of: state.position) else {
             throw StoreError.otherIdentity(
-                accepted: "\(state.accepted) at revision \(revision)",
+                accepted: "\(state.accepted) at revision \(memory.seen?.revision ?? 0)",
                 found: "\(state.found) (\(state.place)) at revision \(state.revision)")
         }
     }
@@ -309,13 +318,5 @@ extension MySQLArbiter.Session {
                 VALUES (1, ?, ?, ?, 0, 0) ON DUPLICATE KEY UPDATE id = id
                 """, [.text(drawn), .text(state.found), .text(state.place)])
         }
-    }
-
-    /// The next revision, which this transaction's rows bear.
-    func nextRevision(_ state: inout ArbiterState) throws -> Int64 {
-        state.revision += 1
-        try engine.queue(
-            "UPDATE arbiter_state SET revision = ? WHERE id = 1", [.integer(state.revision)])
-        return state.revision
     }
 }

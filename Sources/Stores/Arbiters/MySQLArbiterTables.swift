@@ -16,19 +16,6 @@ enum MySQLArbiterTables {
                 ]),
         ])
 
-    static let configurations = SQLTable(
-        "arbiter_configurations", key: ["shard"],
-        ["epoch", "primary_member", "members", "sealed", "revision"], .replace)
-    static let nodes = SQLTable(
-        "arbiter_nodes", key: ["number"],
-        [
-            "name", "region", "zone", "host", "http", "resp", "bus", "admin", "revision",
-            "generation",
-        ], .replace)
-    static let targets = SQLTable(
-        "arbiter_targets", key: ["version"],
-        ["paused", "shards_at_once", "bytes_per_second", "members", "previous", "retired"], .refuse)
-
     private static let integer = "BIGINT NOT NULL"
     private static let text = "VARCHAR(255) NOT NULL"
 

@@ -6,17 +6,6 @@ import GRDB
 /// An older copy of the file catches up as a server does: an operator accepts it, and the nodes
 /// report.
 extension SQLiteArbiter {
-    /// What this process has seen.
-    struct Memory {
-        var own: ClusterNode?
-        var known = ArbiterRecord()
-        /// Nil before the first call.
-        var position: Position?
-    }
-
-    /// How far the file has come. `generation` is the number of the last acceptance.
-    typealias Position = (generation: Int64, revision: Int64)
-
     public func raise(_ configurations: [ShardConfiguration]) throws(StoreError) {
         try run { _ in memory.known.remember(configurations) }
         _ = try change(needsAll: false) {
@@ -27,12 +16,10 @@ extension SQLiteArbiter {
     public func accept(without absent: [String]) throws(StoreError) -> ArbiterAcceptance {
         let identity = try identity()
         let accepted = try change(needsAll: false) { database in
-            let held = try Self.position(database)
-            let generation = ArbiterContent.generation(after: held.generation)
-            let revision = ArbiterContent.revision(after: held.revision, generation: generation)
-            try Self.write(note: "generation", "\(generation)", database)
+            let next = try Self.position(database).acceptedNow()
+            try Self.write(note: "generation", "\(next.generation)", database)
             for table in ["arbiter", "configurations", "nodes"] {
-                try database.execute(sql: "UPDATE \(table) SET revision = \(revision)")
+                try database.execute(sql: "UPDATE \(table) SET revision = \(next.revision)")
             }
             return try Self.update(database) { try $0.accept(without: absent) }
         }
@@ -60,13 +47,13 @@ extension SQLiteArbiter {
             try database.beginTransaction(.immediate)
             defer { if database.isInsideTransaction { try? database.rollback() } }
             // The file may have been replaced or accepted while this call waited for its lock.
-            guard try checkedPosition(database).generation == memory.position?.generation else {
+            guard !memory.owesReport(at: try checkedPosition(database)) else {
                 throw StoreError.locked("the arbiter is being accepted")
             }
             if needsAll { try Self.beginDeciding(database) }
             let (result, position) = (try body(database), try Self.position(database))
             try database.commit()
-            memory.position?.revision = position.revision
+            if !memory.owesReport(at: position) { memory.note(position) }
             return result
         }
     }
@@ -74,19 +61,19 @@ extension SQLiteArbiter {
     /// Reports what this process knows, if the file was accepted since its last call.
     func catchUp(_ database: Database) throws {
         let held = try checkedPosition(database)
-        if let seen = memory.position, seen.generation < held.generation {
+        if memory.owesReport(at: held) {
             try database.inTransaction(.immediate) {
-                try Self.update(database) { try $0.report(memory.known, from: memory.own) }
+                try Self.update(database) { try memory.report(to: &$0) }
                 return .commit
             }
         }
-        memory.position = held
+        memory.note(held)
     }
 
     /// - Throws: if the file lacks decisions that this process has seen.
-    private func checkedPosition(_ database: Database) throws -> Position {
+    private func checkedPosition(_ database: Database) throws -> ArbiterPosition {
         let held = try Self.position(database)
-        guard let seen = memory.position, held < seen else { return held }
+        guard let seen = memory.seen, memory.isAhead(of: held) else { return held }
         throw StoreError.otherIdentity(
             accepted: "revision \(seen.revision)", found: "a file at revision \(held.revision)")
     }
@@ -96,10 +83,10 @@ extension SQLiteArbiter {
         try update(database) { try $0.beginDeciding() }
     }
 
-    private static func position(_ database: Database) throws -> Position {
-        (
-            Int64(try note("generation", database)) ?? 0,
-            try Int64.fetchOne(database, sql: "SELECT revision FROM arbiter") ?? 0
+    private static func position(_ database: Database) throws -> ArbiterPosition {
+        ArbiterPosition(
+            generation: Int64(try note("generation", database)) ?? 0,
+            revision: try Int64.fetchOne(database, sql: "SELECT revision FROM arbiter") ?? 0
         )
     }
 

@@ -21,13 +21,7 @@ extension SQLiteArbiter {
         _ founding: ClusterFounding, _ revision: Int64, _ database: Database
     ) throws {
         if let held = try Row.fetchOne(database, sql: "SELECT name, shards FROM cluster") {
-            guard held[0] == founding.cluster, held[1] == founding.shards else {
-                throw StoreError.notForThis(
-                    "the arbiter serves cluster \(held[0] as String) of \(held[1] as Int) shards, "
-                        + "not \(founding.cluster) of \(founding.shards); correct the topology file or DOWNPOUR_STORE_URL"
-                )
-            }
-            return
+            return try founding.requireSame(name: held[0], shards: held[1])
         }
         try database.execute(
             sql: "INSERT INTO cluster VALUES (?, ?)",

@@ -12,7 +12,7 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
     // SAFETY: `DatabaseQueue` serialises every access.
     private let queue: DatabaseQueue
     /// Used only within the queue.
-    var memory = Memory()
+    var memory = ArbiterMemory()
 
     /// Longest wait for another process's transaction, ms.
     static let lockWaitMs = 2_000
@@ -52,18 +52,11 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
 
     public func compareAndSet(_ changes: [ConfigurationChange]) -> [ConfigurationOutcome] {
         do {
-            let outcomes = try change(needsAll: true) { database in
+            let held = try change(needsAll: true) { database in
                 let revision = try Self.raiseRevision(database)
-                return try changes.map { change -> ConfigurationOutcome in
-                    // A damaged row is that shard's trouble alone.
-                    do { return try Self.decide(change, revision, database) } catch StoreError
-                        .badRow
-                    { return .unknown }
-                }
+                return try changes.map { try Self.decide($0, revision, database) }
             }
-            let applied = zip(changes, outcomes).filter { $1 == .applied }.map(\.0.next)
-            try run { _ in memory.known.remember(applied) }
-            return outcomes
+            return try run { _ in zip(changes, held).map { memory.outcome(of: $0, leaving: $1) } }
         } catch {
             // It may have been written or not: only asking again tells.
             return changes.map { _ in .unknown }
@@ -200,18 +193,19 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
 
     // MARK: Rows
 
+    /// - Returns: the configuration afterwards; nil if the row is missing or damaged.
     private static func decide(
         _ change: ConfigurationChange, _ revision: Int64, _ database: Database
-    ) throws -> ConfigurationOutcome {
+    ) throws -> ShardConfiguration? {
         guard
             let row = try Row.fetchOne(
                 database, sql: "SELECT \(columns) FROM configurations WHERE shard = ?",
-                arguments: [Int64(change.expected.shard)])
-        else { throw StoreError.badRow("shard \(change.expected.shard) has no configuration") }
-        let held = try configuration(row)
-        let outcome = change.outcome(against: held)
-        if outcome == .applied, held != change.next { try write(change.next, revision, database) }
-        return outcome
+                arguments: [Int64(change.expected.shard)]),
+            let held = try? configuration(row)
+        else { return nil }
+        guard held == change.expected else { return held }
+        try write(change.next, revision, database)
+        return change.next
     }
 
     static func raiseRevision(_ database: Database) throws -> Int64 {

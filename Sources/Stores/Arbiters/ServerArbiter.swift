@@ -12,9 +12,9 @@ extension MySQLArbiter: ServerArbiter {}
 extension EtcdArbiter: ServerArbiter {}
 extension SQLiteArbiter: ServerArbiter {}
 
-extension ArbiterContent {
-    /// The number of an acceptance at this moment.
-    static func generation(after held: Int64) -> Int64 {
-        generation(after: held, nowMs: Int64(Date().timeIntervalSince1970 * 1_000))
+extension ArbiterPosition {
+    /// The position after an acceptance at this moment.
+    func acceptedNow() -> ArbiterPosition {
+        accepted(nowMs: Int64(Date().timeIntervalSince1970 * 1_000))
     }
 }

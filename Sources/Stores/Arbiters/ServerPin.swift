@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeStores
 
 /// Identifies the server and the data files of an arbiter, to tell a restart from a copy.
@@ -47,21 +48,40 @@ final class ServerFacts {
     /// Global variables, by name.
     private(set) var variables: [String: String] = [:]
     private var created: String?
+    private var fingerprint = ""
 
     init(queuedOn engine: MySQLEngine) throws {
+        try engine.queueRead("SELECT \(Self.fingerprint)", []) { [self] in fingerprint = $0.text(0)
+        }
         try engine.queueRead(
             """
             SHOW GLOBAL VARIABLES WHERE variable_name IN ('server_uid', 'server_uuid', 'hostname',
                 'port', 'server_id', 'datadir', 'innodb_flush_log_at_trx_commit')
             """, []
         ) { [self] row in variables[row.text(0)] = row.text(1) }
-        // A table that no migration alters.
-        try engine.queueRead(
-            """
-            SELECT create_time FROM information_schema.tables
-            WHERE table_schema = database() AND table_name = 'arbiter_cluster'
-            """, []
-        ) { [self] row in created = row.textOrNil(0) }
+        try engine.queueRead(Self.creationTime, []) { [self] row in created = row.textOrNil(0) }
+    }
+
+    /// Of a table that no migration alters.
+    private static let creationTime = """
+        SELECT create_time FROM information_schema.tables
+        WHERE table_schema = database() AND table_name = 'arbiter_cluster'
+        """
+
+    /// Only MariaDB runs the comment.
+    private static let fingerprint = """
+        hex(concat_ws(' ', @@hostname, @@port, @@server_id, @@innodb_flush_log_at_trx_commit
+            /*M! , @@datadir, (\(creationTime)) */))
+        """
+
+    /// Conditions that hold only while a server says the same. A proxy may move a connection to another
+    /// server, and an operator may change a variable.
+    var conditions: [SQLCondition] {
+        var all: [SQLCondition] = [("\(Self.fingerprint) = ?", [.text(fingerprint)])]
+        for name in ["server_uid", "server_uuid"] {
+            if let value = variables[name] { all.append(("@@\(name) = ?", [.text(value)])) }
+        }
+        return all
     }
 
     /// The name of MariaDB's data files; empty if the server reports no creation time.
@@ -73,24 +93,32 @@ final class ServerFacts {
     }
 }
 
-extension MySQLArbiter.Session {
-    func store(_ pin: ServerPin) throws {
-        try engine.queue("UPDATE arbiter_state SET pin = ? WHERE id = 1", [.text(pin.text)])
+extension MySQLArbiterWrite {
+    mutating func put(_ pin: ServerPin) {
+        change("UPDATE arbiter_state SET pin = ?", [.text(pin.text)])
     }
 
+    /// Moves the arbiter forward to a position.
+    mutating func advance(to position: ArbiterPosition) {
+        precondition(position >= state.position)
+        change(
+            "UPDATE arbiter_state SET generation = ?, revision = greatest(revision, ?)",
+            [.integer(position.generation), .integer(position.revision)])
+    }
+}
+
+extension MySQLArbiter.Session {
     /// Freezes the arbiter for all nodes if the accepted server has older tables than before.
     ///
     /// A disk snapshot or a loaded dump looks like a restart. Only a process that has read a later
     /// revision can tell. It leaves its numbers, which the next acceptance must exceed.
     func revokeIfRolledBack() throws {
-        try engine.transaction(.write) {
-            let state = try self.state(engine.forUpdate)
-            guard state.found == state.accepted, isOlder(state) else { return }
-            let latest = max(state.generation, generation ?? 0)
-            try engine.queue(
-                "UPDATE arbiter_state SET generation = ?, revision = ? WHERE id = 1",
-                [.integer(latest), .integer(max(state.revision, revision))])
-            try store(.revoked(generation: latest))
-        }
+        let state = try readState()
+        guard state.found == state.accepted, memory.isAhead(of: state.position) else { return }
+        let latest = memory.highWaterMark(over: state.position)
+        var write = MySQLArbiterWrite(after: state, raisesRevision: false)
+        write.advance(to: latest)
+        write.put(ServerPin.revoked(generation: latest.generation))
+        try write.send(on: engine)
     }
 }

@@ -89,15 +89,10 @@ public struct ArbiterContent: Hashable, Sendable {
         unreported.remove(number)
     }
 
-    /// The number of an acceptance. A counter would repeat if one backup were restored twice.
-    public static func generation(after held: Int64, nowMs: UnixMs) -> Int64 {
-        max(held + 1, nowMs)
-    }
-
-    /// The revision of all rows after an acceptance. It is beyond any that a node has read, so
-    /// every node reads them again.
-    public static func revision(after held: Int64, generation: Int64) -> Int64 {
-        max(held + (1 << 20), generation << 10)
+    /// The numbers of the nodes that have joined, moved or reported since `older`.
+    public func nodes(since older: ArbiterContent) -> Set<UInt16> {
+        older.unreported.subtracting(unreported)
+            .union(record.nodes(since: older.record).map { UInt16($0) })
     }
 }
 

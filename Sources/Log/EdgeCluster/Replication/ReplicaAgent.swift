@@ -144,6 +144,7 @@ public struct ReplicaAgent: Sendable {
     var changedNs: [UInt64]
     /// To be asked, one change a shard.
     var proposals: [ConfigurationChange] = []
+    var expectedProposals = ExpectedProposals()
     var insertions: [ShardConfiguration] = []
     var isAsking = false
     var wantsRead = true
@@ -272,6 +273,7 @@ public struct ReplicaAgent: Sendable {
     ) {
         for change in changes {
             let shard = change.next.shard
+            expectedProposals.arrived(shard)
             if let place = proposals.firstIndex(where: { $0.next.shard == shard }) {
                 proposals[place] = change
             } else {
@@ -535,7 +537,10 @@ public struct ReplicaAgent: Sendable {
                 outputs.append(.beacon(number: number, to: id))
             }
         }
+        let firstVerdict = outputs.count
         watch(nowNs, &outputs)
+        expectedProposals.tick(
+            outputs[firstVerdict...], rows: rows, me: me, mayWait: proposals.isEmpty)
         reconcile(nowNs, &outputs)
         if nowNs >= nextReminderNs {
             nextReminderNs = nowNs + Self.reminderNs - phaseNs % Self.reminderNs
@@ -627,7 +632,7 @@ public struct ReplicaAgent: Sendable {
     }
 
     private mutating func ask(_ nowNs: UInt64, _ outputs: inout [AgentOutput]) {
-        guard !isAsking else { return }
+        guard !isAsking, expectedProposals.isEmpty else { return }
         if !proposals.isEmpty {
             isAsking = true
             let changes = Array(proposals.prefix(Self.batch))

@@ -84,10 +84,8 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
             try session.checkDecides()
             return zip(changes, try session.swap(swaps)).map {
                 change, text -> ConfigurationOutcome in
-                guard let text, let held = try? EtcdRecords.configuration(change.next.shard, text)
-                else { return .unknown }
-                session.memory.known.remember([held])
-                return held == change.next ? .applied : .refused(held)
+                let held = text.flatMap { try? EtcdRecords.configuration(change.next.shard, $0) }
+                return session.memory.outcome(of: change, leaving: held)
             }
         }
         return outcomes ?? changes.map { _ in .unknown }
@@ -132,7 +130,7 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
             ]
             if !nodes.contains(own) { puts.append(.put(key, try EtcdRecords.text(own))) }
             try session.commit(puts, if: [session.mirror.unchanged(key)])
-            session.own = own
+            session.memory.own = own
             try session.refresh()
             try session.check()
             return try session.mirror.nodes.inOrder()
@@ -171,9 +169,7 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
             guard let copy = try ArbiterCopy(session.mirror.record(), for: own, kept: kept) else {
                 return nil
             }
-            if let kept { session.memory.known = kept }
-            session.memory.generation = session.memory.generation ?? state.generation
-            session.own = own
+            session.memory.attend(own, kept: kept, generation: state.generation)
             return copy
         }
     }

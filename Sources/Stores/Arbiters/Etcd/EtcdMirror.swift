@@ -11,6 +11,10 @@ struct EtcdMirror {
     /// The revision of the last change.
     var head: Int64 { entries[EtcdKey.head]?.revision ?? 0 }
 
+    var position: ArbiterPosition {
+        ArbiterPosition(generation: state?.generation ?? 0, revision: head)
+    }
+
     /// The nodes that have not reported since the last acceptance.
     var unreported: Set<UInt16> {
         guard let state, state.generation > 0 else { return [] }

@@ -3,24 +3,6 @@ import EdgeReconciler
 import EdgeTypes
 import Foundation
 
-/// The decisions that a process has seen, which it reports to an etcd that has lost them.
-struct EtcdMemory {
-    /// Nil until the process has used the arbiter.
-    var identity: String?
-    var generation: Int64?
-    /// The last change that the process has read or made in that generation.
-    var revision: Int64 = 0
-    var known = ArbiterRecord()
-
-    /// True if a mirror that was just refreshed lacks changes that the process has seen.
-    func isAhead(of mirror: EtcdMirror) -> Bool {
-        guard let state = mirror.state, state.identity == identity, let generation else {
-            return false
-        }
-        return (state.generation, mirror.head) < (generation, revision)
-    }
-}
-
 /// A restored etcd decides nothing until an operator has accepted it, and every node has reported
 /// the decisions that it knows.
 extension EtcdSession {
@@ -29,7 +11,7 @@ extension EtcdSession {
     /// The name of the etcd that replies. It equals the accepted name only if that etcd may decide.
     var foundName: String {
         guard let state = mirror.state, state.phase == .active else { return clusterID + "-empty" }
-        guard state.identity == memory.identity ?? state.identity else {
+        guard state.identity == identity ?? state.identity else {
             return clusterID + "-replaced"
         }
         return state.isRestored ? clusterID + "-restored" : clusterID
@@ -48,17 +30,15 @@ extension EtcdSession {
         guard isAccepted else {
             throw StoreError.otherIdentity(accepted: state.accepted, found: "\(foundName) (etcd)")
         }
-        if let known = memory.generation, known != state.generation {
-            let (record, own) = (memory.known, own)
-            try update { try $0.report(record, from: own) }
+        if memory.owesReport(at: mirror.position) {
+            try update { try memory.report(to: &$0) }
             try refresh()
             guard isAccepted, mirror.state?.generation == state.generation else { throw Conflict() }
-            memory.revision = 0
         }
-        (memory.identity, memory.generation) = (state.identity, state.generation)
+        identity = state.identity
+        memory.note(mirror.position)
         // After a change of this process, the mirror is behind until its next refresh.
-        guard mirror.head >= memory.revision else { return }
-        memory.revision = mirror.head
+        guard !memory.isAhead(of: mirror.position) else { return }
         memory.known.nodes = try mirror.nodes.inOrder()
         memory.known.remember(mirror.target)
     }
@@ -74,7 +54,7 @@ extension EtcdSession {
     func markRestored() throws {
         guard var state = mirror.state, !state.isRestored else { return }
         state.isRestored = true
-        state.generation = max(state.generation, memory.generation ?? 0)
+        state.generation = memory.highWaterMark(over: mirror.position).generation
         let put = EtcdTransaction.Operation.put(EtcdKey.state, try EtcdRecords.json(state))
         _ = try send(EtcdTransaction(conditions: [mirror.unchanged(EtcdKey.state)], then: [put]))
         try refresh()
@@ -90,7 +70,8 @@ extension EtcdSession {
     }
 
     func accept(without absent: [String]) throws -> ArbiterAcceptance {
-        memory = EtcdMemory()
+        (identity, memory.known) = (nil, ArbiterRecord())
+        memory.forgetPosition()
         try refresh()
         let before = try activeState()
         var content = try mirror.content()
@@ -98,7 +79,7 @@ extension EtcdSession {
         var state = before
         try pin(&state)
         state.isRestored = false
-        state.generation = ArbiterContent.generation(after: before.generation)
+        state.generation = mirror.position.acceptedNow().generation
         try commit([.put(EtcdKey.state, try EtcdRecords.json(state))])
         try refresh()
         try update { try $0.accept(without: absent) }
@@ -125,7 +106,7 @@ extension EtcdSession {
         let (old, new) = (before.record, after.record)
         let generation = "\(try activeState().generation)"
         let changed = new.nodes(since: old)
-        let reports = before.unreported.union(changed.map { UInt16($0) })
+        let reports = after.nodes(since: before)
             .subtracting(after.unreported).map { EtcdKey.report(new.nodes[Int($0)].name) }
         try overwrite(changed.map { (EtcdKey.node($0), try EtcdRecords.text(new.nodes[$0])) })
         if let target = new.target(since: old) {

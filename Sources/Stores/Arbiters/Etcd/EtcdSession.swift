@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
@@ -17,9 +18,9 @@ final class EtcdSession {
 
     let address: EtcdAddress
     private(set) var mirror = EtcdMirror()
-    var memory = EtcdMemory()
-    /// The node that this process is, once it has said so.
-    var own: ClusterNode?
+    var memory = ArbiterMemory()
+    /// The identity of the arbiter that `memory` is about; nil until the process has used one.
+    var identity: String?
     /// How often the mirror was discarded. Revisions from before and after cannot be compared.
     private(set) var reloads: UInt64 = 0
     /// The id of the etcd cluster that replied last.
@@ -164,10 +165,12 @@ final class EtcdSession {
             reply = try send(EtcdTransaction(then: [.getAll(after: 0)]))
             changed = reply.entries(prefix: address.prefix)
             mirror = EtcdMirror()
-            if memory.identity != nil { reloads += 1 }
+            if identity != nil { reloads += 1 }
         }
         try mirror.take(changed)
-        if memory.isAhead(of: mirror) { try markRestored() }
+        if mirror.state?.identity == identity, memory.isAhead(of: mirror.position) {
+            try markRestored()
+        }
         return reply.revision
     }
 
@@ -178,17 +181,19 @@ final class EtcdSession {
     func commit(
         _ operations: [EtcdTransaction.Operation], if conditions: [EtcdTransaction.Condition] = []
     ) throws -> EtcdReply {
-        let isCurrent = memory.generation == mirror.state?.generation && isAccepted
+        let seen = isAccepted && !memory.owesReport(at: mirror.position) ? memory.seen : nil
         var guards: [EtcdTransaction.Condition] = [
             .value(EtcdKey.state, mirror.entries[EtcdKey.state]?.value),
-            .writtenSince(EtcdKey.head, isCurrent ? memory.revision : 0),
+            .writtenSince(EtcdKey.head, seen?.revision ?? 0),
         ]
-        if let own { guards.append(mirror.unchanged(EtcdKey.report(own.name))) }
+        if let own = memory.own { guards.append(mirror.unchanged(EtcdKey.report(own.name))) }
         let reply = try send(
             EtcdTransaction(
                 conditions: guards + conditions, then: operations + [.put(EtcdKey.head, "")]))
         guard reply.hasSucceeded else { throw Conflict() }
-        if isCurrent { memory.revision = reply.revision }
+        if let seen {
+            memory.note(ArbiterPosition(generation: seen.generation, revision: reply.revision))
+        }
         return reply
     }
 

@@ -282,9 +282,12 @@ package final class MySQLConnection {
                 _ = handle.changes()
                 continue
             }
-            precondition(!pipeline.commits, "a query's closure could not stop the commit")
+            let failuresBefore = failures
             do { try stream(row) } catch {
+                // Only an error of the server stops the statements that follow.
+                let hasStopped = failures > failuresBefore && !isLost
                 skipResults()
+                if pipeline.commits, !hasStopped { throw StoreError.unknownOutcome("\(error)") }
                 throw error
             }
         }

@@ -29,6 +29,8 @@ package final class MySQLEngine: SQLEngine {
     /// The table whose rows the server has rejected in the last transaction.
     private(set) var failedTable: String?
     private var isInTransaction = false
+    /// True within `transactionAtOnce`.
+    private var isAtOnce = false
     private var isClosed = false
     /// What has failed in the transaction under way: nothing more is done in it, since the server
     /// may have ended it already, and each further statement would be one of its own.
@@ -185,7 +187,7 @@ package final class MySQLEngine: SQLEngine {
     }
 
     private var packetBytes: Int {
-        min(Self.statementBytes, (connection?.server.maxPacketBytes ?? .max) / 2)
+        min(isAtOnce ? .max : Self.statementBytes, (connection?.server.maxPacketBytes ?? .max) / 2)
     }
 
     private func queueText(_ step: MySQLPipeline.Step) throws {
@@ -344,7 +346,7 @@ package final class MySQLEngine: SQLEngine {
             }
             if !pipelines { try flush() }
             let value = try body()
-            if kind == .write, pipeline.hasQuery { try flush() }
+            if kind == .write, pipeline.hasQuery, !isAtOnce { try flush() }
             pipeline.add("COMMIT", kind == .write ? .commit : .statement)
             try flush()
             return value
@@ -353,6 +355,25 @@ package final class MySQLEngine: SQLEngine {
             rollBack()
             throw error
         }
+    }
+
+    /// Sends what `queue` queues in one packet with the commit, so that the server holds no lock while it
+    /// waits for this client. The rows of a query therefore cannot stop the commit.
+    ///
+    /// - Parameter number: the value of `connections` when the caller checked the server.
+    /// - Returns: false if that connection has been replaced. Nothing was sent then.
+    package func transactionAtOnce(on number: Int, _ queue: () throws -> Void) throws -> Bool {
+        precondition(pipelines)
+        _ = try usable(pings: false)
+        guard connections == number else { return false }
+        isAtOnce = true
+        defer { isAtOnce = false }
+        try transaction(.write) {
+            // From here on the connection is neither tested nor replaced.
+            hasBegun = true
+            try queue()
+        }
+        return true
     }
 
     /// A connection on which even that fails is given up: the server rolls back for itself.
