@@ -32,7 +32,7 @@ let lifetimes: [SwiftSetting] = strict + [.enableExperimentalFeature("Lifetimes"
 let exampleFiles = [
     "default.json", "arrivals.csv", "rain-10m-16384.yaml", "rain-10m-500.yaml", "rain-1m-50.yaml",
     "rain-journal-losses.yaml", "rain-recorded.yaml", "room-1m-50.yaml", "sold-out-50.yaml",
-    "show-6.yaml", "herd-after-loss.yaml", "overload-es256.yaml", "gala.yaml",
+    "show-6.yaml", "herd-after-loss.yaml", "overload-es256.yaml", "gala.yaml", "evening.yaml",
     "cluster.yaml", "node.yaml", "replicas.yaml", "calm.yaml", "downpour.sysusers",
     "downpour.service", "haproxy.cfg", "nginx.conf", "secrets.env.example", "topology.yaml",
     "local-3.yaml", "one-machine.yaml", "two-regions.yaml",

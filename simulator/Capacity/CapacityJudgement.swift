@@ -43,7 +43,21 @@ public struct CapacityJudgement: Sendable {
         _ scenario: CapacityScenario, percentileMs: (Double) -> Double, unservedPercent: Double,
         errorPercent: Double = 0, doorsMs: Double?
     ) {
-        for objective in scenario.objectives {
+        self.init(
+            latencies: scenario.objectives, mostUnserved: scenario.mostUnserved,
+            percentileMs: percentileMs, unservedPercent: unservedPercent, errorPercent: errorPercent
+        )
+        if let mostNs = scenario.mostDoorsNs, let doorsMs {
+            add("doors", doorsMs, limit: CapacityReport.ms(mostNs), "ms")
+        }
+    }
+
+    /// Judges one run's latencies, errors and unserved share.
+    public init(
+        latencies: [CapacityScenario.Objective], mostUnserved: Double?,
+        percentileMs: (Double) -> Double, unservedPercent: Double, errorPercent: Double
+    ) {
+        for objective in latencies {
             add(
                 Self.name(ofPercentile: objective.percentile),
                 percentileMs(objective.percentile),
@@ -51,14 +65,11 @@ public struct CapacityJudgement: Sendable {
             )
         }
         // A quick error is not a quick reply: a p99 leaves room for errors for 1 % of the users.
-        if errorPercent > 0, let highest = scenario.objectives.map(\.percentile).max() {
+        if errorPercent > 0, let highest = latencies.map(\.percentile).max() {
             add("errors", errorPercent, limit: 100 - highest, "%")
         }
-        if let most = scenario.mostUnserved {
+        if let most = mostUnserved {
             add("unserved", unservedPercent, limit: most * 100, "%")
-        }
-        if let mostNs = scenario.mostDoorsNs, let doorsMs {
-            add("doors", doorsMs, limit: CapacityReport.ms(mostNs), "ms")
         }
     }
 

@@ -11,6 +11,8 @@ public enum ScenarioKind: String, Sendable, CaseIterable {
     case regression
     /// The capacity of one large room.
     case room
+    /// A live show, which only `downpour load` plays.
+    case show
 
     /// - Throws: where there is no kind, or an unknown one.
     public static func of(_ root: StrictValue) throws(StrictYAMLError) -> ScenarioKind {
@@ -18,7 +20,8 @@ public enum ScenarioKind: String, Sendable, CaseIterable {
             throw root.error("a map is needed: lines of key: value")
         }
         guard let kind = fields.first(where: { $0.key == "kind" }) else {
-            throw root.error("kind is missing; add kind: capacity, faults, regression or room")
+            throw root.error(
+                "kind is missing; add kind: capacity, faults, regression, room or show")
         }
         return try root.child(kind).choice()
     }
@@ -393,9 +396,7 @@ public struct CapacityFile: Sendable {
                 scenario.mostDoorsNs = try value.durationNs()
                 continue
             }
-            let percentile =
-                key == "max" ? 100 : key.first == "p" ? ExactDecimal(key.dropFirst())?.value : nil
-            guard let percentile, percentile > 0, percentile <= 100 else {
+            guard let percentile = percentile(named: key) else {
                 throw value.error(
                     "unknown objective; use a percentile (p50, p99, p99.9 …), max, unserved, doors, wallets, store or consumers"
                 )
@@ -407,8 +408,15 @@ public struct CapacityFile: Sendable {
         scenario.objectives.sort { $0.percentile < $1.percentile }
     }
 
+    /// Reads a key such as `p99.9` or `max`.
+    static func percentile(named key: String) -> Double? {
+        let percentile =
+            key == "max" ? 100 : key.first == "p" ? ExactDecimal(key.dropFirst())?.value : nil
+        return percentile.flatMap { $0 > 0 && $0 <= 100 ? $0 : nil }
+    }
+
     private enum PoolWord: String, CaseIterable { case rain, sale }
-    private enum DurabilityWord: String, CaseIterable { case memory, journal, replicated }
+    enum DurabilityWord: String, CaseIterable { case memory, journal, replicated }
     private enum AmountsWord: String, CaseIterable { case spread, equal }
 }
 

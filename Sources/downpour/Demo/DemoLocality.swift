@@ -3,8 +3,8 @@ import Foundation
 
 /// How many grabs and reservations the nodes got from clients, and how many of them they forwarded.
 struct DemoLocality: Sendable {
-    private var requests: Int64 = 0
-    private var forwarded: Int64 = 0
+    private(set) var requests: Int64 = 0
+    private(set) var forwarded: Int64 = 0
 
     private static let forwardedSeries = "downpour_grabs_forwarded_total"
     /// These count on the node that the client sent the request to.
@@ -15,11 +15,21 @@ struct DemoLocality: Sendable {
     /// Sums the nodes' counters. Returns nil for a single node, or if a node does not report them.
     static func read(_ cluster: DemoCluster) async -> DemoLocality? {
         guard cluster.nodes.count > 1 else { return nil }
-        var sum = DemoLocality()
+        var pages: [String] = []
         for node in cluster.nodes {
-            guard let page = await node.client.ask("/metrics", timeoutSeconds: 30)?.text,
-                let forwarded = value(of: forwardedSeries, in: page)
-            else { return nil }
+            guard let page = await node.client.ask("/metrics", timeoutSeconds: 30) else {
+                return nil
+            }
+            pages.append(page.text)
+        }
+        return sum(ofMetrics: pages)
+    }
+
+    /// Returns nil if a page lacks the counters, as that of a single node does.
+    static func sum(ofMetrics pages: [String]) -> DemoLocality? {
+        var sum = DemoLocality()
+        for page in pages {
+            guard let forwarded = value(of: forwardedSeries, in: page) else { return nil }
             sum.forwarded += forwarded
             for series in requestSeries { sum.requests += value(of: series, in: page) ?? 0 }
         }

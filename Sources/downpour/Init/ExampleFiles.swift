@@ -28,6 +28,7 @@ enum ExampleFiles {
         ("simulator/scenarios/faults/cluster.yaml", PackageResources.cluster_yaml),
         ("simulator/scenarios/faults/node.yaml", PackageResources.node_yaml),
         ("simulator/scenarios/faults/replicas.yaml", PackageResources.replicas_yaml),
+        ("simulator/scenarios/shows/evening.yaml", PackageResources.evening_yaml),
         ("simulator/scenarios/smoke/calm.yaml", PackageResources.calm_yaml),
         ("topology/deploy/downpour.sysusers", PackageResources.downpour_sysusers),
         ("topology/deploy/downpour@.service", PackageResources.downpour_service),

@@ -6,17 +6,21 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Foundation
+import StrictYAML
 
 /// Asks a live cluster what `simulate capacity` asks the simulator.
 struct LoadCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "load",
-        abstract: "Send a capacity scenario's users to a live cluster; does its SLO hold?",
+        abstract: "Send a scenario's users to a live cluster; does its SLO hold?",
         discussion: """
             It creates the scenario's rains and sales, and closes them at the end. Users arrive at \
             the scenario's times even if earlier ones are still waiting, and latency counts from \
             those times. They use the scenario's entrance: RESP, HTTP or WebSocket, with tokens and \
             TLS or without. The scenario's links, zones and losses apply only in the simulator.
+
+            A scenario of kind show plays a whole live show instead. Its phones join a room and do \
+            what the viewer's page does: read, like, chat, send gifts, grab, enter draws and buy.
 
             Tokens are signed with DOWNPOUR_TOKEN_KEY. HTTP without tokens needs nodes that run with \
             --insecure and no token key.
@@ -28,13 +32,18 @@ struct LoadCommand: ParsableCommand {
             77: the cluster rejected the user.
             """)
 
-    @Argument(help: "The scenario file (kind: capacity).") var scenario: String
+    @Argument(help: "The scenario file (kind: capacity or show).") var scenario: String
     @Option(help: "HOST:PORT of the nodes' RESP listeners, with commas.")
     var resp = "127.0.0.1:7601"
-    @Option(help: "HOST:PORT of the nodes' HTTP listeners, if the scenario uses them.")
+    @Option(help: "HOST:PORT of the nodes' HTTP listeners or their balancer, if they are used.")
     var http = "127.0.0.1:7600"
     @Option(help: "With TLS: a PEM file of the authorities to trust instead of the system's.")
     var tlsCa: String?
+    @Option(help: "For a show: which connections use TLS.") var tls: TLSUse?
+    @Option(help: "For a show: HOST:PORT of every node's admin listener, to count forwarded grabs.")
+    var admin: String?
+    @Flag(help: "Let a show create money for its gifts and funded rains. Only for a test cluster.")
+    var playMoney = false
     @Flag(help: "Send users to the nodes in turn, not each to its own. --compare implies this.")
     var noRoute = false
     @Flag(help: "Also simulate the run, and print the prediction beside the measurement.")
@@ -69,15 +78,21 @@ struct LoadCommand: ParsableCommand {
 
     func run() throws {
         do {
-            try load()
+            let root = try CapacityInput.root(scenario)
+            if let show = try CapacityInput.show(root) { return try play(show) }
+            guard tls == nil, admin == nil, !playMoney else {
+                throw ValidationError(
+                    "--tls, --admin and --play-money need a scenario of kind show")
+            }
+            try load(root)
         } catch let failure as LoadFailure {
             Console.note("downpour load: \(failure)")
             throw failure.isRefusal ? Exit.refused : Exit.unreachable
         }
     }
 
-    private func load() throws {
-        let (wanted, costs) = try wantedScenario()
+    private func load(_ root: StrictValue) throws {
+        let (wanted, costs) = try wantedScenario(root)
         var target = try target(for: wanted)
         let nodes = wanted.entrance.via == .resp ? target.resp.count : target.http.count
         var shared = connections ?? Entrance.standardConnections
@@ -89,9 +104,10 @@ struct LoadCommand: ParsableCommand {
         if compare, let problem = executed.problem {
             throw ValidationError("--compare: on \(nodes) nodes, \(problem)")
         }
-        let (seed, prefix) = (seed ?? wanted.seed, try checkedPrefix(wanted))
+        let seed = seed ?? wanted.seed
+        let prefix = try checkedPrefix(of: wanted.pools.map(\.name) + wanted.rooms.map(\.name))
         target.login = try login()
-        let keys = try keys(for: wanted)
+        let keys = wanted.entrance.hasTokens || !wanted.rooms.isEmpty ? try tokenKeys() : nil
         let control = try LoadDriver(connectingTo: target, count: target.resp.count)
         let requests = try LoadRequests(
             wanted, arrivals: ArrivalSchedule(wanted, seed: seed).arrivals, prefix: prefix,
@@ -135,8 +151,7 @@ struct LoadCommand: ParsableCommand {
         guard report.holds else { throw Exit.failed }
     }
 
-    private func wantedScenario() throws -> (CapacityScenario, Calibration) {
-        let root = try CapacityInput.root(scenario)
+    private func wantedScenario(_ root: StrictValue) throws -> (CapacityScenario, Calibration) {
         var (wanted, costs) = try CapacityInput.scenario(root, path: scenario)
         if let calibration { costs = try CapacityInput.calibration(at: calibration) }
         if let users {
@@ -148,7 +163,7 @@ struct LoadCommand: ParsableCommand {
         if let pool = wanted.pools.first(where: { $0.isFunded || $0.draw != nil }) {
             throw ValidationError(
                 "\(pool.name) is funded or has a draw, which only `simulate capacity` runs; "
-                    + "load moves no money, and counts only what replies grant")
+                    + "to send it to a cluster, use a scenario of kind show")
         }
         guard wanted.entrance.token == .hs256 else {
             throw ValidationError("only HS256 tokens can be sent; use tokens: true")
@@ -206,9 +221,9 @@ struct LoadCommand: ParsableCommand {
         return routes
     }
 
-    private func checkedPrefix(_ wanted: CapacityScenario) throws -> String {
+    func checkedPrefix(of names: [String]) throws -> String {
         let prefix = prefix ?? "load-\(Int(Date().timeIntervalSince1970))-"
-        for own in wanted.pools.map(\.name) + wanted.rooms.map(\.name) {
+        for own in names {
             guard let name = Text64((prefix + own).utf8), PoolDraft.isID(name) else {
                 throw ValidationError("--prefix: \(prefix + own) cannot name a pool or a room")
             }
@@ -216,9 +231,7 @@ struct LoadCommand: ParsableCommand {
         return prefix
     }
 
-    /// - Returns: nil if the scenario needs no tokens.
-    private func keys(for wanted: CapacityScenario) throws -> TokenKeyRing? {
-        guard wanted.entrance.hasTokens || !wanted.rooms.isEmpty else { return nil }
+    func tokenKeys() throws -> TokenKeyRing {
         guard let secret = try Secret.read("TOKEN_KEY") else {
             Console.note(
                 "downpour load: the scenario needs tokens; set DOWNPOUR_TOKEN_KEY to the nodes' key"
@@ -233,7 +246,7 @@ struct LoadCommand: ParsableCommand {
         }
     }
 
-    private func login() throws -> LoadTarget.Login? {
+    func login() throws -> LoadTarget.Login? {
         guard let text = try Secret.read("RESP_USER") else { return nil }
         guard let colon = text.firstIndex(of: ":") else {
             Console.note("downpour load: DOWNPOUR_RESP_USER is not name:password")

@@ -2,7 +2,7 @@ import CapacitySimulator
 import NIOCore
 
 /// One of the load generator's connections, and the requests whose replies come next on it.
-final class LoadLine {
+final class LoadLine: BufferedLine {
     enum Role {
         /// Many users' requests go over it.
         case shared
@@ -16,24 +16,16 @@ final class LoadLine {
     let role: Role
     /// Which node it leads to. A viewer moves on to the next node when its connection breaks.
     var node: Int
-    /// Nil while it is broken.
-    private(set) var socket: ClientSocket?
-    var output = ByteBuffer()
     var waiting = CircularBuffer<LoadJob>(initialCapacity: 2)
     /// True while it is in the driver's list of lines to flush, or of idle lines.
     var isDirty = false
     var isIdle = false
-    /// The start of a reply whose end has not arrived.
-    private var partial: [UInt8] = []
     /// Replies to the greeting that are still to come.
     private var greetings = 0
     private var isUpgraded = false
 
     /// True once the node has accepted the greeting.
     var isOpen: Bool { socket != nil && greetings == 0 }
-
-    /// Enough for the reply of `SHARDS` in the largest cluster.
-    private static let mostReplyBytes = 16 << 20
 
     init(via: Entrance.Via, role: Role, node: Int) {
         self.via = via
@@ -42,9 +34,7 @@ final class LoadLine {
     }
 
     func connect(to address: SocketAddress, of target: LoadTarget) throws {
-        let socket = try ClientSocket(to: address, tls: target.tls)
-        socket.resetOnClose()
-        self.socket = socket
+        try open(to: address, tls: target.tls)
         let isShared = if case .shared = role { true } else { false }
         switch via {
         case .resp: greetings = target.greetRESP(isShared: isShared, to: &output)
@@ -52,7 +42,7 @@ final class LoadLine {
             if isShared { output.writeStaticString(LoadRequests.healthCheck) }
             greetings = isShared ? 1 : 0
         case .websocket:
-            output.writeString(LoadRequests.upgrade)
+            output.writeString(LoadRequests.upgrade())
             greetings = 1
         }
     }
@@ -60,21 +50,9 @@ final class LoadLine {
     /// Closes the socket, and returns the requests that got no reply.
     func close() -> CircularBuffer<LoadJob> {
         defer { waiting = CircularBuffer(initialCapacity: 2) }
-        (socket, partial, isUpgraded) = (nil, [], false)
-        output.clear()
+        isUpgraded = false
+        disconnect()
         return waiting
-    }
-
-    /// Writes as much as the socket takes.
-    func flush() throws {
-        guard let socket else { return }
-        while output.readableBytes > 0 {
-            let count = try output.readWithUnsafeReadableBytes(socket.write)
-            guard count == 0 else { continue }
-            if output.readerIndex > output.readableBytes { output.discardReadBytes() }
-            return
-        }
-        output.clear()
     }
 
     enum Input {
@@ -89,19 +67,8 @@ final class LoadLine {
         into buffer: UnsafeMutableRawBufferPointer, untilEnd: Bool, readsFields: Bool,
         _ take: (Input) -> Void
     ) throws {
-        while let socket, case let count = try socket.read(into: buffer), count > 0 {
-            let fresh = UnsafeRawBufferPointer(rebasing: buffer[..<count])
-            if partial.isEmpty {
-                partial.append(contentsOf: fresh[try parse(fresh, readsFields, take)...])
-            } else {
-                let bytes = partial + fresh
-                partial = Array(
-                    bytes[try bytes.withUnsafeBytes { try parse($0, readsFields, take) }...])
-            }
-            guard partial.count <= Self.mostReplyBytes else {
-                throw LoadFailure(description: "the reply is not \(via.rawValue)")
-            }
-            if count < buffer.count, socket.isDrainedByShortRead, !untilEnd { return }
+        try read(into: buffer, untilEnd: untilEnd, expecting: via) {
+            try parse($0, readsFields, take)
         }
     }
 

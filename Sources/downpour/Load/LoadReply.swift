@@ -88,21 +88,27 @@ struct ReplyReader {
     // MARK: HTTP
 
     mutating func http() -> LoadReply? {
+        guard let (status, _, body) = response() else { return nil }
+        return status == 200 || status == 101 ? json(body) : Self.error(status: status)
+    }
+
+    /// One response, with the seconds of its `Retry-After`, or 0.
+    mutating func response() -> (status: Int64, retryAfter: Int64, body: Range<Int>)? {
         var cursor = position
         guard let first = line(&cursor) else { return nil }
-        var length = 0
+        var (length, retryAfter) = (0, Int64(0))
         while true {
             guard let field = line(&cursor) else { return nil }
             if field.isEmpty { break }
             if has("content-length: ", at: field.lowerBound, foldsCase: true) {
                 length = Int(max(0, number(at: field.lowerBound + 16)))
+            } else if has("retry-after: ", at: field.lowerBound, foldsCase: true) {
+                retryAfter = number(at: field.lowerBound + 13)
             }
         }
         guard length <= bytes.count - cursor else { return nil }
         position = cursor + length
-        let status = number(at: first.lowerBound + 9)
-        guard status == 200 || status == 101 else { return Self.error(status: status) }
-        return json(cursor..<position)
+        return (number(at: first.lowerBound + 9), retryAfter, cursor..<position)
     }
 
     // MARK: WebSocket
@@ -185,7 +191,7 @@ struct ReplyReader {
         return cursor..<end - 1
     }
 
-    private func number(at start: Int) -> Int64 {
+    func number(at start: Int) -> Int64 {
         let isNegative = start < bytes.count && bytes[start] == UInt8(ascii: "-")
         var (index, value) = (isNegative ? start + 1 : start, Int64(0))
         while index < bytes.count, bytes[index] &- 48 < 10 {
@@ -195,7 +201,7 @@ struct ReplyReader {
         return isNegative ? 0 &- value : value
     }
 
-    private func has(_ word: StaticString, at start: Int, foldsCase: Bool = false) -> Bool {
+    func has(_ word: StaticString, at start: Int, foldsCase: Bool = false) -> Bool {
         guard word.utf8CodeUnitCount <= bytes.count - start else { return false }
         let fold: UInt8 = foldsCase ? 0x20 : 0
         for index in 0..<word.utf8CodeUnitCount
@@ -206,7 +212,7 @@ struct ReplyReader {
     }
 
     /// The position behind the first `word` in a range.
-    private func end(of word: StaticString, in range: Range<Int>) -> Int? {
+    func end(of word: StaticString, in range: Range<Int>) -> Int? {
         range.dropLast(word.utf8CodeUnitCount - 1).first { has(word, at: $0) }
             .map { $0 + word.utf8CodeUnitCount }
     }

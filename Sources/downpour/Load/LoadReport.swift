@@ -103,7 +103,7 @@ struct LoadReport: Encodable {
         holds = judgement.holds && checks.allSatisfy(\.holds)
     }
 
-    private static func ms(_ histogram: Histogram<UInt64>, _ percentile: Double) -> Double {
+    static func ms(_ histogram: Histogram<UInt64>, _ percentile: Double) -> Double {
         let ns = percentile >= 100 ? histogram.max : histogram.valueAtPercentile(percentile)
         return Double(ns / 1_000) / 1_000
     }

@@ -1,7 +1,6 @@
 import Authentication
 import CapacitySimulator
 import EdgeTypes
-import Foundation
 import NIOCore
 
 /// Writes a crowd's requests in the protocol of its entrance.
@@ -13,13 +12,12 @@ final class LoadRequests {
     let rooms: [String]
     /// Orders that wait for their payment, by the buyer's place among the arrivals.
     var orders: [UInt32: String] = [:]
-    private let keys: TokenKeyRing?
+    private let signer: LoadTokens?
     /// The HTTP users' tokens. They are signed in advance, because signing takes longer than sending.
     private var tokens: [String] = []
     /// What precedes the user in a request to each pool.
     private let heads: [ByteBuffer]
     private let needsKey: [Bool]
-    private let claims: String
 
     init(
         _ scenario: CapacityScenario, arrivals: [ArrivalSchedule.Arrival], prefix: String,
@@ -27,14 +25,13 @@ final class LoadRequests {
     ) throws {
         self.scenario = scenario
         self.arrivals = arrivals
-        self.keys = keys
+        signer = try keys.map(LoadTokens.init)
         pools = scenario.pools.map { prefix + $0.name }
         rooms = scenario.rooms.map { prefix + $0.name }
         heads = zip(scenario.pools, pools).map {
             ByteBuffer(string: Self.head(of: $0, named: $1, scenario.entrance))
         }
         needsKey = scenario.pools.map { $0.isSale || $0.limit > 1 }
-        claims = try Self.commonClaims()
         if scenario.entrance.via == .http, scenario.entrance.hasTokens {
             tokens = try arrivals.map { try token(for: "\($0.user)") }
         }
@@ -56,30 +53,19 @@ final class LoadRequests {
         }
     }
 
-    // MARK: Tokens
-
-    /// The claims beside `sub`, as the end of a JSON object.
-    private static func commonClaims() throws -> String {
-        let environment = ProcessInfo.processInfo.environment
-        var claims: [String: Any] = ["exp": Int(Date().timeIntervalSince1970) + 2 * 86_400]
-        claims["aud"] = NodeSettings.audiences(environment["DOWNPOUR_TOKEN_AUDIENCE"] ?? "").first
-        claims["iss"] = environment["DOWNPOUR_TOKEN_ISSUER"]
-        let object = try JSONSerialization.data(withJSONObject: claims)
-        return String(decoding: object.dropFirst(), as: UTF8.self)
-    }
-
     private func token(for user: String) throws -> String {
-        guard let keys else { preconditionFailure("a scenario with tokens has a key") }
-        return try keys.token(
-            claims: Array(#"{"sub":"\#(user)",\#(claims)"#.utf8), algorithm: .hs256)
+        guard let signer else { preconditionFailure("a scenario with tokens has a key") }
+        return try signer.token(for: user)
     }
 
     // MARK: Greetings
 
     static let healthCheck: StaticString = "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n"
-    static let upgrade =
-        "GET /v1/ws HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
-        + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ZG93bnBvdXItbG9hZC1ydQ==\r\n\r\n"
+
+    static func upgrade(path: String = "/v1/ws", host: String = "localhost") -> String {
+        "GET \(path) HTTP/1.1\r\nHost: \(host)\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+            + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ZG93bnBvdXItbG9hZC1ydQ==\r\n\r\n"
+    }
 
     /// Signs a WebSocket in, and enters a room if one is given.
     ///

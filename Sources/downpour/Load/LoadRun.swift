@@ -57,9 +57,9 @@ final class LoadRun {
             return "\(command) \(size) LIMIT \(pool.limit) "
                 + (takesLayout ? "" : "SLICES \(pool.slices) ") + "DURABILITY \(pool.durability)"
         }
-        _ = try require(creations)
-        _ = try require(commands("WARM"))
-        for (name, info) in zip(names, try require(commands("INFO")))
+        _ = try control.require(creations)
+        _ = try control.require(commands("WARM"))
+        for (name, info) in zip(names, try control.require(commands("INFO")))
         where Self.books(info)?.packets != 0 {
             Console.note("downpour load: \(name) was used before: name another --prefix")
             throw Exit.failed
@@ -73,7 +73,7 @@ final class LoadRun {
     func play(leadMs: Int64 = LoadRun.leadMs, replied: @escaping (UInt64) -> Void) throws {
         workload.startNs = LoadDriver.now() + UInt64(leadMs) * 1_000_000
         let startMs = Int64(Date().timeIntervalSince1970 * 1_000) + leadMs
-        _ = try require(
+        _ = try control.require(
             zip(commands("ALTER"), tallies).compactMap { command, tally in
                 tally.pool.closesAfterNs.map {
                     "\(command) load CLOSES \(startMs + Int64($0 / 1_000_000))"
@@ -92,7 +92,7 @@ final class LoadRun {
         if !isUnreachable { _ = control.send(commands("CLOSE")) }
     }
 
-    private static func books(_ info: LoadReply) -> Books? {
+    static func books(_ info: LoadReply) -> Books? {
         if let packets = info.fields?["granted"], let fen = info.fields?["granted_fen"] {
             return Books(packets: packets, fen: fen, sold: 0)
         }
@@ -106,15 +106,17 @@ final class LoadRun {
     func roundTripNs() throws -> UInt64 {
         let times = try (0..<101).map { _ in
             let startNs = LoadDriver.now()
-            _ = try require(["PING"])
+            _ = try control.require(["PING"])
             return LoadDriver.now() - startNs
         }
         return times.sorted()[times.count / 2]
     }
+}
 
+extension LoadDriver {
     /// Ends the command with the right exit code where the cluster refuses.
-    private func require(_ commands: [String]) throws -> [LoadReply] {
-        try zip(commands, control.send(commands)).map { command, reply in
+    func require(_ commands: [String]) throws -> [LoadReply] {
+        try zip(commands, send(commands)).map { command, reply in
             guard let reply else {
                 Console.note("downpour load: no answer to \(command)")
                 throw Exit.unreachable

@@ -19,8 +19,10 @@ enum CapacityInput {
         scenario: CapacityScenario, calibration: Calibration
     ) {
         do {
-            guard try ScenarioKind.of(root) == .capacity else {
-                throw root.error("not a capacity scenario")
+            let kind = try ScenarioKind.of(root)
+            guard kind == .capacity else {
+                let advice = kind == .show ? "; play a show with `downpour load`" : ""
+                throw root.error("not a capacity scenario" + advice)
             }
             let file = try CapacityFile.read(root) {
                 try TextFile.read(beside(path, $0), isLossy: true)
@@ -38,6 +40,16 @@ enum CapacityInput {
     static func room(_ root: StrictValue) throws -> RoomCapacityScenario? {
         do {
             return try ScenarioKind.of(root) == .room ? RoomCapacityFile.read(root) : nil
+        } catch {
+            Console.note("downpour: \(error)")
+            throw Exit.badInput
+        }
+    }
+
+    /// - Returns: nil if the scenario is not of kind `show`.
+    static func show(_ root: StrictValue) throws -> ShowScenario? {
+        do {
+            return try ScenarioKind.of(root) == .show ? ShowFile.read(root) : nil
         } catch {
             Console.note("downpour: \(error)")
             throw Exit.badInput

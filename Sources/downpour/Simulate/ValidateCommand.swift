@@ -41,6 +41,9 @@ struct ValidateCommand: ParsableCommand {
         case .room:
             guard let room = try CapacityInput.room(root) else { throw Exit.badInput }
             return "room, \(room.viewers) viewers, \(room.nodes) nodes"
+        case .show:
+            guard let show = try CapacityInput.show(root) else { throw Exit.badInput }
+            return "show, \(show.viewers) viewers, \(show.pools.count) pools"
         case .faults, .regression:
             let pinned = try SimulationFiles.pinned(file)
             let what = pinned.seed.map { "regression, seed \($0), of" } ?? "faults,"

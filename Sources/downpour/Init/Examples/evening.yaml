@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/shows/evening.yaml

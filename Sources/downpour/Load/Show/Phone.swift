@@ -1,0 +1,210 @@
+import CapacitySimulator
+import JSON
+import NIOCore
+import ScenarioFiles
+
+/// What the JavaScript client does for one user: it finds the user's node, keeps a WebSocket signed
+/// in, pings, and obeys the waits that a node names.
+final class Phone {
+    var onSignIn: () -> Void = {}
+    var onPush: (UnsafeRawBufferPointer) -> Void = { _ in }
+    var isNearOpening: () -> Bool = { false }
+    private(set) var isLive = false
+
+    private let show: Show
+    private let token: String
+    /// Indexes into the show's HTTP addresses: the user's own node if it is known, and the one in use.
+    private let ownNode: Int?
+    private var node: Int
+    /// The query by which a balancer finds the user's node.
+    private var route = ""
+    private var socket: ShowLine?
+    private var http: ShowLine?
+    private var failures = 0
+    private var heardNs: UInt64 = 0
+    private var ticks = (live: 0, quiet: 0, busy: 0, probe: 0)
+    /// Until when calls are held back, by their name; the empty name stands for all.
+    private var holds: [String: (untilNs: UInt64, failure: ShowFailure)] = [:]
+
+    // These are the constants of downpour-connection.js and downpour-nodes.js. A tick is a second.
+    private static let quietTicks = 3
+    private static let idleTicks = 27
+    private static let busyTicks = 10
+    private static let probeTicks = 4
+    private static let stableTicks = 5
+    private static let hintedAttempts = 3
+
+    init(_ show: Show, token: String, firstNode: Int, ownNode: Int?) {
+        self.show = show
+        self.token = token
+        self.ownNode = ownNode
+        node = firstNode
+    }
+
+    func start() {
+        findNode()
+        tick()
+    }
+
+    // MARK: Requests
+
+    /// Sends a command of the WebSocket protocol, given as the fields beside its id.
+    func command(_ name: String, _ fields: String, then finish: ShowReply.Handler? = nil) {
+        show.request(name, retries: false, send: { self.send(fields, $0) }, then: finish)
+    }
+
+    /// Calls a method with the fields of its `data`. It is counted under `name`, or else the method.
+    func call(
+        _ method: String, _ data: String = "", as name: String? = nil, retries: Bool = false,
+        then finish: ShowReply.Handler? = nil
+    ) {
+        let fields = #""rpc":{"method":"\#(method)","data":{\#(data)}}"#
+        request(name ?? method, retries: retries, send: { self.send(fields, $0) }, then: finish)
+    }
+
+    /// Sends a `GET`, or with a body a `POST`, which is retried.
+    func fetch(
+        _ name: String, _ path: String, post: (body: String, key: String)? = nil,
+        then finish: ShowReply.Handler? = nil
+    ) {
+        request(
+            name, retries: post != nil, send: { self.sendHTTP(self.routed(path), post: post, $0) },
+            then: finish)
+    }
+
+    private func request(
+        _ name: String, retries: Bool, send: @escaping (@escaping ShowReply.Handler) -> Void,
+        then finish: ShowReply.Handler?
+    ) {
+        func attempt(_ handler: @escaping ShowReply.Handler) {
+            let nowNs = show.loop.nowNs
+            if !holds.isEmpty { holds = holds.filter { $0.value.untilNs > nowNs } }
+            if var hold = holds[""] ?? holds[name] {
+                hold.failure.waitMs = Int((hold.untilNs - nowNs) / 1_000_000)
+                return handler(.failure(hold.failure))
+            }
+            send { [self] result in
+                if case .failure(let failure) = result, failure.waitMs > 0 {
+                    let isOverload = failure.code == "503" && RetryHint.waitMs(in: failure.text) > 0
+                    holds[isOverload ? "" : name] = (show.loop.time(inMs: failure.waitMs), failure)
+                }
+                handler(result)
+            }
+        }
+        show.request(name, retries: retries, send: attempt, then: finish)
+    }
+
+    private func send(_ fields: String, _ handler: @escaping ShowReply.Handler) {
+        guard isLive, let socket else { return handler(.failure(.offline("not connected"))) }
+        socket.send(fields, handler)
+    }
+
+    private func sendHTTP(
+        _ path: String, post: (body: String, key: String)?, _ handler: @escaping ShowReply.Handler
+    ) {
+        if http?.hasEnded != false { http = dial(.http) }
+        let head = "\(path) HTTP/1.1\r\nHost: \(host)\r\nAuthorization: Bearer \(token)\r\n"
+        let request = post.map { body, key in
+            "POST \(head)Idempotency-Key: \(key)\r\nContent-Type: application/json\r\n"
+                + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)"
+        }
+        http?.send(request ?? "GET \(head)\r\n", handler)
+    }
+
+    // MARK: The connection
+
+    private var host: String {
+        let address = show.target.http[node]
+        let name = ClientSocket.host(of: address)
+        return (name.contains(":") ? "[\(name)]" : name) + ":\(address.port ?? 0)"
+    }
+
+    private func routed(_ path: String) -> String {
+        show.isRouted && !route.isEmpty && failures < Self.hintedAttempts
+            ? "\(path)?\(route)" : path
+    }
+
+    private func dial(_ via: Entrance.Via) -> ShowLine {
+        ShowLine(via, to: show.target.http[node], tls: show.phonesTLS, on: show.loop)
+    }
+
+    private func findNode() {
+        guard !show.isOver else { return }
+        show.request("nodes", retries: false) {
+            self.sendHTTP("/v1/nodes", post: nil, $0)
+        } then: { [self] result in
+            // Most phones send nothing else over HTTP, and the generator has only so many ports.
+            http?.end(.offline("the phone has reconnected"))
+            if case .failure(let failure) = result, failure.waitMs > 0,
+                failures < Self.hintedAttempts
+            {
+                return reconnect(after: failure)
+            }
+            route = (try? result.get())?.json?.string("route") ?? route
+            if failures < 2 { node = ownNode ?? node }
+            connect()
+        }
+    }
+
+    private func connect() {
+        let line = dial(.websocket)
+        socket = line
+        line.onPush = onPush
+        line.onEnd = reconnect
+        show.request("connect", retries: false) { [self] handler in
+            line.send(LoadRequests.upgrade(path: routed("/v1/ws"), host: host)) { [self] result in
+                guard case .success = result else { return handler(result) }
+                line.send(#""connect":{"token":"\#(token)"}"#, handler)
+            }
+        } then: { [self] result in
+            if case .failure(let failure) = result { return line.end(failure) }
+            (isLive, ticks) = (true, (0, 0, 0, 0))
+            show.connections += 1
+            onSignIn()
+        }
+    }
+
+    private func reconnect(after failure: ShowFailure) {
+        if show.connections == 0, !failure.isTemporary || failures >= 2 {
+            let isRefusal = failure.code == "3500"
+            let advice = isRefusal ? "; DOWNPOUR_TOKEN_KEY must be the nodes' key" : ""
+            show.failure = LoadFailure(
+                description: "\(host): no phone can connect: \(failure.text)\(advice)",
+                isRefusal: isRefusal)
+        }
+        if isLive { show.disconnections += 1 }
+        if isLive, ticks.live > Self.stableTicks { failures = 0 }
+        (isLive, socket) = (false, nil)
+        http?.end(failure)
+        let count = show.target.http.count
+        node = (node + 1 + Int(show.jitter() * Double(count - 1))) % count
+        let backOffMs = show.backOffMs(failures, firstMs: 500, longestMs: 10_000)
+        failures += 1
+        show.loop.after(ms: failure.waitMs + backOffMs, findNode)
+    }
+
+    private func tick() {
+        show.loop.after(ms: 1_000, tick)
+        http?.expire(afterSeconds: isLive ? 15 : 3)
+        socket?.expire(afterSeconds: 9)
+        guard isLive, let socket else { return }
+        if heardNs != socket.heardNs {
+            (heardNs, ticks.quiet, ticks.probe) = (socket.heardNs, 0, 0)
+        }
+        ticks.live += 1
+        ticks.quiet += 1
+        if ticks.quiet == 1 { ticks.busy += 1 }
+        if ticks.probe > 0 { ticks.probe += 1 }
+        if ticks.probe > Self.probeTicks { return socket.end(.offline("the node is silent")) }
+        guard ticks.quiet >= Self.quietTicks, show.scenario.followsPage, !show.isOver else {
+            return
+        }
+        let needsProbe =
+            !socket.isIdle || http?.isIdle == false || ticks.busy >= Self.busyTicks
+            || ticks.quiet >= Self.idleTicks || isNearOpening()
+        ticks.busy = 0
+        guard needsProbe, ticks.probe == 0 else { return }
+        ticks.probe = 1
+        command("ping", #""ping":{}"#)
+    }
+}

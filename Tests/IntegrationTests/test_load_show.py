@@ -1,0 +1,144 @@
+"""`downpour load` plays a show: at a node, behind the guide's nginx, and through a crash."""
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import front
+import rooms
+from cluster import free_ports
+from node import downpour, eventually
+from test_load_entrances import certificate
+
+SHOW = """
+kind: show
+name: room
+viewers: 30
+join: 300ms
+duration: {seconds}s
+mix:
+  room.like: {{share: 100%, every: 1s}}
+  chat: {{share: 30%, every: 2s}}
+  gift.send: {{share: 30%, every: 1s}}
+  gift.top: {{share: 30%}}
+  rain.top: {{share: 30%}}
+pools:
+  - {{name: rain, kind: rain, opens: 0s, packets: 20k, amount: 20000.00 CNY, funded: true,
+      limit: 2, taps: 3, reaction: 50ms}}
+"""
+SALE = """\
+  - {name: tea, kind: sale, opens: 0s, units: 10, price: 9.90 CNY, reaction: 50ms,
+     payments: {share: 100%, after: 100ms}}
+"""
+BAG = """\
+  - {name: bag, kind: rain, opens: 0s, draw: 8s, packets: 5, amount: 5.00 CNY, funded: true}
+"""
+
+
+def write(directory, extra="", seconds=6):
+    path = directory / "show.yaml"
+    path.write_text(SHOW.format(seconds=seconds) + extra)
+    return path
+
+
+def listeners(node):
+    return ["--resp", node.ready["resp"], "--http", node.ready["http"]]
+
+
+def addresses(cluster, port):
+    return ",".join(f"{cluster.host[name]}:{port}" for name in cluster.names)
+
+
+def play(path, *options, code=0):
+    result = downpour("load", path, "--json", "--play-money", *options, env=rooms.SIGNED,
+                      timeout=180)
+    assert result.returncode == code, result.stdout + result.stderr
+    return json.loads(result.stdout)
+
+
+def started(cluster):
+    cluster.start()
+    for name in cluster.names:
+        eventually(lambda name=name: cluster.get(name, "/v1/cluster", 7603).json()["protocol"]
+                   >= rooms.PROTOCOL)
+    return cluster
+
+
+def test_the_report_agrees_with_the_node(start_node, directory):
+    node = start_node(env=rooms.SIGNED)
+    report = play(write(directory, SALE), *listeners(node), "--prefix", "t-")
+    rain, tea = report["pools"]
+    assert rain["outcomes"] == {"granted": 60, "limit": 30}
+    assert tea["outcomes"] == {"reserved": 10, "soldout": 20} and tea["paid"] == 10
+    assert report["requests"].keys() >= {
+        "nodes", "connect", "subscribe", "presence_stats", "room.messages", "gift.list",
+        "wallet.info", "room.like", "chat", "gift.top", "rain.top", "order.info"}
+    gifts_fen = 100 * report["requests"]["gift.send"]["served"]
+    with node.resp() as connection:
+        eventually(lambda: gifts_fen == sum(
+            fen for _, fen in connection.call("GIFT.TOP t-room COUNT 100")))
+
+
+def test_mistakes_end_the_run_with_advice(start_node, directory):
+    node, path = start_node(env=rooms.SIGNED), write(directory)
+    for options, code, advice in [
+        ([], 64, "add --play-money"),
+        (["--play-money", "--compare"], 64, "kind capacity"),
+        (["--play-money", "--users", "1M"], 64, "at most 100000"),
+        (["--play-money", "--tls-ca", path], 64, "--tls phones"),
+        (["--play-money", "--admin", node.ready["http"]], 69, "--admin"),
+        (["--play-money"], 77, "DOWNPOUR_TOKEN_KEY"),
+    ]:
+        result = downpour("load", path, *listeners(node), *options,
+                          env={"DOWNPOUR_TOKEN_KEY": "another-key-0123456789abcdef-0123456789"})
+        assert result.returncode == code and advice in result.stderr, (options, result.stderr)
+
+
+@pytest.mark.long
+def test_books_that_differ_from_the_replies_fail_the_checks(start_node, directory):
+    node = start_node(env=rooms.SIGNED)
+    with ThreadPoolExecutor() as threads, node.resp() as connection:
+        run = threads.submit(play, write(directory), *listeners(node), "--prefix", "t-", code=1)
+        eventually(lambda: connection.call("ROOM.LIST")[1])
+        connection.call("RAIN.GRAB t-rain outsider r")
+        connection.call("WALLET.TRANSFER external:bank user:t-v0 1 r")
+        books, wallets = [one["name"] for one in run.result()["checks"] if not one["holds"]]
+    assert "what the cluster says" in books and "wallet" in wallets
+
+
+@pytest.mark.long
+def test_a_node_with_tls_on_all_listeners(start_node, directory):
+    cert, key = certificate(directory)
+    node = start_node("--tls-cert", cert, "--tls-key", key, env=rooms.SIGNED)
+    report = play(write(directory, SALE), *listeners(node), "--tls", "all", "--tls-ca", cert)
+    assert report["pools"][1]["paid"] == 10
+
+
+@pytest.mark.long
+def test_behind_nginx_only_unrouted_grabs_hop(directory, make_node, request):
+    directory.chmod(0o755)
+    cluster = started(front.Cluster(directory, make_node))
+    proxy = front.Nginx(directory / "nginx", cluster.network, free_ports(1)[0])
+    request.addfinalizer(proxy.stop)
+    proxy.start().follow(cluster)
+    options = [write(directory), "--resp", addresses(cluster, 7601), "--tls", "phones",
+               "--http", f"127.0.0.1:{proxy.port}", "--admin", addresses(cluster, 7603)]
+    routed = play(*options, "--tls-ca", proxy.cert)
+    assert routed["hops"] == {"requests": 90, "forwarded": 0, "share": 0}
+    assert play(*options, "--tls-ca", proxy.cert, "--no-route")["hops"]["share"] > 0.25
+    untrusted = downpour("load", *options, "--play-money", env=rooms.SIGNED)
+    assert untrusted.returncode == 69 and "--tls-ca" in untrusted.stderr, untrusted.stderr
+
+
+@pytest.mark.long
+def test_the_phones_of_a_killed_node_finish_the_show_elsewhere(directory, make_node):
+    cluster = started(front.Cluster(directory, make_node, replicas=2))
+    with ThreadPoolExecutor() as threads, cluster.resp("n1") as connection:
+        run = threads.submit(play, write(directory, SALE + BAG, seconds=20), "--prefix", "t-",
+                             "--resp", addresses(cluster, 7601), "--http", addresses(cluster, 7600))
+        eventually(lambda: len(connection.call("GIFT.TOP t-room")) > 3)
+        cluster.nodes["n3"].kill()
+        report = run.result()
+    assert report["disconnections"] > 0
+    assert [pool["granted"] for pool in report["pools"]] == [60, 10, 5]
