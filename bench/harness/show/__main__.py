@@ -1,0 +1,102 @@
+"""Plays a live show on real clusters with MariaDB, and measures what its viewers cost."""
+
+import argparse
+import os
+import resource
+import signal
+import sys
+import tempfile
+from contextlib import ExitStack
+from pathlib import Path
+
+from ..downpour import find_binary
+from ..process import BenchError
+from ..rows import Context
+from ..wallets.servers import program
+from . import crowds, whole
+from .site import Site
+
+# In the order in which they run: those that may overload the cluster come last.
+PARTS = {"winners": crowds.winners, "show": whole.show, "payouts": crowds.payouts,
+         "looks": crowds.looks, "arrivals": crowds.arrivals, "peak": whole.peak}
+SIZES = {"viewers": (1000, "viewers of the show"), "looks": (3000, "looks at once"),
+         "arrivals": (5000, "viewers who arrive within a second"),
+         "claims": (12_000, "wins in the parts `winners` and `payouts`")}
+
+
+def parse() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="bench/show", description=__doc__)
+    parser.set_defaults(no_tokens=False)
+    parser.add_argument("--only", nargs="+", action="extend", choices=PARTS, help="(default all)")
+    parser.add_argument("--nodes", nargs="+", type=int, default=[3, 12], metavar="N",
+                        help="`show` runs on each cluster, other parts on the last (default 3 12)")
+    for name, (default, text) in SIZES.items():
+        parser.add_argument(f"--{name}", type=int, default=default, metavar="N",
+                            help=f"{text} (default {default})")
+    parser.add_argument("--no-kinds", action="store_true",
+                        help="leave out the CPU by kind of request")
+    parser.add_argument("--binary", type=os.path.abspath,
+                        default=find_binary(Path(__file__).resolve().parents[3]),
+                        help="the nodes' executable (default DOWNPOUR_BINARY, or a new build)")
+    parser.add_argument("--generator", type=os.path.abspath, metavar="BINARY",
+                        help="the executable of `downpour load` (default the nodes')")
+    parser.add_argument("--scratch", type=os.path.abspath, default="/var/tmp", metavar="DIRECTORY",
+                        help="where the servers' data goes; choose a real disk (default /var/tmp)")
+    options = parser.parse_args()
+    options.generator = options.generator or options.binary
+    for name in ("binary", "generator"):
+        if not program(str(getattr(options, name))):
+            parser.error(f"--{name} does not name an executable")
+    for name in SIZES:
+        if not 50 <= getattr(options, name) <= 20_000:
+            parser.error(f"--{name} must be from 50 to 20000")
+    if not all(2 <= nodes <= 64 for nodes in options.nodes):
+        parser.error("--nodes must be from 2 to 64")
+    if not os.path.isdir(options.scratch):
+        parser.error(f"{options.scratch} is not a directory")
+    return options
+
+
+def measure(context: Context, options: argparse.Namespace, nodes: int) -> list[str]:
+    """Runs one cluster's parts, and returns the names of those that failed."""
+    failures = []
+    site = None
+    with ExitStack() as stack:
+        for part, run in PARTS.items():
+            is_here = part == "show" or nodes == options.nodes[-1]
+            if not is_here or part not in (options.only or PARTS):
+                continue
+            print(name := f"{part} on {nodes} nodes")
+            try:
+                site = site or Site(context, options, nodes, stack)
+                site.settle()
+                run(site)
+            except (BenchError, OSError) as error:
+                failures.append(name)
+                print(f"{name} FAILED: {error}", file=sys.stderr)
+                stack.close()
+                site = None
+    return failures
+
+
+def main() -> None:
+    options, cores = parse(), sorted(os.sched_getaffinity(0))
+    if len(cores) < 2:
+        sys.exit("show: the servers and the load need a core each")
+    if not program("mariadbd"):
+        sys.exit("show: mariadbd is missing; run ./topology/install-packages bench")
+    for name in [name for name in os.environ if name.startswith("DOWNPOUR_")]:
+        del os.environ[name]
+    os.sched_setaffinity(0, {cores[1]})
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    with tempfile.TemporaryDirectory(prefix="show-", dir=options.scratch) as scratch:
+        context = Context(Path(options.binary), Path(scratch), cores[0], cores[1], quick=False)
+        failures = [name for nodes in options.nodes for name in measure(context, options, nodes)]
+    if failures:
+        sys.exit(f"show: failed: {'; '.join(failures)}")
+
+
+if __name__ == "__main__":
+    main()

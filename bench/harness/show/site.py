@@ -1,0 +1,121 @@
+"""A cluster with its MariaDB, the counters that the parts read, and `downpour load` against it."""
+
+import itertools
+import json
+import os
+import subprocess
+import time
+from argparse import Namespace
+from collections import Counter
+from collections.abc import Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from ..fleet.cluster import Cluster, fields
+from ..fleet.model import OURS, Shape
+from ..fleet.rounds import Clocks
+from ..process import BenchError, die_with_parent
+from ..rows import Context
+from ..tokens import KEY
+
+SHARDS = 256
+NO_HABITS = {name: {"share": 0}
+             for name in ("room.like", "chat", "gift.send", "gift.top", "rain.top")}
+
+
+@dataclass(frozen=True)
+class Played:
+    prefix: str
+    report: dict[str, Any]
+    # At the first arrival, at each mark, and at the end of the show.
+    clocks: list[Clocks]
+    loops_s: list[float]
+    rows_read: Counter[str]
+
+    def count(self, request: str, field: str = "count") -> int:
+        return int(self.report["requests"].get(request, {}).get(field, 0))
+
+    def failed_checks(self) -> list[str]:
+        return [check["name"] for check in self.report["checks"] if not check["holds"]]
+
+    def require_correct(self) -> None:
+        if failed := self.failed_checks():
+            raise BenchError(f"these checks failed: {'; '.join(failed)}")
+
+
+class Site(Cluster):
+    def __init__(self, context: Context, options: Namespace, nodes: int, stack: ExitStack) -> None:
+        super().__init__(context, options, Shape(OURS, nodes, SHARDS), stack)
+        self.prefixes = (f"s{number}-" for number in itertools.count())
+
+    def rows_read(self) -> Counter[str]:
+        rows = self.sql("SELECT table_name, rows_read FROM information_schema.table_statistics "
+                        "WHERE table_schema = 'edge'").split()
+        return Counter({table: int(count) for table, count in fields(rows).items()})
+
+    def loop_seconds(self) -> list[float]:
+        """The CPU time of each node's event loop, without its journal's and store's threads."""
+        seconds = []
+        for server in self.servers:
+            total_ns = 0
+            for thread in Path(f"/proc/{server.pid}/task").iterdir():
+                try:
+                    if (thread / "comm").read_text().startswith("NIO-ELT"):
+                        total_ns += int((thread / "schedstat").read_text().split()[0])
+                except (FileNotFoundError, ProcessLookupError):
+                    continue
+            if not total_ns:
+                raise BenchError(f"/proc has no CPU time for the event loop of {server.name}")
+            seconds.append(total_ns / 1e9)
+        return seconds
+
+    def primaries(self) -> dict[int, str]:
+        return {int(row["shard"]): row["node"] for row in map(fields, self.call("SHARDS"))}
+
+    def replica_changes(self) -> dict[tuple[int, int], str]:
+        """The primary of each shard and epoch that a node has logged as a change."""
+        entries = [json.loads(line) for server in self.servers
+                   for line in server.log_path.read_text(errors="replace").splitlines()
+                   if '"shard replicas changed"' in line and line.endswith("}")]
+        return {(int(one["shard"]), int(one["epoch"])): one["nodes"].split()[0] for one in entries}
+
+    def play(self, scenario: str | dict[str, Any], marks_s: Sequence[float] = ()) -> Played:
+        """Measures from the first arrival to the show's end, without set-up and final checks."""
+        prefix = next(self.prefixes)
+        path, output = self.directory / "show.yaml", self.directory / "report.json"
+        path.write_text(scenario if isinstance(scenario, str)
+                        else json.dumps({"kind": "show", "name": "room", **scenario}))
+        words = [self.options.generator, "load", path, "--json", "--play-money", "--prefix", prefix]
+        for listener in ("resp", "http", "admin"):
+            words += [f"--{listener}", ",".join(f"127.0.0.1:{one[listener]}" for one in self.ports)]
+        rows = self.rows_read()
+        with output.open("w") as report, subprocess.Popen(
+                words, stdin=subprocess.DEVNULL, stdout=report, stderr=subprocess.PIPE, text=True,
+                env={**os.environ, "DOWNPOUR_TOKEN_KEY": KEY}, preexec_fn=die_with_parent) as load:
+            try:
+                _await_note(load, "viewers are coming")
+                clocks, loops = [Clocks.read(self)], self.loop_seconds()
+                for mark in marks_s:
+                    time.sleep(max(0, clocks[0].wall_s + mark - time.monotonic()))
+                    clocks.append(Clocks.read(self))
+                _await_note(load, "the show has ended")
+                clocks.append(Clocks.read(self))
+                loops = [after - before for after, before in zip(self.loop_seconds(), loops)]
+                rows = self.rows_read() - rows
+                notes = load.communicate()[1]
+            finally:
+                load.kill()
+        if not (text := output.read_text()):
+            raise BenchError(f"downpour load gave no report: {notes}")
+        return Played(prefix, json.loads(text), clocks, loops, rows)
+
+
+def _await_note(load: "subprocess.Popen[str]", words: str) -> None:
+    notes = ""
+    for line in load.stderr or ():
+        if words in line:
+            return
+        notes += line
+    raise BenchError(f"downpour load ended early: {notes}")
