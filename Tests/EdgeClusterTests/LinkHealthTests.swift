@@ -15,6 +15,7 @@ struct LinkHealthTests {
         /// Nodes whose second event loop stands still, and nodes that apply backpressure.
         var starved: Set<Int> = []
         var heldBack: Set<Int> = []
+        var symptoms: [Int: [Unfitness]] = [:]
         /// Every link that some node has called broken so far.
         var everBroken: Set<NodeLink> = []
 
@@ -43,7 +44,7 @@ struct LinkHealthTests {
                 nodes[node].observe(
                     lane: lane, heardNs: heardNs, isReading: !heldBack.contains(node), nowNs: nowNs)
             }
-            let report = nodes[node].tick(nowNs: nowNs)
+            let report = nodes[node].tick(nowNs: nowNs, symptoms: symptoms[node] ?? [])
             everBroken.formUnion(nodes[node].verdict.broken)
             for other in nodes.indices where !cut.contains(NodeLink(node, other)) {
                 nodes[other].receive(report, from: node, nowNs: nowNs)
@@ -141,6 +142,23 @@ struct LinkHealthTests {
         cluster.run(ms: 500)
         #expect(cluster.nodes[0].isStuck(1, heardNs: heardNs, nowNs: cluster.nowNs))
         #expect(!cluster.nodes[0].isStuck(2, heardNs: heardNs, nowNs: cluster.nowNs))
+    }
+
+    @Test(
+        "all nodes sideline a full one until it has had room for a while",
+        arguments: [Unfitness.diskFull, .memoryFull])
+    func full(reason: Unfitness) {
+        var cluster = Cluster(3)
+        cluster.symptoms[1] = [reason]
+        cluster.run(ms: 500)
+        #expect(cluster.nodes.map(\.verdict.unfitness) == [nil, reason, nil])
+        cluster.symptoms = [:]
+        cluster.run(ms: 4_000)
+        #expect(
+            cluster.nodes.allSatisfy { $0.verdict.sidelined == [1] && $0.verdict.unfitness == nil })
+        #expect(cluster.nodes.map(\.verdict.lacksRoom) == [false, true, false])
+        cluster.run(ms: 2_000)
+        #expect(cluster.nodes.allSatisfy { $0.verdict == LinkVerdict() })
     }
 
     @Test("a node that is blamed again stays sidelined for twice as long")

@@ -199,9 +199,78 @@ struct PartnerTests {
         var node = Node()
         node.agent.isFrozen = true
         node.read([row(0, 2, [0, 1]), row(19, 2, [19, 0])])
-        node.run(2)
+        node.run(4)
         #expect(node.outputs.contains(.lost(id(1))))
         #expect(node.outputs.contains(.graceIsOver(id(19))))
+    }
+
+    @Test("a node that hears a minority waits, and then takes over from those that stay silent")
+    func minority() {
+        var node = Node()
+        node.answering = [1, 19]
+        node.read([row(0, 2, [0, 1]), row(19, 2, [19, 0])])
+        node.run(5)
+        node.answering = []
+        node.run(3)
+        let verdicts: Set<AgentOutput> = [.lost(id(1)), .graceIsOver(id(19))]
+        #expect(verdicts.isDisjoint(with: node.outputs))
+        #expect(node.agent.isIsolated(nowNs: node.nowNs))
+        var healed = node
+        healed.answering = [1, 19]
+        healed.run(2)
+        #expect(verdicts.isDisjoint(with: healed.outputs))
+        #expect(!healed.agent.isIsolated(nowNs: healed.nowNs))
+        node.run(1)
+        #expect(verdicts.isSubset(of: node.outputs))
+        node.read([row(0, 3, [0])])
+        #expect(!node.agent.isIsolated(nowNs: node.nowNs))
+    }
+
+    @Test("one of two nodes does not wait, also if a third has stopped cleanly", arguments: [2, 3])
+    func half(nodes: Int) {
+        var node = Node(nodes: nodes)
+        node.answering = [1]
+        node.agent.setLeaving(2, true)
+        node.read([row(0, 2, [1, 0])])
+        node.run(5)
+        node.answering = []
+        node.run(1)
+        #expect(node.outputs.contains(.graceIsOver(id(1))))
+    }
+
+    @Test(
+        "a full node transfers a shard only to a fit backup, and makes no further copy",
+        arguments: [false, true])
+    func full(isBackupFull: Bool) {
+        var node = Node()
+        node.answering = [1, 2, 19]
+        node.agent.links.lacksRoom = true
+        node.agent.links.sidelined = isBackupFull ? [0, 1] : [0]
+        node.read([row(0, 2, [0, 1])])
+        node.run(10)
+        #expect(node.outputs.contains(.handOver(0, to: id(1))) != isBackupFull)
+        #expect(node.invited.isEmpty && !node.outputs.contains(.drop(0, id(1))))
+        // A lost copy is still replaced.
+        node.read([row(0, 3, [0])])
+        node.run(1)
+        #expect(node.invited == [1])
+    }
+
+    @Test("a shard that does not serve is explained by the state of its members")
+    func stoppages() {
+        var node = Node()
+        node.read([row(1, 2, [1, 2])])
+        func stoppage(away: [Int]) -> ShardStoppage {
+            node.agent.stoppage(of: 1) { !away.contains($0) }
+        }
+        #expect(stoppage(away: [1]) == ShardStoppage(.failingOver, nodes: [2]))
+        #expect(stoppage(away: [1, 2]) == ShardStoppage(.copiesDown, nodes: [1, 2]))
+        node.agent.linked(id(2, 2), nowNs: node.nowNs)
+        #expect(stoppage(away: [1]) == ShardStoppage(.awaitsNode, nodes: [1]))
+        node.agent.forgotten = [1: 1]
+        #expect(stoppage(away: [1]) == ShardStoppage(.opening, nodes: [2]))
+        node.agent.links.broken = [NodeLink(0, 1)]
+        #expect(stoppage(away: [1]) == ShardStoppage(.linkBroken, nodes: [1]))
     }
 
     @Test("however many of those who come first are dead, the first who is not is found")
@@ -270,6 +339,7 @@ struct PartnerTests {
     @Test("before the cluster stops, only a crashed node is replaced", arguments: [false, true])
     func crashBeforeClusterStop(hasCrashed: Bool) {
         var node = Node()
+        node.answering = [1]
         node.read([row(0, 2, [0, 19]), row(19, 2, [19, 0])])
         node.agent.isClusterStopping = true
         node.agent.setLeaving(19, !hasCrashed)

@@ -23,12 +23,12 @@ struct ClusterViewTests {
         #expect(!view.servesAnyShard(isLinked: isLinked))
         // Node 2 has died, and the arbiter has changed nothing.
         view.hold([[0, 1], [1], []], memberCounts: [2, 2, 2])
-        #expect(view.unservedShards(isLinked: isLinked) == 2)
+        #expect(view.unservedShards(isLinked: isLinked).count == 2)
         #expect(view.servesAnyShard(isLinked: isLinked))
         view.hold([[0], [], []], memberCounts: [2, 2, 2])
         #expect(!view.servesAnyShard(isLinked: isLinked))
         view.hold([[0, 1], [1], [0]], memberCounts: [2, 1, 1])
-        #expect(view.unservedShards(isLinked: isLinked) == 0)
+        #expect(view.unservedShards(isLinked: isLinked).isEmpty)
     }
 
     @Test("a node that the cluster is to do without counts until no configuration names it")

@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 import Testing

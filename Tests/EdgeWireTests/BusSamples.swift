@@ -65,10 +65,12 @@ struct BusSamples {
     mutating func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in random.any() } }
 
     mutating func grab() -> Request {
-        Request(
+        var grab = Request(
             ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0), operation: .grab,
             pool: random.pool(), user: random.any(), region: random.any(),
             requestHash: random.any(), ownOnly: random.flag())
+        grab.targetPlusOne = random.any()
+        return grab
     }
 
     mutating func request() -> Request {

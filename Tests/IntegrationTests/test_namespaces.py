@@ -132,8 +132,8 @@ def network():
 class Cluster:
     """A node a namespace, with clients beside each."""
 
-    def __init__(self, directory, make_node, network, replicas=1, store=None):
-        self.network, self.replicas = network, replicas
+    def __init__(self, directory, make_node, network, replicas=1, store=None, names=NAMES, cores=1):
+        self.network, self.replicas, self.names = network, replicas, names
         self.store = store or f"sqlite:{directory}/store.sqlite"
         self.file = directory / "topology.yaml"
         self.file.write_text(
@@ -141,15 +141,15 @@ class Cluster:
             f"arbiter: {'none' if replicas == 1 else 'store'}\n"
             "regions:\n  - name: here\n    nodes:\n" + "".join(
                 f"      - {{name: {name}, zone: {name}, host: {network.host[name]}}}\n"
-                for name in NAMES))
+                for name in self.names))
         self.nodes = {name: make_node(
-            "--topology", self.file, "--name", name, "--cores", 1, name=name,
+            "--topology", self.file, "--name", name, "--cores", cores, name=name,
             *(word for listener, port in (("http", 7600), ("resp", 7601), ("bus", 7602),
                                           ("admin", 7603))
               for word in (f"--{listener}", f"{network.host[name]}:{port}")),
             env={"DOWNPOUR_CLUSTER_KEY": KEY, "DOWNPOUR_TOKEN_KEY": tokens.KEY,
                  "DOWNPOUR_STORE_URL": self.store})
-            for name in NAMES}
+            for name in self.names}
 
     def start(self):
         for name, node in self.nodes.items():
@@ -159,7 +159,7 @@ class Cluster:
             node.start_launched()
         self.wait_one_view()
         eventually(lambda: all(self.get(name, "/v1/cluster", 7603).json()["short"] == 0
-                               for name in NAMES), 60, "all copies")
+                               for name in self.names), 60, "all copies")
         return self
 
     def resp(self, name):
@@ -182,8 +182,8 @@ class Cluster:
         return {one["name"]: (one["state"], one["linked"]) for one in nodes}
 
     def wait_one_view(self):
-        well = dict.fromkeys(NAMES, ("alive", 1))
-        eventually(lambda: all(self.view(name) == well for name in NAMES), 60, "one view")
+        well = dict.fromkeys(self.names, ("alive", 1))
+        eventually(lambda: all(self.view(name) == well for name in self.names), 60, "one view")
 
     def audit(self):
         """Of all journals and the store, which is reached as the nodes reach it."""

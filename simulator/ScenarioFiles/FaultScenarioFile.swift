@@ -24,6 +24,7 @@ public import StrictYAML
 ///     absence: 40s      # one node is away for so long after the crowd; more than 20s
 ///     archive-orders: 500ms # likewise the orders of closed SKUs
 ///     half-failures: 12s # two links fail by half, each for so long; needs replicas
+///     lasting-fault: 30s # one node is dead, cut off, full or stalled for so long; needs replicas
 ///     retire: true      # small rains are packed, and retire when they are archived
 ///     upgrade: 11       # nodes begin with this protocol (true: the oldest); a restart upgrades
 ///     rooms: {count: 3, viewers: 24} # live rooms beside the pools; needs a cluster
@@ -157,6 +158,15 @@ public enum FaultScenarioFile {
             scenario.halfFailureNs = try length.durationNs()
             guard scenario.replicas > 1, scenario.nodes > 2 else {
                 throw length.error("needs at least 3 nodes, and replicas above 1")
+            }
+        }
+        if let length = map.optional("lasting-fault") {
+            scenario.lastingFaultNs = try length.durationNs()
+            // A full disk shows only when a segment ends.
+            scenario.segmentBytes = 16 << 10
+            guard scenario.replicas > 1, scenario.nodes > 2, scenario.halfFailureNs == nil else {
+                throw length.error(
+                    "needs at least 3 nodes and replicas above 1, and excludes half-failures")
             }
         }
         if let absence = map.optional("absence") {

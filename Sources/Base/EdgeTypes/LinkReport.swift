@@ -7,7 +7,7 @@ public struct LinkReport: Hashable, Sendable {
     /// False while the sender starts, is short of CPU or applies backpressure. Silence on its links
     /// then says nothing about the network.
     public var isSteady: Bool
-    /// True while the sender should lead no shard, because of its links.
+    /// True while the sender should lead no shard, because it is unfit or just was.
     public var isSidelined: Bool
 
     public init(nodes: UInt16, unreached: [UInt16], isSteady: Bool, isSidelined: Bool) {

@@ -112,6 +112,8 @@ public enum ProtocolVersion {
     public static let sharedReads: UInt16 = 22
     /// The shard of a slice books the wins of a funded rain.
     public static let localWins: UInt16 = 22
+    /// A forwarded request names the shard that it is for.
+    public static let targetedForwards: UInt16 = 22
     public static let newest: UInt16 = 22
 }
 

@@ -56,6 +56,8 @@ public struct Request: BitwiseCopyable, Sendable {
     public var requestHash: UInt64
     /// Index into the batch's payloads, or for `domain` into its commands; −1 where there is none.
     public var payload: Int32
+    /// The shard to which it was last forwarded, plus 1; 0 if none is named.
+    public var targetPlusOne: UInt16 = 0
 
     @inlinable
     public init(

@@ -234,7 +234,7 @@ public enum BusCodec {
         store(request.pool.rawValue, at: base + 16)
         store(request.user, at: base + 24)
         store(request.requestHash, at: base + 32)
-        store(UInt64(request.region), at: base + 40)
+        store(UInt64(request.region) | (UInt64(request.targetPlusOne) << 32), at: base + 40)
     }
 
     @inlinable @inline(__always)

@@ -42,7 +42,8 @@ enum BusKind: UInt8 {
 ///     0 kind   1 … 3 by kind   4 length of the whole message (u32)
 ///
 ///     request       1 operation   2 family, 2 added for `ownOnly`   3 hops   8 id   16 pool
-///                   24 user   32 request hash   40 region   44 zero
+///                   24 user   32 request hash   40 region
+///                   44 target shard + 1, or zero (u16, protocol 22)   46 zero
 ///     longRequest   the same, 48 quantity   56 fen   64 order: where one is not as in most
 ///     command       the same, 72 the payload
 ///     reply         1 shape   2 outcome   3 error   8 id   16 fen   24 packet   32 time   40 order

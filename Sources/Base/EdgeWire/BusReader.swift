@@ -61,13 +61,15 @@ public struct BusReader {
         let flags = UInt8(truncatingIfNeeded: head >> 16)
         let region = word(start &+ 40)
         guard let operation = Operation(rawValue: UInt8(truncatingIfNeeded: head >> 8)),
-            let family = PoolFamily(rawValue: flags & 1), flags < 4, region <= UInt32.max
+            let family = PoolFamily(rawValue: flags & 1), flags < 4, (region >> 48) == 0
         else { return nil }
-        return Request(
+        var request = Request(
             ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0),
             operation: operation, family: family, pool: PoolKey(rawValue: word(start &+ 16)),
             user: word(start &+ 24), region: UInt32(truncatingIfNeeded: region),
             requestHash: word(start &+ 32), ownOnly: flags & 2 != 0)
+        request.targetPlusOne = UInt16(truncatingIfNeeded: region >> 32)
+        return request
     }
 
     @inlinable @inline(__always)

@@ -30,12 +30,17 @@ extension ShardLog {
     }
 
     /// Passes a request on to the shard's primary.
+    ///
+    /// A request that is on its way to another shard keeps that target, and only the target's core
+    /// redirects it. Cores in between may hold outdated definitions, and would send it in circles.
     public mutating func forward(
         _ request: Request, _ payload: Payload?, to shard: ShardID, into effects: inout EffectBuffer
     ) {
         var request = request
         if payload == nil { request.payload = -1 }
         request.userText = -1
+        let shard = pendingTarget(of: request) ?? shard
+        request.targetPlusOne = spoken >= ProtocolVersion.targetedForwards ? shard &+ 1 : 0
         // Cores and nodes may disagree about the owner for a while, so the hops are limited.
         guard let route = route(to: shard), request.hops < Limits.hops, !goesBack(request, route)
         else {
@@ -49,6 +54,14 @@ extension ShardLog {
         request.hops += 1
         counters.forwards &+= 1
         effects.forwards.append(Forward(to: route, request: request, payload: payload))
+    }
+
+    private func pendingTarget(of request: Request) -> ShardID? {
+        guard request.targetPlusOne > 0, Int(request.targetPlusOne) <= owners.count else {
+            return nil
+        }
+        let target = request.targetPlusOne - 1
+        return isLocal(target) ? nil : target
     }
 
     /// Passes a client's request to another core of this node.

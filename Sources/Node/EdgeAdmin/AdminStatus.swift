@@ -58,6 +58,9 @@ enum AdminStatus {
             status.archivedClaims += counters.archivedClaims
             status.archivedOrders += counters.archivedOrders
         }
+        status.unfit = runner.cluster?.links.verdict.unfitness.map {
+            .init(reason: $0.rawValue, cause: $0.text, remedy: $0.remedy)
+        }
         if let replicas = runner.cluster?.replicas {
             status.shardsAwaitingStore = try await replicas.shardsAwaitingStore()
             status.failover = failover(replicas)
@@ -130,8 +133,8 @@ enum AdminStatus {
         let held = view.copies
         // After the holders, so that it names all of them.
         let plan = cluster.plan
-        let isStopPrepared = try await cluster.replicas?.withNode { $0.agent.isClusterStopping }
-        let rows = try await cluster.replicas?.withNode { $0.agent.rows }
+        let agent = try await cluster.replicas?.withNode { $0.agent }
+        let (rows, unserved) = (agent?.rows, cluster.unservedShards(reach: reach))
         let (links, wanted) = (cluster.links.verdict, view.wantedCopies)
         var members = plan.nodes.enumerated().map { number, node in
             ClusterReply.Member(
@@ -153,9 +156,11 @@ enum AdminStatus {
         var reply = ClusterReply(
             cluster: plan.name, node: plan.nodes[plan.own].name, shards: plan.shards,
             replicas: wanted, short: held.count { $0.count < wanted },
-            unserved: cluster.unservedShards(reach: reach), stranded: stranded(rows ?? [], view),
+            unserved: unserved.count, stopped: stopped(unserved, agent, members, view),
+            stranded: stranded(rows ?? [], view),
             protocol: Int(view.spoken), protocolKnown: view.agreedProtocol != nil,
-            stopPrepared: isStopPrepared ?? false, failover: cluster.replicas.map(failover))
+            stopPrepared: agent?.isClusterStopping ?? false,
+            failover: cluster.replicas.map(failover))
         for (number, member) in members.enumerated() {
             let isRemoved = view.isRetired(number)
             if isRemoved {
@@ -171,6 +176,27 @@ enum AdminStatus {
             region: global.first?.region, nodes: global.map(\.name))
         reply.brokenLinks = links.broken.map { [view.name($0.low), view.name($0.high)] }
         return reply
+    }
+
+    /// - Parameter agent: nil in a cluster without replicas.
+    private static func stopped(
+        _ shards: [Int], _ agent: ReplicaAgent?, _ members: [ClusterReply.Member],
+        _ view: ClusterView
+    ) -> [ClusterReply.Stopped] {
+        let owners = view.plan.owners
+        let stoppages = shards.map { shard in
+            agent?.stoppage(of: ShardID(shard)) { $0 < members.count && members[$0].linked }
+                ?? ShardStoppage(.nodeDown, nodes: [Int(owners[shard])])
+        }
+        return ShardStoppage.Reason.allCases.compactMap { reason in
+            let places = shards.indices.filter { stoppages[$0].reason == reason }
+            guard !places.isEmpty else { return nil }
+            let nodes = Set(places.flatMap { stoppages[$0].nodes }).map(view.name).sorted()
+            let (cause, remedy) = reason.explain(nodes: nodes)
+            return ClusterReply.Stopped(
+                reason: reason.rawValue, cause: cause, remedy: remedy, nodes: nodes,
+                shards: places.map { shards[$0] })
+        }
     }
 
     private static func stranded(_ rows: [ShardConfiguration?], _ view: ClusterView)

@@ -1,4 +1,5 @@
 import EdgeBus
+import EdgeCluster
 import EdgeServer
 import EdgeStores
 import EdgeTypes
@@ -26,8 +27,14 @@ extension MetricsText {
         }
         page.add(
             "downpour_sidelined", "gauge",
-            "1 while this node gives its shards away because of broken links.", "",
+            "1 while this node gives its shards away because it is unfit, or just was.", "",
             numbers.isSidelined ? 1 : 0)
+        let unfitness = cluster.links.verdict.unfitness
+        for reason in Unfitness.allCases {
+            page.add(
+                "downpour_unfit", "gauge", "1 for the reason why this node should lead no shard.",
+                "reason=\"\(reason.rawValue)\"", reason == unfitness ? 1 : 0)
+        }
         let wanted = cluster.view.wantedCopies
         page.add(
             "downpour_short_shards", "gauge", "Shards with fewer copies than they should have.", "",
@@ -35,7 +42,7 @@ extension MetricsText {
         page.add(
             "downpour_unserved_shards", "gauge",
             "Shards that cannot commit, or that this node cannot reach.", "",
-            Double(cluster.unservedShards(reach: numbers.reach)))
+            Double(cluster.unservedShards(reach: numbers.reach).count))
         if let failover = cluster.replicas?.failover { addFailover(failover, &page) }
         let loops = numbers.loops
         page.add(

@@ -25,7 +25,13 @@ extension ReplicaNode {
         for output in outputs { execute(output) }
     }
 
-    /// Takes the verdict on the cluster's links.
+    /// What replication finds wrong with this node, for `LinkHealth.tick`.
+    package var symptoms: [Unfitness] {
+        if isStalled { return [.diskStalled] }
+        return sendsHeartbeats && agent.isIsolated(nowNs: nowNs) ? [.isolated] : []
+    }
+
+    /// Takes the verdict on the nodes and their links.
     package func heed(_ verdict: LinkVerdict) { agent.links = verdict }
 
     package func receive(_ report: CoreReport) {

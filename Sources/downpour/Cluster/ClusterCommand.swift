@@ -24,8 +24,8 @@ struct ClusterStatus: AsyncParsableCommand {
             hands. store lag: the age of what a node has committed and the store lacks. Every node \
             is asked for its own, over its admin API; of one that does not answer, --json has no lagMs.
 
-            Exit code 0: every member is alive and linked to all others, every shard has its \
-            copies, none waits or may have lost entries, no clock is wrong, and no node finds that \
+            Exit code 0: every member is alive, fit and linked to all others, every shard serves \
+            and has its copies, none waits or may have lost entries, no clock is wrong, and no node finds that \
             the arbiter cannot decide a failover; 1: otherwise. It is also 1 while rows cannot \
             reach the store until an operator acts; an outage of the store or of a sink does not \
             change it. A single node gives 1, and so does a cluster that is prepared to stop.
@@ -63,9 +63,9 @@ struct ClusterStatus: AsyncParsableCommand {
                 for line in try await LossSurvey(options.client).shardLines { Console.say(line) }
             }
         }
-        guard cluster.nodes.allSatisfy(\.isHealthy), cluster.short == 0,
+        guard cluster.nodes.allSatisfy(\.isHealthy), cluster.short == 0, cluster.unserved == 0,
             cluster.brokenLinks.isEmpty, !cluster.stopPrepared, !hasShortLogs, clocks.isEmpty,
-            nodes.allSatisfy({ $0.blockage == nil }),
+            nodes.allSatisfy({ $0.blockage == nil && $0.unfit == nil }),
             !failover.values.contains(where: \.isSuspended)
         else { throw Exit.failed }
     }
@@ -116,6 +116,7 @@ struct ClusterStatus: AsyncParsableCommand {
     /// The fields of a node's status that `--json` passes on as they came.
     private static let relayedKeys = [
         "clock", "consumerGroups", "failover", "providerRejections", "storeBlocked", "storeWarning",
+        "unfit",
     ]
 
     /// By name. A member that does not reply soon is missing.
@@ -171,7 +172,7 @@ struct ClusterStatus: AsyncParsableCommand {
 
     private func show(_ cluster: ClusterReply, _ statuses: [String: NodeStatus]) {
         let members = cluster.nodes
-        let well = members.filter(\.isHealthy).count
+        let well = members.count { $0.isHealthy && statuses[$0.name]?.unfit == nil }
         Console.say(
             "cluster \(cluster.cluster), \(cluster.shards) shards, "
                 + "\(well) of \(members.count) nodes are healthy, as \(cluster.node) "
@@ -205,9 +206,13 @@ struct ClusterStatus: AsyncParsableCommand {
                 "the link between \(ends.joined(separator: " and ")) is broken although both run: "
                     + "check firewalls, routes and the MTU")
         }
+        for member in members {
+            guard let unfit = statuses[member.name]?.unfit else { continue }
+            Console.say("\(member.name) is unfit: \(unfit.cause)\n  remedy: \(unfit.remedy)")
+        }
         let sidelined = members.filter(\.sidelined)
         if !sidelined.isEmpty {
-            Console.say("sidelined until their links have worked for a while: \(names(sidelined))")
+            Console.say("sidelined until they have been fit for a while: \(names(sidelined))")
         }
         let newest = members.compactMap(\.protocol).max()
         if !cluster.protocolKnown {
@@ -245,6 +250,7 @@ struct ClusterStatus: AsyncParsableCommand {
                     + (away.isEmpty ? "" : " (\(names(away)))")
                     + " or cannot commit: their requests get TRYAGAIN")
         }
+        for line in cluster.stopped.flatMap(\.lines) { Console.say(line) }
         if let advice = cluster.stranded.advice { Console.say(advice) }
     }
 }

@@ -17,6 +17,18 @@ extension ClusterReply.Stranded {
     }
 }
 
+extension ClusterReply.Stopped {
+    private static let listedShards = 16
+
+    var lines: [String] {
+        var list = shards.prefix(Self.listedShards).map(String.init).joined(separator: ", ")
+        if shards.count > Self.listedShards {
+            list += " and \(shards.count - Self.listedShards) more"
+        }
+        return ["  shards \(list): \(cause)", "    remedy: \(remedy)"]
+    }
+}
+
 extension FailoverStatus {
     var isSuspended: Bool { state == "suspended" }
 

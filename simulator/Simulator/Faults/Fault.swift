@@ -24,6 +24,8 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     case pause
     /// The processor takes `magnitude` times as long.
     case slowCPU
+    /// The process is above `--max-memory`.
+    case memoryFull
     /// A clean stop, and a restart at the end.
     case drain
     /// A clean stop of a node that says goodbye first and gives its shards away; a restart at the end.
@@ -198,6 +200,7 @@ extension FaultKind {
         self == .storeRestored || self == .diskStuck || takesAll || self == .leave
             || self == .leaveAll || self == .arbiterStalled || self == .arbiterRestored
             || isWrongDisk || forgetsNodes || self == .arbiterCut || self == .databaseRestored
+            || self == .memoryFull
     }
 
     /// Whether it is the subject of the scenarios that allow it, so that no seed leaves it out.

@@ -34,6 +34,7 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         faults += storeOutage(scenario, random)
         faults += regionCut(window, scenario)
         faults += halfFailures(window, scenario, random)
+        faults += lasting(scenario, random)
         faults.sort { ($0.startNs, $0.id) < ($1.startNs, $1.id) }
         return FaultPlan(faults)
     }

@@ -1,4 +1,4 @@
-/// Bugs that show only when a cluster's nodes change, or when its database goes back in time.
+/// Bugs that show only when a cluster's nodes change or fail, or when its database goes back in time.
 public enum ClusterDefect: Sendable, CaseIterable {
     /// A node that has said goodbye counts as leaving after its restart too.
     case returnIgnored
@@ -8,4 +8,8 @@ public enum ClusterDefect: Sendable, CaseIterable {
     case removedDisksSkipped
     /// A restored store takes an entry that skips sequences, although it lacks earlier ones.
     case jumpUnchecked
+    /// A node whose disk or memory is full says so, but transfers no shard.
+    case fullNodeKeepsShards
+    /// A node that is cut off drops its backups before they take over.
+    case minorityDoesNotWait
 }

@@ -127,6 +127,8 @@ extension SimulatedNode {
         guard isRunning else { return }
         shell.batch.storageIsFull = shell.writer.space != .free
         if shell.batch.storageIsFull { world.probe(.steppedWithFullDisk) }
+        shell.batch.lacksOnlyMemory = isMemoryFull && !shell.batch.storageIsFull
+        if isMemoryFull { shell.batch.storageIsFull = true }
         shell.batch.isCaughtUp = shell.gate.isCaughtUp
         shell.batch.laneEnd = shell.submitted
         prepareTime(shell)
@@ -174,7 +176,7 @@ extension SimulatedNode {
     }
 
     /// A full disk is tried again, as the server's segment thread does by itself.
-    private func retryFull(_ core: Int) {
+    func retryFull(_ core: Int) {
         disk.now = now
         var nothing = ByteSink(capacity: 1)
         do { try cores[core].writer.append(&nothing) } catch { abort("\(error)") }

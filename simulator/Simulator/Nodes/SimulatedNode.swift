@@ -129,6 +129,7 @@ final class SimulatedNode {
     // Set by faults.
     var cpuFactor = 1.0
     var diskFactor = 1.0
+    var isMemoryFull = false
     /// True while the reconciler's next batch is stuck on its way to the store.
     var isShippingHeld = false
     /// True while the node reaches neither peers, nor clients, nor the arbiter.

@@ -80,7 +80,7 @@ final class SimulatedReplicaHost: ReplicaHost {
         let message = isReply ? BusMessage.beaconAnswer(number: number) : .beacon(number: number)
         guard let checks = world.linkChecks else { return cores[0].send(message, to: peer) }
         guard world.nodes[Int(peer.node)].replicaID == peer else { return }
-        checks.send(message, from: owner, to: Int(peer.node))
+        checks.sendHeartbeat(message, from: owner, to: Int(peer.node))
     }
 
     var isRebalancingFrozen: Bool { owner.gossip?.membership.isRebalancingFrozen ?? false }

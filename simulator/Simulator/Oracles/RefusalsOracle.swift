@@ -140,7 +140,7 @@ final class RefusalsOracle: Oracle {
                 world.probe(.extendedTooOften)
                 return true
             }
-            return hasFullDisk(world, operation.node, sentNs)
+            return wasFull(world, operation.node, sentNs)
         // All that could tell of it may be gone.
         case "NOORDER":
             return world.mayHaveLost(plan, order: operation.order)
@@ -210,10 +210,11 @@ final class RefusalsOracle: Oracle {
         return values(.closes).contains { $0 != 0 && $0 <= opens }
     }
 
-    /// Whether its disk was full at some time since shortly before.
-    private func hasFullDisk(_ world: World, _ node: Int, _ sentNs: UInt64) -> Bool {
+    /// Whether its disk or its memory was full at some time since shortly before.
+    private func wasFull(_ world: World, _ node: Int, _ sentNs: UInt64) -> Bool {
         world.plan.faults.contains { fault in
-            fault.kind == .diskFull && (fault.node == node || world.scenario.isCluster)
+            (fault.kind == .diskFull || fault.kind == .memoryFull)
+                && (fault.node == node || world.scenario.isCluster)
                 && fault.startNs <= world.nowNs
                 && fault.endNs + 2_000_000_000 >= sentNs
         }

@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeJournal
 import EdgeMemory
 import EdgeReplica
 import EdgeTypes
@@ -6,8 +7,8 @@ import EdgeWire
 
 /// Links that fail by half, and every node's `LinkHealth`: what the server's `LoopBus+Links.swift` does.
 ///
-/// A run has this only if its scenario has `half-failures`. Heartbeats and reports then travel apart
-/// from the `Bus`, which stands for the data links.
+/// A run has this only if its scenario has `half-failures` or `lasting-fault`. Heartbeats and reports
+/// then travel apart from the `Bus`, which stands for the data links.
 final class LinkChecks {
     private struct Process {
         var boot: Int
@@ -16,6 +17,9 @@ final class LinkChecks {
         var heardNs: [UInt64]
         var ticks = 0
         var lastReport: LinkReport?
+        var demand = HeartbeatDemand()
+        /// The peers to which a heartbeat link was opened on demand.
+        var opened: Set<Int> = []
     }
 
     /// A node with the fault `busSmallOnly` drops longer messages.
@@ -86,9 +90,35 @@ final class LinkChecks {
         return world.bus.isUp(a, b) && stuck[a][b] != generation && stuck[b][a] != generation
     }
 
-    /// Sends a message on a heartbeat link.
-    func send(_ message: BusMessage, from sender: SimulatedNode, to peer: Int) {
+    private var opensOnDemand: Bool { HeartbeatDemand.applies(toNodes: world.scenario.nodes) }
+
+    /// Opens and closes a node's heartbeat links. A peer that is dialed dials back.
+    private func fitHeartbeatLinks(of node: SimulatedNode, _ process: inout Process) {
+        let me = node.index
+        for peer in world.nodes.indices where peer != me {
+            let isWanted = process.demand.wantsLink(
+                to: peer, heardNs: process.heardNs[peer], nowNs: node.now.monotonicNs)
+            if !isWanted || world.nodes[peer].isDown {
+                process.opened.remove(peer)
+            } else if world.bus.passes(me, peer), !drops(me, peer), !drops(peer, me),
+                process.opened.insert(peer).inserted
+            {
+                processes[peer]?.demand.need(me, nowNs: world.nodes[peer].now.monotonicNs)
+            }
+        }
+    }
+
+    func sendHeartbeat(_ message: BusMessage, from sender: SimulatedNode, to peer: Int) {
+        processes[sender.index]?.demand.need(peer, nowNs: sender.now.monotonicNs)
+        send(message, from: sender, to: peer)
+    }
+
+    /// Sends a message on a heartbeat link, or on the data link while that is not open.
+    private func send(_ message: BusMessage, from sender: SimulatedNode, to peer: Int) {
         let bytes = Self.encode(message)
+        if opensOnDemand, processes[sender.index]?.opened.contains(peer) != true {
+            return world.send(bytes, from: sender, 0, to: peer, 0)
+        }
         let (from, boot, peerBoot) = (sender.index, sender.boot, world.nodes[peer].boot)
         let arrivalNs = world.bus.arrivalNs(from, 0, peer, nowNs: world.nowNs)
         let arrive: () -> Void = { [unowned self] in
@@ -114,6 +144,8 @@ final class LinkChecks {
 
     func receive(_ report: LinkReport, at node: SimulatedNode, from peer: Int) {
         processes[node.index]?.health.receive(report, from: peer, nowNs: node.now.monotonicNs)
+        guard report.reaches(node.index) else { return }
+        processes[node.index]?.demand.confirm(peer, nowNs: node.now.monotonicNs)
     }
 
     func health(of node: Int) -> LinkHealth? { processes[node]?.health }
@@ -127,18 +159,28 @@ final class LinkChecks {
     }
 
     private func tick(_ node: SimulatedNode) {
+        // The server's journal looks for room by itself, also while nothing is written.
+        for core in node.cores.indices
+        where node.isRunning && !node.isHalted && node.cores[core].writer.space == .full {
+            node.retryFull(core)
+        }
         guard node.isRunning, !node.isHalted else { return }
         let (me, nowNs) = (node.index, node.now.monotonicNs)
         var process = processes[me].flatMap { $0.boot == node.boot ? $0 : nil } ?? begin(node)
         process.health.observe(lane: 0, heardNs: process.heardNs, isReading: true, nowNs: nowNs)
         let before = process.health.verdict
-        let report = process.health.tick(nowNs: nowNs)
+        if opensOnDemand { fitHeartbeatLinks(of: node, &process) }
+        let report = process.health.tick(nowNs: nowNs, symptoms: symptoms(of: node))
         let verdict = process.health.verdict
         let isDue = process.ticks % 2 == 0 || report != process.lastReport
         (process.ticks, process.lastReport) = (process.ticks + 1, report)
         processes[me] = process
         if verdict != before { world.note("node \(me): \(verdict)") }
-        if !withholdsVerdicts { node.replicas?.node.heed(verdict) }
+        let ignoresRoom = verdict.lacksRoom && world.clusterDefect == .fullNodeKeepsShards
+        if !withholdsVerdicts, !ignoresRoom { node.replicas?.node.heed(verdict) }
+        if world.clusterDefect == .minorityDoesNotWait, world.isActive(.busCut, node) {
+            for peer in world.nodes { node.replicas?.tellAll(.lost(peer.replicaID)) }
+        }
         let probe = Self.encode(.probe(padding: LinkHealth.probeBytes))
         for peer in world.nodes.indices where peer != me {
             if process.health.isStuck(peer, heardNs: process.heardNs[peer], nowNs: nowNs) {
@@ -153,6 +195,13 @@ final class LinkChecks {
                 send(.links(report), from: node, to: peer)
             }
         }
+    }
+
+    private func symptoms(of node: SimulatedNode) -> [Unfitness] {
+        var found = node.replicas?.node.symptoms ?? []
+        if node.cores.contains(where: { $0.writer.isFull }) { found.append(.diskFull) }
+        if node.isMemoryFull { found.append(.memoryFull) }
+        return found
     }
 
     private func begin(_ node: SimulatedNode) -> Process {

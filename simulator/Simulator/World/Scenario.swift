@@ -46,6 +46,9 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var archiveOrdersAfterNs: UInt64 = 0
     /// How long each of two half-failures of links lasts; nil if there are none. Of replicas only.
     public var halfFailureNs: UInt64?
+    /// How long one node has a fault that the others must outlast; nil if none has. Of replicas only.
+    public var lastingFaultNs: UInt64?
+    var checksLinks: Bool { halfFailureNs != nil || lastingFaultNs != nil }
     /// Most rains have one slice and are packed after every step. Archived pools retire.
     public var retiresRains = false
     var isArchiving: Bool { archiveAfterNs > 0 || archiveOrdersAfterNs > 0 }

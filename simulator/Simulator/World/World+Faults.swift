@@ -86,6 +86,7 @@ extension World {
         case .redisFlushed: node.redis?.lose()
         case .redisKeyDeleted: node.redis?.loseKey(random.word(.faultTargets, fault.id, 4))
         case .redisFailover: node.redis?.lag(fault.id)
+        case .memoryFull: node.isMemoryFull = true
         case .diskFull: node.disk.faults.spaceBytes = node.disk.usedBytes
         case .syncError: node.disk.faults.failsSync = true
         case .configRollback: clients.rollBackConfiguration(fault)
@@ -145,6 +146,7 @@ extension World {
         case .databaseRestored: restoreDatabase(fault)
         case .redisDown, .redisSlow, .redisAnswerLost, .redisRepeats: adjust(node.redis)
         case .redisFailover: node.redis?.failOver(fault.id)
+        case .memoryFull: node.isMemoryFull = isActive(.memoryFull, node)
         case .diskFull: if !isActive(.diskFull, node) { node.disk.faults.spaceBytes = .max }
         case .syncError: node.disk.faults.failsSync = isActive(.syncError, node)
         case .requestLoss, .replyLoss, .duplication, .slowLink, .reordering, .bandwidth,

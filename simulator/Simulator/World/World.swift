@@ -45,7 +45,7 @@ public final class World {
     let oracles: [any Oracle]
     var network: Network
     var bus: Bus
-    /// Nil unless the scenario has half-failures.
+    /// Nil unless the scenario has half-failures or a lasting fault.
     var linkChecks: LinkChecks?
     private var progressOracle: ProgressOracle?
     var arbiter: ArbiterModel
@@ -186,10 +186,8 @@ public final class World {
         if let topology = scenario.topology, let wanted = topology.move {
             move = TopologyMove(from: topology.members, to: wanted.members)
         }
-        if scenario.halfFailureNs != nil {
-            linkChecks = LinkChecks(self)
-            progressOracle = ProgressOracle(self)
-        }
+        if scenario.checksLinks { linkChecks = LinkChecks(self) }
+        if scenario.halfFailureNs != nil { progressOracle = ProgressOracle(self) }
         clients = Clients(world: self, users: users ?? Array(0..<scenario.users))
         // Gifts need room cores that open their rooms, but no viewers.
         let roomWorkload =
@@ -238,6 +236,7 @@ public final class World {
         CopiesOracle.watch(self)
         linkChecks?.start()
         progressOracle?.start()
+        FitnessOracle.watch(self)
         if scenario.rooms != nil { rooms?.start() }
         // Rooms and the client of due times use a driver too.
         if scenario.domains != nil || rooms != nil || trueTime != nil {

@@ -48,6 +48,21 @@ tests:
           - exp_labels: {severity: warning, job: downpour, node: n3}
             exp_annotations: {summary: "Some nodes cannot reach n3."}
 
+  - name: DownpourNodeUnfit
+    interval: 30s
+    input_series:
+      - series: 'downpour_unfit{job="other",instance="n1",reason="disk_full"}'
+        values: 0x30
+      - series: 'downpour_unfit{job="downpour",instance="n2",reason="disk_full"}'
+        values: 1x30
+    alert_rule_test:
+      - {alertname: DownpourNodeUnfit, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourNodeUnfit
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2, reason: disk_full}
+            exp_annotations: {summary: "n2 is unfit to lead shards: disk_full."}
+
   - name: DownpourLinkBroken
     interval: 30s
     input_series:

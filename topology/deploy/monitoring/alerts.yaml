@@ -31,6 +31,13 @@ groups:
         annotations:
           summary: "The link from {{ $labels.instance }} to {{ $labels.node }} carries no data."
 
+      - alert: DownpourNodeUnfit
+        expr: downpour_unfit == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is unfit to lead shards: {{ $labels.reason }}."
+
       - alert: DownpourShardsShort
         expr: max by (job) (downpour_short_shards) > 0
         for: 10m

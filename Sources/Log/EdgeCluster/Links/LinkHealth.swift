@@ -1,7 +1,7 @@
 public import EdgeTypes
 
-/// Decides which links between running nodes carry no data, and which node is to blame. The README
-/// in this folder has the rules.
+/// Decides which links between running nodes carry no data, which node is to blame, and whether this
+/// node is fit. The README in this folder has the rules.
 ///
 /// The verdict affects only where shards and clients go. Leases and epochs do not depend on it, so
 /// a wrong verdict costs no more than a needless failover. Time is the monotonic clock's.
@@ -47,8 +47,8 @@ public struct LinkHealth: Sendable {
     static let hungNs: UInt64 = 5_000_000_000
     /// A report counts for this long. A process that has just started is unsteady for as long.
     static let reportNs: UInt64 = 3_000_000_000
-    /// A node stays sidelined for this long after its links work again. The time doubles if it is
-    /// blamed again within `forgiveNs`.
+    /// A node stays sidelined for this long after its fault has ended. The time doubles if it is
+    /// sidelined again within `forgiveNs`.
     static let firstHoldNs: UInt64 = 5_000_000_000
     static let longestHoldNs: UInt64 = 160_000_000_000
     static let forgiveNs: UInt64 = 600_000_000_000
@@ -63,6 +63,8 @@ public struct LinkHealth: Sendable {
     private var suspects: [NodeLink: Suspect] = [:]
     private var steadyFromNs: UInt64
     private var sidelinedUntilNs: UInt64 = 0
+    /// The part of that time that is due to broken links.
+    private var blamedUntilNs: UInt64 = 0
     private var holdNs = LinkHealth.firstHoldNs
 
     /// - Parameters:
@@ -108,8 +110,9 @@ public struct LinkHealth: Sendable {
 
     /// Renews the verdict. O(nodes · (lanes + unreached nodes)).
     ///
+    /// - Parameter symptoms: what is wrong with this node apart from its links.
     /// - Returns: the report to send to every other node.
-    public mutating func tick(nowNs: UInt64) -> LinkReport {
+    public mutating func tick(nowNs: UInt64, symptoms: [Unfitness] = []) -> LinkReport {
         let isLate = lanes.contains {
             nowNs >= $0.observedNs + Self.lateNs && nowNs < $0.observedNs + Self.hungNs
         }
@@ -123,7 +126,7 @@ public struct LinkHealth: Sendable {
             isSteady: nowNs >= steadyFromNs, isSidelined: false)
         reports[me] = Received(report: own, atNs: nowNs)
         findSuspects(nowNs)
-        judge(nowNs)
+        judge(symptoms, nowNs)
         own.isSidelined = nowNs < sidelinedUntilNs
         return own
     }
@@ -225,7 +228,7 @@ public struct LinkHealth: Sendable {
         suspects = next
     }
 
-    private mutating func judge(_ nowNs: UInt64) {
+    private mutating func judge(_ symptoms: [Unfitness], _ nowNs: UInt64) {
         var next = LinkVerdict()
         next.broken = suspects.filter { $0.value.isBroken }.keys.sorted()
         var sidelined = Set(reports.indices.filter { reports[$0]?.report.isSidelined == true })
@@ -239,7 +242,14 @@ public struct LinkHealth: Sendable {
                 if node == me, let peer = link.peer(of: me) { next.yieldsTo.append(peer) }
             }
         }
-        if !next.yieldsTo.isEmpty { hold(nowNs) }
+        let isBlamed = !next.yieldsTo.isEmpty
+        next.unfitness = Unfitness.allCases.first {
+            $0 == .linkBroken ? isBlamed : symptoms.contains($0)
+        }
+        // A stalled or isolated node grants no lease, so it loses its shards without being sidelined.
+        if isBlamed || symptoms.contains(where: \.isLackOfRoom) { hold(nowNs) }
+        if isBlamed { blamedUntilNs = sidelinedUntilNs }
+        next.lacksRoom = nowNs < sidelinedUntilNs && nowNs >= blamedUntilNs
         if nowNs < sidelinedUntilNs { sidelined.insert(me) }
         next.sidelined = sidelined.sorted()
         verdict = next

@@ -35,16 +35,20 @@ public struct NodeLink: Hashable, Comparable, Sendable {
     }
 }
 
-/// What a node concludes from its own links and from the other nodes' reports. All lists are in
-/// ascending order.
+/// What a node concludes from its symptoms, its links and the other nodes' reports. All lists are
+/// in ascending order.
 public struct LinkVerdict: Hashable, Sendable {
     /// Links that carry no data although the nodes at both ends are running.
     public var broken: [NodeLink] = []
-    /// Nodes that are blamed for a broken link, or were a moment ago. They should lead no shard.
+    /// Nodes that are full or blamed for a broken link, or just were. They should lead no shard.
     public var sidelined: [Int] = []
     /// The other ends of the broken links for which this node is blamed. It yields the shards that
     /// it shares with them.
     public var yieldsTo: [Int] = []
+    /// Nil while this node is fit.
+    public var unfitness: Unfitness?
+    /// True if this node is sidelined only because its disk or its memory is full, or just was.
+    public var lacksRoom = false
 
     public init() {}
 }

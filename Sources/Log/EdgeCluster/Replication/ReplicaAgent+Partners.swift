@@ -64,7 +64,7 @@ extension ReplicaAgent {
         _ row: ShardConfiguration, _ nowNs: UInt64, _ shares: [Bool], _ isAsked: inout [Bool]
     ) {
         let others = row.members.filter { $0 != me }
-        let goes = isLeaving(me.node) || isSidelined(me.node)
+        let goes = givesAll
         if goes {
             guard !others.contains(where: { taker(Int($0.node), nowNs) == $0 }) else { return }
         } else {

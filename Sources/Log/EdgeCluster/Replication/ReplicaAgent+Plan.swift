@@ -72,7 +72,11 @@ extension ReplicaAgent {
 
     /// What a shard needs next, by whoever leads it; nil: nothing.
     private func step(_ row: ShardConfiguration, _ nowNs: UInt64) -> AgentOutput? {
-        if isLeaving(me.node) || isSidelined(me.node) { return give(row, nowNs) }
+        if givesAll || links.lacksRoom {
+            let heir = row.members.first { $0 != me && taker(Int($0.node), nowNs) == $0 }
+            if let heir { return .handOver(row.shard, to: heir) }
+            if givesAll { return stranger(to: row, nowNs).map { .invite(row.shard, $0) } }
+        }
         let goes = row.members.first { isLeaving($0.node) }
         if let goes { return .drop(row.shard, goes) }
         let isShort = row.members.count { alive(Int($0.node), nowNs) == $0 } < plan.replicas
@@ -83,7 +87,9 @@ extension ReplicaAgent {
         let waitedNs = nowNs - min(nowNs, changedNs[Int(row.shard)])
         // The missing first: nothing is given up before its successor is there.
         for node in wanted where !row.members.contains(where: { $0.node == UInt64(node) }) {
-            if let id = taker(Int(node), nowNs) { return .invite(row.shard, id) }
+            // When all nodes are full, a full backup is better than none.
+            let id = taker(Int(node), nowNs, evenSidelined: isShort && links.lacksRoom)
+            if let id { return .invite(row.shard, id) }
         }
         if isShort {
             guard waitedNs >= Self.substituteNs, !isFrozen else { return nil }
@@ -91,7 +97,7 @@ extension ReplicaAgent {
         }
         // A sidelined backup stays as long as its copy is needed. The shard keeps its primary
         // meanwhile, since another one might not reach that backup.
-        if let sidelined = row.members.first(where: { isSidelined($0.node) }) {
+        if let sidelined = row.members.first(where: { $0 != me && isSidelined($0.node) }) {
             let rest = row.members.count { $0 != sidelined && alive(Int($0.node), nowNs) == $0 }
             return rest >= plan.replicas ? .drop(row.shard, sidelined) : nil
         }
@@ -112,14 +118,6 @@ extension ReplicaAgent {
             member != me && !wanted.contains { UInt64($0) == member.node }
         }
         return extra.map { .drop(row.shard, $0) }
-    }
-
-    /// Hands a shard to another member, because this node is leaving or its links have failed. If no
-    /// member can take it, a new replica is invited first.
-    private func give(_ row: ShardConfiguration, _ nowNs: UInt64) -> AgentOutput? {
-        let heir = row.members.first { $0 != me && taker(Int($0.node), nowNs) == $0 }
-        if let heir { return .handOver(row.shard, to: heir) }
-        return stranger(to: row, nowNs).map { .invite(row.shard, $0) }
     }
 
     /// Whoever comes first to hold a shard that it does not hold yet.

@@ -122,7 +122,7 @@ public struct ReplicaAgent: Sendable {
     public var seeksCopies = false
     /// True once all nodes speak `ProtocolVersion.progress`.
     public var reportsDiscards = false
-    /// Which nodes should lead no shard because of their links, and to which this one yields.
+    /// Which nodes should lead no shard, and to which this one yields.
     public var links = LinkVerdict()
     /// The arbiter was read once: what the disk holds is resumed or forgotten.
     var hasBegun = false
@@ -156,6 +156,8 @@ public struct ReplicaAgent: Sendable {
     public var isClusterStopping = false
     var lastReadNs: UInt64 = 0
     var nextBeaconNs: UInt64 = 0
+    /// Nil unless this node hears only a minority of its partners.
+    var minoritySinceNs: UInt64?
     /// Nothing has changed since they were found.
     var partnersAreKnown = false
     var nextReminderNs: UInt64 = 0
@@ -227,6 +229,10 @@ public struct ReplicaAgent: Sendable {
 
     func isSidelined(_ node: UInt64) -> Bool { links.sidelined.contains(Int(node)) }
 
+    /// True if this node gives up even the shards that must first be copied. A full node does not:
+    /// nodes tend to fill together, and further copies would fill the rest.
+    var givesAll: Bool { isLeaving(me.node) || (isSidelined(me.node) && !links.lacksRoom) }
+
     /// Whether this node sends and acknowledges no heartbeats of a node, so that the other takes the
     /// shards that they share. To the protocol, that is the same as lost heartbeats.
     private func yields(to node: Int) -> Bool { links.yieldsTo.contains(node) }
@@ -256,12 +262,12 @@ public struct ReplicaAgent: Sendable {
 
     /// The life of a node that may be given something; nil: none is there, it is about to go, or
     /// has not promised anything yet: whoever leads with it would have no lease.
-    func taker(_ node: Int, _ nowNs: UInt64) -> ReplicaID? {
+    func taker(_ node: Int, _ nowNs: UInt64, evenSidelined: Bool = false) -> ReplicaID? {
         guard pairs.indices.contains(node), !leaving[node],
             pairs[node]?.lease.leaseUntilNs ?? 0 > nowNs, !yields(to: node)
         else { return nil }
         // For the shards of a node that stops, a sidelined node is better than none.
-        guard !isSidelined(UInt64(node)) || isLeaving(me.node) else { return nil }
+        guard !isSidelined(UInt64(node)) || isLeaving(me.node) || evenSidelined else { return nil }
         return alive(node, nowNs)
     }
 
@@ -567,7 +573,8 @@ public struct ReplicaAgent: Sendable {
             led = led.filter { !isLeaving($0.node) }
             leading = leading.filter { !isLeaving($0.node) }
         }
-        for other in led where isLost(other, nowNs) { outputs.append(.lost(other)) }
+        let waits = waitsAsMinority(nowNs)
+        for other in led where isLost(other, nowNs) && !waits { outputs.append(.lost(other)) }
         for place in pairs.indices where pairs[place]?.isTaking == true {
             if let id = pairs[place]?.id, !leading.contains(id) { pairs[place]?.isTaking = false }
         }
@@ -576,7 +583,7 @@ public struct ReplicaAgent: Sendable {
             let place = Int(other.node)
             // What was begun is brought to its end: until then it gets no lease.
             let isTaking = pairs[place]?.id == other && pairs[place]?.isTaking == true
-            guard isTaking || isGraceOver(other, nowNs) else { continue }
+            guard isTaking || (isGraceOver(other, nowNs) && !waits) else { continue }
             if pairs[place]?.id == other { pairs[place]?.isTaking = true }
             outputs.append(.graceIsOver(other))
         }

@@ -27,6 +27,15 @@ package struct ClusterReply: ReplyRecord, Decodable {
         package var nodes: [String] = []
     }
 
+    /// The shards that do not serve for one reason.
+    package struct Stopped: ReplyRecord, Decodable {
+        package var reason = ""
+        package var cause = ""
+        package var remedy = ""
+        package var nodes: [String] = []
+        package var shards: [Int] = []
+    }
+
     package struct Removed: ReplyRecord, Decodable {
         package var name = ""
         package var host = ""
@@ -44,6 +53,7 @@ package struct ClusterReply: ReplyRecord, Decodable {
     /// The shards that have fewer copies than they should.
     package var short = 0
     package var unserved = 0
+    package var stopped: [Stopped] = []
     package var stranded = Stranded()
     package var `protocol` = 0
     package var protocolKnown = true

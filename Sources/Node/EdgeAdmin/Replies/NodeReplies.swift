@@ -21,6 +21,13 @@ package struct NodeStatus: ReplyRecord, Decodable {
         package var removedNodes: [String] = []
     }
 
+    /// Why a node of a cluster should lead no shard.
+    package struct Unfit: ReplyRecord, Decodable {
+        package var reason = ""
+        package var cause = ""
+        package var remedy = ""
+    }
+
     /// The last four fields are those of a sink.
     package struct Breaker: ReplyRecord, Decodable {
         package var target = ""
@@ -47,6 +54,7 @@ package struct NodeStatus: ReplyRecord, Decodable {
 
     package var name = ""
     package var ready = false
+    package var unfit: Unfit?
     package var cores = 0
     package var connections = 0
     package var granted: UInt64 = 0

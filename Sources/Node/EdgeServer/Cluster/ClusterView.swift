@@ -131,9 +131,9 @@ package final class ClusterView: GossipOwner {
 
     /// The shards that have no primary which this node reaches, or whose primary cannot commit
     /// because a backup is gone and has not been dropped yet. Complexity: O(shards).
-    package func unservedShards(isLinked: (Int) -> Bool) -> Int {
+    package func unservedShards(isLinked: (Int) -> Bool) -> [Int] {
         known.withLock { known in
-            known.holders.indices.count {
+            known.holders.indices.filter {
                 known.holders[$0].isEmpty || !Self.commits($0, known, isLinked)
             }
         }

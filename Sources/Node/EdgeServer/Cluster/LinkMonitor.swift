@@ -34,9 +34,9 @@ package final class LinkMonitor: Sendable {
     /// Renews the verdict, and logs what has changed.
     ///
     /// - Returns: the report for the other nodes.
-    func tick() -> LinkReport {
+    func tick(symptoms: [Unfitness]) -> LinkReport {
         let before = verdict
-        let (report, me) = withHealth { ($0.tick(nowNs: $1), $0.me) }
+        let (report, me) = withHealth { ($0.tick(nowNs: $1, symptoms: symptoms), $0.me) }
         let after = verdict
         guard after != before else { return report }
         // The two ends log a link; all other nodes would only repeat them.
@@ -52,8 +52,14 @@ package final class LinkMonitor: Sendable {
                 "the link to a node no longer counts as broken",
                 metadata: ["peer": "\(view.name(peer))"])
         }
+        if let reason = after.unfitness, reason != before.unfitness {
+            log.warning(
+                "this node is unfit: \(reason.text)", metadata: ["remedy": "\(reason.remedy)"])
+        } else if after.unfitness != before.unfitness {
+            log.info("this node is fit again")
+        }
         if report.isSidelined, !before.sidelined.contains(me) {
-            log.error("this node is sidelined because of its links; other nodes take its traffic")
+            log.error("this node is sidelined; other nodes take the shards that they can")
         } else if !report.isSidelined, before.sidelined.contains(me) {
             log.info("this node is no longer sidelined")
         }

@@ -107,12 +107,13 @@ extension LoopBus {
 
     /// - Returns: true if this node's report or card has changed.
     private func judgeLinks() -> Bool {
-        let news = (monitor.tick(), renewDirectory())
+        let service = view.replicas.withLock { $0 }
+        let symptoms = loop.symptoms + (service?.node.symptoms ?? [])
+        let news = (monitor.tick(symptoms: symptoms), renewDirectory())
         let hasChanged = lastNews.map { $0 != news } ?? true
         lastNews = news
         renewLayout()
         let verdict = monitor.verdict
-        let service = view.replicas.withLock { $0 }
         service?.node.heed(verdict)
         if let partners = service?.node.agent.partners {
             monitor.partners.withLock { $0 = partners }

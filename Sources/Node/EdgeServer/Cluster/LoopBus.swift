@@ -332,12 +332,14 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
         if let note = loop.tracer?.note(for: forward.request.ticket, id: id) {
             _ = connection.append { note.encode(into: &$0) }
         }
-        let hops = forward.request.hops
+        var request = forward.request
+        // The core learns a moment later that an older node has joined.
+        if connection.version < ProtocolVersion.targetedForwards { request.targetPlusOne = 0 }
         let isTaken = connection.append { sink in
             if let payload = forward.payload {
-                BusCodec.encode(forward.request, payload, id: id, hops: hops, into: &sink)
+                BusCodec.encode(request, payload, id: id, hops: request.hops, into: &sink)
             } else {
-                BusCodec.encode(forward.request, id: id, hops: hops, into: &sink)
+                BusCodec.encode(request, id: id, hops: request.hops, into: &sink)
             }
         }
         if !isTaken {

@@ -1,16 +1,28 @@
+import EdgeCluster
 import NIOCore
 import Pools
 import Synchronization
 
 /// What `/servingz` says, on the client listener and on the admin listener.
 extension ServerLoop {
+    /// What is wrong with this node's disk and memory. From any thread.
+    final var symptoms: [Unfitness] {
+        var found: [Unfitness] = []
+        if peers.contains(where: { $0.diskStall.load(ordering: .relaxed) }) {
+            found.append(.diskStalled)
+        }
+        if peers.contains(where: { $0.journal?.isFull == true }) { found.append(.diskFull) }
+        if shared.isMemoryFull.load(ordering: .relaxed) { found.append(.memoryFull) }
+        return found
+    }
+
     /// Why a load balancer should send nothing to this node; nil if it may. On this loop.
     ///
     /// One shard that can be served is enough. A stopped shard is stopped for all nodes, so any
     /// stricter rule would take them all out of the balancer, and the healthy shards with them.
     final var notServingText: String? {
         guard shared.isReadyNow else { return shared.notReadyText }
-        if peers.contains(where: { $0.diskStall.load(ordering: .relaxed) }) {
+        if symptoms.contains(.diskStalled) {
             return "this node's disk is stalled; use another node"
         }
         if let bus, let view = shared.cluster,
@@ -18,6 +30,12 @@ extension ServerLoop {
         {
             return "no shard can be served through this node, because the nodes that hold them are "
                 + "down or starting; see `downpour cluster status`"
+        }
+        // A full node that still leads shards has found no fit node, so all of them may be full.
+        if let bus, let reason = bus.monitor.verdict.unfitness,
+            !reason.isLackOfRoom || !bus.view.copies.contains(where: { $0.first == bus.plan.own })
+        {
+            return "this node is unfit, because \(reason.text); use another node"
         }
         guard accessStanding == .missing else { return nil }
         return "this node accepts no token until it has read the revocations from shard 0"

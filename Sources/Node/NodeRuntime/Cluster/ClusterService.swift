@@ -184,7 +184,7 @@ public final class ClusterService: Sendable {
     /// The shards whose requests fail when they are sent to this node.
     ///
     /// - Parameter reach: as `Numbers.reach`.
-    package func unservedShards(reach: [Int]) -> Int {
+    package func unservedShards(reach: [Int]) -> [Int] {
         let own = plan.own
         return view.unservedShards { $0 == own || reach[$0] == loops.count }
     }

@@ -1,0 +1,38 @@
+import EdgeTypes
+
+/// A node that hears only a minority of its partners is the likely fault. It waits before it takes
+/// over from them or drops them, so that the majority is first at the arbiter. Then it goes on, since
+/// the others may really be dead. The wait only delays proposals, so safety does not depend on it.
+extension ReplicaAgent {
+    static let minorityWaitNs: UInt64 = 3_000_000_000
+
+    /// The partners that should be running, and those of them that grant a lease. O(nodes).
+    private func countPartners(_ nowNs: UInt64) -> (all: Int, heard: Int) {
+        // After a cut, one partner's grace can end just before another's lease does.
+        let soonNs = nowNs + times.beaconNs / 2
+        var (all, heard) = (0, 0)
+        for node in pairs.indices where pairs[node]?.isPartner == true {
+            if pairs[node]?.lease.holdsLease(nowNs: soonNs) == true {
+                (all, heard) = (all + 1, heard + 1)
+            } else if pairs[node]?.probedNs == 0, !leaving[node] {
+                all += 1
+            }
+        }
+        return (all, heard)
+    }
+
+    /// Counts this node and its partners. Exactly half is no minority, so one of two does not wait.
+    mutating func waitsAsMinority(_ nowNs: UInt64) -> Bool {
+        let (all, heard) = countPartners(nowNs)
+        minoritySinceNs = 2 * (heard + 1) < all + 1 ? minoritySinceNs ?? nowNs : nil
+        return minoritySinceNs.map { nowNs < $0 + Self.minorityWaitNs } ?? false
+    }
+
+    /// True if this node hears none of several partners, and is no shard's only member. The last
+    /// survivor of a region is thus isolated only until it has taken over.
+    public func isIsolated(nowNs: UInt64) -> Bool {
+        guard let minoritySinceNs, nowNs >= minoritySinceNs + times.graceNs else { return false }
+        return countPartners(nowNs).heard == 0
+            && !rows.contains { $0?.primary == me && $0?.members.count == 1 }
+    }
+}

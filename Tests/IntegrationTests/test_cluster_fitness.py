@@ -1,0 +1,154 @@
+"""One sick node of four stops nothing, or status names the remedy."""
+
+import json
+import re
+
+import pytest
+
+from node import eventually
+from resp import Failure
+from sick_nodes import HEALTHY, SICK, FourNodes, fill, small_disk
+from test_namespaces import inside, network  # noqa: F401
+from test_replicas import insist
+
+
+@pytest.fixture
+def make_cluster(network, directory, make_node):  # noqa: F811
+    return lambda **options: FourNodes(directory, make_node, network, **options)
+
+
+def serves(cluster):
+    for name in HEALTHY:
+        eventually(lambda name=name: cluster.outcomes(name) == {"granted"}, 60, "all shards")
+
+
+def says(cluster, name, *texts):
+    def check():
+        status = cluster.run(name, "cluster", "status")
+        assert all(text in status.stdout for text in texts), status.stdout
+        return status.returncode == 1
+    eventually(check, 60, "the status")
+
+
+def metrics(cluster, name):
+    return cluster.get(name, "/metrics", 7603).body.decode()
+
+
+def is_unfit(cluster, reason):
+    return f'downpour_unfit{{reason="{reason}"}} 1' in metrics(cluster, SICK)
+
+
+def serving(cluster):
+    return [name for name in cluster.names if cluster.get(name, "/servingz").status == 200]
+
+
+def recovers(cluster):
+    cluster.wait_placed()
+    eventually(lambda: cluster.run("n1", "cluster", "status").returncode == 0
+               and serving(cluster) == cluster.names, 90, "recovery")
+
+
+def restart(cluster, names):
+    for name in names:
+        with inside(cluster.network.space[name]):
+            cluster.nodes[name].start()
+
+
+@pytest.mark.long
+def test_an_isolated_node_that_reaches_the_arbiter_keeps_no_shard(make_cluster):
+    cluster = make_cluster()
+    cluster.open()
+    cluster.network.cut(SICK)
+    serves(cluster)
+    eventually(lambda: cluster.get("n1", "/v1/cluster", 7603).json()["short"] == 0, 60, "copies")
+    assert is_unfit(cluster, "isolated") and serving(cluster) == HEALTHY
+    says(cluster, SICK, "n4 is unfit: it hears none", "check firewalls")
+    cluster.network.heal(SICK)
+    recovers(cluster)
+
+
+@pytest.mark.long
+def test_a_node_with_a_full_disk_transfers_its_shards_and_a_draw_ends(make_cluster):
+    cluster = make_cluster()
+    disk = cluster.nodes[SICK].data
+    with small_disk(disk):
+        cluster.open()
+        host = cluster.resp("n1")
+        insist(host, "RAIN.CREATE draw AMOUNT 6400 COUNT 64 SLICES 16 DRAW 600")
+        eventually(lambda: all(not isinstance(one, Failure) and one[0] == "entered"
+                               for one in cluster.grab("n1", "draw", range(200))))
+        filler = fill(disk)
+        eventually(lambda: fill(disk) and cluster.outcomes() and is_unfit(cluster, "disk_full"),
+                   180, "the end of a segment")
+        serves(cluster)
+        insist(host, "RAIN.DRAW draw now")
+        eventually(lambda: host.mapping("RAIN.INFO draw")["granted"] == 64, 60, "the winners")
+        says(cluster, "n1", "3 of 4 nodes are healthy", "n4 is unfit: its disk is full")
+        eventually(lambda: serving(cluster) == HEALTHY)
+        filler.unlink()
+        recovers(cluster)
+
+
+@pytest.mark.long
+def test_nodes_that_are_all_full_get_their_copies_and_stay_in_the_balancer(make_cluster):
+    cluster = make_cluster(DOWNPOUR_MAX_MEMORY="1MiB").start()
+    says(cluster, "n1", "0 of 4 nodes are healthy", "n4 is unfit: it has reached --max-memory")
+    assert serving(cluster) == cluster.names
+
+
+@pytest.mark.long
+def test_winners_get_their_prize_at_a_node_that_missed_the_retirement(make_cluster):
+    cluster = make_cluster(cores=2, DOWNPOUR_ARCHIVE_AFTER="200ms")
+    cluster.open()
+    rains, users = [f"r{number}" for number in range(24)], range(12)
+
+    def prizes(name, rain):
+        replies = cluster.grab(name, rain, users)
+        assert not any(isinstance(one, Failure) for one in replies), replies
+        return [one[1:3] for one in replies]
+
+    def retired():
+        return sum(float(count) for name in HEALTHY for count in re.findall(
+            r"^downpour_retired_rains_total\S* (\S+)$", metrics(cluster, name), re.M))
+
+    host = cluster.resp("n1")
+    for rain in rains:
+        insist(host, f"RAIN.CREATE {rain} AMOUNT 1000000 COUNT 100000 SLICES 4")
+    won = {rain: eventually(lambda rain=rain: prizes(SICK, rain)) for rain in rains}
+    cluster.network.cut(SICK)
+    serves(cluster)
+    eventually(lambda: cluster.get("n1", "/v1/cluster", 7603).json()["short"] == 0
+               and not cluster.view("n1")[SICK][1], 60, "new copies")
+    for rain in rains:
+        insist(host, "RAIN.CLOSE", rain)
+    eventually(lambda: retired() >= 2 * len(rains), 90, "the retirement")
+    cluster.network.heal(SICK)
+    recovers(cluster)
+    # Connections go to the event loops in turn.
+    for rain in rains:
+        for name in cluster.names:
+            assert eventually(lambda name=name, rain=rain: [prizes(name, rain), prizes(name, rain)]
+                              ) == [won[rain]] * 2
+
+
+@pytest.mark.parametrize("remedy", ["start", pytest.param("forget", marks=pytest.mark.long)])
+def test_status_names_the_node_that_shards_wait_for_after_a_blackout(make_cluster, remedy):
+    cluster = make_cluster()
+    cluster.open()
+    for node in cluster.nodes.values():
+        node.signal(9)
+    for node in cluster.nodes.values():
+        node.kill()
+    restart(cluster, HEALTHY)
+
+    def explained():
+        status = json.loads(cluster.run("n1", "cluster", "status", "--json").stdout)
+        found = [(one["reason"], one["nodes"], len(one["shards"])) for one in status["stopped"]]
+        return found == [("awaits_node", [SICK], status["unserved"])]
+    eventually(explained, 60, "one reason for all shards that wait")
+    says(cluster, "n1", "start or reconnect n4", "downpour node forget n4")
+    if remedy == "start":
+        restart(cluster, [SICK])
+    else:
+        eventually(lambda: cluster.run("n1", "node", "forget", SICK, "--yes").returncode == 0, 90)
+    eventually(lambda: cluster.get("n1", "/v1/cluster", 7603).json()["stopped"] == [], 60)
