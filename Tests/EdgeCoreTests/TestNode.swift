@@ -253,6 +253,11 @@ final class TestNode {
     @discardableResult
     func send(_ ask: Ask) -> Answer { send([ask])[0] }
 
+    /// Removes the answers to posted requests that have come so far, in the requests' order.
+    func takeAnswers() -> [Answer] {
+        exchange(&answers, with: [:]).sorted { $0.key < $1.key }.map(\.value)
+    }
+
     /// Another node says something to a core.
     func receive(_ frame: ShardMessage, core: Int) {
         frames[core].append(frame)

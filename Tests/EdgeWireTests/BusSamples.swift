@@ -15,7 +15,7 @@ struct BusSamples {
     /// How many kinds `sample(_:)` tells apart.
     static let kinds = 14 + payloads + frames + replicas
     private static let payloads = 10
-    private static let frames = 27
+    private static let frames = 28
     private static let replicas = 7
 
     mutating func below(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }
@@ -213,6 +213,18 @@ struct BusSamples {
             let poll = DrawPoll(id: random.any(), progress: progress, countsEligible: random.flag())
             return random.flag()
                 ? .drawPoll(pool, slice: slice, poll) : .drawTally(pool, slice: slice, tally)
+        case 27:
+            var subtotal = Subtotal(
+                pool: pool, inquiry: random.any(),
+                unvisited: (0..<below(9)).map { _ in random.any() })
+            subtotal.counted = (0..<below(9)).map { _ in random.any() }
+            subtotal.archivedSlices = UInt32(below(subtotal.counted.count + 1))
+            (subtotal.totals.held, subtotal.totals.grantedFen) = (random.any(), random.any())
+            if random.flag() {
+                subtotal.draw = DrawStanding(
+                    round: random.any(), phase: .sealed, entrants: 7, drawsAtMs: random.any())
+            }
+            return .subtotal(subtotal)
         case 26:
             var standing = SliceStanding(quarantines: random.any(), isLost: random.flag())
             standing.draw = DrawStanding(

@@ -225,9 +225,13 @@ extension CapacityRun where Queue: ~Copyable {
             }
         }
         let layout = cluster.layout(of: scenario.pools[index])?.slices
-        for case .report(_, let slice, _, let totals, _) in reports {
+        func note(_ totals: SliceTotals, of slice: UInt32) {
             let node = loop(of: index, slice: slice, layout)
             if servers[node].isLost, !survivesLoss(index) { books.lost += totals.held }
+        }
+        for case .report(_, let slice, _, let totals, _) in reports { note(totals, of: slice) }
+        for case .subtotal(let subtotal) in reports {
+            if let slice = subtotal.counted.first { note(subtotal.totals, of: slice) }
         }
         return books
     }

@@ -54,6 +54,9 @@ public enum ShardMessage: Sendable {
     indirect case drawPoll(PoolKey, slice: UInt32, DrawPoll)
     indirect case drawTally(PoolKey, slice: UInt32, DrawTally)
 
+    /// Home → some slices of one node → home.
+    indirect case subtotal(Subtotal)
+
     /// Whether whoever hears it counts on it for good: it is said once, or tells that what was said
     /// once has come. So does a slice that asks for more: the lease that it had last has come.
     public var isCounted: Bool {
@@ -63,7 +66,7 @@ public enum ShardMessage: Sendable {
             .ask, .resolve, .resolved, .announce, .outbox, .retirement, .drawPoll, .drawTally:
             true
         case .recall, .recallBranch, .inquire, .swept, .freed, .report, .soldOut, .askWinners,
-            .winners, .renew:
+            .winners, .renew, .subtotal:
             false
         }
     }
@@ -84,7 +87,7 @@ public enum ShardMessage: Sendable {
         case .recall, .resolve, .askWinners, .winners, .renew, .opened, .controlled,
             .allotmentTaken,
             .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut, .outbox,
-            .retirement, .drawPoll, .drawTally:
+            .retirement, .drawPoll, .drawTally, .subtotal:
             nil
         }
     }
@@ -96,7 +99,7 @@ public enum ShardMessage: Sendable {
         case .retirement(_, _, let message): message == .forget
         case .open, .control, .allotment, .returnTaken, .inquire, .resolve, .opened, .controlled,
             .allotmentTaken, .returned, .ask, .swept, .freed, .report, .resolved, .askWinners,
-            .winners, .renew, .recallBranch, .outbox, .drawPoll, .drawTally:
+            .winners, .renew, .recallBranch, .outbox, .drawPoll, .drawTally, .subtotal:
             false
         }
     }

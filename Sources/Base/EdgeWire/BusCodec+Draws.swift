@@ -38,10 +38,14 @@ extension BusCodec {
 
     static func readStandingWithDraw(_ reader: inout JournalFieldReader) -> SliceStanding {
         var standing = SliceStanding(quarantines: reader.integer(), isLost: reader.flag())
-        standing.draw = DrawStanding(
+        standing.draw = readDrawStanding(&reader)
+        return standing
+    }
+
+    static func readDrawStanding(_ reader: inout JournalFieldReader) -> DrawStanding {
+        DrawStanding(
             round: reader.integer(), phase: readPhase(&reader),
             entrants: Int64(reader.integer(UInt32.self)), drawsAtMs: reader.integer())
-        return standing
     }
 
     private static func write(_ progress: DrawProgress, to sink: inout some JournalFieldSink) {

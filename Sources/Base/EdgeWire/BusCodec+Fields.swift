@@ -196,6 +196,7 @@ extension BusCodec {
         case .retirement: 24
         case .drawPoll: 25
         case .drawTally: 26
+        case .subtotal: 28
         }
     }
 
@@ -258,6 +259,7 @@ extension BusCodec {
         case .drawTally(let pool, let slice, let tally):
             place(pool, slice, to: &sink)
             write(tally, to: &sink)
+        case .subtotal(let subtotal): write(subtotal, to: &sink)
         case .askWinners(let asked): write(asked, to: &sink)
         case .winners(let winners): write(winners, to: &sink)
         case .renew(let pool, let part):
@@ -292,6 +294,7 @@ extension BusCodec {
         case 18: return .renew(JournalCodec.readPool(&reader), part: reader.integer())
         case 16: return .askWinners(readWinnersAsked(&reader))
         case 17: return readWinners(&reader).map { .winners($0) }
+        case 28: return .subtotal(readSubtotal(&reader))
         case 1, 3, 5...8, 10, 12, 14, 19...21, 24...27:
             return readSliceFrame(
                 tag, JournalCodec.readPool(&reader), slice: reader.integer(), &reader)
@@ -401,7 +404,7 @@ extension BusCodec {
         sink.integer(slice)
     }
 
-    private static func write(_ totals: SliceTotals, to sink: inout some JournalFieldSink) {
+    static func write(_ totals: SliceTotals, to sink: inout some JournalFieldSink) {
         sink.integer(totals.credited)
         sink.integer(totals.held)
         sink.integer(totals.granted)
@@ -414,7 +417,7 @@ extension BusCodec {
         sink.integer(totals.retiredFen)
     }
 
-    private static func readTotals(_ reader: inout JournalFieldReader) -> SliceTotals {
+    static func readTotals(_ reader: inout JournalFieldReader) -> SliceTotals {
         var totals = SliceTotals()
         totals.credited = reader.integer()
         totals.held = reader.integer()

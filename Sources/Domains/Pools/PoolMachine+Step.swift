@@ -92,6 +92,10 @@ extension PoolMachine {
         effects.nextDeadlineMs = .max
         if !holdScans.isEmpty { shortenSomeHolds(&log, into: &effects) }
         if log.now.wallMs >= rulesDueMs { tendRules(&log, into: &effects) }
+        if commands.looksDueNs != .max {
+            commands.beginDueLooks(treasuries, pools, &messenger, log, into: &effects)
+            settle(&log, into: &effects)
+        }
         if waitsDueNs != .max { tendWaits(&log, into: &effects) }
         if winners.isBuilding {
             let ready = winners.buildSome(pools, slices, books, log)

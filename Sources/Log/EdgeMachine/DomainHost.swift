@@ -126,6 +126,8 @@ public struct DomainHost: ~Copyable {
         if !machine.isPrimary { start(machine, local, place, .nothing, &log, into: &effects) }
         counters[place].commands &+= 1
         begin(local, place, log)
+        // `begin` cannot see a passing machine.
+        step.isPrimary = true
         swap(&step.spareItems, &effects.spareItems)
         machine.execute(
             Command(ticket: request.ticket, verb: envelope.verb, arguments: arguments, page: page),

@@ -26,6 +26,8 @@ public struct SharedReads<Key: Hashable, Caller> {
     private var intervals: [(endNs: UInt64, key: Key)] = []
     private var firstInterval = 0
     public private(set) var callerCount = 0
+    private var started: UInt64 = 0
+    private var shared: UInt64 = 0
 
     public init(intervalMs: UInt64 = 100, burst: Int = 4) {
         precondition(burst > 0)
@@ -34,6 +36,17 @@ public struct SharedReads<Key: Hashable, Caller> {
     }
 
     public var keyCount: Int { entries.count }
+
+    public var counts: ReadCounts {
+        ReadCounts(started: started, shared: shared, waiting: callerCount)
+    }
+
+    /// All callers, in no particular order. Allocates.
+    public var callers: [Caller] { entries.values.flatMap { $0.asked + $0.waiting } }
+
+    public func oldestCaller(of key: Key) -> Caller? {
+        entries[key].flatMap { $0.asked.first ?? $0.waiting.first }
+    }
 
     /// The monotonic time at which the owner must call `nextDue`.
     public var dueNs: UInt64? {
@@ -55,6 +68,8 @@ public struct SharedReads<Key: Hashable, Caller> {
             if entry.readsLeft == nil { intervals.append((nowNs + intervalNs, key)) }
             entry.readsLeft = (entry.readsLeft ?? burst) - 1
         }
+        started &+= 1
+        shared &+= UInt64(entry.waiting.count - 1)
         (entry.asked, entry.waiting, entry.isUrgent) = (entry.waiting, [], false)
         entries[key] = entry
         return true
@@ -69,6 +84,14 @@ public struct SharedReads<Key: Hashable, Caller> {
         callerCount -= callers.count
         precondition(callerCount >= 0)
         return callers
+    }
+
+    /// Gives up the key's read, if one is under way, and returns all of the key's callers in order.
+    public mutating func abandon(_ key: Key) -> [Caller] {
+        guard var entry = entries[key] else { return [] }
+        (entry.asked, entry.waiting, entry.isUrgent) = (entry.asked + entry.waiting, [], false)
+        entries[key] = entry
+        return finish(key)
     }
 
     /// The next key whose interval has ended while callers wait. Call it until it returns nil.
@@ -90,4 +113,13 @@ public struct SharedReads<Key: Hashable, Caller> {
         }
         return nil
     }
+}
+
+/// The metrics of one kind of shared read.
+public struct ReadCounts: Equatable, Sendable {
+    public var started: UInt64
+    /// The callers who needed no read of their own.
+    public var shared: UInt64
+    /// The callers who have no result yet.
+    public var waiting: Int
 }

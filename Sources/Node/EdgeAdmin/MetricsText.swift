@@ -136,7 +136,12 @@ enum MetricsText {
             text.add(
                 "downpour_throttled_total", "counter", "Requests refused by a rate limit.", label,
                 Double(loopNumbers.throttled))
+            text.add(
+                "downpour_reads_shed_total", "counter",
+                "Requests beyond the rate of their route, or beyond the reads that may wait.",
+                label, Double(loopNumbers.shedReads))
         }
+        try await addReads(runner, &text)
         try await addDurations(runner, &text)
         try await addListeners(runner, &text)
         try await addLimits(runner, &text)

@@ -14,10 +14,19 @@ public struct WinnerScan: Sendable {
         public let packet: Int64
         public let timeMs: UnixMs
         /// JSON.
-        public fileprivate(set) var info: String?
+        public var info: String?
         /// The name of a prize that is not only money.
-        public fileprivate(set) var prize: String?
+        public var prize: String?
+
+        public init(user: String, fen: Fen, packet: Int64, timeMs: UnixMs) {
+            self.user = user
+            self.fen = fen
+            self.packet = packet
+            self.timeMs = timeMs
+        }
     }
+
+    private typealias Claim = (fen: Fen, timeMs: UnixMs, id: Int64)
 
     private struct Position: Sendable {
         var next: Int64
@@ -43,7 +52,7 @@ public struct WinnerScan: Sendable {
     private let rain: Text64
     private let limit: Int
     private var positions: [ShardID: Position] = [:]
-    private var best: [(fen: Fen, timeMs: UnixMs, id: Int64)] = []
+    private var best: [Claim] = []
 
     /// The largest first, and of equal ones the earliest; nil while stored claims are left to read.
     public private(set) var wins: [Win]?
@@ -54,15 +63,26 @@ public struct WinnerScan: Sendable {
     public private(set) var isExported = false
     /// True if the rain has named prizes, which are then looked up.
     public var hasNamedPrizes = false
+    /// How many of the largest wins `advance` puts into `wins`.
+    public var listed: Int
 
     public init(rain: Text64, limit: Int) {
         self.rain = rain
         self.limit = limit
+        listed = limit
     }
 
     private var poolKey: SQLValue { .integer(Int64(bitPattern: PoolKey.of(.rain, rain).rawValue)) }
 
-    public mutating func advance(createdMs: UnixMs, in store: StoreHistory) throws {
+    /// - Parameter granted: the rain's claims so far. A scan that has seen them all looks for no more.
+    public mutating func advance(createdMs: UnixMs, granted: Int64? = nil, in store: StoreHistory)
+        throws
+    {
+        if wins != nil, !isExported, stored.claims == granted {
+            wins = try describeBest(store)
+            // Otherwise claims have been deleted, perhaps by an export.
+            if wins?.count == min(listed, best.count) { return }
+        }
         let slices = try store.fetch(
             "SELECT s.shard, s.granted, w.sequence FROM slices s "
                 + "JOIN watermarks w ON w.shard = s.shard WHERE s.pool_key = ?", [poolKey]
@@ -113,7 +133,7 @@ public struct WinnerScan: Sendable {
         wins = try describeBest(store)
     }
 
-    /// Reads the next window of each part, in three round trips.
+    /// Reads the next window of each part, in two round trips.
     private mutating func read(_ parts: [Part], _ store: StoreHistory) throws {
         let ids = "FROM claims WHERE grant_id >= ? AND grant_id < ?"
         let name = SQLValue.text(rain.description)
@@ -125,38 +145,50 @@ public struct WinnerScan: Sendable {
             let first = found.first ?? part.end
             return first..<min(part.end, first + part.windowRows)
         }
-        let counts = try store.fetch(
-            "SELECT count(*) \(ids) AND pool = ?", each: windows.map { $0.bounds + [name] }
-        ) { $0.integer(0) }
-        let leastFen = best.count < limit ? 0 : best[limit - 1].fen
-        let others: [SQLValue] = [name, .integer(leastFen), .integer(Int64(limit))]
-        let found = try store.fetch(
-            "SELECT amount, granted_at, grant_id \(ids) AND pool = ? AND amount >= ? "
-                + "ORDER BY amount DESC, grant_id LIMIT ?",
-            each: zip(windows, counts).filter { $1 > 0 }.map { $0.0.bounds + others }
+        // The rows are counted and ranked here, because the database would read them once for each.
+        let unseen = parts.map { $0.granted - positions[$0.shard]!.seen }
+        let pages = try store.engine.read(
+            "SELECT amount, granted_at, grant_id \(ids) AND pool = ? ORDER BY grant_id LIMIT ?",
+            each: zip(windows, unseen).map { $0.bounds + [name, .integer($1)] }
         ) { (fen: $0.integer(0), timeMs: $0.integer(1), id: $0.integer(2)) }
-        for (index, part) in parts.enumerated() {
-            positions[part.shard]?.next = windows[index].upperBound
-            positions[part.shard]?.seen += counts[index]
+        for (index, page) in pages.enumerated() {
+            let last = page.count == unseen[index] ? page.last : nil
+            positions[parts[index].shard]?.next =
+                last.map { $0.id + 1 } ?? windows[index].upperBound
+            positions[parts[index].shard]?.seen += Int64(page.count)
         }
+        var found: [Claim] = []
+        for claim in pages.joined()
+        where best.count < limit || Self.precedes(claim, best[limit - 1]) {
+            found.append(claim)
+            if found.count == limit { keepBest(exchange(&found, with: [])) }
+        }
+        keepBest(found)
+    }
+
+    private static func precedes(_ first: Claim, _ second: Claim) -> Bool {
+        (second.fen, first.timeMs, first.id) < (first.fen, second.timeMs, second.id)
+    }
+
+    private mutating func keepBest(_ found: [Claim]) {
         let known = Set(best.map(\.id))
         best += found.filter { !known.contains($0.id) }
-        best.sort { ($1.fen, $0.timeMs, $0.id) < ($0.fen, $1.timeMs, $1.id) }
+        best.sort(by: Self.precedes)
         best = Array(best.prefix(limit))
     }
 
     /// Users and names are read each time, since an erasure changes them.
     private func describeBest(_ store: StoreHistory) throws -> [Win] {
         // Lists are padded to one length, so that each query is one prepared statement.
-        let marks = repeatElement("?", count: limit).joined(separator: ",")
+        let marks = repeatElement("?", count: listed).joined(separator: ",")
         func padded(_ values: [SQLValue]) -> [SQLValue] {
-            values + repeatElement(values[0], count: limit - values.count)
+            values + repeatElement(values[0], count: listed - values.count)
         }
         guard !best.isEmpty else { return [] }
         var wins = try store.fetch(
             "SELECT user, user_text, amount, packet, granted_at FROM claims "
                 + "WHERE grant_id IN (\(marks)) ORDER BY amount DESC, granted_at, grant_id",
-            padded(best.map { .integer($0.id) })
+            padded(best.prefix(listed).map { .integer($0.id) })
         ) {
             Win(
                 user: $0.textOrNil(1) ?? String($0.user(0) ?? 0), fen: $0.integer(2),

@@ -32,6 +32,7 @@ enum Seeds {
             .allotment(transfer), .returnTaken(pool, slice: 1, number: 1),
             .recall(Recall(pool: pool, part: 0, round: 1, after: 0)),
             .inquire(pool, slice: 1, inquiry: 1),
+            .subtotal(Subtotal(pool: pool, inquiry: 1, unvisited: [0, 1])),
             .opened(pool, slice: 1), .controlled(pool, slice: 1, version: 1),
             .allotmentTaken(pool, slice: 1, number: 1), .returned(transfer),
             .ask(UnitsAsked(pool: pool, slice: 1, after: 1, wanted: 1, least: 1)),

@@ -13,6 +13,8 @@ public enum Extra: String, Sendable, Codable, CaseIterable {
     case interventions
     /// Pools without `SLICES` take a layout at any size, and so do some groups.
     case layouts
+    /// Crowds of phones and back ends look at each pool, and pools have up to 48 slices.
+    case looks
 }
 
 extension Scenario {

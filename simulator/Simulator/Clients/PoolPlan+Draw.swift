@@ -17,6 +17,7 @@ extension PoolPlan {
             units: Int64(1 + below(UInt64(scenario.users), 1)), amountFen: Int64(below(5_000, 2)),
             limit: below(3, 3) == 0 ? 1 : UInt32(1 + below(4, 4)),
             holdMs: 1_000 * Int64(1 + below(8, 5)), durability: .journal, usesRequests: true)
+        if scenario.has(.looks) { plan.units = max(48, plan.units) }
         plan.usesRequests = kind == .stock || plan.limit > 1 || below(2, 13) == 0
         if kind != .stock {
             plan.drawAmounts(below)
@@ -31,6 +32,9 @@ extension PoolPlan {
             plan.durability = .replicated
         }
         if !scenario.retiresRains || kind == .stock || below(4, 24) == 0 { plan.drawSlices(below) }
+        if scenario.has(.looks), below(4, 140) > 0 {
+            plan.slices = UInt32(33 + below(16, 141))
+        }
         // The cluster's regions, or others' names: never both in one pool.
         if scenario.regions > 0, plan.regions.count > scenario.regions {
             for region in plan.regions.indices {

@@ -76,6 +76,7 @@ extension Script {
             clients.later(
                 command(.info, pool, ["INFO"]), at: nowNs + draw(span, pool, 23 + number))
         }
+        if world.scenario.has(.looks) { lookInCrowds(pool, span, clients) }
         // Of other pools a crash takes nothing along.
         guard pool.durability != .journal else { return }
         for number in 0..<draw(4, pool, 110) {
@@ -162,6 +163,19 @@ extension Script {
             refill.quantity = Int64(units)
             let delay = together.map { $0 + draw(5_000_000, pool, 60 + number) }
             clients.later(refill, at: world.nowNs + (delay ?? draw(span, pool, 70 + number)))
+        }
+    }
+
+    /// Four crowds, each of 30 looks within 150 ms. The first comes as the pool opens.
+    private func lookInCrowds(_ pool: PoolPlan, _ span: UInt64, _ clients: Clients) {
+        for crowd in stride(from: UInt64(1_000), to: 1_400, by: 100) {
+            let startNs =
+                crowd == 1_000
+                ? max(world.nowNs, world.scenario.opensNs) : world.nowNs + draw(span, pool, crowd)
+            for number in crowd + 1...crowd + 30 {
+                clients.later(
+                    command(.info, pool, ["INFO"]), at: startNs + draw(150_000_000, pool, number))
+            }
         }
     }
 

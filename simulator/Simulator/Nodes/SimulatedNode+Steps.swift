@@ -63,7 +63,12 @@ extension SimulatedNode {
         world.received.insert(.command(command.declaration.spec.name))
         let request = command.parse(bytes.span.bytes, arguments, ticket: ticket, actor: "operator")
         switch request {
-        case .request(let request): cores[core].batch.requests.append(request)
+        case .request(var request):
+            // Seven of eight looks come from phones.
+            if request.operation == .poolInfo, world.scenario.has(.looks) {
+                request.ownOnly = connection.operation % 8 != 0
+            }
+            cores[core].batch.requests.append(request)
         case .payload(let request, let payload):
             cores[core].batch.append(request, payload: payload)
         case .create(let request, let draft):

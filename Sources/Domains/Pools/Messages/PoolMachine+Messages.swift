@@ -57,6 +57,7 @@ extension PoolMachine {
             }
         case .inquire(let key, let slice, let inquiry):
             report(key, slice, inquiry, log, into: &effects)
+        case .subtotal(let subtotal): receive(subtotal, &log, into: &effects)
         case .resolve(let key, let slice, let told):
             resolve(key, slice, told, &log, into: &effects)
         case .retirement(let key, let holder, let message):
@@ -306,27 +307,6 @@ extension PoolMachine {
         messenger.tellTreasury(.returned(transfer), pools, log, into: &effects)
     }
 
-    private mutating func report(
-        _ key: PoolKey, _ slice: UInt32, _ inquiry: UInt64, _ log: borrowing ShardLog,
-        into effects: inout EffectBuffer
-    ) {
-        // Without the lease, another node may serve the shard, so the state here may be stale.
-        guard log.isLeased(placement.shard(of: key, slice: slice, pools)) else { return }
-        guard let place = place(key, slice, log) else { return }
-        let totals =
-            place.isStock
-            ? books[place.local].totals(slot: place.slot) : slices[place.slot].books
-        var standing =
-            place.isStock
-            ? books[place.local].standing(slot: place.slot) : slices[place.slot].standing
-        if log.spoken < ProtocolVersion.archiveOrders { standing.isArchived = false }
-        standing.draw = drawStanding(
-            SliceName(pool: key, slice: slice), place, nowMs: log.now.wallMs)
-        messenger.send(
-            .report(key, slice: slice, inquiry: inquiry, totals, standing),
-            to: placement.home(of: key), pools, log, into: &effects)
-    }
-
     // MARK: At a treasury
 
     /// - Returns: true if the branch exists on this core afterwards, with the same definition.
@@ -373,7 +353,7 @@ extension PoolMachine {
         case .swept(let sweep): swept(sweep, treasury, &log, into: &effects)
         case .open, .control, .allotment, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
             .askWinners, .winners, .renew, .freed, .report, .resolved, .announce, .soldOut, .outbox,
-            .retirement, .drawPoll:
+            .retirement, .drawPoll, .subtotal:
             preconditionFailure("not a frame for a treasury")
         }
         if treasuries[treasury].isBranch {
@@ -397,12 +377,11 @@ extension PoolMachine {
         case .resolved(let key, let slice, let id):
             resolved(key, slice, id, &log, into: &effects)
         case .report(let key, let slice, let id, let totals, let standing):
-            guard let inquiry = commands.noteReport(key, slice, id, totals, standing, treasuries)
-            else { return }
-            answer(inquiry, &log, into: &effects)
+            let inquiry = commands.note(key, id, treasuries) { $0.note(slice, totals, standing) }
+            if let inquiry { answer(inquiry, &log, into: &effects) }
         case .open, .control, .allotment, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
             .askWinners, .winners, .renew, .opened, .controlled, .allotmentTaken, .returned, .ask,
-            .swept, .announce, .soldOut, .outbox, .retirement, .drawPoll, .drawTally:
+            .swept, .announce, .soldOut, .outbox, .retirement, .drawPoll, .drawTally, .subtotal:
             preconditionFailure("not a frame for a home")
         }
     }

@@ -21,7 +21,7 @@ extension PoolMachine {
                 returnAgain(item.pool, item.slice, log, into: &effects)
             }
             commands.resend(treasuries, pools, &messenger, log, into: &effects)
-            commands.failOverdue(&treasuries, &log, into: &effects)
+            commands.failOverdue(&treasuries, pools, &messenger, &log, into: &effects)
             settle(&log, into: &effects)
         }
         let isWaiting = commands.count > 0 || !queues.active.isEmpty || treasuries.isRecalling

@@ -58,6 +58,43 @@ struct PoolMessenger: ~Copyable {
         }
     }
 
+    /// Sends subtotals that cover all slices of a pool. Each is for one core of this node, or for one
+    /// other node, whose cores it visits in turn; its size limits how long that takes.
+    mutating func sendSubtotals(
+        _ key: PoolKey, slices: UInt32, inquiry: UInt64, _ pools: borrowing PoolTable,
+        _ log: borrowing ShardLog, into effects: inout EffectBuffer
+    ) {
+        let mostOfNode = max(16, Int(slices) / 32)
+        var groups: [[UInt32]] = []
+        var filling: [Route: Int] = [:]
+        for slice in 0..<slices {
+            guard let route = log.route(to: placement.shard(of: key, slice: slice, pools)) else {
+                continue
+            }
+            if let index = filling[route], route.isCore || groups[index].count < mostOfNode {
+                groups[index].append(slice)
+            } else {
+                filling[route] = groups.count
+                groups.append([slice])
+            }
+        }
+        for group in groups {
+            send(
+                Subtotal(pool: key, inquiry: inquiry, unvisited: group), pools, log, into: &effects)
+        }
+    }
+
+    mutating func send(
+        _ subtotal: Subtotal, _ pools: borrowing PoolTable, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let frame = ShardMessage.subtotal(subtotal)
+        guard let shard = shard(of: frame, pools) else {
+            preconditionFailure("a frame for everyone")
+        }
+        send(frame, to: shard, pools, log, into: &effects)
+    }
+
     /// Sends a message from a slice to the treasury that allots units to it.
     mutating func tellTreasury(
         _ frame: ShardMessage, _ pools: borrowing PoolTable, _ log: borrowing ShardLog,
@@ -155,6 +192,9 @@ struct PoolMessenger: ~Copyable {
         _ log: borrowing ShardLog
     ) -> UInt8 {
         guard let source else {
+            if case .subtotal(let subtotal) = frame, let pool = pools.find(subtotal.pool) {
+                return CommitStream.all | pools[pool].streamFlags
+            }
             // A final sweep promises that its slices never get units back. That must hold even if
             // state that was only in memory is lost.
             return frame.isFinal ? CommitStream.all | CommitStream.andDisk : CommitStream.all
@@ -182,7 +222,7 @@ struct PoolMessenger: ~Copyable {
         case .outbox(let batch): return batch.from
         case .retirement(let key, let holder, let message):
             return placement.shard(of: key, at: message.isForHome ? holder : .home)
-        case .swept, .askWinners, .renew: return nil
+        case .swept, .askWinners, .renew, .subtotal: return nil
         case .winners(let winners):
             return placement.shard(of: winners.pool, slice: winners.slice, pools)
         case .ask(let asked): return placement.shard(of: asked.pool, slice: asked.slice, pools)
@@ -222,6 +262,11 @@ struct PoolMessenger: ~Copyable {
         case .renew(let key, _): return placement.home(of: key)
         case .askWinners(let asked):
             return placement.shard(of: asked.pool, slice: asked.slice, pools)
+        case .subtotal(let subtotal):
+            guard let slice = subtotal.unvisited.first else {
+                return placement.home(of: subtotal.pool)
+            }
+            return placement.shard(of: subtotal.pool, slice: slice, pools)
         case .outbox(let batch): return batch.to
         case .retirement(_, _, .forget): return nil
         case .retirement(let key, let holder, let message):
@@ -257,6 +302,7 @@ extension ShardMessage {
         case .ask(let asked): return asked.pool
         case .recall(let recall), .recallBranch(let recall, _, _): return recall.pool
         case .swept(let sweep): return sweep.pool
+        case .subtotal(let subtotal): return subtotal.pool
         case .allotment(let transfer), .returned(let transfer): return transfer.pool
         }
     }

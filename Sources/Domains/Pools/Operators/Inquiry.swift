@@ -5,10 +5,16 @@ import EdgeTypes
 
 /// A query for the totals of every slice of a pool.
 struct Inquiry: Sendable {
+    /// A pool with more slices is queried through `Subtotal`s.
+    static let mostSingleSlices: UInt32 = 32
+    /// How long subtotals may take before the missing slices are queried one by one.
+    static let subtotalsNs: UInt64 = 250_000_000
+
     var id: UInt64
-    var ticket: Ticket
     var treasury: Int
+    /// When its oldest request arrived.
     var sinceNs: UInt64
+    var resendFromNs: UInt64 = 0
     /// True if this query repeats one whose results were not final.
     var isAgain = false
     private(set) var missing: Int
@@ -24,15 +30,14 @@ struct Inquiry: Sendable {
     private(set) var draw: DrawStanding?
     /// The slices that hold quarantined units.
     private var holding: [QuarantinedSlice] = []
-    /// The operator's decision that needs this query; nil for INFO.
-    var decision: Decision?
+    /// The RESOLVE that needs this query; nil for INFO.
+    var resolve: (ticket: Ticket, decision: Decision)?
 
     init(
-        id: UInt64, ticket: Ticket, treasury: Int, slices: Int, branches: [UInt32], isAgain: Bool,
+        id: UInt64, treasury: Int, slices: Int, branches: [UInt32], isAgain: Bool,
         sinceNs: UInt64
     ) {
         self.id = id
-        self.ticket = ticket
         self.treasury = treasury
         self.sinceNs = sinceNs
         self.isAgain = isAgain
@@ -61,6 +66,21 @@ struct Inquiry: Sendable {
         if standing.isArchived { archived += 1 }
         if let own = standing.draw { draw = draw?.merged(with: own) ?? own }
         if told.quarantined > 0 { holding.append(named) }
+    }
+
+    /// Records a subtotal, unless it includes a slice that has reported already.
+    mutating func note(_ subtotal: Subtotal) {
+        var marked = hasTold
+        for slice in subtotal.counted {
+            guard Int(slice) < marked.count, !marked[Int(slice)] else { return }
+            marked[Int(slice)] = true
+        }
+        hasTold = marked
+        missing -= subtotal.counted.count
+        precondition(missing >= 0)
+        totals.add(subtotal.totals)
+        archived += Int(subtotal.archivedSlices)
+        if let own = subtotal.draw { draw = draw?.merged(with: own) ?? own }
     }
 
     /// The units that branches can still allot (`held`) and those returned to them permanently

@@ -11,6 +11,13 @@ struct SettlingReply: Sendable {
     var sinceNs: UInt64
 }
 
+/// An INFO that waits for a query.
+struct Look: Sendable {
+    var ticket: Ticket
+    var sinceNs: UInt64
+    var isPaced: Bool
+}
+
 /// A decision in progress, with the slices that have not applied it yet.
 struct PendingDecision: Sendable {
     var id: UInt64
@@ -36,6 +43,11 @@ struct PendingWithdrawal: Sendable {
 struct PendingCommands: ~Copyable {
     private var settling: [SettlingReply] = []
     private var inquiries: [Inquiry] = []
+    /// By treasury. Each read that is under way is one of `inquiries`.
+    private var looks = SharedReads<Int, Look>()
+    /// A copy of `looks.dueNs`, which every step reads, and the wall-clock time that stands for it.
+    private(set) var looksDueNs = UInt64.max
+    private var looksWakeMs: UnixMs = 0
     private var decisions: [PendingDecision] = []
     /// At most one for each SKU.
     private var withdrawals: [PendingWithdrawal] = []
@@ -55,11 +67,15 @@ struct PendingCommands: ~Copyable {
         return CommitStream.all | CommitStream.andDisk
     }
 
-    var count: Int { settling.count + inquiries.count + decisions.count + withdrawals.count }
+    var count: Int {
+        settling.count + inquiries.count + decisions.count + withdrawals.count + looks.callerCount
+    }
+
+    var lookCounts: ReadCounts { looks.counts }
 
     var tickets: [Ticket] {
-        settling.map(\.ticket) + inquiries.map(\.ticket) + decisions.map(\.ticket)
-            + withdrawals.map(\.ticket)
+        settling.map(\.ticket) + inquiries.compactMap(\.resolve?.ticket) + decisions.map(\.ticket)
+            + withdrawals.map(\.ticket) + looks.callers.map(\.ticket)
     }
 
     /// True while a command other than a withdrawal waits for the treasury.
@@ -67,6 +83,7 @@ struct PendingCommands: ~Copyable {
         settling.contains { $0.treasury == treasury }
             || inquiries.contains { $0.treasury == treasury }
             || decisions.contains { $0.treasury == treasury }
+            || looks.oldestCaller(of: treasury) != nil
     }
 
     // MARK: Confirmations
@@ -100,22 +117,71 @@ struct PendingCommands: ~Copyable {
         nextInquiry = max(nextInquiry, UInt64(clamping: nowMs) << 20 | 1)
     }
 
+    /// Makes an INFO wait for the pool's next query. `beginLook` must follow.
+    mutating func add(_ look: Look, to treasury: Int, _ messenger: inout PoolMessenger) {
+        messenger.unconfirmed.isPending = true
+        looks.add(look, to: treasury, isPaced: look.isPaced)
+    }
+
+    /// Begins one query for the INFOs that wait, unless one is under way or the pace forbids it.
+    mutating func beginLook(
+        _ treasury: Int, _ treasuries: borrowing Treasuries, _ pools: borrowing PoolTable,
+        _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        guard looks.begin(treasury, nowNs: log.now.monotonicNs) else { return }
+        looksDueNs = looks.dueNs ?? .max
+        inquire(treasury, treasuries, pools, &messenger, log, into: &effects)
+    }
+
+    /// Replies to the INFOs that have shared a query. `beginLook` must follow.
+    mutating func finishLook(_ treasury: Int, _ info: Value, into effects: inout EffectBuffer) {
+        for look in looks.finish(treasury) { effects.answer(look.ticket, info, stream: stream) }
+    }
+
+    /// Begins the queries that have waited for their pace, and asks for a step for the next ones.
+    mutating func beginDueLooks(
+        _ treasuries: borrowing Treasuries, _ pools: borrowing PoolTable,
+        _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let nowNs = log.now.monotonicNs
+        if nowNs >= looksDueNs {
+            while let treasury = looks.nextDue(nowNs: nowNs) {
+                beginLook(treasury, treasuries, pools, &messenger, log, into: &effects)
+            }
+            looksDueNs = looks.dueNs ?? .max
+        }
+        guard looksDueNs != .max else { return }
+        let dueMs = log.now.wallMs + Int64((looksDueNs - nowNs) / 1_000_000) + 1
+        // The two clocks tick apart. A deadline that changed with every step would reset a timer.
+        if looksWakeMs <= log.now.wallMs || abs(dueMs - looksWakeMs) > 2 { looksWakeMs = dueMs }
+        effects.nextDeadlineMs = min(effects.nextDeadlineMs, looksWakeMs)
+    }
+
     /// Begins a query for the totals of all slices of a pool.
     mutating func inquire(
-        _ ticket: Ticket, _ treasury: Int, isAgain: Bool = false, for decision: Decision? = nil,
+        _ treasury: Int, isAgain: Bool = false, for resolve: (Ticket, Decision)? = nil,
         _ treasuries: borrowing Treasuries, _ pools: borrowing PoolTable,
         _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
         into effects: inout EffectBuffer
     ) {
         messenger.unconfirmed.isPending = true
+        let slices = treasuries[treasury].definition.slices
+        let oldest = resolve == nil ? looks.oldestCaller(of: treasury) : nil
         var inquiry = Inquiry(
-            id: nextInquiry, ticket: ticket, treasury: treasury,
-            slices: Int(treasuries[treasury].definition.slices),
+            id: nextInquiry, treasury: treasury, slices: Int(slices),
             branches: treasuries[treasury].parts.compactMap(\.branch), isAgain: isAgain,
-            sinceNs: log.now.monotonicNs)
-        inquiry.decision = decision
-        inquiries.append(inquiry)
+            sinceNs: oldest?.sinceNs ?? log.now.monotonicNs)
+        inquiry.resolve = resolve
         nextInquiry += 1
+        if slices > Inquiry.mostSingleSlices, log.spoken >= ProtocolVersion.sharedReads {
+            inquiry.resendFromNs = log.now.monotonicNs + Inquiry.subtotalsNs
+            messenger.sendSubtotals(
+                treasuries[treasury].pool, slices: slices, inquiry: inquiry.id, pools, log,
+                into: &effects)
+        }
+        inquiries.append(inquiry)
         ask(inquiry, treasuries, pools, &messenger, log, into: &effects)
     }
 
@@ -126,7 +192,8 @@ struct PendingCommands: ~Copyable {
         into effects: inout EffectBuffer
     ) {
         let key = treasuries[inquiry.treasury].pool
-        let slices = 0..<treasuries[inquiry.treasury].definition.slices
+        let awaitsSubtotals = log.now.monotonicNs < inquiry.resendFromNs
+        let slices = 0..<(awaitsSubtotals ? 0 : treasuries[inquiry.treasury].definition.slices)
         for slice in slices.filter({ !inquiry.has($0) }) + inquiry.branches {
             messenger.send(
                 .inquire(key, slice: slice, inquiry: inquiry.id),
@@ -134,17 +201,17 @@ struct PendingCommands: ~Copyable {
         }
     }
 
-    /// Records a slice's report.
+    /// Has a query record a report or a subtotal.
     ///
     /// - Returns: the query if all of its reports have arrived.
-    mutating func noteReport(
-        _ key: PoolKey, _ slice: UInt32, _ id: UInt64, _ totals: SliceTotals,
-        _ standing: SliceStanding, _ treasuries: borrowing Treasuries
+    mutating func note(
+        _ key: PoolKey, _ id: UInt64, _ treasuries: borrowing Treasuries,
+        record: (inout Inquiry) -> Void
     ) -> Inquiry? {
         guard let index = inquiries.firstIndex(where: { $0.id == id }),
             treasuries[inquiries[index].treasury].pool == key
         else { return nil }
-        inquiries[index].note(slice, totals, standing)
+        record(&inquiries[index])
         guard inquiries[index].missing == 0 else { return nil }
         return inquiries.remove(at: index)
     }
@@ -153,7 +220,9 @@ struct PendingCommands: ~Copyable {
 
     /// True while a RESOLVE with this request id is under way.
     func isResolving(_ treasury: Int, requestHash: UInt64) -> Bool {
-        inquiries.contains { $0.treasury == treasury && $0.decision?.requestHash == requestHash }
+        inquiries.contains {
+            $0.treasury == treasury && $0.resolve?.decision.requestHash == requestHash
+        }
             || decisions.contains {
                 $0.treasury == treasury && $0.decision.requestHash == requestHash
             }
@@ -291,7 +360,8 @@ struct PendingCommands: ~Copyable {
 
     /// Fails the commands that have waited `patienceNs` for slices to reply.
     mutating func failOverdue(
-        _ treasuries: inout Treasuries, _ log: inout ShardLog, into effects: inout EffectBuffer
+        _ treasuries: inout Treasuries, _ pools: borrowing PoolTable,
+        _ messenger: inout PoolMessenger, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         let nowNs = log.now.monotonicNs
         func isOver(_ sinceNs: UInt64) -> Bool { nowNs &- sinceNs >= Self.patienceNs }
@@ -300,11 +370,23 @@ struct PendingCommands: ~Copyable {
             effects.fail(reply.ticket, .unknown, "taken; not every slice has confirmed it")
         }
         settling.removeAll { isOver($0.sinceNs) }
-        for inquiry in inquiries where isOver(inquiry.sinceNs) {
-            log.counters.errors &+= 1
-            effects.fail(inquiry.ticket, .tryAgain, "\(inquiry.missing) slices do not answer")
-        }
+        let overdue = inquiries.filter { isOver($0.sinceNs) }
         inquiries.removeAll { isOver($0.sinceNs) }
+        for inquiry in overdue {
+            var failed = inquiry.resolve.map { [$0.ticket] } ?? []
+            for look in inquiry.resolve == nil ? looks.abandon(inquiry.treasury) : [] {
+                if isOver(look.sinceNs) {
+                    failed.append(look.ticket)
+                } else {
+                    add(look, to: inquiry.treasury, &messenger)
+                }
+            }
+            for ticket in failed {
+                log.counters.errors &+= 1
+                effects.fail(ticket, .tryAgain, "\(inquiry.missing) slices do not answer")
+            }
+            beginLook(inquiry.treasury, treasuries, pools, &messenger, log, into: &effects)
+        }
         for pending in decisions where isOver(pending.sinceNs) {
             log.counters.errors &+= 1
             effects.fail(pending.ticket, .unknown, "taken; not every slice has done it")
@@ -324,8 +406,9 @@ struct PendingCommands: ~Copyable {
             effects.fail(reply.ticket, .unknown, detail, waits: false)
         }
         settling.removeAll { $0.treasury == treasury }
-        for inquiry in inquiries where inquiry.treasury == treasury {
-            effects.fail(inquiry.ticket, .tryAgain, detail, waits: false)
+        let resolves = inquiries.filter { $0.treasury == treasury }.compactMap(\.resolve?.ticket)
+        for ticket in resolves + looks.abandon(treasury).map(\.ticket) {
+            effects.fail(ticket, .tryAgain, detail, waits: false)
         }
         inquiries.removeAll { $0.treasury == treasury }
         for pending in decisions where pending.treasury == treasury {

@@ -45,9 +45,7 @@ extension PoolMachine {
         }
         let treasury = pools[index].treasury
         switch request.operation {
-        case .poolInfo:
-            commands.inquire(
-                request.ticket, treasury, treasuries, pools, &messenger, log, into: &effects)
+        case .poolInfo: look(request, treasury, log, into: &effects)
         case .poolWarm: commands.awaitSettled(request.ticket, treasury, &messenger, log)
         case .poolRefill:
             refill(request, payload, treasury, &log, into: &effects)

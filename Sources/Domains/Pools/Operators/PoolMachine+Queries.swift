@@ -6,11 +6,26 @@ import EdgeWire
 
 /// `INFO` and `LIST`.
 extension PoolMachine {
+    /// The queries that this core has made for INFO, as the home of pools.
+    public var lookCounts: ReadCounts { commands.lookCounts }
+
+    /// Takes an INFO. Those of phones are paced if the pool has several slices to query.
+    mutating func look(
+        _ request: Request, _ treasury: Int, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let look = Look(
+            ticket: request.ticket, sinceNs: log.now.monotonicNs,
+            isPaced: request.ownOnly && treasuries[treasury].definition.slices > 1)
+        commands.add(look, to: treasury, &messenger)
+        commands.beginLook(treasury, treasuries, pools, &messenger, log, into: &effects)
+    }
+
     mutating func answer(
         _ inquiry: Inquiry, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if let decision = inquiry.decision {
-            return decide(inquiry, decision, &log, into: &effects)
+        if let (ticket, decision) = inquiry.resolve {
+            return decide(inquiry, ticket, decision, &log, into: &effects)
         }
         let treasury = treasuries[inquiry.treasury]
         // The pool may have closed while its slices reported one by one, so units may have moved
@@ -23,18 +38,16 @@ extension PoolMachine {
             && ended + treasury.returned + treasury.unallotted == treasury.funded
         if treasury.isClosed, !inquiry.isAgain, !isWhole {
             return commands.inquire(
-                inquiry.ticket, inquiry.treasury, isAgain: true, treasuries, pools, &messenger, log,
+                inquiry.treasury, isAgain: true, treasuries, pools, &messenger, log,
                 into: &effects)
         }
         let totals = inquiry.totals
-        effects.answer(
-            inquiry.ticket,
-            .map(
-                PoolInfo.fields(
-                    PoolInfo.Home(treasury, nowMs: log.now.wallMs, draw: inquiry.draw), totals,
-                    inBranches: inquiry.inBranches(of: treasury), lost: inquiry.lost.count,
-                    archived: inquiry.archived)),
-            stream: commands.stream)
+        let fields = PoolInfo.fields(
+            PoolInfo.Home(treasury, nowMs: log.now.wallMs, draw: inquiry.draw), totals,
+            inBranches: inquiry.inBranches(of: treasury), lost: inquiry.lost.count,
+            archived: inquiry.archived)
+        commands.finishLook(inquiry.treasury, .map(fields), into: &effects)
+        commands.beginLook(inquiry.treasury, treasuries, pools, &messenger, log, into: &effects)
     }
 
     /// Replies with the pool names after a cursor, in byte order.

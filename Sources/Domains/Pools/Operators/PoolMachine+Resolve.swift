@@ -75,7 +75,7 @@ extension PoolMachine {
             }
         }
         commands.inquire(
-            request.ticket, treasury, for: decision, treasuries, pools, &messenger, log,
+            treasury, for: (request.ticket, decision), treasuries, pools, &messenger, log,
             into: &effects)
     }
 
@@ -88,24 +88,24 @@ extension PoolMachine {
 
     /// Sends a decision to the affected slices, once all slices have reported.
     mutating func decide(
-        _ inquiry: Inquiry, _ decision: Decision, _ log: inout ShardLog,
+        _ inquiry: Inquiry, _ ticket: Ticket, _ decision: Decision, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
         let slices = inquiry.quarantined(decision.resolution)
         let pending = PendingDecision(
-            id: inquiry.id, ticket: inquiry.ticket, treasury: inquiry.treasury,
+            id: inquiry.id, ticket: ticket, treasury: inquiry.treasury,
             sinceNs: log.now.monotonicNs, decision: decision, slices: slices)
         if slices.isEmpty {
             guard treasuries[inquiry.treasury].request(decision.requestHash) == nil else {
                 return finish(pending, &log, into: &effects)
             }
             return effects.fail(
-                inquiry.ticket, .badArgument,
+                ticket, .badArgument,
                 PoolTexts.nothingQuarantined(treasuries.name(of: inquiry.treasury)))
         }
         // The pool may have begun to close during the query.
         if let problem = problem(decision, inquiry.treasury) {
-            return effects.fail(inquiry.ticket, .badArgument, problem)
+            return effects.fail(ticket, .badArgument, problem)
         }
         note(decision, inquiry.treasury, isDone: false, &log, into: &effects)
         commands.begin(pending, treasuries, pools, &messenger, log, into: &effects)

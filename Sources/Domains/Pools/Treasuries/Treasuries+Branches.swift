@@ -65,7 +65,7 @@ extension Treasuries {
         case .recall, .resolve, .askWinners, .winners, .renew, .opened, .controlled,
             .allotmentTaken,
             .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut, .outbox,
-            .retirement, .drawPoll, .drawTally:
+            .retirement, .drawPoll, .drawTally, .subtotal:
             preconditionFailure("not a frame for a branch")
         }
         tendBranch(treasury, pools, &messenger, &log, into: &effects)

@@ -4,6 +4,7 @@ import EdgeWire
 
 /// The commands about a rain's largest wins. A case's place is its number on the bus.
 public enum WinnerCommand: UInt8, CaseIterable, Sendable {
+    /// A listener passes it on to the rain's home, once for all of its callers.
     case top
     /// A listener reports the `info` of a winner's token, which pools do not keep.
     case name
@@ -46,6 +47,13 @@ public enum WinnerCommand: UInt8, CaseIterable, Sendable {
         if self == .top { spec.inListener = .rainTop } else { spec.isInternal = true }
         return spec
     }
+}
+
+/// A signal to the event loop of a rain's home, which reads the store and replies to the ticket.
+public struct WinnersQuery: Sendable {
+    public let ticket: Ticket
+    public let rain: Text64
+    public let count: Int
 }
 
 extension Domain {

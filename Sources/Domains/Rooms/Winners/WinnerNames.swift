@@ -2,7 +2,8 @@ import EdgeMachine
 import EdgeTypes
 import RoomTypes
 
-/// Passes the `info` of winners through the log to the store. It has no durable state.
+/// Passes the `info` of winners through the log to the store, and queries for winners to the
+/// shard's event loop. It has no durable state.
 struct WinnerNames: ShardStateMachine, ~Copyable {
     static let domain = DomainID(rawValue: 10)
 
@@ -12,6 +13,12 @@ struct WinnerNames: ShardStateMachine, ~Copyable {
 
     mutating func execute(_ command: Command, _ step: inout ShardStep) {
         let given = command.arguments
+        if command.verb == WinnerCommand.top.rawValue {
+            let query = WinnersQuery(
+                ticket: command.ticket, rain: given.name("id"),
+                count: Int(clamping: given.number("count") ?? 10))
+            return step.signal(query, when: .now)
+        }
         if let pool = given.number("pool"), let user = RoomUser(given["user"] ?? []),
             let info = given["info"], info.count <= 2 * RoomLimits.infoBytes, !step.isDiskFull,
             largest.admit(Fen(given.number("fen") ?? 0), id: user.key, of: PoolKey(rawValue: pool))

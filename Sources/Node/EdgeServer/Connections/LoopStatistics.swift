@@ -9,6 +9,8 @@ public struct LoopStatistics: Sendable {
     public var cutOff: UInt64 = 0
     /// Requests refused by a rate limit.
     public var throttled: UInt64 = 0
+    /// Requests rejected because of their route's `CrowdCost`, or because too many reads wait.
+    public var shedReads: UInt64 = 0
     public var protocolErrors: UInt64 = 0
     /// Verified tokens whose `wallet_region` is not a region of the cluster.
     public var unknownWalletRegions: UInt64 = 0

@@ -18,6 +18,10 @@ extension ServerLoop {
         if let body, let check = EligibilityCheck(body, reply.ticket) {
             return decide(check, reply.ticket)
         }
+        guard mayReadArchive(reply.ticket) else {
+            statistics.shedReads &+= 1
+            return refuse(reply.ticket, "too many requests are for archived pools; try again")
+        }
         if let question = body.flatMap(RetiredQuestion.init) {
             return askStore(reply.ticket, question)
         }
@@ -28,6 +32,15 @@ extension ServerLoop {
         archive.ask(question) { [self] found in
             eventLoop.execute { [self] in answerArchived(reply, question, found) }
         }
+    }
+
+    /// Phones have a rate, over HTTP and WebSocket alike. Back ends and shared reads have none.
+    private final func mayReadArchive(_ ticket: Ticket) -> Bool {
+        guard ticket.connection < table.count, let connection = table[Int(ticket.connection)],
+            !(connection is RESPConnection)
+        else { return true }
+        return routeLimits.admit(
+            .archived, of: connection.id, perSecond: HTTPRoute.archivedPerSecond, nowMs: nowMs)
     }
 
     private final func answerArchived(

@@ -48,7 +48,7 @@ extension ServerLoop {
         scheduleTick()
     }
 
-    /// Sends a connection an answer that has waited for its commit already.
+    /// Sends an answer that has waited for its commit already, to a ticket of any loop.
     final func deliver(_ answer: CoreAnswer, to ticket: Ticket) {
         var (reply, body): (Reply, Value?) = (Reply(ticket: ticket, shape: .ok), nil)
         switch answer {
@@ -61,6 +61,10 @@ extension ServerLoop {
         }
         // Later, because the caller may not have counted the request yet.
         eventLoop.execute { [self, reply, body] in
+            guard ticket.core == index else {
+                sendBack(RemoteReply(reply: reply, body: body), needs: .now)
+                return scheduleTick()
+            }
             deliver(reply, body: body, needs: .now)
             closeRun()
         }

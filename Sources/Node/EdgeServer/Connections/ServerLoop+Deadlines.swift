@@ -13,6 +13,8 @@ extension ServerLoop {
     final func sweepDeadlines() {
         closeRun()
         if !isHalted { sweepStalls() }
+        looks.sweep()
+        winners.reads.sweep()
         var expired = 0
         for connection in table { expired += connection?.expireRequests() ?? 0 }
         guard expired > 0 else { return }

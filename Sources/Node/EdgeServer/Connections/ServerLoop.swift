@@ -138,6 +138,13 @@ public class ServerLoop: @unchecked Sendable {
     package final var onAccessNews: (() -> Void)?
     final var largestWins = LargestWins()
     final lazy var winners = WinnerLists(self)
+    final lazy var winnerScans = WinnerScans(self)
+    final lazy var looks = LoopReads<PoolLook>(self) { [unowned self] in
+        ask($0.request, payload: nil, then: $1)
+    }
+    /// The last `INFO` that was written as JSON. The callers of a shared read get the same.
+    final var lastTotals: (fields: [Value.Field], json: [UInt8]) = ([], [])
+    final var routeLimits = RouteLimits()
     final lazy var prizes = PrizeAnnouncer(self)
 
     /// - Parameter journal: nil where nothing is durable: then no answer waits.

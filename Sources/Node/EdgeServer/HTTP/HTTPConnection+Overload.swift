@@ -1,4 +1,5 @@
 import Admission
+import EdgeTypes
 import NIOCore
 import NodeBasics
 
@@ -46,6 +47,25 @@ extension HTTPConnection {
             .init(
                 .unavailable, "try-again", TurnQueue.overloadText(waitMs: waitMs),
                 retryAfterSeconds: (waitMs + 999) / 1_000))
+        return true
+    }
+
+    /// Rejects the current request if its route is beyond its declared rate on this loop.
+    ///
+    /// - Returns: true if it was rejected.
+    @inline(never)
+    func shed(_ route: HTTPRoute, of user: UserID, beyond perSecond: Int) -> Bool {
+        let key = RouteLimits.Key.route(CommandLabel(route: route))
+        if loop.routeLimits.admit(key, of: user, perSecond: perSecond, nowMs: loop.nowMs) {
+            return false
+        }
+        loop.statistics.shedReads &+= 1
+        // Different times, so that the crowd does not come back at once.
+        let seconds = Int64.random(in: 1...3)
+        let detail =
+            "this route takes \(perSecond) requests a second on each event loop, and half as many "
+            + "from one user; try again in \(seconds) s"
+        refuse(.init(.unavailable, "try-again", detail, retryAfterSeconds: seconds))
         return true
     }
 }

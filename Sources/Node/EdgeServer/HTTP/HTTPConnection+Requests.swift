@@ -1,4 +1,5 @@
 import Authentication
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -136,6 +137,9 @@ extension HTTPConnection {
                     .tooManyRequests, "throttled", "too many requests; wait \(waitMs) ms",
                     retryAfterSeconds: (waitMs + 999) / 1_000))
         }
+        if case .limited(let rate) = route.crowdCost, shed(route, of: caller.user, beyond: rate) {
+            return
+        }
         if let trace = fields.trace {
             continueTrace(trace)
             loop.shared.settings.log?.debug(
@@ -177,7 +181,7 @@ extension HTTPConnection {
             request.requestHash = hash
             request.order = verbatimKeyHash
         case .rain(let name):
-            current.shape = .pool
+            current.shape = .totals
             request.operation = .poolInfo
             request.pool = .of(.rain, name)
         case .claims(let name):
@@ -200,7 +204,7 @@ extension HTTPConnection {
                 return send(request, text.map { .user($0, trace) } ?? .trace(trace))
             }
         case .stock(let name):
-            current.shape = .pool
+            current.shape = .totals
             request.operation = .poolInfo
             request.family = .stock
             request.pool = .of(.stock, name)
@@ -228,9 +232,8 @@ extension HTTPConnection {
         case .health, .ready, .serving, .webSocket, .payment, .paymentPage, .unknown, .badID:
             preconditionFailure("served before")
         }
+        if request.operation == .poolInfo { return look(request) }
         guard let name = caller.text, let text = UserText(name) else { return send(request) }
-        // A pool's state is the same for every user.
-        if request.operation == .poolInfo { return send(request) }
         send(request, .user(text, nil))
     }
 

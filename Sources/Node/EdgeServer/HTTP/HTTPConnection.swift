@@ -42,6 +42,9 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     /// The requests whose replies have not been released.
     private var exchanges = PositionRing<HTTPExchange>()
 
+    /// The looks at pools that wait for a shared read, oldest first.
+    private var looks: [Request] = []
+
     var lastToken = LastToken()
 
     init(loop: ServerLoop, isEncrypted: Bool) {
@@ -199,6 +202,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     // MARK: requests under way
 
     func send(_ request: Request, _ payload: Payload? = nil) {
+        if !looks.isEmpty { sendLooks() }
         current.pool = request.pool
         if let payload {
             loop.batch.append(request, payload: payload)
@@ -207,6 +211,23 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
         }
         awaitReply()
         loop.stepIfFull()
+    }
+
+    func look(_ request: Request) {
+        looks.append(request)
+        loop.look(request) { [self, ticket] in
+            guard let index = looks.firstIndex(where: { $0.ticket == ticket }) else { return }
+            if looks.count == 1 { looks = [] } else { looks.remove(at: index) }
+            loop.deliver($0, to: ticket)
+        }
+        awaitReply()
+    }
+
+    /// Gives the waiting looks to the core, so that a request behind them does not overtake them.
+    /// They still share a read at the pool's home.
+    @inline(never)
+    private func sendLooks() {
+        for look in exchange(&looks, with: []) { loop.batch.requests.append(look) }
     }
 
     /// The token of a grab or a reserve that has no reply yet.
@@ -339,6 +360,8 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
 struct HTTPExchange {
     enum Shape: UInt8 {
         case grab, claims, reserve, orders, order, cancel, pool, rooms
+        /// A pool's `INFO`.
+        case totals
         /// A status and a text, in the form that a provider expects.
         case verbatim
     }

@@ -118,10 +118,13 @@ extension ServerLoop {
             body.append("{")
             JSONWriter.append(
                 fields: zip(["cursor", "rooms"], values).map { .init($0, $1) }, to: &body)
+        case (.totals, .map(let fields)) where !fields.isEmpty && fields == lastTotals.fields:
+            lastTotals.json.withUnsafeBytes { body.append($0) }
         case (_, .map(let fields)) where !fields.isEmpty:
             body.append("{")
             // Users do not learn which wallet pays for a rain.
             JSONWriter.append(fields: fields.filter { $0.key != "from" }, to: &body)
+            if shape == .totals { lastTotals = (fields, Array(body.bytes)) }
         default:
             body.append("{\"value\":")
             JSONWriter.append(value, to: &body)

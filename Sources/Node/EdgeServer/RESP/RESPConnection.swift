@@ -284,6 +284,9 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
             return true
         }
         switch parsed {
+        case .request(let request) where request.operation == .poolInfo:
+            loop.look(request) { [loop, ticket] in loop.deliver($0, to: ticket) }
+            sent()
         case .request(let request): enqueue(request)
         case .payload(let request, let payload) where command == .orderRefund:
             record(refund: request, payload)

@@ -157,7 +157,7 @@ package final class RoomLoop {
         loop.batch.requests.append(
             Request(
                 ticket: queryTicket(nextQuery), operation: .poolInfo, family: pool.family,
-                pool: .of(pool.family, Text64(pool.id))))
+                pool: .of(pool.family, Text64(pool.id)), ownOnly: true))
         loop.scheduleTick()
     }
 
@@ -176,6 +176,7 @@ package final class RoomLoop {
         signals.release(gate) {
             if let due = $0.body as? TradeDue { return loop.check(trade: due.id, at: due.provider) }
             if let lost = $0.body as? TradesLost { return loop.pauseCashier(after: lost) }
+            if let query = $0.body as? WinnersQuery { return loop.winnerScans.serve(query) }
             core.signalled($0)
             wake()
         }

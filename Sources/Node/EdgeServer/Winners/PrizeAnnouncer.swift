@@ -48,11 +48,11 @@ final class PrizeAnnouncer {
         loop.after(Self.pause) { [self] in follow(name, rain) }
         guard rain.needsLook, !rain.isLooking else { return }
         (rain.needsLook, rain.isLooking) = (false, true)
-        loop.winners.read(name) { [self] result in
+        loop.winners.read(name, count: WinnerCommand.topLimit) { [self] result in
             rain.isLooking = false
-            guard case .wins(let wins, let isCurrent) = result else { return rain.needsLook = true }
-            if !isCurrent { rain.needsLook = true }
-            for win in wins where rain.prizes.contains(where: { $0.fen == win.fen }) {
+            guard let list = WinnerList(result) else { return rain.needsLook = true }
+            if !list.isCurrent { rain.needsLook = true }
+            for win in list.decoded where rain.prizes.contains(where: { $0.fen == win.fen }) {
                 announce(win, name, rain)
             }
         }

@@ -1,0 +1,69 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// The slices' side of an `Inquiry`.
+extension PoolMachine {
+    /// Sends one slice's report to the home.
+    mutating func report(
+        _ key: PoolKey, _ slice: UInt32, _ inquiry: UInt64, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        guard let (totals, standing) = read(key, slice, log) else { return }
+        messenger.send(
+            .report(key, slice: slice, inquiry: inquiry, totals, standing),
+            to: placement.home(of: key), pools, log, into: &effects)
+    }
+
+    /// Adds this core's slices to a subtotal and passes it on, or takes a finished one at the home.
+    mutating func receive(
+        _ given: Subtotal, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let key = given.pool
+        guard !given.unvisited.isEmpty else {
+            let inquiry = commands.note(key, given.inquiry, treasuries) { $0.note(given) }
+            if let inquiry { answer(inquiry, &log, into: &effects) }
+            return
+        }
+        var subtotal = given
+        subtotal.unvisited = []
+        for slice in given.unvisited {
+            guard log.isLocal(placement.shard(of: key, slice: slice, pools)) else {
+                subtotal.unvisited.append(slice)
+                continue
+            }
+            guard let (totals, standing) = read(key, slice, log) else { continue }
+            // A decision about quarantined units must know each slice that has some.
+            guard !standing.isLost, totals.quarantined == 0 else {
+                report(key, slice, given.inquiry, log, into: &effects)
+                continue
+            }
+            subtotal.counted.append(slice)
+            subtotal.totals.add(totals)
+            if standing.isArchived { subtotal.archivedSlices += 1 }
+            if let own = standing.draw { subtotal.draw = subtotal.draw?.merged(with: own) ?? own }
+        }
+        precondition(subtotal.unvisited.count < given.unvisited.count)
+        messenger.send(subtotal, pools, log, into: &effects)
+    }
+
+    private func read(_ key: PoolKey, _ slice: UInt32, _ log: borrowing ShardLog)
+        -> (SliceTotals, SliceStanding)?
+    {
+        // Without the lease, another node may serve the shard, so the state here may be stale.
+        guard log.isLeased(placement.shard(of: key, slice: slice, pools)),
+            let place = place(key, slice, log)
+        else { return nil }
+        let totals =
+            place.isStock
+            ? books[place.local].totals(slot: place.slot) : slices[place.slot].books
+        var standing =
+            place.isStock
+            ? books[place.local].standing(slot: place.slot) : slices[place.slot].standing
+        if log.spoken < ProtocolVersion.archiveOrders { standing.isArchived = false }
+        standing.draw = drawStanding(
+            SliceName(pool: key, slice: slice), place, nowMs: log.now.wallMs)
+        return (totals, standing)
+    }
+}
