@@ -162,7 +162,7 @@ struct CrowdTests {
         crowd.sendWithinASecond(Crowd.rpc(.messages))
         #expect(crowd.replies(afterMs: 500).count(where: \.isResult) == 5_000)
         #expect((1...20).contains(crowd.cluster.counters(0).storeQueries))
-        #expect((0...24).allSatisfy { crowd.cluster.counters($0).waitingCalls == 0 })
+        #expect((0...24).allSatisfy { crowd.cluster.waitingReaders($0) == 0 })
     }
 
     @Test("a caller who comes during a read gets the next one")
@@ -209,12 +209,12 @@ struct CrowdTests {
         let crowd = Crowd(3)
         crowd.cluster.cutOff = 0
         _ = crowd.askAll(Crowd.rpc(.messages))
-        #expect(crowd.cluster.counters(1).waitingCalls == 3)
+        #expect(crowd.cluster.waitingReaders(1) == 3)
         #expect(crowd.replies(afterMs: 4_000).allSatisfy { $0.contains(#""code":504"#) })
         crowd.cluster.cutOff = nil
         crowd.cluster.pass(ms: 4_500)
         #expect(crowd.askAll(Crowd.rpc(.messages)).count(where: \.isResult) == 3)
-        #expect(crowd.cluster.counters(1).waitingCalls == 0)
+        #expect(crowd.cluster.waitingReaders(1) == 0)
     }
 
     @Test("all bans of a room fit into one message beside its longest history")

@@ -93,6 +93,8 @@ final class TestCluster {
 
     func counters(_ node: Int) -> RoomCounters { nodes[node].core.counters }
 
+    func waitingReaders(_ node: Int) -> Int { nodes[node].core.readCounts.waiting }
+
     func speak(_ version: UInt16) {
         for node in nodes { node.core.regions = KnownRegions(spoken: version) }
     }

@@ -224,6 +224,8 @@ public struct RoomCore: ~Copyable {
             isEmpty ? .max : housekeptMs + RoomTimes.housekeepingMs)
     }
 
+    public var readCounts: ReadCounts { hub.reads.counts }
+
     public var counters: RoomCounters {
         var counters = context.counters
         counters.connections = hub.viewerCount
@@ -231,7 +233,6 @@ public struct RoomCore: ~Copyable {
         counters.rooms = homes.rooms.count
         counters.reviewWaiting = (homes.review?.count ?? 0) + (directory.review?.count ?? 0)
         counters.barredSenders = directory.barred.count
-        counters.waitingCalls = hub.reads.readerCount
         return counters
     }
 

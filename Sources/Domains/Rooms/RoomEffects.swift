@@ -121,9 +121,6 @@ public struct RoomCounters: Sendable {
     public var unreviewed: UInt64 = 0
     /// See `BarredSenders`.
     public var barredSenders = 0
-    /// Calls that got the result of another call's read, and those that wait for a shared read.
-    public var sharedCalls: UInt64 = 0
-    public var waitingCalls = 0
     /// Calls beyond a `CrowdLimit`, or beyond `RoomLimits.readersPerCore`.
     public var shedCalls: UInt64 = 0
     public var storeQueries: UInt64 = 0

@@ -73,10 +73,6 @@ extension MetricsText {
             "downpour_room_barred_senders", "Mutes and bans that can stop direct messages.",
             \.barredSenders)
         counter(
-            "downpour_room_shared_calls_total", "Calls that got the result of another call's read.",
-            \.core.sharedCalls)
-        gauge("downpour_room_waiting_calls", "Calls that wait for a shared read.", \.waitingCalls)
-        counter(
             "downpour_room_shed_calls_total", "Calls rejected because too many viewers made them.",
             \.core.shedCalls)
         counter(

@@ -25,6 +25,12 @@ struct CrowdReads {
 
     var readerCount: Int { shared.callerCount + ready.count }
 
+    var counts: ReadCounts {
+        var counts = shared.counts
+        counts.waiting = readerCount
+        return counts
+    }
+
     var nextDueMs: Int64 {
         ready.isEmpty ? shared.dueNs.map { Int64(($0 + 999_999) / 1_000_000) } ?? .max : 0
     }
@@ -41,12 +47,10 @@ struct CrowdReads {
         return users.removeValue(forKey: key) ?? []
     }
 
-    /// - Returns: the number of readers who get the result.
-    mutating func finish(_ key: Key, _ result: RoomResult) -> Int {
+    mutating func finish(_ key: Key, _ result: RoomResult) {
         let readers = shared.finish(key)
         precondition(!readers.isEmpty, "a read has ended that did not begin")
         ready += readers.map { ($0, result) }
-        return readers.count
     }
 
     mutating func nextDue(nowNs: UInt64) -> Key? { shared.nextDue(nowNs: nowNs) }

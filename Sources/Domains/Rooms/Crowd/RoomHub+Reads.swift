@@ -39,7 +39,7 @@ extension RoomHub {
     mutating func finishRead(
         _ key: CrowdReads.Key, _ result: RoomResult, _ context: inout RoomContext
     ) {
-        context.counters.sharedCalls += UInt64(reads.finish(key, result.asJSON) - 1)
+        reads.finish(key, result.asJSON)
         beginRead(key, &context)
     }
 

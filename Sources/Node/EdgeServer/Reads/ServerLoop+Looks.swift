@@ -35,7 +35,7 @@ extension CoreLoop where Core == EdgeNode {
             [
                 ("pool", looks.counts), ("pool_home", core.pools.lookCounts),
                 ("winners", winners.reads.counts), ("winners_home", winnerScans.reads.counts),
-            ]
+            ] + (startedRooms?.readSharing ?? [])
         }
     }
 }

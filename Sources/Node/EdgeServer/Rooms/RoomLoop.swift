@@ -28,6 +28,11 @@ package final class RoomLoop {
     /// Scratch space for the replies of pools.
     var replies = ReplyEncoder()
     lazy var frames = FanOutFrames()
+    /// Viewers' reads of the catalogue of gifts, by the region whose copy is read.
+    private(set) lazy var catalogue = LoopReads<HomeRegion?>(loop) { [unowned loop] region, then in
+        loop.run(
+            WalletCommand.giftList.declared, region.map { ["region": $0.bytes] } ?? [:], then: then)
+    }
     /// What the log's machines have said, until it is committed.
     var signals = SignalQueue()
     /// True if the core has been given something since it last ran.
@@ -72,6 +77,10 @@ package final class RoomLoop {
 
     /// The time for an input. The loop's own is as old as its last tick.
     var now: Instant { loop.shared.settings.clock() }
+
+    var readSharing: [(kind: String, counts: ReadCounts)] {
+        [("room", core.readCounts), ("gifts", catalogue.counts)]
+    }
 
     // MARK: Viewers
 

@@ -29,7 +29,8 @@ extension ServerLoop {
                 ["wallet": WalletName.text(user: user.bytes, in: region)])
         case .catalogue:
             let nearby = knownRegions.rejection(of: region) == nil ? region : nil
-            query(WalletCommand.giftList.declared, nearby.map { ["region": $0.bytes] } ?? [:])
+            rooms.catalogue.ask(
+                nearby, isPaced: true, then: reply(as: WalletCommand.giftList.declared))
         case .top(let room, let count):
             query(
                 GiftCommand.top.declared,
