@@ -1,9 +1,10 @@
 // The types that the sources' annotations name as `Types.…`. This file is not in the package.
 
-import type { Announcement, Result } from "./src/index";
+import type { Announcement, CallOptions, DownpourError, Result } from "./src/index";
 
 export * from "./src/index";
 export type { Connection } from "./src/downpour-connection";
+export type { Retries } from "./src/downpour-retries";
 export type { Clock } from "./src/downpour-time";
 export as namespace Types;
 
@@ -16,6 +17,33 @@ export interface Node {
   name: string;
   http: string;
   socket: string;
+  region?: string;
+}
+
+/**
+ * Why a socket has ended: it never opened, the node sent the viewer away as planned, the node was
+ * silent or overloaded, or anything else.
+ */
+export type Ending = "unreachable" | "moved" | "failed" | "broken";
+
+export interface RetryOptions extends CallOptions {
+  /** The time of the last attempt, by the phone's steady clock. */
+  deadline?(): number;
+  /** Called after each failed attempt. */
+  onFailure?(error: DownpourError): void;
+}
+
+/** A call with a request id. */
+export interface Tap {
+  /** The method and its data. */
+  name: string;
+  /** Empty until the first attempt, when the user's saved ids are known. */
+  key: string;
+  /** Resolves to true at a prompt reply, and to false as soon as the call has to wait. */
+  isPrompt: Promise<boolean>;
+  wasSent?: boolean;
+  /** True if an attempt with this id may have been applied. */
+  isUnconfirmed?: boolean;
 }
 
 export interface ConnectionOwner {

@@ -1,6 +1,6 @@
 """The JavaScript client, installed from `npm pack` outside the checkout, against real nodes.
 
-The scenarios for Node.js are in Tests/PhoneClient, and the two examples come from the manual.
+The scenarios for Node.js are in Tests/PhoneClient, and the examples come from the manual.
 """
 
 import functools
@@ -19,23 +19,25 @@ import pytest
 from playwright.sync_api import expect
 
 import console
+import test_front_export
 import tokens
 from cluster import Cluster
-from node import ROOT, downpour, eventually
+from node import ROOT, SEED, downpour, eventually
 from servers import program
 from test_cluster_layouts import call, is_as_planned, total
 
-browser = console.browser
+browser, proxies = console.browser, test_front_export.proxies
 
 SOURCE = ROOT / "Sources/JavaScript"
 SIGNED = {"DOWNPOUR_TOKEN_KEY": tokens.KEY}
 WAIT_MS = 90_000
+GAME = 1  # The place of the game among the manual's examples in each language.
 
 
 def run(folder, name, *arguments, **env):
     result = subprocess.run(
         [program(name), *map(str, arguments)], cwd=folder, capture_output=True, text=True,
-        timeout=180, check=False, env={**os.environ, "NODE_PATH": "/usr/share/nodejs", **env})
+        timeout=400, check=False, env={**os.environ, "NODE_PATH": "/usr/share/nodejs", **env})
     assert result.returncode == 0, result.stdout + result.stderr
     return result.stdout
 
@@ -56,21 +58,27 @@ def url_of(node):
     return f"http://127.0.0.1:{node.port('http')}"
 
 
-def play(app, nodes, script, *arguments):
+def play(app, nodes, script, *arguments, **env):
     edge = {"key": tokens.KEY, "nodes": [
-        {"url": url_of(node), "resp": node.port("resp"), "pid": node.process.pid} for node in nodes
+        {"url": url_of(node), "resp": node.port("resp"), "admin": node.port("admin"),
+         "pid": node.process.pid} for node in nodes
     ]}
-    run(app, "node", "--experimental-vm-modules", f"{script}.mjs", *arguments,
-        EDGE=json.dumps(edge))
+    print(run(app, "node", "--experimental-vm-modules", f"{script}.mjs", *arguments,
+              EDGE=json.dumps(edge), **env), end="")
 
 
-def example(language, page="Phones.md"):
+def example(language, page="Phones.md", place=0):
     text = (ROOT / "Sources/Manual.docc" / page).read_text()
-    return re.search(rf"^```{language}\n(.*?)^```", text, re.DOTALL | re.MULTILINE)[1]
+    return re.findall(rf"^```{language}\n(.*?)^```", text, re.DOTALL | re.MULTILINE)[place]
 
 
-def write_example(path, node):
-    path.write_text(example(path.suffix[1:]).replace("https://live.example.com", url_of(node)))
+def write_example(path, node, place=0, page="Phones.md"):
+    text = example(path.suffix[1:], page, place)
+    path.write_text(text.replace("https://live.example.com", url_of(node)))
+
+
+def game_commands():
+    return example("sh", place=-1).replace("redis-cli -p 7601 ", "").splitlines()
 
 
 def start_cluster(directory, make_node, spare=(), **env):
@@ -111,19 +119,27 @@ def test_the_package_is_typed_and_small(app):
 def test_the_examples_are_short_and_the_same_in_chinese():
     assert example("html").count("\n") <= 20
     assert (example("js") + example("xml")).count("\n") <= 20
-    for language in ("html", "js", "xml"):
-        chinese = re.sub("[一-鿿]+", "", example(language, "PhonesChinese.md"))
-        assert chinese == re.sub("No rain yet|Grab", "", example(language))
+    texts = "No rain yet|Grab(?=\")|No luck this time|The result is not available yet"
+    examples = ("html", 0), ("js", 0), ("xml", 0), ("html", GAME), ("js", GAME), ("sh", -1)
+    for language, place in examples:
+        chinese = re.sub("[一-鿿]+", "", example(language, "PhonesChinese.md", place))
+        assert chinese == re.sub(texts, "", example(language, place=place))
 
 
-def test_the_scenarios_and_the_manuals_mini_program(app, start_node):
+def test_the_rules_that_depend_on_time(app):
+    play(app, [], "timing")
+
+
+def test_the_scenarios_and_the_manuals_mini_program_and_game(app, start_node):
     # Some scenarios do not retry, so a slow machine must not make the node shed.
-    node = start_node(env=SIGNED | {"DOWNPOUR_REQUEST_TIMEOUT": "30s"})
+    node = start_node("--room-guests", env=SIGNED | {"DOWNPOUR_REQUEST_TIMEOUT": "30s"})
     write_example(app / "page.js", node)
+    (app / "game-rules.mjs").write_text(example("js", place=GAME))
+    scripts = [["requests"], ["connection"], ["sleep"], ["mini-program"],
+               ["game", *game_commands()], ["random", SEED, 4, 40]]
     # They mostly wait, so they run side by side.
-    with ThreadPoolExecutor(4) as pool:
-        runs = [pool.submit(play, app, [node], script)
-                for script in ("requests", "connection", "sleep", "mini-program")]
+    with ThreadPoolExecutor(len(scripts)) as pool:
+        runs = [pool.submit(play, app, [node], *script) for script in scripts]
     failures = [str(one.exception()) for one in runs if one.exception()]
     assert not failures, "\n".join(failures)
 
@@ -174,3 +190,52 @@ def test_phones_use_their_own_of_six_nodes_and_leave_a_frozen_one(app, directory
     print(f"{forwarded:.0f} of {2 * users} grabs were forwarded")
     assert forwarded <= 0.02 * 2 * users
     play(app, nodes, "crowd", "frozen", 30)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("page", ["Phones.md", "PhonesChinese.md"])
+def test_the_manuals_game_shows_the_wins_at_its_end(app, site, start_node, browser, page):
+    node = start_node(env=SIGNED | {"DOWNPOUR_CORS_ORIGINS": site})
+    for name in "game.js", "game.html":
+        write_example(app / name, node, GAME, page)
+    tab, errors = browser.new_page(), []
+    tab.on("pageerror", lambda error: errors.append(error))
+    tab.goto(f"{site}/game.html")
+    for line in game_commands():
+        assert call(node, *line.split()) == "OK"
+    tab.evaluate("""setInterval(() =>
+        document.querySelector("button")?.dispatchEvent(new Event("pointerdown")), 300)""")
+    expect(tab.locator("output")).not_to_be_empty(timeout=WAIT_MS)
+    wins = [f"¥{claim[1] / 100:g}" if claim[1] else "coupon-20"
+            for claim in call(node, "RAIN.CLAIMS", "game-1", "ann")]
+    assert wins and tab.locator("output").text_content() == " + ".join(wins)
+    assert not errors and tab.locator("button").count() == 0
+    tab.close()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", range(SEED + 1, SEED + 4))
+def test_what_random_phones_were_told_equals_the_books(app, directory, make_node, seed):
+    nodes = list(start_cluster(directory, make_node).nodes.values())
+    play(app, nodes, "random", seed, 20, 200)
+
+
+@pytest.mark.long
+def test_phones_on_a_frozen_node_grab_an_announced_rain(app, directory, make_node):
+    play(app, list(start_cluster(directory, make_node).nodes.values()), "failure", "freeze", 50)
+
+
+@pytest.mark.long
+@pytest.mark.load
+@pytest.mark.parametrize("front", [None, "nginx", "haproxy"])
+def test_a_dead_nodes_phones_spread_over_eleven_others(app, directory, make_node, proxies, front):
+    cluster = start_cluster(directory, make_node, [f"n{number}" for number in range(4, 13)])
+    nodes, env = list(cluster.nodes.values()), {}
+    eventually(lambda: all(map(is_as_planned, nodes)), 120)
+    for proxy in proxies:
+        if front == proxy.PROGRAM:
+            proxy.export(cluster.file, "--admin", f"127.0.0.1:{nodes[0].port('admin')}")
+            proxy.start()
+            env = {"FRONT": f"https://localhost:{proxy.port}",
+                   "NODE_EXTRA_CA_CERTS": str(proxy.cert)}
+    play(app, nodes, "failure", "kill", 300, **env)

@@ -70,6 +70,22 @@ await run({
     await ends(new Phone("", { getToken: ({ renew }) => (renew ? token("bo") : token("ann", -3600)) }), /another user/);
   },
 
+  async "a guest who signs in goes on with the same client"() {
+    await backEnd("RAIN.CREATE guests AMOUNT 900 COUNT 9");
+    await Promise.all([
+      (client) => client.grab("guests"), (client) => client.call("dm.send", { to: "host", text: "hello" }),
+      (client) => client.request("/v1/wallet"), (_, room) => room.say("hello"),
+    ].map(async (act, number) => {
+      let signed = "";
+      const phone = new Phone("", { getToken: () => signed });
+      const room = await phone.join("guests");
+      await assert.rejects(act(phone.client, room), ({ code, temporary }) => [103, 401].includes(code) && !temporary);
+      signed = token(`guest-${number}`);
+      await act(phone.client, room);
+      assert.equal((await phone.client.call("wallet.info")).balance, 0);
+    }));
+  },
+
   async "a phone that was too slow to sign in connects again"() {
     const phone = new Phone("slow");
     phone.intercept = () => {
@@ -82,7 +98,8 @@ await run({
 
   async "a room has chat, and recovers each missed event once"() {
     let gate;
-    const [phone, seen] = [new Phone("", { getToken: async () => (await gate, token("chat")) }), []];
+    // A reconnect first asks for the list of nodes.
+    const [phone, seen] = [new Phone("chat", { platform: { fetch: async () => (await gate, { status: 404 }) } }), []];
     const earlier = await phone.join("chat", { onChat: () => seen.push("replaced") });
     const room = await phone.join("chat", { onChat: ({ text }) => seen.push(text), onEvent: ({ n }) => n && seen.push(n) });
     earlier.leave();

@@ -57,7 +57,7 @@ async function launch() {
 }
 
 await run({
-  async "the page counts down, and shows a win whose reply came while it was closed"() {
+  async "the page counts down, keeps to the open rain, and shows a named prize and a win that came while it was closed"() {
     await backEnd("RAIN.CREATE mini AMOUNT 1776 COUNT 2 KIND equal LIMIT 2 OPENS +1h");
     await backEnd("ROOM.ATTACH lobby RAIN mini");
     let page = await launch();
@@ -65,6 +65,13 @@ await run({
       await until(() => page.data.left > 3000);
       await backEnd("RAIN.ALTER mini soon OPENS +1s");
       await until(() => page.data.left === 0);
+      await backEnd("RAIN.CREATE next AMOUNT 0 COUNT 1 TIERS 1x0=cup OPENS +1h");
+      await backEnd("ROOM.ATTACH lobby RAIN next");
+      await until(() => page.room.currentRain(({ id }) => id === "next"));
+      page.data = {};
+      page.announce();
+      await until(() => page.data.id);
+      assert.deepEqual(page.data, { id: "mini", left: 0 });
       page.grab();
       await until(() => lostWins);
       page.onUnload();
@@ -75,6 +82,10 @@ await run({
       assert.equal(page.data.result, "¥8.88");
       assert.equal(await countOf("RAIN.CLAIMS mini mini"), 1);
       assert.equal((await page.client.request("/v1/rains/mini/grab", {})).amount, 888);
+      await backEnd("RAIN.ALTER next soon OPENS +1s");
+      await until(() => page.data.id === "next" && page.data.left === 0);
+      page.grab();
+      await until(() => page.data.result === "cup");
     } finally {
       page.onUnload();
     }

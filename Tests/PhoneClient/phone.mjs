@@ -117,11 +117,11 @@ export class Phone {
 }
 
 // Runs the scenarios side by side. The process then ends only if closed clients leave no timer.
-export async function run(scenarios) {
+export async function run(scenarios, timeoutMs = 100_000) {
   await Promise.all(Object.entries(scenarios).map(async ([name, scenario]) => {
     let timer;
     try {
-      await Promise.race([scenario(), new Promise((_, reject) => (timer = setTimeout(reject, 100_000, "it hangs")))]);
+      await Promise.race([scenario(), new Promise((_, reject) => (timer = setTimeout(reject, timeoutMs, "it hangs")))]);
     } catch (error) {
       console.error(`FAILED: ${name}\n`, error);
       process.exitCode = 1;
@@ -129,4 +129,17 @@ export async function run(scenarios) {
     clearTimeout(timer);
   }));
   for (const { client } of Phone.all) client.close();
+}
+
+/** @type {(seed: string | number) => () => number} A replacement for `Math.random`. */
+export function seeded(seed) {
+  let count = 0;
+  return () => createHmac("sha256", String(seed)).update(String(count++)).digest().readUInt32BE() / 2 ** 32;
+}
+
+/** @type {(user: string, path: string) => Promise<any>} Reads a user's route without the client. */
+export async function read(user, path) {
+  const reply = await fetch(nodes[0].url + path, { headers: { Authorization: `Bearer ${token(user)}` } });
+  if ([429, 503, 504].includes(reply.status)) return sleep(200).then(() => read(user, path));
+  return reply.json();
 }

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ENDED, OFFLINE, REPEATED_TAP } from "downpour-client";
-import { backEnd, countOf, Phone, run, token, until } from "./phone.mjs";
+import { ENDED, OFFLINE } from "downpour-client";
+import { backEnd, countOf, Phone, run, until } from "./phone.mjs";
 
 const createRain = (id, more = "") => backEnd(`RAIN.CREATE ${id} AMOUNT 900 COUNT 9 KIND equal LIMIT 9${more}`);
 const isWin = (line) => /"(granted|reserved)"/.test(line);
@@ -47,18 +47,15 @@ await run({
     assert.deepEqual([phone.keys("rain.grab"), wasBusy, phone.client.isBusy], [1, true, false]);
   },
 
-  async "impatient taps without a connection pay for one gift"() {
-    let connect;
-    const signedIn = new Promise((resolve) => (connect = () => resolve(token("impatient"))));
-    const [phone, taps] = [new Phone("", { getToken: () => signedIn }), []];
-    phone.intercept = ({ rpc }) => rpc && { rpc: { data: { outcome: "sent" } } };
-    while (taps.length < 3) {
-      taps.push(phone.client.call("gift.send", { room: "lobby", gift: "rocket" }).then(({ outcome }) => outcome, ({ code }) => code));
-      await sleep(10);
+  async "ten taps on a rain with a limit of 1 report one win, also across a reload"() {
+    await backEnd("RAIN.CREATE single AMOUNT 1776 COUNT 2 KIND equal");
+    const [phone, amounts] = [new Phone("single"), []];
+    for (let tap = 0; tap < 10; tap++) {
+      if (tap % 5 === 0) phone.reload("single").onResult(({ amount }) => amounts.push(amount));
+      const { amount, repeated = false } = await phone.client.grab("single");
+      assert.deepEqual([amount, repeated], [888, tap > 0]);
     }
-    assert.equal(phone.client.isBusy, false);
-    connect();
-    assert.deepEqual([await Promise.all(taps), phone.keys("gift.send")], [["sent", REPEATED_TAP, REPEATED_TAP], 1]);
+    assert.deepEqual(amounts, [888]);
   },
 
   async "a win whose reply is lost is won once"() {

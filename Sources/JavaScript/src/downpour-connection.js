@@ -17,8 +17,10 @@ const HTTP_TIMEOUT_MS = 15000;
 const INVALID_TOKEN = 3500;
 const TOKEN_CODES = [109, 3005, INVALID_TOKEN];
 const PASSING_CODES = [3502, 3504]; // A sign-in that took too long, and too many connections of the user.
+const GUEST_CODES = [103, 401];
 const SILENT = 3012;
-const LEAVE_CODES = [3001, SILENT, 3013];
+const MOVED = 3001;
+const OVERLOADED = 3013;
 
 export class Connection {
   /**
@@ -35,6 +37,10 @@ export class Connection {
     this.status = "connecting";
     this.detail = "";
     this.token = "";
+    this.hasToken = false; // False again once a node has rejected it. A guest's empty token counts.
+    /** @type {Promise<void> | undefined} */
+    this.replacing = undefined;
+    this.refreshFailures = 0;
     /** @type {Map<number, {ticks: number, settle: (reply: Types.Fields) => void}>} */
     this.pending = new Map();
     this.lastId = 0;
@@ -83,22 +89,23 @@ export class Connection {
   }
 
   async run() {
-    let [failures, renew, avoidsNode] = [0, false, false];
+    let [failures, renew] = [0, false];
     while (!this.hasEnded()) {
       /** @type {Types.Fields} */
       let cause = {};
       this.liveTicks = 0;
       try {
-        await this.updateToken(renew);
-        await this.nodes.choose(this.token, failures, avoidsNode);
+        // The token is kept until a node rejects it, so a reconnect does not depend on the app's login service.
+        if (!this.hasToken) await this.updateToken(renew);
+        else if (!this.token) await this.updateToken(false).catch(ignore); // The guest may have signed in.
+        await this.nodes.choose(this.token, failures);
         if (this.hasEnded()) return;
         cause = await this.serve();
-        // A break is mostly the phone's own, and then the user's node is still the best.
-        avoidsNode = this.liveTicks ? LEAVE_CODES.includes(cause.code) && !this.hasSlept
-          : !TOKEN_CODES.includes(cause.code);
+        this.nodes.ending = this.endingOf(cause);
         const isFinal = cause.code === INVALID_TOKEN ? renew
           : cause.code > INVALID_TOKEN && cause.code < 4000 && !PASSING_CODES.includes(cause.code);
         renew = isFinal || TOKEN_CODES.includes(cause.code);
+        if (renew) this.hasToken = false;
         if (isFinal) cause = { code: ENDED, message: cause.message };
       } catch (error) {
         cause = error;
@@ -108,6 +115,16 @@ export class Connection {
       if (this.liveTicks > STABLE_TICKS) failures = 0;
       await this.backOff(new DownpourError(cause).waitMs, failures++);
     }
+  }
+
+  /** @type {(cause: Types.Fields) => Types.Ending} */
+  endingOf({ code, wasOpen }) {
+    if (!wasOpen) return "unreachable";
+    if (code === MOVED) return "moved";
+    // A break is mostly the phone's own, and then the user's node is still the best.
+    const isNodesFault = this.liveTicks ? [SILENT, OVERLOADED].includes(code) && !this.hasSlept
+      : !TOKEN_CODES.includes(code);
+    return isNodesFault ? "failed" : "broken";
   }
 
   /** @type {(waitMs: number, failures: number) => Promise<void>} */
@@ -127,22 +144,51 @@ export class Connection {
     if (this.hasEnded()) throw this.error();
     if (token && !this.token) this.owner.onUser(userOf(token));
     this.token = token;
+    this.hasToken = true;
+  }
+
+  // Called when a node has rejected a call's token. Calls that fail together share one new token.
+  async replaceToken() {
+    const replace = async () => {
+      const wasGuest = !this.token;
+      await this.updateToken(true);
+      if (!wasGuest || !this.token) return;
+      // A socket cannot change its user. The sleep ends when the next one is live.
+      this.drop({ message: "the guest has signed in" });
+      await this.clock.sleep(REPLY_TICKS * TICK_MS);
+    };
+    try {
+      await (this.replacing = this.replacing || replace());
+    } finally {
+      this.replacing = undefined;
+    }
+  }
+
+  /** @param {DownpourError} error A guest's call has failed with it. True if the guest has now signed in. */
+  async signInAfter({ code }) {
+    if (!GUEST_CODES.includes(code)) return false;
+    await this.replaceToken().catch(ignore);
+    return Boolean(this.token);
   }
 
   /** @returns {Promise<Types.Fields>} The cause of the socket's end. */
   serve() {
     return new Promise((resolve) => {
+      let wasOpen = false;
       const drop = (/** @type {Types.Fields} */ { code, reason, message = reason || "the connection failed" }) => {
         if (socket !== this.socket) return;
         this.socket = undefined;
         socket.close();
         this.setStatus("connecting", message);
         this.pending.forEach(({ settle }) => settle({ error: this.error() }));
-        resolve({ code, message });
+        resolve({ code, message, wasOpen });
       };
       /** @type {Types.Socket} */
       const socket = this.platform.connect(this.nodes.routed(this.nodes.current.socket), {
-        onOpen: () => this.send("connect", { token: this.token }, (result) => this.signedIn(result)).catch(drop),
+        onOpen: () => {
+          wasOpen = true;
+          this.send("connect", { token: this.token }, (result) => this.signedIn(result)).catch(drop);
+        },
         onClose: drop,
         onText: (text) => {
           try {
@@ -164,6 +210,7 @@ export class Connection {
     this.liveTicks = 1;
     this.pingTicks = result.ping || 25;
     this.wasTurnedAway = false;
+    this.nodes.settle();
     this.planRefresh(result);
     this.setStatus("live", this.nodes.current.name);
   }
@@ -180,8 +227,9 @@ export class Connection {
       await this.updateToken(false);
       if (token === this.token) await this.updateToken(true);
       this.planRefresh(await this.send("refresh", { token: this.token }));
+      this.refreshFailures = 0;
     } catch (error) {
-      this.refreshAt = this.clock.steady() + backOffMs(0, 3000);
+      this.refreshAt = this.clock.steady() + backOffMs(this.refreshFailures++, 3000, 60000);
     }
   }
 
@@ -249,8 +297,12 @@ export class Connection {
 
   /** @type {(method: string, data: object) => Promise<any>} */
   async rpc(method, data) {
-    const sentAt = this.clock.steady();
-    const result = (await this.send("rpc", { method, data })).data || {};
+    const [sentAt, isGuest] = [this.clock.steady(), !this.token];
+    const reply = await this.send("rpc", { method, data }).catch(async (error) => {
+      if (isGuest && await this.signInAfter(error)) error.temporary = true;
+      throw error;
+    });
+    const result = reply.data || {};
     this.clock.observe(result.now, sentAt);
     return result;
   }

@@ -12,6 +12,7 @@ export class DownpourError extends Error {
     this.name = "DownpourError";
     this.code = code;
     this.temporary = temporary;
+    this.unconfirmed = false;
     this.waitMs = Math.max(waitMs, wait ? Number(wait[1]) : 0);
   }
 }

@@ -3,6 +3,7 @@
 import { check, DownpourError, ignore, is } from "./downpour-errors.js";
 
 const LIST_TIMEOUT_MS = 3000;
+const RELIST_TIMEOUT_MS = 1000; // The earlier list will do, and the node that is asked may be the silent one.
 const HINTED_ATTEMPTS = 3; // After so many failures, any node will do.
 
 /** @type {(address: any) => Types.Node} */
@@ -15,6 +16,12 @@ const nodeAt = (address) => {
   if (path && url.startsWith("ws")) return { name, http: `${scheme}//${host}`, socket: url };
   return { name, http: base, socket: `${base.replace(/^http/, "ws")}/v1/ws` };
 };
+
+/** @type {(nodes: Types.Node[]) => Types.Node | undefined} */
+const anyOf = (nodes) => nodes[Math.floor(Math.random() * nodes.length)];
+
+/** @type {(one?: Types.Node, other?: Types.Node) => boolean} */
+const isSame = (one, other) => Boolean(one && other && one.socket === other.socket);
 
 export class Nodes {
   /** @param {Types.Options} options @param {Types.Platform} platform @param {Types.Clock} clock */
@@ -29,6 +36,17 @@ export class Nodes {
     this.listed = [];
     this.route = "";
     this.usesHint = true;
+    /** @type {Types.Ending} How the last socket, which was to `current`, has ended. */
+    this.ending = "broken";
+    /** @type {Types.Node | undefined} The node of the last sign-in. */
+    this.served = undefined;
+    this.wasServedByBest = false;
+  }
+
+  // Called when the user has signed in at `current`.
+  settle() {
+    this.served = this.current;
+    this.wasServedByBest = isSame(this.current, this.listed[0]);
   }
 
   /** @param {string} url Gets the query by which a balancer finds the user's node. */
@@ -41,28 +59,49 @@ export class Nodes {
     return this.routed(this.current.http + path);
   }
 
-  /** @type {(token: string, failures: number, avoidsCurrent: boolean) => Promise<void>} */
-  async choose(token, failures, avoidsCurrent) {
-    const isUsable = (/** @type {Types.Node} */ node) => !avoidsCurrent || node.socket !== this.current.socket;
-    const known = [...this.seeds, ...this.listed].filter(isUsable);
-    const asked = known[Math.floor(Math.random() * known.length)] || this.current;
-    const listing = this.list(asked, token).then(ignore, (error) => error);
+  /** @type {(token: string, failures: number) => Promise<void>} */
+  async choose(token, failures) {
+    const asked = anyOf(this.usable(this.reachesListed() ? [...this.seeds, ...this.listed] : this.seeds))
+      || this.current;
+    const timeoutMs = this.listed.length > 1 ? RELIST_TIMEOUT_MS : LIST_TIMEOUT_MS;
+    const listing = this.list(asked, token, timeoutMs).then(ignore, (error) => error);
     // A route stays valid, so a reconnect through a balancer does not wait for it.
     const error = this.isBalanced && this.route ? undefined : await listing;
     this.usesHint = failures < HINTED_ATTEMPTS;
-    this.current = (this.usesHint && this.listed.find(isUsable)) || asked;
-    if (error && error.waitMs && this.usesHint && this.current === asked) throw error;
+    this.current = (this.usesHint && this.preferred()) || asked;
+    if (error && error.waitMs && this.usesHint && isSame(this.current, asked)) throw error;
   }
 
-  /** @type {(asked: Types.Node, token: string) => Promise<void>} */
-  async list(asked, token) {
+  /** @param {Types.Node[]} nodes */
+  usable(nodes) {
+    return nodes.filter((node) => this.ending === "broken" || !isSame(node, this.current));
+  }
+
+  // A mini program's legal domains, or a firewall, may allow only the app's own addresses.
+  reachesListed() {
+    const isSeed = (/** @type {Types.Node} */ node) => this.seeds.some((seed) => isSame(seed, node));
+    return this.ending !== "unreachable" || isSeed(this.current) || Boolean(this.served && !isSeed(this.served));
+  }
+
+  preferred() {
+    const [[best], usable] = [this.listed, this.usable(this.listed)];
+    if (!this.reachesListed()) return undefined;
+    // One node may take over all shards of a failed one, but it has no room for all its viewers.
+    const hasFailedOver = this.wasServedByBest && this.ending !== "moved" && !isSame(best, this.served);
+    if (usable[0] === best && !hasFailedOver) return best;
+    return this.listed.length > 1 ? anyOf(usable.filter(({ region }) => region === usable[0].region)) : undefined;
+  }
+
+  /** @param {Types.Node} asked @param {string} token */
+  async list(asked, token, timeoutMs = LIST_TIMEOUT_MS) {
     const query = this.region ? `?region=${encodeURIComponent(this.region)}` : "";
-    const { nodes, route, node } = await this.fetch(`${asked.http}/v1/nodes${query}`, token, LIST_TIMEOUT_MS);
+    const { nodes, route, node } = await this.fetch(`${asked.http}/v1/nodes${query}`, token, timeoutMs);
     this.route = route || this.route;
     if (this.isBalanced) return;
     if (nodes.length) {
       this.region = this.region || nodes[0].region;
-      this.listed = Array.from(nodes, nodeAt).map((one) => this.seeds.find(({ http }) => http === one.http) || one);
+      this.listed = Array.from(nodes, nodeAt).map((one, place) =>
+        ({ ...(this.seeds.find(({ http }) => http === one.http) || one), region: nodes[place].region }));
     } else {
       // Nodes without a public address are not listed, but the app may know them by name.
       this.listed = this.seeds.filter(({ name }) => name === node);

@@ -2,10 +2,13 @@
 
 import { ENDED, notify } from "./downpour-errors.js";
 import { newKey } from "./downpour-retries.js";
+import { SavedList } from "./downpour-saved.js";
 
 const KEPT_REQUESTS = 50;
 const KEPT_MS = 15 * 60000;
 const KEPT_ENTRY_MS = 24 * 3600000;
+const KEPT_WINS = 200;
+const KEPT_WIN_MS = 30 * 24 * 3600000;
 const CHECK_MS = 250;
 const POLL_MS = 30000;
 const DRAWING_MS = 10000;
@@ -25,7 +28,10 @@ export class Requests {
     this.connection = connection;
     this.clock = connection.clock;
     this.owner = owner;
-    this.storageKey = "";
+    /** @type {SavedList<Types.SavedRequest>} */
+    this.stored = new SavedList(connection.platform, "requests", KEPT_REQUESTS);
+    /** @type {SavedList<{name: string, keptUntil: number}>} */
+    this.wins = new SavedList(connection.platform, "wins", KEPT_WINS);
     /** @type {Map<string, Types.Request>} */
     this.open = new Map();
     /** @type {Set<(result: Types.Result) => void>} */
@@ -34,27 +40,30 @@ export class Requests {
 
   /** @param {string} user Nothing has been sent yet, so a new request can take over a saved one. */
   restore(user) {
-    this.storageKey = `downpour.requests.${user}`;
-    try {
-      for (const saved of JSON.parse(this.connection.platform.load(this.storageKey) || "[]")) {
-        if (!(saved.keptUntil > Date.now())) continue;
-        const request = this.open.get(nameOf(saved));
-        if (request) Object.assign(request.saved, saved);
-        else this.open.set(nameOf(saved), { saved, callers: [] });
-      }
-    } catch (error) {
-      // Without storage, requests last as long as the page.
+    this.stored.restore(user);
+    this.wins.restore(user);
+    for (const saved of this.stored.read()) {
+      const request = this.open.get(nameOf(saved));
+      if (request) Object.assign(request.saved, saved);
+      else this.open.set(nameOf(saved), { saved, callers: [] });
     }
     this.save();
   }
 
   save() {
-    const list = [...this.open.values()].map(({ saved }) => saved).slice(-KEPT_REQUESTS);
-    try {
-      if (this.storageKey) this.connection.platform.save(this.storageKey, JSON.stringify(list));
-    } catch (error) {
-      // Without storage, requests last as long as the page.
-    }
+    this.stored.write([...this.open.values()].map(({ saved }) => saved));
+  }
+
+  /**
+   * A rain with a limit of 1 replies to every later grab with the first win, whatever its request id.
+   * @type {(id: string, reply: Types.Result) => boolean} True if the win has been reported before.
+   */
+  noteWin(id, { outcome, packet, order, replayed }) {
+    if (outcome !== "granted" && outcome !== "reserved") return false;
+    const [name, wins] = [`${id} ${order || packet}`, this.wins.read()];
+    if (replayed && wins.some((win) => win.name === name)) return true;
+    this.wins.write([...wins, { name, keptUntil: Date.now() + KEPT_WIN_MS }]);
+    return false;
   }
 
   forgetOld() {
@@ -146,9 +155,11 @@ export class Requests {
     if (isEntered) {
       callers.forEach(({ onEntered }) => notify(onEntered, { drawsAt: saved.drawsAt }));
     } else {
+      /** @type {Types.Result} */
       const result = { ...reply, [saved.type === "rain" ? "rain" : "sku"]: saved.id, resumed: !callers.length };
+      if (this.noteWin(saved.id, reply)) result.repeated = true;
       for (const { resolve } of callers.splice(0)) resolve(result);
-      if (isNews) this.listeners.forEach((listener) => notify(listener, result));
+      if (isNews && !result.repeated) this.listeners.forEach((listener) => notify(listener, result));
     }
     return isOpen;
   }

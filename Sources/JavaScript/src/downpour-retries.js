@@ -1,6 +1,6 @@
 // Sends calls again after temporary errors, and never before the time that the node has named.
 
-import { DownpourError, notify, REPEATED_TAP } from "./downpour-errors.js";
+import { DownpourError, notify } from "./downpour-errors.js";
 import { backOffMs } from "./downpour-time.js";
 
 const ALL_METHODS = "";
@@ -18,8 +18,7 @@ export class Retries {
     this.timeoutMs = timeoutMs;
     /** @type {Map<string, {until: number, error: DownpourError}>} */
     this.holds = new Map();
-    /** @type {Set<{tap: string, isHeld: boolean}>} The calls that have had to wait, for a node or a connection. */
-    this.waiting = new Set();
+    this.heldCalls = 0; // The calls that a node has asked to wait.
   }
 
   /** @param {string} method */
@@ -44,36 +43,33 @@ export class Retries {
     }
   }
 
-  /**
-   * A call with the `tap` of one that waits is rejected, so that an impatient user does not pay twice.
-   * @type {(method: string, send: () => Promise<any>, options: Types.CallOptions, tap?: string) => Promise<any>}
-   */
-  async run(method, send, { retry = true, onWait }, tap = "") {
-    if (tap && [...this.waiting].some((other) => other.tap === tap)) {
-      throw new DownpourError({ code: REPEATED_TAP, message: "the same call is waiting already" });
-    }
-    const call = { tap, isHeld: false };
+  /** @type {(method: string, send: () => Promise<any>, options: Types.RetryOptions) => Promise<any>} */
+  async run(method, send, { retry = true, onWait, onFailure, deadline = () => Infinity }) {
+    let isHeld = false;
     try {
       for (let attempt = 0, spentMs = 0; ; attempt++) {
         const sentAt = this.clock.steady();
         try {
+          if (sentAt > deadline()) throw new DownpourError({ message: `it is too late to send ${method}` });
           return await this.once(method, send);
         } catch (error) {
+          notify(onFailure, error);
           const [hold, now] = [this.holdOf(method), this.clock.steady()];
           const waitMs = (hold ? hold.until - now : 0) + backOffMs(attempt);
           spentMs += Math.min(now - sentAt, LONGEST_ATTEMPT_MS);
           if (!retry || !error.temporary || spentMs + waitMs > this.timeoutMs) throw error;
-          this.waiting.add(call);
+          if ((hold ? hold.until : now) >= deadline()) throw error;
           if (hold) {
-            call.isHeld = true;
+            if (!isHeld) this.heldCalls++;
+            isHeld = true;
             notify(onWait);
           }
-          await this.clock.sleep(waitMs);
+          await this.clock.sleep(Math.min(waitMs, deadline() - now));
           spentMs += Math.min(this.clock.steady() - now, waitMs);
         }
       }
     } finally {
-      this.waiting.delete(call);
+      if (isHeld) this.heldCalls--;
     }
   }
 }

@@ -32,6 +32,17 @@ export class Room {
     this.leadMs = NEAR_MS + SPREAD_MS * Math.random();
   }
 
+  /** @type {Types.Room["currentRain"]} */
+  currentRain(accepts = () => true) {
+    check("accepts", accepts, is.handler);
+    const now = this.connection.clock.now();
+    const rains = [...this.pools.values()].filter((pool) => pool.type === "rain" && isAvailable(pool) && accepts(pool));
+    const open = rains.filter(({ state, opensAt }) => state === "open" || opensAt <= now);
+    if (!open.length) return rains.sort((one, other) => one.opensAt - other.opensAt)[0];
+    // A rain without an opening time has `opensAt` 0, and counts by the order of the announcements.
+    return open.reduce((newest, rain) => (rain.opensAt && rain.opensAt < newest.opensAt ? newest : rain));
+  }
+
   isNearOpening() {
     const now = this.connection.clock.now();
     return [...this.pools.values()]
@@ -48,7 +59,15 @@ export class Room {
   /** @type {Types.Room["say"]} */
   async say(text, extra) {
     check("text", text, is.text);
-    await this.connection.send("publish", { channel: this.channel, data: { text, extra } });
+    const { connection, channel } = this;
+    const isGuest = !connection.token;
+    const publish = () => connection.send("publish", { channel, data: { text, extra } });
+    try {
+      await publish();
+    } catch (error) {
+      if (!isGuest || !(await connection.signInAfter(error))) throw error;
+      await publish();
+    }
   }
 
   async members() {
@@ -101,6 +120,7 @@ export class Room {
     for (const publication of publications) this.deliver(publication);
     const state = { room: {}, pools: [], ...data };
     this.pools.clear();
+    for (const pool of state.pools) this.keep(pool);
     notify(this.handlers.onState, state);
     for (const pool of state.pools) this.deliver({ data: pool });
     this.setStatus("live", this.connection.detail);

@@ -12,14 +12,18 @@ export interface Options {
   url: Address | Address[];
   /**
    * Gets the user's token from your back end, or "" for a guest. With `renew`, do not return a
-   * cached one. If it fails or takes over 10 s, it is called again.
+   * cached one. If it fails or takes over 10 s, it is called again. A token is kept until it is about
+   * to expire or is rejected. For a guest, it is also called when a call needs a user.
    */
   getToken(request: { renew: boolean }): string | Promise<string>;
   /** Use only `url`, even if the nodes have public addresses. */
   balanced?: boolean;
   /** The region whose nodes come first. */
   region?: string;
-  /** How long a call is retried: 90,000 by default. Sleep and the wait for a draw do not count. */
+  /**
+   * How long a call is retried: 90,000 by default. Sleep and the wait for a draw do not count.
+   * "gift.send" and "rain.send" also end 30 s after the call, or 5 s if they could not be sent at all.
+   */
   timeoutMs?: number;
   /** Connect again even after a final close code, such as that of an invalid token or a ban. */
   alwaysReconnect?: boolean;
@@ -57,6 +61,8 @@ export interface Result {
   waiting?: boolean;
   /** True if no call waits for this result, as after a reload. */
   resumed?: boolean;
+  /** True if an earlier result had this win. `onResult` does not get it again. */
+  repeated?: boolean;
   now: number;
   [field: string]: unknown;
 }
@@ -133,6 +139,11 @@ export interface Room {
   say(text: string, extra?: unknown): Promise<void>;
   /** Counts the room's connections on all nodes. */
   members(): Promise<number>;
+  /**
+   * The rain to show, among those that `accepts` allows: the open one that opened last, or else the
+   * next to open. Ask again in `onRain` and `onState`.
+   */
+  currentRain(accepts?: (rain: Announcement) => boolean): Announcement | undefined;
   leave(): void;
 }
 
@@ -165,6 +176,11 @@ export class DownpourError extends Error {
   code: number;
   /** True if a later call may succeed. This one may have been applied. */
   temporary: boolean;
+  /**
+   * Set by `call` and `request`: the call has a request id, and may have been applied. The same call
+   * within 15 minutes takes that id, so the two are applied once.
+   */
+  unconfirmed: boolean;
   /** The wait that the node has asked for, or 0. */
   waitMs: number;
 }
@@ -196,7 +212,10 @@ export class Downpour {
   now(): number;
   /** Calls `onTick` with each second that is left, down to 0. Returns a function that stops it. */
   countdown(until: number, onTick: (seconds: number) => void): () => void;
-  /** Calls any method of the WebSocket, such as "gift.send", and adds a `key` where one is needed. */
+  /**
+   * Calls any method of the WebSocket, such as "gift.send", and adds a `key` where one is needed. Such a
+   * call waits for the reply to an equal one, and fails with `REPEATED_TAP` unless that comes within 2 s.
+   */
   call(method: string, data?: Record<string, unknown>, options?: CallOptions): Promise<any>;
   /** Calls an HTTP route, such as "/v1/cashier". With a body it is a POST with an idempotency key. */
   request(path: string, body?: Record<string, unknown>, options?: CallOptions): Promise<any>;

@@ -4,8 +4,9 @@ import { Connection } from "./downpour-connection.js";
 import { check, checkOptions, DownpourError, ignore, is, notify, report } from "./downpour-errors.js";
 import { detectPlatform } from "./downpour-platform.js";
 import { Requests } from "./downpour-requests.js";
-import { newKey, Retries } from "./downpour-retries.js";
+import { Retries } from "./downpour-retries.js";
 import { Room } from "./downpour-room.js";
+import { Taps } from "./downpour-taps.js";
 import { Clock } from "./downpour-time.js";
 
 export { DownpourError, ENDED, OFFLINE, REPEATED_TAP } from "./downpour-errors.js";
@@ -32,7 +33,10 @@ export class Downpour {
     this._isInboxHandled = Promise.resolve(true);
     /** @type {Connection} */
     this._connection = new Connection(options, { ...detectPlatform(), ...options.platform }, this._clock, {
-      onUser: (user) => this._requests.restore(user),
+      onUser: (user) => {
+        this._requests.restore(user);
+        this._taps.unconfirmed.restore(user);
+      },
       onPush: (push) => this._receive(push),
       isNearOpening: () => [...this._rooms.values()].some((room) => room.isNearOpening()),
       onStatus: () => {
@@ -43,6 +47,7 @@ export class Downpour {
       },
     });
     this._retries = new Retries(this._connection, options.timeoutMs);
+    this._taps = new Taps(this._connection, this._retries);
     /** @type {Requests} */
     this._requests = new Requests(this._connection, {
       send: (saved, onWait) => this._retries.run(saved.type, () => this._attempt(saved), { onWait }),
@@ -56,7 +61,7 @@ export class Downpour {
   }
 
   get isBusy() {
-    return [...this._retries.waiting].some(({ isHeld }) => isHeld) || this._connection.wasTurnedAway;
+    return this._retries.heldCalls > 0 || this._connection.wasTurnedAway;
   }
 
   /** @param {string} rain */
@@ -130,10 +135,11 @@ export class Downpour {
     check("method", method, is.id);
     check("data", data, is.object);
     checkOptions(options, CALL_OPTIONS);
-    const key = data.key || (KEYED_METHODS.includes(method) ? newKey() : undefined);
-    const fields = { ...data, key };
-    return this._retries.run(method, () => this._connection.rpc(method, fields),
-      { retry: method !== "room.like", ...options }, key && JSON.stringify([method, { ...data, key: undefined }]));
+    const { key: ownKey, ...fields } = data;
+    const send = (/** @type {string=} */ key) => this._connection.rpc(method, { ...fields, key });
+    const rules = { retry: method !== "room.like", ...options };
+    return ownKey || KEYED_METHODS.includes(method) ? this._taps.run(method, fields, send, rules, ownKey)
+      : this._retries.run(method, send, rules);
   }
 
   /** @param {string} path @param {object} [body] */
@@ -141,11 +147,13 @@ export class Downpour {
     check("path", path, is.path);
     if (body !== undefined) check("body", body, is.object);
     checkOptions(options, CALL_OPTIONS);
-    const [connection, key] = [this._connection, newKey()];
-    const send = () => connection.fetch(path, body, key);
-    const attempt = () => send()
-      .catch((error) => (error.code === 401 ? connection.updateToken(true).then(send) : Promise.reject(error)));
-    return this._retries.run(path, attempt, options, body && JSON.stringify([path, body]));
+    const connection = this._connection;
+    const send = (/** @type {string=} */ key) => connection.fetch(path, body, key).catch(async (error) => {
+      if (error.code !== 401) throw error;
+      await connection.replaceToken();
+      return connection.fetch(path, body, key);
+    });
+    return body ? this._taps.run(path, body, send, options) : this._retries.run(path, send, options);
   }
 
   /** @param {string} path */
