@@ -6,6 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 import test_market_storefront as storefront
+from browsers import BLOCK_STORAGE
 from test_market_sign_in import look
 from test_market_storefront import PHONE, press
 from test_market_texts import FOLDERS
@@ -74,6 +75,17 @@ def test_no_page_uses_a_newer_feature():
     ] == []
     for folder in FOLDERS:
         assert "ios15.js" in re.findall("<script.*", (folder / "index.html").read_text())[0]
+
+
+@pytest.mark.long
+def test_a_browser_that_blocks_its_storage_signs_in(demo, visit):
+    page = visit("account")
+    page.add_init_script(BLOCK_STORAGE)
+    page.reload()
+    storefront.fill(page, {"E-mail": demo.ready["operatorEmail"],
+                           "Password": demo.ready["operatorPassword"]})
+    press(page, "Sign in")
+    expect(page.get_by_role("button", name="Sign out", exact=True)).to_be_visible()
 
 
 @pytest.mark.long

@@ -18,7 +18,7 @@ from urllib.parse import quote
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
-from browsers import chromium
+from browsers import BLOCK_STORAGE, chromium
 from node import BINARY, clean_environment, downpour, eventually
 from resp import Connection
 
@@ -107,7 +107,7 @@ def open_tab(browser, request):
     context.add_init_script(KEEP_SOCKET)
     problems = []
 
-    def open_one(demo, query="", overload=None):
+    def open_one(demo, query="", overload=None, script=None):
         def check_request(request):
             host = re.escape(demo.url.rsplit(":", 1)[0])
             routes = r":\d+/v1/(nodes(\?region=here)?|cashier|orders/\w+|payments/demo.*)"
@@ -119,6 +119,8 @@ def open_tab(browser, request):
         tab.on("pageerror", lambda error: problems.append(error))
         tab.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
         tab.on("request", check_request)
+        if script:
+            tab.add_init_script(script)
         if overload:
             tab.route_web_socket("**/v1/ws*", overload.relay)
         tab.goto(demo.url + query)
@@ -307,6 +309,18 @@ def test_a_bags_named_prize_goes_to_the_one_entrant_who_is_not_banned(demo, open
             back_end.call("USER.BAN", bot)
     expect(tab.locator("#bag-status")).to_have_text("You won cup", timeout=60_000)
     expect(tab.locator("#bag-winners b")).to_have_text("cup")
+
+
+def test_without_storage_an_open_rain_comes_before_the_next_and_its_prize_is_named(demo, open_tab):
+    show_rain(demo, "two", "present", "AMOUNT 0 COUNT 2 TIERS 2x0=cup")
+    show_rain(demo, "two", "coming", "AMOUNT 888 COUNT 1 OPENS +1h")
+    tab = open_tab(demo, "?room=two", script=BLOCK_STORAGE)
+    tab.locator(".packet:not(.caught)").last.dispatch_event("pointerdown")
+    expect(tab.locator("#won")).to_have_text("You won cup")
+    expect(tab.locator("#countdown")).to_be_hidden()
+    tab.locator(".packet:not(.caught)").last.dispatch_event("pointerdown")
+    expect(tab.locator("#toast")).to_have_text("You have had your share")
+    expect(tab.locator("#countdown")).to_be_visible()
 
 
 def test_a_bag_that_is_closed_before_its_draw_says_so(demo, open_tab):
@@ -538,19 +552,22 @@ def test_the_page_stays_in_a_quiet_room_and_leaves_a_frozen_node(open_tab):
 
 def test_events_missed_while_offline_are_recovered_once_on_another_node(demo, open_tab):
     tab, witness = open_tab(demo), open_tab(demo)
-    node = tab.locator("#status").text_content()
     demo.publish("before", "Event before the break")
     expect(lines(tab, "Event before")).to_have_count(1)
+    # The login service stays down, and for a while no socket opens.
     tab.route("**/session", lambda route: route.abort())
-    # The code of a node that drains. After other breaks, the page returns to its user's node.
+    tab.evaluate("() => { window.kept = WebSocket; window.WebSocket = undefined; }")
     tab.evaluate("lastSocket.onclose({code: 3001})")
     expect_status(tab, "connecting")
     demo.publish("during", "Event during the break")
     expect(lines(witness, "Event during")).to_have_count(1)
     assert lines(tab, "Event during").count() == 0
-    tab.unroute("**/session")
+    tab.evaluate("() => { window.WebSocket = kept; }")
     expect_status(tab, "live")
-    assert tab.locator("#status").text_content() != node
+    # The code of a node that drains. After other breaks, the page returns to its user's node.
+    node = tab.evaluate("() => { lastSocket.onclose({code: 3001}); return lastSocket.url; }")
+    expect_status(tab, "live")
+    assert tab.evaluate("lastSocket.url").split("/")[2] != node.split("/")[2]
     expect(lines(tab, "the break")).to_have_text(
         ["HostEvent before the break", "HostEvent during the break"]
     )

@@ -12,7 +12,8 @@ const CHINESE = {
 export const NO_MONEY = t("Not enough money in your wallet", "余额不足");
 export const BUSY = t("It is very busy. Trying again…", "当前人数较多，正在自动重试…");
 
-export function describe({ code, message = "", waitMs }) {
+export function describe({ code, message = "", waitMs, temporary, unconfirmed }) {
+  if (temporary && unconfirmed) return t("Not confirmed yet. Try again: it will count only once", "结果尚未确认，请重试，不会重复提交");
   if (code === REPEATED_TAP) return t("Your last tap is still waiting", "正在排队，无需重复点击");
   if (code === 503 && waitMs) return t("It is too busy. Please try again later", "人太多了，请稍后再试");
   const seconds = Math.ceil(message.match(/slow mode; wait (\d+)/)?.[1] / 1000);

@@ -39,7 +39,7 @@ export function addLuckyBags(stage, showOutcome) {
     for (const known of bags.values()) if (!pools.some(({ id }) => id === known.id)) update({ id: known.id, state: "closed" });
   });
 
-  // The bag with the next draw, or else the one that was drawn last.
+  // The bag with the next draw, open ones first, or else the one that was drawn last.
   function choose() {
     for (const [id, one] of bags) {
       one.overAt = isOver(stage, one) ? one.overAt ?? stage.now() : undefined;
@@ -47,7 +47,7 @@ export function addLuckyBags(stage, showOutcome) {
     }
     const endOf = (one) => one.overAt ?? scheduleOf(stage, one).drawsAt ?? Number.MAX_SAFE_INTEGER;
     const sorted = [...bags.values()].sort((a, b) => endOf(a) - endOf(b));
-    return sorted.find((one) => !one.overAt) ?? sorted.pop();
+    return sorted.find((one) => roundOf(stage, one)) ?? sorted.find((one) => !one.overAt) ?? sorted.pop();
   }
 
   const isDrawn = () => !bag.isCancelled && isOver(stage, bag);

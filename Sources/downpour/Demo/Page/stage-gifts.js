@@ -61,6 +61,7 @@ function addSheet(stage, names, topUp) {
       if (outcome === "closed") return stage.toast(t("This room is not live", "主播不在直播中"));
       wallet.show(balance);
       if (outcome === "insufficient") stage.toast(NO_MONEY);
+      if (outcome === "repeat") stage.toast(t("Your gift has arrived, and was paid once", "礼物已送达，只扣款一次"));
     } catch (error) {
       stage.showError(error);
       if (error.code === PRICE_CHANGED) load().catch(() => {});

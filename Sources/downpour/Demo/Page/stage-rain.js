@@ -3,9 +3,10 @@
 import { addLuckyBags, isLuckyBag } from "./stage-bag.js";
 import { enter, followResults, roundOf } from "./stage-draws.js";
 import { t } from "./text.js";
-import { button, make, money, picture, prizeOf, rankingRow, spawn } from "./ui.js";
+import { button, make, picture, prizeOf, rankingRow, spawn } from "./ui.js";
 
 const FALLING_PACKETS = 24;
+const KEPT_RAINS = 50;
 const WINNER_ROWS = 10;
 const WINNERS_MS = 2000;
 const OUTCOMES = {
@@ -29,7 +30,8 @@ export function addRains(stage) {
 }
 
 function showOutcome(stage, result) {
-  if (result.outcome === "granted") stage.toast(`+${prizeOf(result)}`, "win");
+  if (result.repeated) stage.toast(OUTCOMES.limit);
+  else if (result.outcome === "granted") stage.toast(`+${prizeOf(result)}`, "win");
   else stage.toast(OUTCOMES[result.outcome] ?? t("All gone", "手慢了，红包抢完了"));
 }
 
@@ -54,38 +56,41 @@ function addFallingRain(stage) {
   const packets = make("div", { id: "packets" });
   stage.shelf.before(banner, countdown, packets);
 
-  let rain; // The latest announcement, plus this viewer's `won` (fen by packet) and `isDone`.
+  const shares = new Map(); // This viewer's `won` (by packet) and `isDone`, by rain.
+  let rain; // The announcement of the rain that is shown.
   let column = 0; // Where the last packet fell, from 0 to 1. The next one keeps its distance.
 
-  stage.on("rain", (event) => {
-    if (isViewersPacket(event) || isLuckyBag(event)) return;
-    if (event.id === rain?.id) Object.assign(rain, { drawsAt: undefined, paused: false }, event);
-    else if (!rain || event.opensAt >= rain.opensAt) rain = { ...event, won: new Map(), isDone: false };
-  });
-  stage.on(":state", ({ pools }) => {
-    if (rain && !pools.some(({ id }) => id === rain.id)) rain.state = "closed";
-  });
+  /** @type {(id: string) => {won: Map<number, import("./downpour.js").Result>, isDone: boolean}} */
+  function shareOf(id) {
+    if (!shares.has(id)) shares.set(id, { won: new Map(), isDone: false });
+    if (shares.size > KEPT_RAINS) shares.delete(shares.keys().next().value);
+    return shares.get(id);
+  }
 
-  stage.on(":awarded", (win) => rain && win.rain === rain.id && rain.won.set(win.packet, win.amount));
+  stage.on(":awarded", (win) => win.rain && shareOf(win.rain).won.set(win.packet, win));
 
   async function catchPacket(from) {
-    const { outcome, amount, packet } = await grab(stage, from);
-    if (outcome === "granted") from.won.set(packet, amount);
-    else if (outcome === "limit" || outcome === "denied") from.isDone = true;
+    const [result, share] = [await grab(stage, from), shareOf(from.id)];
+    if (result.outcome === "granted") share.won.set(result.packet, result);
+    if (result.repeated || result.outcome === "limit" || result.outcome === "denied") share.isDone = true;
   }
 
   stage.every(300, () => {
+    const current = stage.room?.currentRain((one) => !isViewersPacket(one) && !isLuckyBag(one) && !shares.get(one.id)?.isDone);
+    // The last rain's wins stay on show until there is another.
+    rain = current ?? rain;
     if (!rain) return;
-    const isOn = rain.state === "open" && !rain.paused && !rain.isDone;
+    const isOn = current?.state === "open" && !rain.paused;
     const wave = isOn && roundOf(stage, rain);
     // One entry in a wave is all that counts, so the packets stop until the next.
     const isFalling = isOn && !wave?.hasEntered;
-    const wonFen = [...rain.won.values()].reduce((sum, fen) => sum + fen, 0);
-    countdown.hidden = rain.state !== "early";
+    const wins = [...shareOf(rain.id).won.values()];
+    const total = prizeOf({ amount: wins.reduce((sum, { amount }) => sum + amount, 0), prize: wins.map(({ prize }) => prize).filter(Boolean).join(" + ") });
+    countdown.hidden = current?.state !== "early";
     seconds.textContent = Math.max(Math.ceil((rain.opensAt - stage.now()) / 1000), 1);
-    banner.hidden = !isOn && !wonFen;
-    hint.textContent = wave ? describeWave(wave, rain) : isOn ? t("Tap the packets!", "快点红包！") : t("In your wallet", "已存入钱包");
-    won.textContent = wonFen ? t(`You won ${money(wonFen)}`, `抢到 ${money(wonFen)}`) : "";
+    banner.hidden = !isOn && !wins.length;
+    hint.textContent = wave ? describeWave(wave, rain) : isOn ? t("Tap the packets!", "快点红包！") : wins.some(({ amount }) => amount) ? t("In your wallet", "已存入钱包") : "";
+    won.textContent = wins.length ? t(`You won ${total}`, `抢到 ${total}`) : "";
     if (!isFalling) return packets.replaceChildren();
     if (document.hidden || packets.children.length >= FALLING_PACKETS) return;
     column = (column + 0.3 + 0.2 * Math.random()) % 1;

@@ -1,0 +1,1 @@
+../../../../downpour/Demo/Page/storage.js
