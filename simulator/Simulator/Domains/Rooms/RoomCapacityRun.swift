@@ -266,7 +266,7 @@ final class RoomCapacityRun {
                 joins.record(atNs - arrivalNs(Int(slot) * loops.count + index))
                 joined += 1
                 if joined == scenario.viewers { beginShow(atNs: atNs) }
-            case .done, .failed, .unsubscribed, .inbox, .unreadable: result.errors += 1
+            case .history, .done, .failed, .unsubscribed, .inbox, .unreadable: result.errors += 1
             }
         }
     }
