@@ -9,7 +9,7 @@ opens: 1s
 snapshots: 2500ms
 nodes: 12
 cores: 1
-shards: 24
+shards: 16
 users: 20
 crowd: 24s
 patience: 600s
