@@ -244,10 +244,11 @@ public enum FaultScenarioFile {
             scenario.domains = try domains.words()
             if let problem = DomainWorkloads.problem(scenario) { throw domains.error(problem) }
         }
-        if let cashier = map.optional("cashier") {
-            scenario.hasCashier = try cashier.bool()
+        for (key, flag) in [("cashier", \Scenario.hasCashier), ("many-rains", \.hasManyRains)] {
+            guard let given = map.optional(key) else { continue }
+            scenario[keyPath: flag] = try given.bool()
             guard scenario.domains?.contains("wallets") == true else {
-                throw cashier.error("needs wallets among the domains")
+                throw given.error("needs wallets among the domains")
             }
         }
         if let clocks = map.optional("clocks") {

@@ -14,4 +14,5 @@ patience: 120s
 snapshots: 2500ms
 upgrade: 21
 domains: [wallets]
+many-rains: true
 faults: {from: 1ms, until: 16s, most: 2}

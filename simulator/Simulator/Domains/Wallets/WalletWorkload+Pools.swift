@@ -23,7 +23,8 @@ extension WalletWorkload {
     /// Creates a rain that its funder may not be able to afford. Sometimes two funders race for its id.
     func rain() {
         let name = scenario.id("wallet-rain-\(nextSerial())")
-        let (fen, packets) = (100 + driver.below(1_200), 3 + driver.below(5))
+        let mostFen: UInt64 = scenario.hasManyRains == true ? 20 : 1_200
+        let (fen, packets) = (max(10, mostFen / 12) + driver.below(mostFen), 3 + driver.below(5))
         let terms = [
             "AMOUNT", "\(fen)", "COUNT", "\(packets)", "SLICES", slices(1 + driver.below(3), name),
         ]

@@ -75,6 +75,7 @@ final class WalletWorkload: DomainWorkload {
         guard driver.isBusy, serial < Self.amountCount - 100 else { return }
         switch driver.below(22) {
         case 0...1: topUp(anyPayer())
+        case 4... where scenario.hasManyRains == true: rain()
         case 2...5: transfer()
         case 6...8: hold()
         case 9...12: sendGift()
