@@ -27,6 +27,7 @@ from store_fixtures import ReadSplitter, Relay, make_certificates
 from test_wallets_closings import await_closings
 
 FORMER = os.environ.get("DOWNPOUR_FORMER_BINARY")
+RELEASE_0_4_0 = os.environ.get("DOWNPOUR_0_4_0_BINARY")
 WAITS = "waits for the arbiter"
 
 
@@ -312,6 +313,22 @@ def test_an_identity_pinned_by_the_release_still_matches(make_database):
     assert code == 0
     restart_elsewhere(server, second)
     assert standing(url_of(second)) == (0, name)
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not RELEASE_0_4_0, reason="DOWNPOUR_0_4_0_BINARY is not set")
+def test_nodes_of_two_releases_fail_over_at_one_arbiter(database, directory, make_node):
+    cluster = Cluster(directory, make_node, replicas=2, shards=16, store=database.url)
+    cluster.nodes["n2"].binary = RELEASE_0_4_0
+    cluster.start()
+    grant(cluster.nodes["n1"], database, 1)
+    assert arbiter(database.url, "accept").returncode == 0
+    eventually(lambda: standing(database.url)[0] == 0, 30, "all nodes have reported")
+    cluster.nodes["n3"].kill()
+    held_by_n3 = "SELECT count(*) FROM arbiter_configurations WHERE members REGEXP '(^| )2[.]'"
+    eventually(lambda: database.number_of(held_by_n3) == 0, 30, "the failover")
+    for user in range(2, 10):
+        grant(cluster.nodes[f"n{1 + user % 2}"], database, user)
 
 
 def test_a_node_without_ddl_rights_starts_on_the_printed_sql(database, member):
