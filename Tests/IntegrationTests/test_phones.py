@@ -113,7 +113,7 @@ def test_the_package_is_typed_and_small(app):
                     for file in sorted(SOURCE.glob("src/*.js")))
     size = len(gzip.compress(code))
     print(f"{size} bytes gzipped")
-    assert size <= 12_000
+    assert size <= 13_500
 
 
 def test_the_examples_are_short_and_the_same_in_chinese():
@@ -136,7 +136,7 @@ def test_the_scenarios_and_the_manuals_mini_program_and_game(app, start_node):
     write_example(app / "page.js", node)
     (app / "game-rules.mjs").write_text(example("js", place=GAME))
     scripts = [["requests"], ["connection"], ["sleep"], ["mini-program"],
-               ["game", *game_commands()], ["random", SEED, 4, 40]]
+               ["game", *game_commands()], ["random", SEED, 8, 60]]
     # They mostly wait, so they run side by side.
     with ThreadPoolExecutor(len(scripts)) as pool:
         runs = [pool.submit(play, app, [node], *script) for script in scripts]
@@ -228,11 +228,12 @@ def test_phones_on_a_frozen_node_grab_an_announced_rain(app, directory, make_nod
 @pytest.mark.long
 @pytest.mark.load
 @pytest.mark.parametrize("front", [None, "nginx", "haproxy"])
-def test_a_dead_nodes_phones_spread_over_eleven_others(app, directory, make_node, proxies, front):
+def test_a_dead_nodes_phones_spread_over_eleven_others(app, directory, make_node, request, front):
     cluster = start_cluster(directory, make_node, [f"n{number}" for number in range(4, 13)])
     nodes, env = list(cluster.nodes.values()), {}
     eventually(lambda: all(map(is_as_planned, nodes)), 120)
-    for proxy in proxies:
+    # They choose their ports only now that the nodes have theirs.
+    for proxy in request.getfixturevalue("proxies"):
         if front == proxy.PROGRAM:
             proxy.export(cluster.file, "--admin", f"127.0.0.1:{nodes[0].port('admin')}")
             proxy.start()

@@ -18,8 +18,9 @@ const modes = {
   async kill(phones) {
     let viewers;
     process.kill(victim.pid, "SIGKILL");
-    await until(async () => phones.every(({ node }) => node)
-      && (viewers = await Promise.all(survivors.map(viewersOf))).reduce((sum, one) => sum + one) === count);
+    const away = () => phones.filter(({ node }) => !node).length;
+    await until(async () => !away() && (viewers = await Promise.all(survivors.map(viewersOf))).reduce((sum, one) => sum + one) === count)
+      .catch(() => assert.fail(`${away()} phones are not connected, and the survivors counted ${viewers}`));
     console.log(`the fullest survivor has ${Math.max(...viewers)} of ${count} phones: ${viewers}`);
     assert.ok(Math.max(...viewers) <= count / 5);
   },
@@ -44,9 +45,13 @@ await run({
   async [mode]() {
     const phones = [];
     for (let number = 0; phones.length < count; number++) {
-      if ((await read(`u${number}`, "/v1/nodes")).nodes[0].url === victim.url) phones.push(new Phone(`u${number}`, options));
+      if ((await read(`u${number}`, "/v1/nodes")).nodes[0].url !== victim.url) continue;
+      // One at a time, because a phone that waits too long for its hint connects without it.
+      phones.push(new Phone(`u${number}`, options));
+      await until(() => phones.at(-1).node);
     }
-    await until(async () => phones.every(({ node }) => node) && (await viewersOf(victim)) >= 0.9 * count);
+    const viewers = await Promise.all(nodes.map(viewersOf));
+    assert.ok(viewers.at(-1) >= 0.9 * count, `the phones are not on their node: ${viewers}`);
     await modes[mode](phones);
   },
 }, 300_000);
