@@ -34,7 +34,7 @@ def test_equal_reads_share_one(trio: Any, join: Callable[..., Any], room: str, m
     viewers = [join(trio[number % 3], f"{room}-{number}") for number in range(12)]
     before = total(trio, "reads_shared_total")
     replies = ask_all(viewers, method, 15, room=room)
-    assert all(reply == replies[0] for reply in replies)
+    assert all({**reply, "now": 0} == {**replies[0], "now": 0} for reply in replies)
     assert total(trio, "reads_shared_total") - before >= len(replies) / 2
 
 

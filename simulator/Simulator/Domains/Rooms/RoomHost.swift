@@ -52,7 +52,7 @@ final class RoomHost {
     }
 
     private var world: World { rooms.world }
-    var spoken: UInt16 { node.cores[core].spoken ?? 0 }
+    var spoken: UInt16 { machine.core.regions.spoken }
 
     func leader(of shard: ShardID) -> ShardLeader? {
         node.cores[core].node.leader(of: shard, now: node.now)
@@ -194,6 +194,7 @@ final class RoomHost {
 
     /// As in the server, this comes before each frame of a viewer, each call and each run.
     private func updateClusterFacts() {
+        let spoken = node.cores[core].spoken ?? 0
         machine.core.isEnabled = spoken >= ProtocolVersion.rooms
         machine.core.regions = KnownRegions(
             world.scenario.clusterRegions?.homes ?? [], spoken: spoken)
