@@ -72,10 +72,13 @@ private struct Crowd {
         #expect(cluster.call(.edit(TestCluster.room, edit, by: nil)) == .ok)
     }
 
-    /// What the viewers' nodes have sent, without the renewals of their users.
+    /// What the viewers' nodes have sent, without their replies and the renewals of their users.
     var asked: [RoomMessage] {
         cluster.crossings.filter { $0.node == 0 }.map(\.message).filter {
-            if case .userDigest = $0 { false } else { true }
+            switch $0 {
+            case .userDigest, .result: false
+            default: true
+            }
         }
     }
 }
