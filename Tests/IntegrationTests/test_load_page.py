@@ -9,7 +9,8 @@ import socketserver
 import threading
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from urllib.parse import urlsplit
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 from playwright.sync_api import expect, sync_playwright
@@ -103,45 +104,55 @@ def shape(message):
 
 
 @pytest.fixture
-def attend(start_node, directory):
+def page_url():
+    files = partial(SimpleHTTPRequestHandler, directory=PAGE)
+    with ThreadingHTTPServer(("127.0.0.1", 0), files) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}/"
+        server.shutdown()
+
+
+@pytest.fixture
+def attend(start_node, directory, page_url):
     """Plays a show while `act` uses the page. Returns the page's and the generator's requests."""
     providers = {"demo": {"format": "demo", "url": "http://127.0.0.1"}}
     node = start_node("--room-compression", "off", "--cors-origins", "*",
                       env={**rooms.SIGNED, "DOWNPOUR_PAYMENT_PROVIDERS": json.dumps(providers)})
 
-    def run(show, act):
+    def run(show, act, code=0):
         (directory / "show.yaml").write_text(show)
         with (Recorder(node) as real, Recorder(node) as generated, node.resp() as connection,
               ThreadPoolExecutor() as threads, sync_playwright() as playwright):
             connection.call("WALLET.TRANSFER external:bank user:ann 10000 r")
-            tab = open_blank_tab(playwright, real.address)
+            tab = playwright.chromium.launch(executable_path=chromium()).new_page(
+                viewport={"width": 390, "height": 844}, locale="en-US", reduced_motion="reduce")
+            # The page loads first, and waits for its sign-in until the show begins.
+            sign_ins = []
+            tab.route("**/session", lambda route: sign_ins.append(route))
+            with tab.expect_request("**/session"):
+                tab.goto(page_url, wait_until="commit")
             load = threads.submit(play, directory / "show.yaml", "--prefix", "t-",
-                                  "--resp", node.ready["resp"], "--http", generated.address)
+                                  "--resp", node.ready["resp"], "--http", generated.address,
+                                  code=code)
             eventually(lambda: connection.call("ROOM.LIST")[1])
-            tab.goto(f"http://{real.address}/page/index.html")
+            tab.route("**/session", lambda route: sign_in(route, real.address))
+            for route in sign_ins:
+                sign_in(route, real.address)
             expect(tab.locator("#status")).to_have_attribute("data-status", "live", timeout=60_000)
             act(tab)
             while not load.done():
                 tab.wait_for_timeout(100)
-            load.result()
+            assert all(one["served"] == one["count"] for one in load.result()["requests"].values())
             return real.requests(), generated.requests()
 
     return run
 
 
-def open_blank_tab(playwright, address):
+def sign_in(route, address):
     session = {"user": "ann", "name": "Ann", "token": rooms.token("ann"), "room": "t-room",
                "nodes": [f"http://{address}"],
                "products": [{"sku": "t-tea", "english": "Tea", "priceFen": 990, "picture": "tea"}]}
-
-    def serve(route):
-        name = urlsplit(route.request.url).path.removeprefix("/page/")
-        route.fulfill(**({"json": session} if name == "session" else {"path": PAGE / name}))
-
-    tab = playwright.chromium.launch(executable_path=chromium()).new_page(
-        viewport={"width": 390, "height": 844}, locale="en-US", reduced_motion="reduce")
-    tab.route(f"http://{address}/page/*", serve)
-    return tab
+    route.fulfill(json=session)
 
 
 def take_part(tab):
@@ -178,7 +189,8 @@ def expect_same(real, generated, by_the_clock, by_the_person=()):
 @pytest.mark.long
 @pytest.mark.load
 def test_a_viewer_who_takes_part_sends_what_the_page_sends(attend):
-    real, generated = attend(SHOW, take_part)
+    # The generator does not know of the page's wins, so its check of the pools' totals fails.
+    real, generated = attend(SHOW, take_part, code=1)
     # The provider's page is not ours, and a busy viewer pings only by chance.
     for request in ("GET /v1/payments", "POST /v1/payments", "ping"):
         del real[request], generated[request]

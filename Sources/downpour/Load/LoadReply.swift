@@ -1,4 +1,5 @@
 import EdgeTypes
+import Glibc
 
 /// A node's reply to a generated request, whichever protocol carried it.
 struct LoadReply {
@@ -204,17 +205,29 @@ struct ReplyReader {
     func has(_ word: StaticString, at start: Int, foldsCase: Bool = false) -> Bool {
         guard word.utf8CodeUnitCount <= bytes.count - start else { return false }
         let fold: UInt8 = foldsCase ? 0x20 : 0
-        for index in 0..<word.utf8CodeUnitCount
-        where bytes[start + index] | fold != word.utf8Start[index] {
-            return false
+        var index = 0
+        while index < word.utf8CodeUnitCount {
+            if bytes[start + index] | fold != word.utf8Start[index] { return false }
+            index += 1
         }
         return true
     }
 
     /// The position behind the first `word` in a range.
     func end(of word: StaticString, in range: Range<Int>) -> Int? {
-        range.dropLast(word.utf8CodeUnitCount - 1).first { has(word, at: $0) }
-            .map { $0 + word.utf8CodeUnitCount }
+        guard let base = bytes.baseAddress else { return nil }
+        precondition(range.upperBound <= bytes.count)
+        let (letters, count) = (word.utf8Start, word.utf8CodeUnitCount)
+        var start = range.lowerBound
+        while start + count <= range.upperBound,
+            let first = memchr(
+                base + start, Int32(letters[0]), range.upperBound - count - start + 1)
+        {
+            start = base.distance(to: UnsafeRawPointer(first))
+            if memcmp(first, letters, count) == 0 { return start + count }
+            start += 1
+        }
+        return nil
     }
 
     private func text(_ range: Range<Int>) -> String {

@@ -69,6 +69,7 @@ def arrivals(site: Site) -> None:
           f"{played.count('subscribe', 'served')} entered")
     print(f"  room.messages, which the page reads twice: {played.count('room.messages')} calls, "
           f"{played.count('room.messages', 'served')} served, {queries} queries")
+    print("  unserved:", played.unserved())
     played.require_correct()
 
 

@@ -37,11 +37,15 @@ class Played:
     def count(self, request: str, field: str = "count") -> int:
         return int(self.report["requests"].get(request, {}).get(field, 0))
 
-    def failed_checks(self) -> list[str]:
-        return [check["name"] for check in self.report["checks"] if not check["holds"]]
+    def unserved(self) -> str:
+        """The requests without a result, with the codes of their errors."""
+        return ", ".join(
+            f"{name} {one['count'] - one['served']} ({' '.join(one['errors']) or 'no reply'})"
+            for name, one in self.report["requests"].items() if one["served"] < one["count"]
+        ) or "none"
 
     def require_correct(self) -> None:
-        if failed := self.failed_checks():
+        if failed := [check["name"] for check in self.report["checks"] if not check["holds"]]:
             raise BenchError(f"these checks failed: {'; '.join(failed)}")
 
 

@@ -15,11 +15,10 @@ def _play(site: Site, viewers: int) -> Played:
     # `--users` would also shrink the rain, until it is too small for a layout.
     played = site.play(re.sub(r"(?m)^viewers: .*", f"viewers: {viewers}", EXAMPLE.read_text()))
     report, used = played.report, played.clocks[-1] - played.clocks[0]
-    unserved = {name: one["count"] - one["served"] for name, one in report["requests"].items()}
-    print(f"  {viewers} viewers: {sum(map(played.count, unserved))} requests, "
+    print(f"  {viewers} viewers: {sum(map(played.count, report['requests']))} requests, "
           f"{report['pushes']} pushes, {report['disconnections']} connections lost; "
           f"the servers' core was {(used.servers_s + used.database_s) / used.wall_s:.0%} busy")
-    print("  unserved:", ", ".join(f"{name} {n}" for name, n in unserved.items() if n) or "none")
+    print("  unserved:", played.unserved())
     print(f"  p99 of grabs and reservations {report['latency']['p99Ms']:.0f} ms, "
           f"of the generator's delay {report['generatorLate']['p99Ms']:.0f} ms")
     if hops := report.get("hops"):
