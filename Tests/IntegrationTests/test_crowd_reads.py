@@ -30,7 +30,7 @@ def signed(user: str) -> str:
 
 def await_sharing(nodes: list[Node]) -> None:
     eventually(lambda: all(
-        node.request("GET", "/v1/status", listener="admin").json()["protocol"]
+        node.request("GET", "/v1/cluster", listener="admin").json()["protocol"]
         >= SHARED_READS_PROTOCOL for node in nodes), 60, "the protocol of shared reads")
 
 

@@ -42,7 +42,8 @@ struct TestCore: ~Copyable, SteppingCore {
                     Forward(to: .core(Int(owner)), request: request, payload: nil))
                 continue
             }
-            let payload = request.payload >= 0 ? batch.payloads[Int(request.payload)] : nil
+            let hasPayload = request.payload >= 0 && request.operation != .domain
+            let payload = hasPayload ? batch.payloads[Int(request.payload)] : nil
             answer(request, payload, now, into: &effects)
         }
     }
