@@ -31,7 +31,8 @@ extension ShardStoppage.Reason {
             "\(start); only for disks that are gone for good, run: downpour node forget "
             + nodes.joined(separator: " ")
         return switch self {
-        case .copiesDown: ("no node with a copy can be reached", startOrForget)
+        // Status offers to forget these nodes once gossip has declared them dead.
+        case .copiesDown: ("no node with a copy can be reached", start)
         case .nodeDown: ("the node with the only copy cannot be reached", start)
         case .awaitsNode:
             ("all copies stopped, and the latest entries may be only on \(names)", startOrForget)
