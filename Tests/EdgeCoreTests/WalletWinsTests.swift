@@ -9,7 +9,7 @@ import Testing
 @Suite("Wins that are booked where they are won")
 struct WalletWinsTests {
     private static let shards = 8
-    private static let winners: ClosedRange<UserID> = 11...16
+    private static let winners: ClosedRange<UserID> = 15...20
     private static let funder = "merchant:funder"
     private static let escrow = "escrow:gala"
     private static let home = WalletName(escrowOf: "gala").shard(of: shards)
@@ -91,7 +91,7 @@ struct WalletWinsTests {
         let show = try Show()
         try show.grab()
         #expect(show.postings == show.claims && Set(show.claims.values).count > 1)
-        #expect(try show.balances(Self.funder, Self.escrow, "user:11") == [400, 240, 60])
+        #expect(try show.balances(Self.funder, Self.escrow, "user:15") == [400, 240, 60])
         try show.create()
         show.close()
         #expect(try show.balances(Self.funder, Self.escrow) == [640, 0])
@@ -101,10 +101,10 @@ struct WalletWinsTests {
     @Test("a rain from before the upgrade goes on booking at its escrow")
     func upgrade() throws {
         let show = try Show(spoken: ProtocolVersion.localWins - 1)
-        try show.grab(11...13)
+        try show.grab(15...17)
         show.core.step { $0.spoken = ProtocolVersion.newest }
         try show.create()
-        try show.grab(14...16)
+        try show.grab(18...20)
         show.close()
         #expect(show.postings == show.claims.mapValues { _ in Self.home })
         #expect(try show.balances(Self.funder, Self.escrow) == [640, 0])
@@ -132,7 +132,7 @@ struct WalletWinsTests {
     @Test("an escrow that has lost debits keeps the winners' money until the repair")
     func lostDebits() throws {
         let show = try Show()
-        try show.grab(11...13)
+        try show.grab(15...17)
         try show.core.lose([Self.home], after: show.created)
         show.close()
         let wonFen = 60 * Fen(show.claims.count)
@@ -146,7 +146,7 @@ struct WalletWinsTests {
         arguments: [false, true])
     func lostWins(closesFirst: Bool) throws {
         let show = try Show()
-        try show.grab(11...13)
+        try show.grab(15...17)
         try show.core.lose([show.otherShard()], after: show.created)
         if closesFirst { show.close() }
         let reasons = try show.core.repair()
