@@ -1,10 +1,11 @@
-#!/usr/bin/env python3
 """How long a shard grants nothing after one of four nodes dies, is cut off or fills its disk.
 
 Each round starts a new cluster in network namespaces, which needs root. A healthy node gets batches
 of 400 new users, and a batch fails if any user has no grant after --timeout. An outage begins with
 the fault, or for a disk with the first -FULL. It ends with the first of ten good batches in a
 row. The result is one line of JSON, in which null is an outage of more than 20 s.
+
+    .build-venv/bin/python bench/Cluster/sick.py EXECUTABLE [--only kill cut full] [--rounds 3]
 """
 
 import argparse
