@@ -25,7 +25,11 @@ extension ReplicaAgent {
     mutating func waitsAsMinority(_ nowNs: UInt64) -> Bool {
         let (all, heard) = countPartners(nowNs)
         minoritySinceNs = 2 * (heard + 1) < all + 1 ? minoritySinceNs ?? nowNs : nil
-        return minoritySinceNs.map { nowNs < $0 + Self.minorityWaitNs } ?? false
+        guard let sinceNs = minoritySinceNs else { return false }
+        // The majority can be first only while the arbiter replies. A read adds at most 1.25
+        // intervals to the wait, so this takes two.
+        let hasReadTwice = lastReadNs >= sinceNs + Self.readNs * 7 / 4
+        return nowNs < sinceNs + Self.minorityWaitNs || !hasReadTwice
     }
 
     /// True if this node hears none of several partners, and is no shard's only member. The last

@@ -353,6 +353,11 @@ public struct ReplicaAgent: Sendable {
     ) {
         isAsking = false
         guard let configurations else { return }
+        if let sinceNs = minoritySinceNs {
+            // The time by which this read is overdue does not count towards a minority's wait.
+            let dueNs = max(sinceNs, lastReadNs) + Self.readNs * 5 / 4
+            if nowNs > dueNs { minoritySinceNs = sinceNs + (nowNs - dueNs) }
+        }
         lastReadNs = nowNs
         wantsRead = false
         let isFirst = !hasBegun
