@@ -25,6 +25,7 @@ struct PartnerTests {
         var answering: Set<Int> = []
         /// Who sends beacons, as long as it answers them.
         var sending: Set<Int> = [1, 4, 19]
+        var isArbiterUp = true
 
         init(nodes: Int = PartnerTests.nodes, plan: ReplicaPlan? = nil) {
             beacons = Array(repeating: 0, count: nodes)
@@ -57,6 +58,10 @@ struct PartnerTests {
                     agent.beaconAnswered(number, from: other, nowNs: nowNs, into: &outputs)
                 }
                 outputs += latest
+                for case .read(let revision) in latest {
+                    agent.read(
+                        isArbiterUp ? [] : nil, revision: revision, nowNs: nowNs, into: &outputs)
+                }
                 for other in answering.intersection(sending).sorted() {
                     agent.beacon(
                         nowNs, from: ReplicaID(node: UInt64(other), boot: 1), nowNs: nowNs,
@@ -224,6 +229,35 @@ struct PartnerTests {
         #expect(verdicts.isSubset(of: node.outputs))
         node.read([row(0, 3, [0])])
         #expect(!node.agent.isIsolated(nowNs: node.nowNs))
+    }
+
+    @Test("a minority's wait does not run out while the arbiter is down")
+    func minorityWithoutArbiter() {
+        var node = Node()
+        node.answering = [1, 19]
+        node.read([row(0, 2, [0, 1]), row(19, 2, [19, 0])])
+        node.run(5)
+        (node.answering, node.isArbiterUp) = ([], false)
+        node.run(10)
+        node.isArbiterUp = true
+        node.run(1)
+        #expect(!node.outputs.contains(.lost(id(1))))
+        node.run(3)
+        #expect(node.outputs.contains(.lost(id(1))))
+    }
+
+    @Test("a node with most of its partners in one dead zone does not wait", arguments: [2, 3])
+    func deadZone(lastZone: Int) {
+        let plan = ReplicaPlan(
+            replicas: 2, candidates: [[0, 1], [0, 2], [0, 3], [0, 4]],
+            zones: [0, 1, 2, 2, lastZone])
+        var node = Node(nodes: 5, plan: plan)
+        (node.answering, node.sending) = ([1, 2, 3, 4], [1, 2, 3, 4])
+        node.read([row(0, 2, [0, 1]), row(1, 2, [0, 2]), row(2, 2, [0, 3]), row(3, 2, [0, 4])])
+        node.run(5)
+        node.answering = [1]
+        node.run(2)
+        #expect(node.outputs.contains(.lost(id(2))) == (lastZone == 2))
     }
 
     @Test("one of two nodes does not wait, also if a third has stopped cleanly", arguments: [2, 3])

@@ -7,18 +7,25 @@ extension ReplicaAgent {
     static let minorityWaitNs: UInt64 = 3_000_000_000
 
     /// The partners that should be running, and those of them that grant a lease. O(nodes).
+    ///
+    /// Most partners may lie in one other zone. If only they are silent, that zone is the likely fault,
+    /// and counts as one partner.
     private func countPartners(_ nowNs: UInt64) -> (all: Int, heard: Int) {
         // After a cut, one partner's grace can end just before another's lease does.
         let soonNs = nowNs + times.beaconNs / 2
         var (all, heard) = (0, 0)
+        var silentZones: Set<Int> = []
         for node in pairs.indices where pairs[node]?.isPartner == true {
             if pairs[node]?.lease.holdsLease(nowNs: soonNs) == true {
                 (all, heard) = (all + 1, heard + 1)
             } else if pairs[node]?.probedNs == 0, !leaving[node] {
                 all += 1
+                if node < plan.zones.count { silentZones.insert(plan.zones[node]) }
             }
         }
-        return (all, heard)
+        let isOneOtherZone =
+            silentZones.count == 1 && silentZones.first != plan.zones.dropFirst(Int(me.node)).first
+        return (isOneOtherZone && heard > 0 ? heard + 1 : all, heard)
     }
 
     /// Counts this node and its partners. Exactly half is no minority, so one of two does not wait.
