@@ -48,20 +48,21 @@ def frame(opcode, payload=b"", final=True, masked=True, reserved=0, length=None)
 
 
 class WebSocket:
-    """A connection to a loopback port. A header whose value is None is left out.
+    """A connection to a node. A header whose value is None is left out.
 
     `certificate` turns TLS on.
     """
 
-    def __init__(self, port, path="/v1/ws", headers=None, certificate=None, receive_buffer=None):
+    def __init__(self, port, path="/v1/ws", headers=None, certificate=None, receive_buffer=None,
+                 host="127.0.0.1", timeout=PATIENCE_SECONDS):
         self.socket, self.buffer = socket.socket(), bytearray()
         self.saved_bytes = 0
         if receive_buffer:
             self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.socket.settimeout(PATIENCE_SECONDS)
+        self.socket.settimeout(timeout)
         try:
-            self.socket.connect(("127.0.0.1", port))
+            self.socket.connect((host, port))
             if certificate:
                 context = ssl.create_default_context(cafile=certificate)
                 self.socket = context.wrap_socket(self.socket, server_hostname="localhost")
