@@ -79,7 +79,7 @@ class Operator:
         """The lines of the status which say that shards wait for this node."""
         status = self.site.operate("cluster", "status")
         self._follow(status.stdout)
-        found = re.search(rf"^.*\n *remedy: start or reconnect {name};", status.stdout, re.M)
+        found = re.search(rf"^.*\n *remedy: start or reconnect {name}(;|$)", status.stdout, re.M)
         assert not found or status.returncode == 1, status
         return found[0] if found else None
 
