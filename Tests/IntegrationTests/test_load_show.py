@@ -65,6 +65,7 @@ def started(cluster):
     return cluster
 
 
+@pytest.mark.load
 def test_the_report_agrees_with_the_node(start_node, directory):
     node = start_node(env=rooms.SIGNED)
     report = play(write(directory, SALE), *listeners(node), "--prefix", "t-")

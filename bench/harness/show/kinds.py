@@ -1,8 +1,10 @@
 """The CPU of each kind of request. A second show sends one kind at a time, at the first's rate."""
 
 import math
+from dataclasses import astuple
 from typing import Any
 
+from ..fleet.rounds import Clocks
 from .site import NO_HABITS, Played, Site
 
 JOIN_S, SENDING_S = 4, 2
@@ -38,19 +40,23 @@ def measure(site: Site, show: Played) -> None:
                        "page": False, "mix": mix, "pools": pools}, starts[:-1])
     alone.require_correct()
     spans = [after - before for before, after in zip(alone.clocks, alone.clocks[1:])]
-    idle = min(spans[1], spans[-1], key=lambda span: span.servers_s / span.wall_s)
+    idle = Clocks(*map(sum, zip(astuple(spans[1]), astuple(spans[-1]))))
+    noise = spans[1].without(spans[-1])
     rows = []
     for name, span in zip(["connect", *slots], spans):
         if sent := alone.count(name):
             used, each = span.without(idle), show.count(name) / viewers
             nodes_us, database_us = used.servers_s / sent * 1e6, used.database_s / sent * 1e6
-            rows.append(((nodes_us + database_us) * each, each, nodes_us, database_us, name))
+            rows.append(((nodes_us + database_us) * each, each, nodes_us, database_us,
+                         (used.servers_s + used.database_s) * 1000, name))
     print(f"  {'':26}{'a viewer sends':>15}{'µs each: nodes':>16}{'database':>10}"
-          f"{'µs a viewer':>13}")
-    for total, each, nodes_us, database_us, name in sorted(rows, reverse=True):
+          f"{'µs a viewer':>13}{'ms in its slot':>16}")
+    for total, each, nodes_us, database_us, slot_ms, name in sorted(rows, reverse=True):
         print(f"  {LABELS.get(name, name):26}{each:15.2f}{nodes_us:16.0f}{database_us:10.0f}"
-              f"{total:13.0f}")
+              f"{total:13.0f}{slot_ms:16.0f}")
     print(f"  {'sum':67}{sum(row[0] for row in rows):13.0f}")
+    print("  noise: the two idle slots differ by "
+          f"{abs(noise.servers_s + noise.database_s) * 1000:.0f} ms of CPU")
     others = show.report["requests"].keys() - {row[-1] for row in rows}
     print("  not measured alone:", ", ".join(
         f"{name} {show.count(name) / viewers:.2f}"

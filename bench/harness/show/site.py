@@ -111,6 +111,8 @@ class Site(Cluster):
                 notes = load.communicate()[1]
             finally:
                 load.kill()
+                for server in self.servers:
+                    server.require_alive()
         if not (text := output.read_text()):
             raise BenchError(f"downpour load gave no report: {notes}")
         return Played(prefix, json.loads(text), clocks, loops, rows)
