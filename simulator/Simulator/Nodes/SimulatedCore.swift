@@ -104,7 +104,7 @@ final class SimulatedCore {
 
     /// For how long the disk has accepted nothing. A full disk counts only once it is exhausted.
     func diskStallNs(nowNs: UInt64) -> UInt64 {
-        guard writer.space == .free || writer.space == .exhausted else { return 0 }
+        guard writer.space == .free else { return writer.space == .exhausted ? .max : 0 }
         return nowNs - min(awaitsDiskNs ?? nowNs, isHeldBack ? heldBackNs : nowNs)
     }
 

@@ -18,7 +18,7 @@ extension ReplicaService {
                 "this node leads no shard until the arbiter or its peers tell it the cluster's protocol"
             )
         case .diskStalled(true):
-            log.error("journal stalled for 3 s; this node's shards will fail over")
+            log.error("journal stalled for 3 s or out of space; this node's shards will fail over")
         case .diskStalled(false): log.info("the journal is being written again")
         case .arbiterSilent(let error?):
             log.warning("the arbiter does not answer", metadata: ["error": "\(error)"])

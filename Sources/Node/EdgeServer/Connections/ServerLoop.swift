@@ -636,8 +636,9 @@ public class ServerLoop: @unchecked Sendable {
         where since != 0 && since < nowNs {
             longest = max(longest, nowNs - since)
         }
-        guard let journal, journal.isFull, !journal.isExhausted else { return longest }
-        return 0
+        guard let journal, journal.isFull else { return longest }
+        // A full node is only a backup, so nothing waits for its disk until the backlog stops it.
+        return journal.isExhausted ? .max : 0
     }
 
     private final func holdBack() {
