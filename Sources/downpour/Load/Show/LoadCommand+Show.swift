@@ -83,10 +83,17 @@ extension LoadCommand {
         let pages = try admin.split(separator: ",").map { address in
             let url = AdminClient(base: String(address)).base + "/metrics"
             let call = HTTPCall("GET", url, timeoutMs: 30_000)
-            guard let reply = try? call.perform(on: CurlHandle()), reply.status == 200 else {
-                throw LoadFailure(description: "--admin: cannot read \(url)")
+            var reason = ""
+            for _ in 0..<3 {
+                do {
+                    let reply = try call.perform(on: CurlHandle())
+                    if reply.status == 200 { return String(decoding: reply.body, as: UTF8.self) }
+                    reason = "status \(reply.status)"
+                } catch {
+                    reason = "\(error)"
+                }
             }
-            return String(decoding: reply.body, as: UTF8.self)
+            throw LoadFailure(description: "--admin: cannot read \(url): \(reason)")
         }
         return DemoLocality.sum(ofMetrics: pages)
     }
