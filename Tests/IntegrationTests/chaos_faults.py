@@ -1,7 +1,6 @@
 """The faults that a show suffers."""
 
 import contextlib
-import errno
 import json
 import re
 import shutil
@@ -103,8 +102,7 @@ class Pause(NodeFault):
 
 class FullDisk(NodeFault):
     def begin(self) -> None:
-        self.filler, self.freed = self.node.data.parent / "filler", threading.Event()
-        self._fill()
+        self.filler, self.freed = self.site.fill_disk(self.name), threading.Event()
         self.filling = self.show.threads.submit(self._keep_full)
 
     def check_effect(self) -> None:
@@ -127,16 +125,8 @@ class FullDisk(NodeFault):
             with contextlib.suppress(*BROKEN):
                 # A starting node frees its reserve, and needs that space.
                 if self.node.ready_path.exists() and not self._is_noticed():
-                    self._fill()
+                    self.site.fill_disk(self.name)
                     self.show.client.pipeline(self.name, ballast, timeout=2)
-
-    def _fill(self) -> None:
-        try:
-            with open(self.filler, "ab", buffering=0) as file:
-                while True:
-                    file.write(bytes(1 << 20))
-        except OSError as error:
-            assert error.errno == errno.ENOSPC, error
 
 
 class CutFromPeers(NodeFault):

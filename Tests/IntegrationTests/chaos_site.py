@@ -1,6 +1,7 @@
 """The machines of a show under faults: nodes with a network and a disk each, MariaDB and Redis."""
 
 import contextlib
+import errno
 import http.client
 import subprocess
 import threading
@@ -109,6 +110,17 @@ class Site:
             self.nodes[name].process.kill()
         for name in names:
             self.nodes[name].wait(PATIENCE_SECONDS)
+
+    def fill_disk(self, name: str) -> Path:
+        """Returns the file that takes all free space."""
+        filler = self.nodes[name].data.parent / "filler"
+        try:
+            with open(filler, "ab", buffering=0) as file:
+                while True:
+                    file.write(bytes(1 << 20))
+        except OSError as error:
+            assert error.errno == errno.ENOSPC, error
+        return filler
 
     def supervise(self) -> None:
         """Restarts a node that has asked for it, as systemd would. Any other exit is a failure."""

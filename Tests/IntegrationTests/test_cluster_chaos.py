@@ -15,7 +15,7 @@ from chaos_checks import Checks
 from chaos_faults import Blackout, CutFromPeers, Kill, Shrink
 from chaos_operator import Operator
 from chaos_schedule import SEEDS, pairs_of, play
-from chaos_show import Show
+from chaos_show import Show, expect
 from chaos_site import Site
 from node import SEED, Node
 from servers import MariaDB, Redis
@@ -89,3 +89,19 @@ def test_a_node_that_is_cut_off_takes_no_shard_when_the_arbiter_returns(site: Si
         cut.end()
         site.sick.clear()
         operator.await_health()
+
+
+@pytest.mark.long
+def test_a_backup_with_a_full_disk_takes_over(site: Site) -> None:
+    """It must first write to its disk that it has the only copy."""
+    for name in [site.add(), site.add()]:
+        site.launch(name)
+    with contextlib.closing(Show(site, seed=0)) as show:
+        Operator(show).await_health()
+        site.fill_disk("n1")
+        site.kill("n2")
+
+        def leads_all() -> None:
+            nodes = site.get("n1", "/v1/cluster").json()["nodes"]
+            expect({one["name"]: one["shards"] for one in nodes}["n1"] == site.shards, nodes)
+        show.wait("the takeover", leads_all)

@@ -71,7 +71,21 @@ public struct SoleRecords {
 
     private func save() throws(JournalError) {
         let file = encoded()
-        try directory.replace(Self.fileName, with: file.bytes)
+        do throws(JournalError) {
+            try directory.replace(Self.fileName, with: file.bytes)
+        } catch {
+            // A failover waits for this file, so it may use the node's reserve (`StartReserve`).
+            let reserveName = "reserve"
+            guard case .noSpace = error, let reservedBytes = directory.size(reserveName),
+                reservedBytes > 0
+            else { throw error }
+            let reserve = try directory.open(reserveName, O_WRONLY)
+            let neededBytes = file.count + (32 << 10)
+            try reserve.truncate(to: max(0, Int(reservedBytes) - neededBytes))
+            // Some file systems hand out freed blocks only after their next commit.
+            try reserve.synchronize()
+            try directory.replace(Self.fileName, with: file.bytes)
+        }
     }
 
     private func encoded() -> ByteSink {
