@@ -136,6 +136,9 @@ struct WalletWinsTests {
         try show.core.lose([Self.home], after: show.created)
         show.close()
         let wonFen = 60 * Fen(show.claims.count)
+        #expect(try show.balances(Self.funder, Self.escrow) == [400, 600])
+        _ = try show.core.ask(.resume(Self.home))
+        show.close()
         #expect(try show.balances(Self.funder, Self.escrow) == [1_000 - wonFen, wonFen])
         #expect(try show.core.repair().contains(.missingDebit))
         #expect(try show.balances(Self.funder, Self.escrow) == [1_000 - wonFen, 0])
@@ -182,8 +185,29 @@ struct WalletWinsTests {
         }
         try show.core.lose([Self.home], after: grabbed)
         show.close()
-        #expect(try show.core.repair().contains(.lostReturn) == hasReturned)
+        #expect(try show.core.repair().contains(.lostDebit) == hasReturned)
         #expect(try show.balances(Self.funder, Self.escrow, "external:loss") == [640, 0, 0])
+    }
+
+    @Test("wherever the escrow's log ends, the funder keeps the rest exactly once")
+    func anyEnd() throws {
+        let whole = try Show()
+        // None of these users' slices is on the escrow's shard.
+        try whole.grab(15...17)
+        whole.close()
+        let journal = whole.core.journal
+        for entries in [whole.funded]
+            + (whole.created..<journal.count).filter({ journal[$0].header.shard == Self.home })
+        {
+            let show = try Show()
+            (show.core.journal, show.core.now) = (journal, whole.core.now)
+            try show.core.lose([Self.home], after: entries)
+            show.close()
+            _ = try show.core.repair()
+            #expect(
+                try show.balances(Self.funder, Self.escrow, "external:loss") == [820, 0, 0],
+                "after \(entries) entries")
+        }
     }
 
     @Test("the funder of a lost rain gets back only what its slices have not paid")

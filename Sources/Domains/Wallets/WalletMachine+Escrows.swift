@@ -31,8 +31,9 @@ extension WalletMachine {
         if let tally = wins.tallies.find(name) {
             if correction.reason == .unpostedDebit {
                 wins.tallies.update(tally) { $0.wasRestored = true }
-            } else if correction.reason == .lostReturn {
-                change(name) { $0.funder = .loss }
+            } else if correction.reason == .lostDebit {
+                wins.tallies.update(tally) { $0.restFen += correction.balanceFen }
+                change(name) { $0.returnedFen += correction.balanceFen }
             } else if let report = correction.report, !wins.tallies[tally].hasLater(than: report) {
                 noteForEscrow(.report(escrow: name, report))
             }
@@ -65,7 +66,16 @@ extension WalletMachine {
 
     private func isOver(_ escrow: Escrow) -> Bool { escrow.isOver && restFen(of: escrow) ?? 0 <= 0 }
 
-    func owesFunder(_ escrow: Escrow) -> Bool { isOver(escrow) || dueFen(escrow) > 0 }
+    private func owesFunder(_ escrow: Escrow) -> Bool {
+        // The shard may have lost this very return. A repair finds that out from its receipt.
+        if loss.isSuspended, restFen(of: escrow) != nil { return false }
+        return isOver(escrow) || dueFen(escrow) > 0
+    }
+
+    /// O(escrows).
+    mutating func findDueEscrows() {
+        dueEscrows = escrows.slots.filter { owesFunder(escrows[$0]) }.map { escrows[$0].name }
+    }
 
     mutating func returnEscrows(_ step: inout ShardStep) {
         for _ in 0..<Self.workPerTick {
@@ -78,11 +88,16 @@ extension WalletMachine {
         }
     }
 
-    mutating func apply(_ returned: EscrowReturn) -> Bool {
+    mutating func apply(_ returned: EscrowReturn, _ step: ShardStep) -> Bool {
         guard let slot = escrows.find(returned.escrow) else { return false }
         accounts.enter { returned.enter(in: &$0) }
         let tally = wins.tallies.find(returned.escrow)
-        if let tally { wins.tallies.update(tally) { $0.restFen -= returned.fen } }
+        if let tally, returned.fen > 0 {
+            wins.tallies.update(tally) { $0.restFen -= returned.fen }
+            var fields = FieldWriter()
+            returned.receipt.write(to: &fields)
+            accounts.transit.add(receipt: fields.bytes[...], sequence: step.sequence)
+        }
         escrows[slot].returnedFen = 0
         guard isOver(escrows[slot]) else { return true }
         escrows.remove(slot)

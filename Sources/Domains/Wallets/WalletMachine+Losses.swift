@@ -105,7 +105,7 @@ extension WalletMachine {
         noteForEscrow(correction)
         if let charge = correction.charge { remember(ended: charge, step) }
         guard correction.reason == .lostDebit, let request = correction.receipt?.request,
-            requests.find(request.key) == nil
+            correction.wallet.kind != .escrow, requests.find(request.key) == nil
         else { return }
         remember(request, timeMs: step.timeMs)
     }

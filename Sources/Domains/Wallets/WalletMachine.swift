@@ -243,9 +243,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         for slot in finance.done.slots { watchReversal(slot, step) }
         // No retry may join one of these: an entry that is lost may have had its money captured.
         for subject in charges.covered { abandon(subject, &step) }
-        for slot in escrows.slots where owesFunder(escrows[slot]) {
-            dueEscrows.append(escrows[slot].name)
-        }
+        findDueEscrows()
     }
 
     // MARK: Records
@@ -277,6 +275,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         case .lossChanged:
             guard let next = LossState(record) else { return false }
             loss = next
+            if isPrimary { findDueEscrows() }
         case .corrected:
             guard let correction = Correction(record) else { return false }
             apply(correction, step)
@@ -310,7 +309,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         case .tradeChanged, .tradeForgotten: return applyTrade(type, record, step)
         case .purchasesWritten, .purchasesForgotten: return applyPurchases(type, record, step)
         case .winsBooked: return BookedWins(record).map { apply($0) } ?? false
-        case .escrowReturned: return EscrowReturn(record).map { apply($0) } ?? false
+        case .escrowReturned: return EscrowReturn(record).map { apply($0, step) } ?? false
         }
         return true
     }

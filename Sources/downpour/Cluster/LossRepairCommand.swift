@@ -104,7 +104,6 @@ struct LossRepairCommand: AsyncParsableCommand {
             "missing_debit": "its winners were paid, and its debit was lost",
             "unposted_debit": "it was debited for wins that were lost",
             "lost_report": "it learns what a slice of its rain has paid",
-            "lost_return": "its funder has the rest already, so it repays external:loss",
             "overdrawn": "it has paid more than it has",
             "held_amount":
                 "its held amount changes by \(amount(correction.heldFen)), to that of its holds",

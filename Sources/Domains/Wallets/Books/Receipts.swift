@@ -8,6 +8,9 @@ public struct Receipt: Hashable, Sendable {
     var from: WalletName
     var to: WalletName
     public internal(set) var fen: Fen
+
+    /// True if it is of a rain's rest, and not of a client's transfer.
+    public var isOfEscrow: Bool { from.kind == .escrow }
 }
 
 extension Receipt: RecordBody {

@@ -33,8 +33,6 @@ public struct Correction: Equatable, Sendable {
         case unpostedDebit
         /// A slice's report did not reach its escrow. The escrow gets it.
         case lostReport
-        /// A funder has the rest of a rain, and its escrow has lost that. The loss wallet gets the rest.
-        case lostReturn
 
         public var name: String {
             switch self {
@@ -50,7 +48,6 @@ public struct Correction: Equatable, Sendable {
             case .missingDebit: "missing_debit"
             case .unpostedDebit: "unposted_debit"
             case .lostReport: "lost_report"
-            case .lostReturn: "lost_return"
             }
         }
     }
@@ -102,7 +99,8 @@ public struct Correction: Equatable, Sendable {
         }
         if reason == .lostDebit, let receipt {
             let memo = Array("restored after a loss".utf8)
-            return books.post(receipt.fen, from: wallet, to: receipt.to, .transfer, memo: memo)
+            let kind: PostingKind = receipt.isOfEscrow ? .rainReturn : .transfer
+            return books.post(receipt.fen, from: wallet, to: receipt.to, kind, memo: memo)
         }
         let repairedFen = balanceFen + heldFen + returnedFen
         for (fen, kind) in [(lossFen - repairedFen, PostingKind.loss), (repairedFen, .repair)]

@@ -39,6 +39,10 @@ struct EscrowReturn {
     var funder: WalletName
     var fen: Fen
 
+    var receipt: Receipt {
+        Receipt(request: RequestMark(key: 0, values: 0), from: escrow, to: funder, fen: fen)
+    }
+
     func enter(in books: inout some Books) {
         books.change(escrow, balance: -fen, held: 0)
         books.pay(fen, from: escrow, to: funder, .rainReturn)

@@ -42,23 +42,9 @@ struct LostReports {
     }
 
     /// The corrections that deliver the reports, in the order of the escrows' names.
-    ///
-    /// An escrow may have lost its return with them. Its funder then has a credit of all that is left,
-    /// without a posting, and must not get it again.
-    func corrections(_ evidence: RepairEvidence, _ store: some RepairStore) throws -> [Correction] {
-        let lost = sent.filter { arrived[$0.key]?.contains($0.value) != true }
-        let byEscrow = Dictionary(grouping: lost, by: \.key.escrow)
-        var list: [Correction] = []
-        for (escrow, reports) in byEscrow.sorted(by: { $0.key.description < $1.key.description }) {
-            let restFen = try store.balance(of: escrow) + (evidence.missingFen[escrow] ?? 0)
-            let funders = try store.fundings(of: escrow).keys
-            if restFen > 0, funders.contains(where: { evidence.missingFen[$0] == -restFen }) {
-                list.append(Correction(reason: .lostReturn, wallet: escrow))
-            }
-            list += reports.map(\.value).sorted { $0.slice < $1.slice }.map {
-                Correction(reason: .lostReport, wallet: escrow, report: $0)
-            }
-        }
-        return list
+    var corrections: [Correction] {
+        sent.filter { arrived[$0.key]?.contains($0.value) != true }
+            .sorted { ("\($0.key.escrow)", $0.key.number) < ("\($1.key.escrow)", $1.key.number) }
+            .map { Correction(reason: .lostReport, wallet: $0.key.escrow, report: $0.value) }
     }
 }

@@ -144,8 +144,9 @@ struct RepairEvidence {
         {
             return (transfer.receipt, true)
         }
+        if type == .escrowReturned { return EscrowReturn(record).map { ($0.receipt, true) } }
         guard type == .corrected, let correction = Correction(record),
-            let receipt = correction.receipt
+            correction.reason != .lostRain, let receipt = correction.receipt
         else { return nil }
         return (receipt, correction.reason == .lostDebit)
     }

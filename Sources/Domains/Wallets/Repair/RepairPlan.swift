@@ -29,12 +29,16 @@ public struct RepairPlan: Sendable {
             var (wins, reports) = ([WalletName: Fen](), [Correction]())
             if spoken >= ProtocolVersion.localWins {
                 wins = try LostWins(cut, store).differences(in: evidence.missingFen)
-                reports = try LostReports(cut, store).corrections(evidence, store)
+                reports = try LostReports(cut, store).corrections
             }
+            let list = try Self.corrections(
+                evidence, ending: lost.strandedHolds(), wins: wins, balance: store.balance(of:))
+            let debits = list.filter { $0.reason == .lostDebit }.map { ($0.wallet, -$0.balanceFen) }
+            let debitedFen = Dictionary(debits, uniquingKeysWith: +)
             corrections =
-                try Self.corrections(
-                    evidence, ending: lost.strandedHolds(), wins: wins, balance: store.balance(of:)
-                ).flatMap { try Self.returningLostRain($0, store, lost) } + reports
+                try list.flatMap {
+                    try Self.returningLostRain($0, lessFen: debitedFen[$0.wallet] ?? 0, store, lost)
+                } + reports
         }
         shards = cut.at.indices.filter { cut.at[$0].loss.period != nil }.map { ShardID($0) }
         versions = cut.at.map(\.loss.version)
@@ -140,13 +144,15 @@ public struct RepairPlan: Sendable {
 
     /// Only its funding credits an escrow, and a rain is created after that on the same shard. So an
     /// escrow that lacks a credit has lost its rain, and nothing else would return the money.
+    ///
+    /// - Parameter lessFen: what the escrow had returned before the loss.
     private static func returningLostRain<Store: RepairStore>(
-        _ credit: Correction, _ store: Store, _ lost: LostCharges<Store>
+        _ credit: Correction, lessFen: Fen, _ store: Store, _ lost: LostCharges<Store>
     ) throws -> [Correction] {
         let escrow = credit.wallet
         guard credit.reason == .missingCredit, escrow.kind == .escrow else { return [credit] }
         let funders = try Set(store.fundings(of: escrow).keys)
-        var leftFen = credit.balanceFen + min(0, try store.balance(of: escrow))
+        var leftFen = credit.balanceFen + min(0, try store.balance(of: escrow) - lessFen)
         var keptFen = credit.balanceFen - leftFen
         let fundings: [(funder: WalletName, fen: Fen)] =
             funders.count > 1

@@ -73,15 +73,24 @@ struct RepairOracle {
 
     /// Amounts identify transfers. Each one's credits, less those taken back, must be its postings.
     private func transferProblem(_ store: StoredWallets) -> String? {
-        var credits: [Fen: Int] = [:]
+        var (credits, returns) = ([Fen: Int](), [Fen: Int]())
         for stored in world.nodes[0].store.log.shards.joined() {
             guard case .record(let record) = stored.entry else { continue }
             for receipt in SentReceipts(record)?.items ?? [] {
-                credits[receipt.fen, default: 0] += 1
+                if receipt.isOfEscrow {
+                    returns[receipt.fen, default: 0] += 1
+                } else {
+                    credits[receipt.fen, default: 0] += 1
+                }
             }
         }
         for posting in store.credits("loss") where posting.memo == "doubled_credit" {
             credits[posting.fen, default: 0] -= 1
+            returns[posting.fen, default: 0] -= 1
+        }
+        for posting in store.credits("rain_return") { returns[posting.fen, default: 0] -= 1 }
+        if let fen = returns.filter({ $0.value > 0 }).keys.min() {
+            return "a funder has got a rain's rest of \(fen) fen without a posting"
         }
         let posted = Dictionary(grouping: store.credits("transfer"), by: \.fen)
         for fen in Set(credits.keys).union(posted.keys).sorted() {
