@@ -260,6 +260,27 @@ struct PartnerTests {
         #expect(node.outputs.contains(.lost(id(2))) == (lastZone == 2))
     }
 
+    @Test("a node with one partner waits only if a third is silent too", arguments: [false, true])
+    func witness(isCutOff: Bool) {
+        var node = Node(nodes: 3, plan: ReplicaPlan(replicas: 2, candidates: [[1, 0], [1, 2]]))
+        node.answering = [1, 2]
+        node.read([row(0, 2, [1, 0]), row(1, 2, [1, 2])])
+        node.run(5)
+        node.answering = isCutOff ? [] : [2]
+        node.run(2)
+        #expect(node.outputs.contains(.graceIsOver(id(1))) != isCutOff)
+    }
+
+    @Test("a fit primary takes a full node as its backup if there is no other")
+    func fullBackup() {
+        var node = Node(nodes: 2)
+        node.answering = [1]
+        node.agent.links.sidelined = [1]
+        node.read([row(0, 2, [0])])
+        node.run(10)
+        #expect(node.invited == [1])
+    }
+
     @Test("one of two nodes does not wait, also if a third has stopped cleanly", arguments: [2, 3])
     func half(nodes: Int) {
         var node = Node(nodes: nodes)

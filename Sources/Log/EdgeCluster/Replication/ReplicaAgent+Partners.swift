@@ -39,6 +39,14 @@ extension ReplicaAgent {
                 probe(row, nowNs, shares, &isAsked)
             }
         }
+        // With one partner, a node could not tell that partner's death from its own isolation.
+        if pairs.indices.count(where: { shares[$0] && pairs[$0] != nil }) == 1,
+            let witness = pairs.indices.first(where: {
+                pairs[$0] != nil && !shares[$0] && !leaving[$0]
+            })
+        {
+            shares[witness] = true
+        }
         for place in pairs.indices where pairs[place] != nil {
             settle(place, shares[place], isAsked[place], nowNs)
         }

@@ -93,7 +93,14 @@ extension ReplicaAgent {
         }
         if isShort {
             guard waitedNs >= Self.substituteNs, !isFrozen else { return nil }
-            return stranger(to: row, nowNs).map { .invite(row.shard, $0) }
+            if let id = stranger(to: row, nowNs) { return .invite(row.shard, id) }
+            // Without a fit node, a full one is better than no backup.
+            let absent = wanted.filter { node in
+                !row.members.contains { $0.node == UInt64(node) }
+                    && !links.broken.contains { $0.peer(of: Int(node)) != nil }
+            }
+            let full = absent.compactMap { taker(Int($0), nowNs, evenSidelined: true) }
+            return full.first.map { .invite(row.shard, $0) }
         }
         // A sidelined backup stays as long as its copy is needed. The shard keeps its primary
         // meanwhile, since another one might not reach that backup.

@@ -31,9 +31,12 @@ extension ServerLoop {
             return "no shard can be served through this node, because the nodes that hold them are "
                 + "down or starting; see `downpour cluster status`"
         }
-        // A full node that still leads shards has found no fit node, so all of them may be full.
-        if let bus, let reason = bus.monitor.verdict.unfitness,
-            !reason.isLackOfRoom || !bus.view.copies.contains(where: { $0.first == bus.plan.own })
+        // A full node still forwards. It stays unless most nodes are fit and have taken its shards.
+        if let bus, case let verdict = bus.monitor.verdict, let reason = verdict.unfitness,
+            case let leaders = Set(bus.view.copies.compactMap(\.first)),
+            !reason.isLackOfRoom
+                || (!leaders.contains(bus.plan.own)
+                    && leaders.subtracting(verdict.sidelined).count > verdict.sidelined.count)
         {
             return "this node is unfit, because \(reason.text); use another node"
         }
