@@ -117,15 +117,15 @@ extension ServerTests {
             }
         }
 
-        @Test("one user gets half of a route's rate, which comes back with time")
+        @Test("greedy users share half of a route's rate, which comes back with time")
         func oneUser() {
             var limits = RouteLimits()
             func admitted(_ user: UInt64, atMs nowMs: Int64) -> Int {
                 (0..<99).count { _ in limits.admit(.archived, of: user, perSecond: 10, nowMs: nowMs)
                 }
             }
-            #expect([1, 2, 3].map { admitted($0, atMs: 0) } == [10, 10, 0])
-            #expect(admitted(1, atMs: 1_000) == 5)
+            #expect([1, 2, 3].map { admitted($0, atMs: 0) } == [11, 1, 1])
+            #expect(admitted(1, atMs: 1_000) == 6)
         }
 
         @Test("later callers pass a read that hangs, and its own caller still gets its result")

@@ -63,7 +63,7 @@ extension HTTPConnection {
         // Different times, so that the crowd does not come back at once.
         let seconds = Int64.random(in: 1...3)
         let detail =
-            "this route takes \(perSecond) requests a second on each event loop, and half as many "
+            "this route takes \(perSecond) requests a second on each event loop, and fewer "
             + "from one user; try again in \(seconds) s"
         refuse(.init(.unavailable, "try-again", detail, retryAfterSeconds: seconds))
         return true

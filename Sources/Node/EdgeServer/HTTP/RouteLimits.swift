@@ -12,18 +12,25 @@ struct RouteLimits {
     private struct Buckets {
         let limit: RateLimit
         var all: TokenBucket
-        /// One caller gets half of the rate, and so cannot shut the others out.
+        /// Each caller's fair share, which is a hundredth of the rate.
         var callers: UserBuckets
+        /// Calls beyond that get half of the rate together, so a few callers cannot shut the rest out.
+        let extraLimit: RateLimit
+        var extra: TokenBucket
 
         init(_ rate: UInt32, nowMs: Int64) {
             precondition(rate >= 2)
             limit = RateLimit(perSecond: rate, burst: 2 * rate)
             all = TokenBucket(limit, nowMs: nowMs)
-            callers = UserBuckets(RateLimit(perSecond: rate / 2, burst: rate), users: 1_024)
+            let fair = max(1, rate / 100)
+            callers = UserBuckets(RateLimit(perSecond: fair, burst: fair), users: 1_024)
+            extraLimit = RateLimit(perSecond: rate / 2, burst: rate)
+            extra = TokenBucket(extraLimit, nowMs: nowMs)
         }
 
         mutating func admit(_ caller: UInt64, nowMs: Int64) -> Bool {
-            callers.take(caller, nowMs: nowMs) == 0 && all.take(limit, nowMs: nowMs) == 0
+            (callers.take(caller, nowMs: nowMs) == 0 || extra.take(extraLimit, nowMs: nowMs) == 0)
+                && all.take(limit, nowMs: nowMs) == 0
         }
     }
 
