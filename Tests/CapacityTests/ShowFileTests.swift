@@ -34,7 +34,10 @@ struct ShowFileTests {
         let noGifts = "mix: {gift.send: {share: 0}}\n"
         let sale = "name: s, kind: sale, opens: 1s, units: 1, price: 1"
         #expect(try read("").movesMoney)
-        #expect(try !read(noGifts + "pools: [{\(Self.rain)}, {\(sale)}]").movesMoney)
+        #expect(
+            try !read(noGifts + "pools: [{\(Self.rain)}, {\(sale), payments: {share: 0}}]")
+                .movesMoney)
+        #expect(try read(noGifts + "pools: [{\(sale)}]").movesMoney)
         #expect(try read(noGifts + "pools: [{\(Self.rain), funded: true}]").movesMoney)
         #expect(try read(noGifts + "pools: [{\(sale), payments: {via: cashier}}]").movesMoney)
     }

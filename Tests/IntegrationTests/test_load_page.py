@@ -149,7 +149,8 @@ def attend(start_node, directory, page_url):
 
 
 def sign_in(route, address):
-    session = {"user": "ann", "name": "Ann", "token": rooms.token("ann"), "room": "t-room",
+    token = rooms.token("ann", tags=["downpour-load"])
+    session = {"user": "ann", "name": "Ann", "token": token, "room": "t-room",
                "nodes": [f"http://{address}"],
                "products": [{"sku": "t-tea", "english": "Tea", "priceFen": 990, "picture": "tea"}]}
     route.fulfill(json=session)

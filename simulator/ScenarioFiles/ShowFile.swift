@@ -55,7 +55,8 @@ public enum ShowFile {
     ) throws(StrictYAMLError) -> ShowScenario.Habit {
         var habit = usual ?? ShowScenario.Habit(share: 1, everyNs: secondNs)
         if let value = map.optional("share") { habit.share = try value.ratio() }
-        if let value = usual == nil ? try map.required("every") : map.optional("every") {
+        let needsPace = usual == nil && habit.share > 0
+        if let value = needsPace ? try map.required("every") : map.optional("every") {
             habit.everyNs = try time(value, (secondNs / 10)...longestNs, "100ms to 6h")
         }
         if let value = map.optional("from") { habit.fromNs = try moment(value, of: show) }

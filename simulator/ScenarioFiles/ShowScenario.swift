@@ -92,9 +92,9 @@ public struct ShowScenario: Sendable {
 
     public var hasGifts: Bool { mix[.gift]?.share ?? 0 > 0 }
 
-    /// True if the show creates money in the cluster's wallets.
+    /// True if the show creates money in the cluster's wallets, or paid orders.
     public var movesMoney: Bool {
-        hasGifts || pools.contains { $0.isFunded || $0.payments.via == .cashier }
+        hasGifts || pools.contains { $0.isFunded || ($0.kind == .sale && $0.payments.share > 0) }
     }
 
     /// The same show for another number of viewers, with units and rains' totals in proportion.

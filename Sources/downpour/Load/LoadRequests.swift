@@ -25,7 +25,7 @@ final class LoadRequests {
     ) throws {
         self.scenario = scenario
         self.arrivals = arrivals
-        signer = try keys.map(LoadTokens.init)
+        signer = try keys.map { try LoadTokens($0) }
         pools = scenario.pools.map { prefix + $0.name }
         rooms = scenario.rooms.map { prefix + $0.name }
         heads = zip(scenario.pools, pools).map {

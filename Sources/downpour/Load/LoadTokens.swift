@@ -7,12 +7,13 @@ struct LoadTokens {
     /// The claims that all users share, as the end of a JSON object.
     private let claims: String
 
-    init(_ keys: TokenKeyRing) throws {
+    init(_ keys: TokenKeyRing, tag: String? = nil) throws {
         self.keys = keys
         let environment = ProcessInfo.processInfo.environment
         var claims: [String: Any] = ["exp": Int(Date().timeIntervalSince1970) + 2 * 86_400]
         claims["aud"] = NodeSettings.audiences(environment["DOWNPOUR_TOKEN_AUDIENCE"] ?? "").first
         claims["iss"] = environment["DOWNPOUR_TOKEN_ISSUER"]
+        claims["tags"] = tag.map { [$0] }
         let object = try JSONSerialization.data(withJSONObject: claims)
         self.claims = String(decoding: object.dropFirst(), as: UTF8.self)
     }

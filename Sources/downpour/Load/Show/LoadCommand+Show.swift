@@ -12,7 +12,7 @@ extension LoadCommand {
 
     func play(_ written: ShowScenario) throws {
         let show = try show(of: try adjusted(written))
-        let tokens = try LoadTokens(try tokenKeys())
+        let tokens = try LoadTokens(try tokenKeys(), tag: ShowPool.tag)
         let control = try LoadDriver(connectingTo: show.target, count: show.target.resp.count)
         let run = try ShowRun(show, control: control, tokens: tokens)
         let before = try locality()
@@ -43,7 +43,7 @@ extension LoadCommand {
         }
         guard playMoney || !written.movesMoney else {
             throw ValidationError(
-                "the show's gifts, funded rains or cashier create money that stays in the cluster's "
+                "the show's gifts, funded rains or payments create money that stays in the cluster's "
                     + "books; if this is a test cluster, add --play-money")
         }
         var wanted = users.map { written.scaled(toViewers: Int($0)) } ?? written

@@ -2,6 +2,9 @@ import ScenarioFiles
 
 /// A rain or a sale of a show, and what its viewers were told.
 final class ShowPool {
+    /// Only generated viewers have it, so that no real one wins play money.
+    static let tag = "downpour-load"
+
     let plan: ShowScenario.Pool
     /// Its name in the cluster.
     let id: String
@@ -45,13 +48,15 @@ final class ShowPool {
         return undecided > 0 ? books.fen >= fen : books.fen == fen
     }
 
-    func creation(startMs: Int64, funder: String) -> String {
+    /// - Parameter closesMs: ends the pool if the generator is stopped.
+    func creation(startMs: Int64, closesMs: Int64, funder: String) -> String {
         var words = [
             "\(family).CREATE \(id)",
             isSale
                 ? "UNITS \(plan.units) PRICE \(plan.fen)"
                 : "AMOUNT \(plan.fen) COUNT \(plan.units)",
             "LIMIT \(plan.limit) OPENS \(startMs + Int64(plan.opensNs / 1_000_000))",
+            "CLOSES \(closesMs) REQUIRE \(Self.tag)",
         ]
         if plan.isFunded { words.append("FROM \(funder)") }
         if let seconds = plan.drawSeconds { words.append("DRAW \(seconds)") }

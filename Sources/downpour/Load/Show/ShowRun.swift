@@ -43,7 +43,9 @@ final class ShowRun {
         let leadMs = LoadRun.leadMs
         let startNs = LoadDriver.now() + UInt64(leadMs) * 1_000_000
         let startMs = Int64(Date().timeIntervalSince1970 * 1_000) + leadMs
-        _ = try control.require(show.pools.map { $0.creation(startMs: startMs, funder: funder) })
+        let closesMs = startMs + Int64((show.scenario.durationNs + 2 * Self.patienceNs) / 1_000_000)
+        _ = try control.require(
+            show.pools.map { $0.creation(startMs: startMs, closesMs: closesMs, funder: funder) })
         _ = try control.require(
             commands("WARM") + ["ROOM.OPEN \(show.room) HOST \(show.prefix)host"])
         _ = try control.require(show.pools.map { "ROOM.ATTACH \(show.room) \($0.family) \($0.id)" })
