@@ -280,7 +280,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         rooms.replies.begin(format)
         if method == .rainTop, case .array(let wins)? = body {
             loop.body.removeAll()
-            WinnerLists.writeForViewer(wins, to: &loop.body)
+            loop.winners.writeForViewer(wins, to: &loop.body)
             rooms.replies.rpcResult(id: id, loop.body.bytes)
         } else if let problem = loop.writeJSON(reply, body, shape: .grab) {
             rooms.replies.error(id: id, .http(UInt32(problem.status.rawValue), problem.detail))

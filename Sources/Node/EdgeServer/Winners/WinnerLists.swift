@@ -17,6 +17,8 @@ final class WinnerLists {
 
     private unowned let loop: ServerLoop
     private(set) lazy var reads = LoopReads<Key>(loop) { [unowned self] in askHome($0, then: $1) }
+    /// The callers of a shared read get the same list, so it is encoded once.
+    private var lastWritten: (wins: [Value], json: [UInt8])?
 
     init(_ loop: ServerLoop) { self.loop = loop }
 
@@ -49,7 +51,11 @@ final class WinnerLists {
     }
 
     /// Writes the result of a viewer's `rain.top`, in which `info` is JSON and not a string.
-    static func writeForViewer(_ wins: [Value], to sink: inout ByteSink) {
+    func writeForViewer(_ wins: [Value], to sink: inout ByteSink) {
+        if let lastWritten, lastWritten.wins == wins {
+            return lastWritten.json.withUnsafeBytes { sink.append($0) }
+        }
+        let start = sink.count
         sink.append("{\"top\":[")
         for case (let index, .map(let fields)) in wins.enumerated() {
             sink.append(index == 0 ? "{" : ",{")
@@ -63,5 +69,6 @@ final class WinnerLists {
             sink.append("}")
         }
         sink.append("]}")
+        lastWritten = (wins, Array(sink.bytes[start...]))
     }
 }

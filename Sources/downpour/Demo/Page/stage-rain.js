@@ -24,12 +24,12 @@ export function addRains(stage) {
   followResults(stage, "rain");
   stage.on(":awarded", (win) => {
     if (!win.rain) return;
-    stage.emit(":credited");
     showOutcome(stage, { ...win, outcome: "granted" });
   });
 }
 
 function showOutcome(stage, result) {
+  if (result.outcome === "granted" && result.amount && !result.repeated) stage.emit(":credited", result.amount);
   if (result.repeated) stage.toast(OUTCOMES.limit);
   else if (result.outcome === "granted") stage.toast(`+${prizeOf(result)}`, "win");
   else stage.toast(OUTCOMES[result.outcome] ?? t("All gone", "手慢了，红包抢完了"));

@@ -20,9 +20,10 @@ final class ShowViewer {
     private var position: (epoch: String, offset: Int)?
     private var subscriptions = 0
     private var keys = 0
-    private var balanceReadNs: UInt64 = 0
-    private var creditExpectedUntilNs: UInt64 = 0
-    private var hasBalance = false
+    private var balancePauseMs = ShowViewer.slowMs
+    private var balanceDueNs: UInt64 = 0
+    private var shownFen: Int?
+    private var awaitedFen = 0
     private var isLeaderboardStale = true
 
     init(_ number: Int, user: String, phone: Phone, of show: Show) {
@@ -196,24 +197,36 @@ final class ShowViewer {
         }
     }
 
-    /// No event announces a credit, so the page reads the balance often for a while.
-    func expectCredit() { creditExpectedUntilNs = show.loop.time(inMs: 3_000) }
+    private static let slowMs = 10_000
+
+    /// No event announces a credit, so the page reads the balance until the win has arrived.
+    func expectCredit(_ fen: Int) {
+        awaitedFen &+= fen
+        readBalance(inMs: 500)
+    }
+
+    private func readBalance(inMs ms: Int) {
+        balancePauseMs = min(ms, Self.slowMs)
+        balanceDueNs = show.loop.time(inMs: balancePauseMs)
+        if balancePauseMs == Self.slowMs { awaitedFen = 0 }
+    }
 
     private func readBalance() {
-        balanceReadNs = show.loop.nowNs
+        readBalance(inMs: 2 * balancePauseMs)
         phone.call("wallet.info") { [self] result in
-            guard case .success = result else { return expectCredit() }
-            if !hasBalance { expectCredit() }
-            hasBalance = true
+            let fen = (try? result.get())?.data?.integer("balance")
+            if shownFen == nil, fen ?? 0 == 0, awaitedFen == 0 { readBalance(inMs: 2_000) }
+            if let fen, let shownFen, fen > shownFen {
+                awaitedFen &-= fen &- shownFen
+                if awaitedFen <= 0 { readBalance(inMs: Self.slowMs) }
+            }
+            shownFen = fen ?? shownFen
         }
     }
 
     private func watchBalance() {
         guard !show.isOver else { return }
-        let nowNs = show.loop.nowNs
-        if nowNs < creditExpectedUntilNs || nowNs >= balanceReadNs + 10_000_000_000 {
-            readBalance()
-        }
+        if show.loop.nowNs >= balanceDueNs { readBalance() }
         show.loop.after(ms: 500, watchBalance)
     }
 }
