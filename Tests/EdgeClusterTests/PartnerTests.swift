@@ -233,9 +233,9 @@ struct PartnerTests {
 
     @Test("a minority's wait does not run out while the arbiter is down")
     func minorityWithoutArbiter() {
-        var node = Node()
+        var node = Node(plan: ReplicaPlan(replicas: 2, candidates: [[0, 1], [19, 0]]))
         node.answering = [1, 19]
-        node.read([row(0, 2, [0, 1]), row(19, 2, [19, 0])])
+        node.read([row(0, 2, [0, 1]), row(1, 2, [19, 0])])
         node.run(5)
         (node.answering, node.isArbiterUp) = ([], false)
         node.run(10)

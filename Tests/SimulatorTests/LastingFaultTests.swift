@@ -13,12 +13,14 @@ struct LastingFaultTests {
         scenario.shards = 8
         scenario.users = 10
         scenario.poolsPerNode = 1
-        // A full disk shows only when a segment of the journal ends.
-        if kind == .diskFull { (scenario.segmentBytes, scenario.domains) = (16 << 10, ["wallets"]) }
+        // A full disk shows only when a segment of the journal ends. The last segment must then
+        // outlast the oracle's limit, since a node that has used it up loses its shards anyway.
+        let lastingNs: UInt64 = kind == .diskFull ? 24_000_000_000 : 12_000_000_000
+        if kind == .diskFull { (scenario.segmentBytes, scenario.domains) = (40 << 10, ["wallets"]) }
         scenario.faultsStartNs = 4_000_000_000
-        scenario.crowdEndNs = 16_000_000_000
-        scenario.faultsEndNs = 16_000_000_000
-        scenario.lastingFaultNs = 12_000_000_000
+        scenario.crowdEndNs = scenario.faultsStartNs + lastingNs
+        scenario.faultsEndNs = scenario.crowdEndNs
+        scenario.lastingFaultNs = lastingNs
         let faults = FaultPlan.lasting(scenario, RandomSource(seed: 1), kind: kind)
         let world = World(scenario, seed: 1, plan: FaultPlan(faults))
         world.clusterDefect = defect
