@@ -16,7 +16,7 @@ struct LastingFaultTests {
         // A full disk shows only when a segment of the journal ends. The last segment must then
         // outlast the oracle's limit, since a node that has used it up loses its shards anyway.
         let lastingNs: UInt64 = kind == .diskFull ? 24_000_000_000 : 12_000_000_000
-        if kind == .diskFull { (scenario.segmentBytes, scenario.domains) = (40 << 10, ["wallets"]) }
+        if kind == .diskFull { (scenario.segmentBytes, scenario.domains) = (64 << 10, ["wallets"]) }
         scenario.faultsStartNs = 4_000_000_000
         scenario.crowdEndNs = scenario.faultsStartNs + lastingNs
         scenario.faultsEndNs = scenario.crowdEndNs
