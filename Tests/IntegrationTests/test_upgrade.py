@@ -12,7 +12,7 @@ from resp import Failure
 
 # An executable of a version before; without it today's is held back to former protocols.
 FORMER = os.environ.get("DOWNPOUR_FORMER_BINARY")
-TODAYS = 21
+TODAYS = 22
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "500ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"}
 
 
