@@ -40,10 +40,15 @@ struct WalletWinsTests {
                     try core.settled(DomainCore.request(.grab, .rain, "gala", user: user))
                         == .integer(60))
             }
+            wait()
         }
 
         func close() {
             _ = core.send(DomainCore.request(.poolClose, .rain, "gala"))
+            wait()
+        }
+
+        func wait() {
             for _ in 0..<3 {
                 core.pass(ms: 600)
                 core.settle()
@@ -96,6 +101,19 @@ struct WalletWinsTests {
         show.close()
         #expect(try show.balances(Self.funder, Self.escrow) == [640, 0])
         #expect(try show.core.repair() == [])
+    }
+
+    @Test("wins that follow each other share one booking")
+    func pace() throws {
+        let show = try Show()
+        // These users have the same slice.
+        for user: UserID in 11...13 {
+            _ = show.core.send(DomainCore.request(.grab, .rain, "gala", user: user))
+            show.core.pass(ms: 50)
+        }
+        show.wait()
+        let bookings = show.core.records.filter { $0.type == WalletRecordType.winsBooked.rawValue }
+        #expect(bookings.map { BookedWins($0)?.items.count } == [1, 2])
     }
 
     @Test("a rain from before the upgrade goes on booking at its escrow")

@@ -5,6 +5,9 @@ import EdgeTypes
 extension WalletMachine {
     /// More wins at once would hold up the loop that books them.
     private static let mostWins = 16_384
+    /// The least time between two bookings of a slice's wins. Each sends the escrow a record, and there
+    /// may be thousands of slices.
+    private static let bookingMs = 400
 
     private var gatheredItems: Int { accounts.transit.count + wins.unbooked.count }
     private var gatheredWins: Int { accounts.transit.payouts + wins.unbooked.count - wins.reports }
@@ -24,7 +27,8 @@ extension WalletMachine {
         let itemsMs = max(1, min(4 * (gatheredItems - 1), 100), min(gatheredItems / 2, 250))
         let winsMs = max(itemsMs, min(4 * (gatheredWins - 1), step.shards / 2, 2_000))
         nextFlushMs = step.monotonicMs + Int64(itemsMs)
-        nextWinsMs = step.monotonicMs + Int64(winsMs)
+        nextWinsMs =
+            step.monotonicMs + Int64(max(winsMs, wins.unbooked.isEmpty ? 0 : Self.bookingMs))
         flushTransit(&step)
     }
 
