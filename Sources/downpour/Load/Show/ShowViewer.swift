@@ -194,6 +194,7 @@ final class ShowViewer {
             // after any other outcome than a payment.
             undecided -= 1
             expectedFen? -= Show.giftFen
+            showBalance($0)
         }
     }
 
@@ -213,15 +214,17 @@ final class ShowViewer {
 
     private func readBalance() {
         readBalance(inMs: 2 * balancePauseMs)
-        phone.call("wallet.info") { [self] result in
-            let fen = (try? result.get())?.data?.integer("balance")
-            if shownFen == nil, fen ?? 0 == 0, awaitedFen == 0 { readBalance(inMs: 2_000) }
-            if let fen, let shownFen, fen > shownFen {
-                awaitedFen &-= fen &- shownFen
-                if awaitedFen <= 0 { readBalance(inMs: Self.slowMs) }
-            }
-            shownFen = fen ?? shownFen
+        phone.call("wallet.info", then: showBalance)
+    }
+
+    private func showBalance(_ result: Result<ShowReply, ShowFailure>) {
+        let fen = (try? result.get())?.data?.integer("balance")
+        if shownFen == nil, fen ?? 0 == 0, awaitedFen == 0 { readBalance(inMs: 2_000) }
+        if let fen, let shownFen, fen > shownFen {
+            awaitedFen &-= fen &- shownFen
+            if awaitedFen <= 0 { readBalance(inMs: Self.slowMs) }
         }
+        shownFen = fen ?? shownFen
     }
 
     private func watchBalance() {
