@@ -62,7 +62,7 @@ def test_an_isolated_node_that_reaches_the_arbiter_keeps_no_shard(make_cluster):
     serves(cluster)
     eventually(lambda: cluster.get("n1", "/v1/cluster", 7603).json()["short"] == 0, 60, "copies")
     assert is_unfit(cluster, "isolated") and serving(cluster) == HEALTHY
-    says(cluster, SICK, "n4 is unfit: it hears none", "check firewalls")
+    says(cluster, SICK, "n4 is unfit: it reaches none", "check firewalls")
     cluster.network.heal(SICK)
     recovers(cluster)
 

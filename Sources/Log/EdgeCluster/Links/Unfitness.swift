@@ -16,7 +16,7 @@ public enum Unfitness: String, CaseIterable, Sendable {
         case .diskFull: "its disk is full"
         case .diskStalled: "its disk is stalled"
         case .linkBroken: "a link to another node is broken"
-        case .isolated: "it hears none of the nodes with which it shares shards"
+        case .isolated: "it reaches none of the nodes with which it shares shards"
         case .memoryFull: "it has reached --max-memory"
         }
     }

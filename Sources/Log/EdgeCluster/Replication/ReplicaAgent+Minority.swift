@@ -1,6 +1,6 @@
 import EdgeTypes
 
-/// A node that hears only a minority of its partners is the likely fault. It waits before it takes
+/// A node that reaches only a minority of its partners is the likely fault. It waits before it takes
 /// over from them or drops them, so that the majority is first at the arbiter. Then it goes on, since
 /// the others may really be dead. The wait only delays proposals, so safety does not depend on it.
 extension ReplicaAgent {
@@ -39,7 +39,7 @@ extension ReplicaAgent {
         return nowNs < sinceNs + Self.minorityWaitNs || !hasReadTwice
     }
 
-    /// True if this node hears none of several partners, and is no shard's only member. The last
+    /// True if this node reaches none of several partners, and is no shard's only member. The last
     /// survivor of a region is thus isolated only until it has taken over.
     public func isIsolated(nowNs: UInt64) -> Bool {
         guard let minoritySinceNs, nowNs >= minoritySinceNs + times.graceNs else { return false }

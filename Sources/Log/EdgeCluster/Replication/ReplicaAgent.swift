@@ -156,7 +156,7 @@ public struct ReplicaAgent: Sendable {
     public var isClusterStopping = false
     var lastReadNs: UInt64 = 0
     var nextBeaconNs: UInt64 = 0
-    /// Nil unless this node hears only a minority of its partners.
+    /// Nil unless this node reaches only a minority of its partners.
     var minoritySinceNs: UInt64?
     /// Nothing has changed since they were found.
     var partnersAreKnown = false
