@@ -35,7 +35,8 @@ let exampleFiles = [
     "show-6.yaml", "herd-after-loss.yaml", "overload-es256.yaml", "gala.yaml", "evening.yaml",
     "cluster.yaml", "node.yaml", "replicas.yaml", "calm.yaml", "downpour.sysusers",
     "downpour.service", "haproxy.cfg", "nginx.conf", "secrets.env.example", "topology.yaml",
-    "local-3.yaml", "one-machine.yaml", "two-regions.yaml",
+    "local-3.yaml", "one-machine.yaml", "two-regions.yaml", "install.sh", "prometheus.yaml",
+    "alerts.yaml",
 ]
 
 // The folder of Sources that holds each module's own folder. Imports point down this list.
@@ -57,7 +58,7 @@ let modulesByFolder: KeyValuePairs<String, [String]> = [
     "Log": ["EdgeMachine", "EdgeCluster", "EdgeJournal", "TopologyFiles"],
     "Base": [
         "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON", "StrictYAML", "Quantities", "ChildNodes",
-        "MySQLClient", "HTTPCalls", "Pages", "EmbedPages",
+        "MySQLClient", "HTTPCalls", "Pages", "EmbedPages", "Strictness",
     ],
     "Base/C": [
         "CChecksum", "CCurl", "CHiredis", "CLoad", "CMariaDB", "COpenSSL", "CPrefetch",
@@ -89,6 +90,7 @@ var targets: [Target] = [
     .target(name: "EdgeLedger", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
     // Times, money, durations and counts as people write them, for every entrance.
     .target(name: "Quantities", swiftSettings: strict),
+    .target(name: "Strictness", swiftSettings: strict),
     .testTarget(name: "QuantitiesTests", dependencies: ["Quantities"], swiftSettings: strict),
     .target(name: "JSON", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
     .testTarget(
@@ -481,15 +483,15 @@ if !coreOnly {
         .target(
             name: "Sinks",
             dependencies: [
-                "Authentication", "EdgeReconciler", "EdgeStores", "EdgeTypes", "EventQueues",
-                "HTTPCalls", "NodeBasics", "OutboundHTTP", "RedisSync",
+                "Authentication", "EdgeMachine", "EdgeReconciler", "EdgeStores", "EdgeTypes",
+                "EventQueues", "HTTPCalls", "NodeBasics", "OutboundHTTP", "RedisSync",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ], swiftSettings: strict),
         .target(
             name: "EdgeServer",
             dependencies: [
-                "Cashier",
+                "Cashier", "Strictness",
                 "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
                 "Rooms", "EdgeMachine", "ViewerProtocol", "EdgeWebSocket", "COpenSSL", "Timers",
@@ -510,7 +512,7 @@ if !coreOnly {
         .target(
             name: "NodeRuntime",
             dependencies: [
-                "Cashier",
+                "Cashier", "Strictness",
                 "Arbiters", "Audit", "Authentication", "COpenSSL", "Checkpoints", "EdgeBus",
                 "EdgeCluster", "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeMachine", "EdgeMemory",
                 "EdgeReconciler", "EdgeRecovery", "EdgeReplica", "EdgeServer", "EdgeStores",
@@ -543,7 +545,7 @@ if !coreOnly {
         .target(
             name: "EdgeAdmin",
             dependencies: [
-                "Cashier",
+                "Cashier", "Strictness",
                 "EdgeServer", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
                 "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery", "Wallets", "Pages",
@@ -566,7 +568,7 @@ if !coreOnly {
             name: "Market",
             dependencies: [
                 "DownpourClient", "WordFilter", "JSON", "ChildNodes", "CCurl",
-                "COpenSSL", "MySQLClient", "Pages", "HTTPCalls",
+                "COpenSSL", "MySQLClient", "Pages", "HTTPCalls", "Strictness",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "Hummingbird", package: "hummingbird"),
@@ -597,6 +599,7 @@ if !coreOnly {
                 "Wallets", "CLoad", "Market", "ChildNodes", "EdgeRecovery", "Pages", "HTTPCalls",
                 "Arbiters", "Audit", "Authentication", "Backups", "Bills", "EdgeBus", "EventQueues",
                 "NodeBasics", "NodeRuntime", "OutboundHTTP", "Procedures", "Providers",
+                "Strictness",
                 "RedisStore", "RedisSync", "Sinks", "StoreDumps", "StoreQueries", "StoreRetention",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -693,7 +696,9 @@ if !coreOnly {
             swiftSettings: application),
         .testTarget(
             name: "MarketTests",
-            dependencies: ["Market", "DownpourClient", "RouteTestSupport", "TestRun"],
+            dependencies: [
+                "Market", "DownpourClient", "RouteTestSupport", "Strictness", "TestRun",
+            ],
             swiftSettings: application),
         .testTarget(
             name: "EdgeStoresTests",

@@ -48,7 +48,7 @@ extension DownpourClient {
         /// The most connections to each node for each kind of command that may wait for the store or
         /// a provider. Beyond them, such commands wait for others of their kind.
         public var slowConnectionsPerNode = 32
-        /// The most further connections to each node, each for one command that waits at the node.
+        /// The most further connections to each node, each for one command that waits for a lock.
         public var waitingConnectionsPerNode = 16
         /// The most commands in progress. A call beyond this limit fails with `overloaded`.
         public var maxPendingCommands = 65_536

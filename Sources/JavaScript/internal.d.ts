@@ -67,6 +67,7 @@ export interface SavedRequest {
   /** Set once the user is in a draw: when to ask for the result if no room announces the pool. */
   askAt?: number;
   drawsAt?: number;
+  spreadMs?: number;
   round?: number;
   isOnWaitingList?: boolean;
 }

@@ -1979,8 +1979,8 @@ paths:
               additionalProperties: false
               required: [action, subject, reason]
               properties:
-                action: {type: string, enum: [refund, cancellation, completion, appointment]}
-                subject: {type: integer, minimum: 1, description: The order or the account to appoint.}
+                action: {type: string, enum: [refund, cancellation, completion, appointment, share]}
+                subject: {type: integer, minimum: 1, description: "The order, the account to appoint, or a gift's share in basis points."}
                 amount: {type: integer, minimum: 1, description: Required for a refund and only for that., nullable: true}
                 reason: {type: string, minLength: 1, maxLength: 1000}
       responses:
@@ -2275,6 +2275,25 @@ paths:
       summary: What the caller has earned and not withdrawn.
       responses:
         "200": {description: The earnings., content: {application/json: {schema: {$ref: "#/components/schemas/Earnings"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/statement:
+    get:
+      summary: What has come into and gone out of one of the caller's wallets, newest first.
+      parameters:
+        - {name: wallet, in: query, schema: {type: string, enum: [own, sales], default: own}}
+        - {name: cursor, in: query, schema: {type: string, minLength: 1, maxLength: 128}}
+        - {$ref: "#/components/parameters/limit"}
+      responses:
+        "200":
+          description: One page.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items: {type: array, items: {$ref: "#/components/schemas/StatementLine"}}
+                  next: {type: string}
         default: {$ref: "#/components/responses/Problem"}
   /v1/me/payments:
     get:
@@ -3196,7 +3215,7 @@ components:
       properties:
         id: {type: integer}
         operator: {type: integer}
-        action: {type: string, enum: [refund, cancellation, completion, appointment]}
+        action: {type: string, enum: [refund, cancellation, completion, appointment, share]}
         subject: {type: integer}
         amount: {type: integer}
         state: {type: string, enum: [pending, approved, rejected, expired, done]}
@@ -3382,6 +3401,16 @@ components:
       required: [items]
       properties:
         items: {type: array, items: {$ref: "#/components/schemas/Address"}}
+    StatementLine:
+      type: object
+      required: [kind, amount, at]
+      properties:
+        kind: {type: string, description: "The kind of the edge's posting, such as order_release or payout."}
+        amount: {type: integer, description: Negative if the wallet paid.}
+        at: {type: integer}
+        order: {type: integer}
+        title: {type: string}
+        commission: {type: integer, description: "What the platform kept of this sale, beside the amount."}
     Providers:
       type: object
       required: [items]

@@ -65,18 +65,17 @@ struct CapacityFleetTests {
         #expect(expectedMs.contains(cpu.idleCPUs * 1_000 / Double(nodes)))
     }
 
-    @Test("one escrow limits a funded rain, and several rains do not share it")
+    @Test("an escrow's work grows with the slices' records, and not with the wins")
     func escrow() throws {
         var calibration = Calibration.constant()
         calibration.node = NodeCosts()
         calibration.node?.payoutNs = 40_000_000
-        var scenario = try scenario(nodes: 32, pool: "packets: 100k, funded: true")
+        let scenario = try scenario(nodes: 32, pool: "packets: 100k, funded: true")
+        let dearWins = scenario.run(seed: 1, calibration: calibration)
+        #expect(dearWins.settlement.escrowLimit == nil && dearWins.contradictions == [])
+        calibration.node?.payoutNs = 0
+        calibration.node?.creditRecordNs = 200_000_000
         #expect(scenario.run(seed: 1, calibration: calibration).settlement.escrowLimit != nil)
-        scenario.pools[0].users /= 10
-        scenario.pools = Array(repeating: scenario.pools[0], count: 10)
-        for index in 0..<10 { scenario.pools[index].name += "\(index)" }
-        let split = scenario.run(seed: 1, calibration: calibration)
-        #expect(split.settlement.escrowLimit == nil && split.contradictions == [])
     }
 
     @Test(
@@ -157,7 +156,7 @@ struct CapacityFleetTests {
     func escrowCause() throws {
         var calibration = Calibration.constant()
         calibration.node = NodeCosts()
-        calibration.node?.payoutNs = 17_000_000
+        calibration.node?.creditRecordNs = 80_000_000
         let scenario = try scenario(
             "slo: {p99: 100ms}", nodes: 32, pool: "packets: 100k, funded: true")
         let run = CapacityDiagnosis(scenario, scenario.run(seed: 1, calibration: calibration))
@@ -189,7 +188,7 @@ struct CapacityFleetTests {
         ])
         #expect(needs.map(\.nodes) == [2, nil])
         let impact = try #require(needs[1].impact)
-        #expect(impact.nodes == 3 && impact.atSeconds < 2 && impact.waitingUsers > 500)
+        #expect(impact.nodes == 5 && impact.atSeconds < 2 && impact.waitingUsers > 500)
     }
 
     @Test(

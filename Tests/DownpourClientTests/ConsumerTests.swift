@@ -107,6 +107,23 @@ import Testing
         #expect(try await task.value == [["a", "c"], ["a"], ["c"], ["b"]])
     }
 
+    @Test("a consumer with fewer types than its group runs, and each read carries its options")
+    func rolledBack() async throws {
+        let node = try await FakeNode(
+            .send("-BADARG send EVENTS.SET with NARROW yes"), .send(":0"), .send("*0"), .stayQuiet)
+        var consumer = try node.client().consumer(group: "g", types: ["order.paid"], attempts: 3)
+        let lines = Mutex(0)
+        consumer.log = { _ in lines.withLock { $0 += 1 } }
+        consumer.start = .next
+        let task = Task { [consumer] in try await consumer.run { _ in } }
+        try await until { node.received.count == 4 }
+        task.cancel()
+        try await task.value
+        #expect(node.received[2].suffix(4) == ["TYPES", "order.paid", "ATTEMPTS", "3"])
+        #expect(Array(node.received[3].dropLast()) == node.received[2] + ["SINCE"])
+        #expect(lines.withLock { $0 } == 1)
+    }
+
     @Test("a wrong role or setting ends the consumer")
     func errors() async throws {
         let node = try await FakeNode(.send("-NOPERM no"))

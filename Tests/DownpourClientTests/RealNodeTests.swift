@@ -140,6 +140,9 @@ private final class Tour {
         try await until { try await run(.drawEntries(.rain("bag"))).items.first?.outcome == .won }
         #expect(try await run(grab).prize == "cup")
         #expect(try await run(.drawEntries(.stock("none"))).items.isEmpty)
+        for pool in [Pool.rain("none"), .stock("none")] {
+            #expect(try await run(.drawShares(pool)).items.isEmpty)
+        }
         try await run(.userBan("bot", releasingOrders: true))
         try await run(.close(.rain("bag")))
         try await run(.groupDrop("day"))

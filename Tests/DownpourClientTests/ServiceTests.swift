@@ -27,6 +27,31 @@ import Testing
         await client.close()
     }
 
+    @Test("commands that a node does not run together share no connection")
+    func kinds() async throws {
+        let node = try await FakeNode(.stayQuiet)
+        let client = try node.client()
+        let names = ["RAIN.GRAB", "STOCK.RESERVE", "WALLET.INFO", "WALLET.TRANSFER", "GIFT.SEND"]
+        for name in names { Task { try? await client.call(.raw([name])) } }
+        Task { await client.batch(names.map { .raw([$0]) }) }
+        try await until { node.received.count == 10 }
+        #expect(node.handshakes.withLock { $0.count } == 5)
+        await client.close()
+    }
+
+    @Test("idle consumers take no connection from a lock")
+    func idleConsumers() async throws {
+        let node = try await FakeNode(.stayQuiet)
+        let client = try node.client()
+        for _ in 0..<20 { Task { try? await client.consumer(group: "g").run { _ in } } }
+        try await until { node.received.count == 20 }
+        let lock = Command.lockAcquire("l", owner: "o", ttl: .seconds(1), wait: .seconds(1))
+        Task { try? await client.call(lock) }
+        try await until { node.received.last?.first == "LOCK.ACQUIRE" }
+        #expect(node.handshakes.withLock { $0.count } >= 21)
+        await client.close()
+    }
+
     @Test("a node with another password fails no call", arguments: ["RAIN.GRAB", "ORDER.PAY"])
     func otherPassword(name: String) async throws {
         let (wrong, right) = try await (FakeNode(.hangUp), FakeNode(.send("+OK")))

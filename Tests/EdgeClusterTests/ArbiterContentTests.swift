@@ -42,6 +42,23 @@ struct ArbiterContentTests {
         #expect(try arbiter.register(node(9), kept: nil) == 4)
     }
 
+    @Test(
+        "a running node gives the addresses of nodes that have not reported",
+        arguments: [true, false])
+    func addresses(isRunning: Bool) throws {
+        var known = record(nodes: 3, version: 1, holder: 0)
+        var arbiter = ArbiterContent(known)
+        try arbiter.accept(without: [])
+        try arbiter.register(node(2), kept: known)
+        for number in 0..<3 { known.nodes[number].host = "new" }
+        var memory = ArbiterMemory()
+        (memory.own, memory.known) = (known.nodes[0], known)
+        if !isRunning { memory.attend(known.nodes[0], kept: known, generation: 0) }
+        try memory.report(to: &arbiter)
+        #expect(arbiter.record.nodes.map(\.host) == ["new", isRunning ? "new" : "h", "h"])
+        #expect(arbiter.awaited == ["n1"])
+    }
+
     @Test("a removed node is awaited only while it holds a shard and is not forgotten")
     func shrunk() throws {
         var arbiter = ArbiterContent(record(nodes: 3, version: 1, holder: 2))

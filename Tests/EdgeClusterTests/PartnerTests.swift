@@ -27,7 +27,7 @@ struct PartnerTests {
         var sending: Set<Int> = [1, 4, 19]
         var isArbiterUp = true
 
-        init(nodes: Int = PartnerTests.nodes, plan: ReplicaPlan? = nil) {
+        init(nodes: Int = PartnerTests.nodes, plan: ReplicaPlan? = nil, isLinked: Bool = true) {
             beacons = Array(repeating: 0, count: nodes)
             let candidates = (0..<nodes).map { shard in
                 (0..<nodes).map { UInt16((shard + $0) % nodes) }
@@ -36,7 +36,7 @@ struct PartnerTests {
                 ReplicaID(node: 0, boot: 1),
                 plan: plan ?? ReplicaPlan(replicas: 2, candidates: candidates), nodes: nodes,
                 nowNs: secondNs)
-            for other in 1..<nodes {
+            for other in 1..<nodes where isLinked {
                 agent.linked(ReplicaID(node: UInt64(other), boot: 1), nowNs: nowNs)
             }
         }
@@ -309,6 +309,60 @@ struct PartnerTests {
         node.read([row(0, 3, [0])])
         node.run(1)
         #expect(node.invited == [1])
+    }
+
+    @Test("a node without links lets others create the shards first", arguments: [2, 4])
+    func foundingAlone(nodes: Int) {
+        func founds(_ node: Node) -> Bool {
+            node.outputs.contains { if case .insert = $0 { true } else { false } }
+        }
+        var alone = Node(nodes: nodes, isLinked: false)
+        alone.run(8)
+        #expect(founds(alone) == (nodes == 2))
+        var (linked, cutOff) = (alone, alone)
+        linked.agent.linked(id(1), nowNs: linked.nowNs)
+        linked.run(0.2)
+        #expect(founds(linked))
+        cutOff.read([row(1, 1, [1])])
+        cutOff.run(8)
+        #expect(founds(cutOff) == (nodes == 2))
+        alone.run(2.2)
+        #expect(founds(alone))
+    }
+
+    @Test("a node that restarts while it is cut off is isolated, and suggests no forgetting")
+    func restartedAlone() {
+        var node = Node(nodes: 4, isLinked: false)
+        node.read((0..<4).map { row($0, 3, [1, 2]) })
+        #expect(!node.agent.isIsolated(nowNs: node.nowNs))
+        node.run(4)
+        #expect(node.agent.isIsolated(nowNs: node.nowNs))
+        #expect(node.agent.suggestsForgetting(wereSeenToEnd: true, nowNs: node.nowNs))
+        #expect(!node.agent.suggestsForgetting(wereSeenToEnd: false, nowNs: node.nowNs))
+        node.run(60)
+        #expect(node.agent.suggestsForgetting(wereSeenToEnd: false, nowNs: node.nowNs))
+        node.agent.links.unfitness = .isolated
+        #expect(!node.agent.suggestsForgetting(wereSeenToEnd: true, nowNs: node.nowNs))
+        #expect(node.agent.stoppage(of: 0) { _ in false }.reason == .isolated)
+        node.agent.linked(id(1), nowNs: node.nowNs)
+        #expect(!node.agent.isIsolated(nowNs: node.nowNs))
+    }
+
+    @Test("an exhausted node leaves its fit partners, and stays with the full ones")
+    func exhausted() {
+        var (node, exhaustion) = (Node(), Exhaustion())
+        func left(journal: Bool = false, memory: Bool = false) -> [Int] {
+            exhaustion.update(journal: journal, memory: memory, node.agent)
+            return [1, 19].filter { exhaustion.withholdsHeartbeats(from: $0, node.agent.links) }
+        }
+        (node.agent.links.lacksRoom, node.agent.links.sidelined) = (true, [0, 19])
+        node.read([row(0, 2, [0, 1]), row(19, 2, [0, 19])])
+        #expect(left(journal: true) == [1])
+        #expect(left(memory: true).isEmpty, "it transfers shard 0 first")
+        node.read([row(0, 3, [1, 0])])
+        #expect(left() == [1], "it stays away while it is sidelined")
+        node.agent.links.lacksRoom = false
+        #expect(left().isEmpty)
     }
 
     @Test("a shard that does not serve is explained by the state of its members")

@@ -32,6 +32,8 @@ struct ReplicaAgentTests {
     func founding() {
         var first = agent(id(0))
         var second = agent(id(1))
+        first.linked(id(1), nowNs: Self.secondNs)
+        second.linked(id(0), nowNs: Self.secondNs)
         for place in 0..<2 {
             var outputs: [AgentOutput] = []
             if place == 0 {

@@ -12,6 +12,8 @@ struct SpokenVersionsTests {
         versions.hear(2, newest: ProtocolVersion.oldest)
         #expect(versions.agree() == ProtocolVersion.oldest)
         versions.retire([2], isMember: [true, true, false])
+        #expect(versions.agree() == ProtocolVersion.oldest, "the floor is not durable yet")
+        versions.adopt(floor: versions.dueFloor)
         #expect(versions.agree() == ProtocolVersion.newest)
         versions.retire([], isMember: [])
         versions.hear(2, newest: ProtocolVersion.newest)
@@ -19,9 +21,41 @@ struct SpokenVersionsTests {
         // One that knows more than this executable does not make it write what it does not know.
         versions.hear(0, newest: ProtocolVersion.newest + 1)
         #expect(versions.agree() == ProtocolVersion.newest)
-        // Somebody went back.
         versions.hear(0, newest: ProtocolVersion.oldest)
-        #expect(versions.agree() == ProtocolVersion.oldest)
+        #expect(versions.agree() == ProtocolVersion.newest, "it never falls below the floor")
+        #expect(versions.dueFloor == ProtocolVersion.newest)
+    }
+
+    @Test("only handshakes raise the floor, so a pinned node keeps the way back open")
+    func pinned() {
+        var versions = SpokenVersions(own: 0, newest: 22, nodes: 3, remembered: 22)
+        versions.found()
+        versions.adopt(recorded: 22)
+        versions.hear(1, newest: 22, agreed: 22)
+        #expect(versions.dueFloor == ProtocolVersion.oldest)
+        versions.hear(2, newest: 19)
+        #expect(versions.dueFloor == 19)
+        let isAdopted = [19, 16, 23].map { versions.adopt(floor: $0) }
+        #expect(isAdopted == [true, true, false])
+        #expect(versions.floor == 19)
+        #expect(versions.agree() == 19)
+    }
+
+    @Test("a cap counts down to the floor, and an older executable does not start")
+    func caps() {
+        #expect(SpokenVersions.ownProtocol(cap: 19, floor: 0) == 19)
+        #expect(SpokenVersions.ownProtocol(cap: 19, floor: 21) == 21)
+        #expect(SpokenVersions.ownProtocol(cap: 19, floor: ProtocolVersion.newest + 1) == nil)
+    }
+
+    @Test("the arbiter's floor never falls, and its protocol is never below it")
+    func recorded() {
+        var facts = ClusterFacts()
+        for change in [ClusterFacts.Change.raiseFloor(21), .raiseFloor(19), .agree(16)] {
+            facts.apply(change)
+        }
+        #expect(facts.text == "protocol=21;homes=;forgotten=;called=;floor=21")
+        #expect(ClusterFacts(text: facts.text) == facts)
     }
 
     @Test("a node that joins counts as it says, one that is gone for good does not")
@@ -33,6 +67,7 @@ struct SpokenVersionsTests {
         versions.hear(1, newest: ProtocolVersion.archive)
         #expect(versions.agree() == ProtocolVersion.archive)
         versions.retire([1], isMember: [true, false])
+        versions.adopt(floor: versions.dueFloor)
         #expect(versions.agree() == ProtocolVersion.newest)
         versions.retire([], isMember: [])
         versions.hear(1, newest: ProtocolVersion.newest)
@@ -91,6 +126,7 @@ struct SpokenVersionsTests {
         versions.hear(2, newest: ProtocolVersion.newest)
         #expect(versions.agree() == ProtocolVersion.archive)
         versions.hear(3, newest: ProtocolVersion.newest)
+        versions.adopt(floor: versions.dueFloor)
         #expect(versions.agree() == ProtocolVersion.newest)
     }
 }

@@ -31,6 +31,22 @@ struct LiveDrawTests {
         try ["round", "round_state", "entrants", "draws_at"].map { try core.info(line, $0) }
     }
 
+    /// The shares of a draw of one round, as the store keeps them.
+    private var storedShares: [LotCheck.Share] {
+        var (salt, shares) = (Bits256.zero, [[UInt32]: LotCheck.Share]())
+        for record in core.records {
+            switch PoolRecord(record) {
+            case .treasuryAdvanced(_, _, _, let progress)?: salt = progress.salt
+            case .shared(let round, let eligible, let units, let lot?)?:
+                shares[[lot.number, round.slice]] = LotCheck.Share(
+                    round: 1, slice: Int64(round.slice), eligible: eligible, units: units, lot: lot,
+                    salt: salt)
+            default: break
+            }
+        }
+        return Array(shares.values)
+    }
+
     @Test("a show that is late keeps its whole round", arguments: [1, 4], [false, true])
     func lateShow(slices: Int, fromSnapshots: Bool) throws {
         try core.pool("STOCK.CREATE s UNITS 10 DRAW 3 OPENS +1s CLOSES +5s SLICES \(slices)")
@@ -71,6 +87,44 @@ struct LiveDrawTests {
             ])
         pass(ms: 2_000)
         #expect(try ask("r", 1...20) == ["repeat": 5, "soldout": 15])
+    }
+
+    @Test(
+        "a last round without entries begins again at its first entry", arguments: [1, 4],
+        [false, true])
+    func emptyRound(slices: Int, isStrict: Bool) throws {
+        let core = DomainCore(shards: 16) { $0.lateRounds.isOn = isStrict }
+        func grab(_ users: ClosedRange<Int>) throws -> Set<String> {
+            try Set(users.map { try core.word("RAIN.GRAB r \($0)") })
+        }
+        try core.pool("RAIN.CREATE r AMOUNT 500 COUNT 5 DRAW 20 SLICES \(slices)")
+        core.pass(ms: 30_000, strideMs: 200)
+        guard isStrict else { return #expect(try grab(1...1) == ["granted"]) }
+        try core.restart(fromSnapshots: true)
+        #expect(try grab(1...5) == ["entered"])
+        core.pass(ms: 19_000, strideMs: 200)
+        #expect(try grab(6...50) == ["entered"])
+        core.pass(ms: 4_000, strideMs: 200)
+        #expect(try grab(1...50) == ["repeat", "soldout"])
+        #expect(core.winners("r").count == 5)
+    }
+
+    @Test("an entrant who may enter no more gets replies about the entry", arguments: [1, 4])
+    func formerlyEligible(slices: Int) throws {
+        try core.pool("RAIN.CREATE r AMOUNT 5 COUNT 1 DRAW 1 REQUIRE fan SLICES \(slices)")
+        try core.pool("STOCK.CREATE s UNITS 1 DRAW 1 REQUIRE fan SLICES \(slices)")
+        func words(_ users: [Int], tag: String, key: String = "k") throws -> [String] {
+            try users.flatMap { ["RAIN.GRAB r \($0)", "STOCK.RESERVE s \($0) 1 \(key)"] }
+                .map { try core.word($0, tag: tag) }.sorted()
+        }
+        for tag in ["fan", "other"] { #expect(try Set(words([1, 2], tag: tag)) == ["entered"]) }
+        #expect(try words([3], tag: "other") == ["denied", "denied"])
+        pass(ms: 1_000)
+        #expect(
+            try words([1, 2], tag: "other", key: "new") == [
+                "repeat", "repeat", "soldout", "soldout",
+            ])
+        #expect(try words([3], tag: "other") == ["denied", "denied"])
     }
 
     @Test("no winner gets `closed` when the pool closes at the draw", arguments: [1, 4])
@@ -193,6 +247,9 @@ struct LiveDrawTests {
             try core.restart(fromSnapshots: true)
             core.pass(ms: 1_000)
             #expect(try ask("r", 1...12) == ["repeat": 5, "closed": 7], "\(end)")
+            let check = LotCheck(storedShares, seed: DomainCore.seed, family: .rain)
+            #expect(check.problem == nil, "\(end)")
+            #expect(check.allotted.map(\.units).reduce(0, +) == 5, "\(end)")
         }
     }
 
@@ -280,7 +337,7 @@ struct LiveDrawTests {
         try ask("r", 1...1_200)
         pass(ms: 1_000)
         let counts = core.records.compactMap { record -> Int64? in
-            if case .shared(_, let eligible, _)? = PoolRecord(record) { eligible } else { nil }
+            if case .shared(_, let eligible, _, _)? = PoolRecord(record) { eligible } else { nil }
         }
         #expect(counts.count == 4 && counts.allSatisfy { $0 <= 345 })
         #expect(

@@ -1,5 +1,6 @@
 import EdgeCluster
 import EdgeCore
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Testing
@@ -14,8 +15,10 @@ struct RegionNodeTests {
 
     /// Node 0 of four. Every fourth shard is one's; but those that are nobody's, and node 0 has the
     /// home of pool `a`.
-    private static func node(without: [ShardID] = []) -> EdgeNode {
-        var node = EdgeNode(NodeConfiguration(shards: shards, node: 0, nodes: 4))
+    private static func node(without: [ShardID] = [], isStrict: Bool = false) -> EdgeNode {
+        var configuration = NodeConfiguration(shards: shards, node: 0, nodes: 4)
+        configuration.poolRegions.isOn = isStrict
+        var node = EdgeNode(configuration)
         for shard in 0..<ShardID(shards) { node.setOwner(of: shard, to: owner(of: shard)) }
         for shard in without { node.setOwner(of: shard, to: EdgeNode.noOwner) }
         return node
@@ -107,6 +110,61 @@ struct RegionNodeTests {
         let small = Ask.rain("a", fen: 100, count: 100, slices: 0)
         let one = try #require(Self.create(small, on: &other).made)
         #expect(one.regions.isEmpty && one.slices == 1)
+    }
+
+    private static func withAllRegions(_ ask: Ask) -> Ask {
+        guard case .definition(var definition, _) = ask.payload else { return ask }
+        definition.regionRule = .required
+        return .create(definition)
+    }
+
+    @Test("a strict pool without REGIONS gives a user one slice, whatever the region")
+    func ignored() throws {
+        var node = Self.node(isStrict: true)
+        let ask = Ask.rain("a", fen: 100_000, count: 100_000, slices: 0)
+        let early = ProtocolVersion.regionRules - 1
+        #expect(Self.create(ask, on: &node, spoken: early).failure == .tryAgain)
+        let made = try #require(Self.create(ask, on: &node).made)
+        let map = SliceMap(made, pool: .of(.rain, "a"))
+        for user in (0..<200 as Range<UserID>).map(PoolUser.init(numeric:)) {
+            let slice = try #require(map.slice(of: user, region: 0))
+            for name in Self.cluster.names {
+                #expect(map.slice(of: user, region: RegionKey.of(name)) == slice)
+            }
+        }
+        #expect(Self.create(ask, on: &node).failure != .exists)
+        #expect(Self.create(Self.withAllRegions(ask), on: &node).failure == .exists)
+    }
+
+    @Test(
+        "a strict pool with REGIONS, and any with REGIONS all, needs one of them",
+        arguments: [true, false])
+    func required(hasAll: Bool) throws {
+        var node = Self.node(isStrict: !hasAll)
+        let regions = Self.regions(["north": 16, "south": 32, "west": 16])
+        let plain = Ask.rain("a", fen: 100, count: 100, slices: 0, regions: hasAll ? [] : regions)
+        let ask = hasAll ? Self.withAllRegions(plain) : plain
+        let made = try #require(Self.create(ask, on: &node).made)
+        #expect(made.regions == regions)
+        let map = SliceMap(made, pool: .of(.rain, "a"))
+        let served = [0, RegionKey.of("east"), RegionKey.of("west")].map {
+            map.slice(of: PoolUser(numeric: 1), region: $0) != nil
+        }
+        #expect(served == [false, false, true])
+        #expect(Self.create(ask, on: &node).failure != .exists)
+    }
+
+    @Test("the rule survives in the journal and in snapshots")
+    func storedRule() throws {
+        let node = TestNode()
+        node.send(
+            [Ask.rain("a", fen: 100, count: 10), .stock("s", units: 5)].map(Self.withAllRegions))
+        let replayed = try TestNode(replaying: node.journal, nowMs: node.nowMs)
+        for copy in [replayed, try node.restartedFromSnapshots(cores: 2)] {
+            #expect(copy.send(.grab("a", 1)).failure == .badArgument)
+            #expect(copy.send(.reserve("s", 1)).failure == .badArgument)
+            #expect(copy.send(.grab("a", 1, region: "west")).result == .granted)
+        }
     }
 
     @Test("the same creation again is the same pool, another number of slices is another")

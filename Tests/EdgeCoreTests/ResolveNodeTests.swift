@@ -29,6 +29,30 @@ struct ResolveNodeTests {
         }
     }
 
+    @Test("a crash quarantines only a rain that may have opened", arguments: [1, 4] as [UInt32])
+    func scheduled(slices: UInt32) throws {
+        let node = TestNode(shards: 16)
+        let opensMs = node.nowMs + 3_600_000
+        node.send(
+            .rain("a", fen: 400, count: 40, opens: opensMs, slices: slices, durability: .memory))
+        func lostSlices(restartingAtMs nowMs: UnixMs) throws -> Int64 {
+            try TestNode(replaying: node.journal, shards: 16, nowMs: nowMs, cleanStop: false).send(
+                .info("a")
+            ).integer("lost")
+        }
+        #expect(try lostSlices(restartingAtMs: opensMs - 61_000) == 0)
+        #expect(try lostSlices(restartingAtMs: opensMs - 59_000) == Int64(slices))
+
+        // No grant is acknowledged before an earlier opening is on the disk.
+        node.tick()
+        node.isCaughtUp = false
+        #expect(!node.send(.grab("a", 1)).waits)
+        node.send(.alter("a", "now", opens: 0))
+        let grab = node.send(.grab("a", 1))
+        #expect(grab.result == .granted && grab.waits)
+        #expect(try lostSlices(restartingAtMs: node.nowMs) == Int64(slices))
+    }
+
     @Test("released, slices grant again to whoever has nothing", arguments: [1, 2], [1, 4])
     func release(cores: Int, slices: UInt32) throws {
         let node = try Self.crashed(cores: cores, slices: slices)

@@ -8,14 +8,14 @@ import Wallets
 
 extension Till {
     /// Two orders of 1,100 fen, and the provider's id of the payment for both.
-    fileprivate func cart() throws -> (a: String, b: String, payment: String) {
+    func cart() throws -> (a: String, b: String, payment: String) {
         let (a, b) = (try priced(), try priced(user: 2))
         let payment = try paid("wx r 2200 orders \(a),\(b)")
         try run(.check, payment)
         return (a, b, "t" + payment)
     }
 
-    fileprivate func onlyCase(_ problem: TradeCase, fen: Fen) throws -> String {
+    func onlyCase(_ problem: TradeCase, fen: Fen) throws -> String {
         #expect(openCases.map(\.problem) == [problem])
         #expect(openCases.map(\.fen) == [fen])
         return try #require(openCases.first).id
@@ -148,7 +148,7 @@ struct WalletCaseTests {
 
     @Test(
         "a rejected refund reaches the buyer once, whichever decision comes first",
-        arguments: Array(stride(from: 8, to: 28, by: 2)))
+        arguments: Array(stride(from: 8, to: 48, by: 3)))
     func rejectedRefund(steps: Int) throws {
         let (order, id) = try till.rejectedRefund()
         #expect(try till.order(.complete, order)["error"] == "frozen")
@@ -173,12 +173,13 @@ struct WalletCaseTests {
         arguments: [true, false])
     func retriedRefund(succeeds: Bool) throws {
         let (order, _) = try till.rejectedRefund()
-        try till.order(.refund, "\(order) b 400")
+        let first = try #require(try till.order(.refund, "\(order) a 400 restock 1")["id"])
+        let second = try #require(try till.order(.refund, "\(order) \(first) 400")["id"])
         till.outcome = .succeeded
         try till.order(.refund, "\(order) other 100")
         let id = try till.onlyCase(.rejected, fen: 400)
         if succeeds {
-            try till.order(.refund, "\(order) c 400")
+            try till.order(.refund, "\(order) \(second) 400")
         } else {
             try till.run(.decide, "\(id) dismiss why")
         }

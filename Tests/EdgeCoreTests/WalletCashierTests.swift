@@ -22,9 +22,14 @@ final class Till {
     var accounts: [String: ProviderAccount] = [:]
     var keepsRejectedPayouts = false
     var holdsCases = true
+    var knowsDebts = true
+    /// The rules `refundDebts` and `payoutHolds`.
+    var debtRules = OptionalRule()
     var rejectsAccount = false
     /// How far the listener's clock is ahead of the core's.
     var aheadMs: Int64 = 0
+    /// Runs once, when the next procedure has taken this many steps.
+    var interruption: (steps: Int, action: () throws -> Void)?
 
     init() {
         var settings = WalletSettings()
@@ -43,14 +48,18 @@ final class Till {
         }
         (cashier.accounts, cashier.keepsRejectedPayouts) = (accounts, keepsRejectedPayouts)
         cashier.holdsCases = holdsCases
+        cashier.knowsDebts = knowsDebts && holdsCases
+        (cashier.refundDebts, cashier.payoutHolds) = (debtRules, debtRules)
         return cashier
     }
 
     /// The reply's fields as texts; none if the listener has died after `steps` steps.
     @discardableResult
-    func run(_ start: CashierProcedure, steps: Int = 100) throws -> [String: String] {
+    func run(_ start: CashierProcedure, steps: Int = 200) throws -> [String: String] {
         var (flow, step) = (start, start.start())
-        for _ in 0..<steps {
+        let interruption = interruption.take()
+        for taken in 0..<steps {
+            if taken == interruption?.steps { try interruption?.action() }
             if case .reply(let answer) = step { lastReply = answer }
             switch step {
             case .reply(.error(let code, _)): return ["error": "\(code)"]
@@ -77,7 +86,7 @@ final class Till {
     }
 
     @discardableResult
-    func run(_ command: TradeCommand, _ line: String, steps: Int = 100) throws -> [String: String] {
+    func run(_ command: TradeCommand, _ line: String, steps: Int = 200) throws -> [String: String] {
         let words = line.split(separator: " ").map { Array($0.utf8) }
         return try run(
             cashier.run(command, CommandArguments(command.declared.spec, words: words)),
@@ -390,6 +399,8 @@ struct WalletCashierTests {
         let first = try till.payout()
         try till.reverseTopUp()
         let second = try till.topUp("s")
+        #expect(try till.run(.payout, "wx q 701 wallet user:1 account a") == ["error": "frozen"])
+        till.knowsDebts = false
         #expect(try till.payout("q") == ["error": "frozen"])
         #expect(try till.run(.refund, "\(second) a 1") == ["error": "frozen"])
         #expect(try till.payout() == first)

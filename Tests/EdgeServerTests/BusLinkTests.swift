@@ -3,6 +3,7 @@ import EdgeTypes
 import EdgeWire
 import NIOCore
 import NIOPosix
+import NodeBasics
 import Testing
 
 @testable import EdgeBus
@@ -38,7 +39,7 @@ extension ServerTests {
                     return try await BusListener.start(
                         group: group, host: "127.0.0.1", port: port, node: side.node
                     ) { _ in owner }
-                } catch let error as IOError where error.errnoCode == EADDRINUSE && tries < 500 {
+                } catch let error as ListeningError where error.isTemporary && tries < 500 {
                     // The kernel lends a port that was free to connections of other tests.
                     tries += 1
                     try await Task.sleep(for: .milliseconds(20))
@@ -93,6 +94,44 @@ extension ServerTests {
                 #expect(try await eventually { b.owner.log.downs == [.closed] })
                 #expect(a.owner.log.downs == [.stopped])
                 try await listener.close()
+            }
+        }
+
+        @Test(
+            "a link ends on the loop that its dialer names", arguments: [BusPurpose.work, .beacons])
+        func endsOnNamedLoop(purpose: BusPurpose) async throws {
+            try await withGroup { group in
+                let keys = try BusKeys.ring(BusKeys.one)
+                let versions = ProtocolRange(oldest: 1, newest: ProtocolVersion.newest)
+                let a = BusSide("a", boot: 1, keys: keys, versions: versions)
+                let b = BusSide("b", boot: 2, keys: keys, versions: versions)
+                let other = MultiThreadedEventLoopGroup(numberOfThreads: 3)
+                let loops = Array(other.makeIterator())
+                let owners = loops.map { _ in BusRecorder(echoes: true) }
+                // Every connection begins on the first loop.
+                let listener = try await BusListener.start(
+                    group: loops[0], host: "127.0.0.1", port: 0, node: b.node, loops: loops
+                ) { loop in owners[loops.firstIndex { $0 === loop } ?? 0] }
+                for number in 0..<5 {
+                    let link = BusLink(
+                        on: group.next(), to: "127.0.0.1", port: listener.address.port ?? 0,
+                        node: a.node,
+                        owner: a.owner, jitterSeed: 5, purpose: purpose, loop: UInt16(number))
+                    try await link.eventLoop.submit { link.start() }.get()
+                    #expect(try await eventually { a.owner.log.ups.count == number + 1 })
+                    try await link.eventLoop.submit {
+                        link.connection?.send(.beacon(number: 1))
+                        link.connection?.flush()
+                    }.get()
+                    #expect(try await eventually { a.owner.log.messages.count == number + 1 })
+                    let owner = owners[number % 3]
+                    #expect(owner.connection?.eventLoop === loops[number % 3])
+                    try await stop(link)
+                    #expect(try await eventually { owner.connection == nil })
+                }
+                #expect(owners.map(\.log.downs.count) == [2, 2, 1])
+                try await listener.close()
+                try await other.shutdownGracefully()
             }
         }
 

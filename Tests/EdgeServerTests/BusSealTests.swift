@@ -114,12 +114,17 @@ struct BusSealTests {
         let bytes = hello.bytes
         #expect(bytes.withUnsafeBytes { BusHello($0) } == hello)
         #expect((bytes + [1, 2, 3]).withUnsafeBytes { BusHello($0) } == hello)
+        var placed = hello
+        (placed.loop, placed.loopPorts) = (3, 65_528..<65_536)
+        #expect(placed.bytes.withUnsafeBytes { BusHello($0) } == placed)
         var knowing = hello
         knowing.agreed = 4
         #expect(knowing.bytes.withUnsafeBytes { BusHello($0) } == knowing)
         for count in 0..<bytes.count {
-            // Earlier releases do not send the last field, or the last two.
-            let expected = [bytes.count - 4: hello, bytes.count - 2: knowing][count]
+            // Earlier releases do not send the last fields.
+            let expected = [
+                bytes.count - 10: hello, bytes.count - 8: knowing, bytes.count - 6: knowing,
+            ][count]
             #expect(Array(knowing.bytes[..<count]).withUnsafeBytes { BusHello($0) } == expected)
         }
         for index in bytes.indices {

@@ -52,15 +52,17 @@ struct ClusterViewTests {
         #expect(view.spoken == ProtocolVersion.oldest)
         // Asked to go, and it still has a copy, heard or not.
         retire([2], isMember: [true, true, true])
+        #expect(view.withVersions { $0.dueFloor } == ProtocolVersion.oldest)
         #expect(view.spoken == ProtocolVersion.oldest)
         retire([2], isMember: [true, true, false])
-        #expect(view.spoken == newest)
+        #expect(view.withVersions { $0.dueFloor } == newest)
         // Nobody serves a shard whose holder is not there.
         view.hold([[0, 1], [1, 0]], memberCounts: [2, 2])
         #expect(view.owner(of: 0)?.name == "n0")
         #expect(view.owner(of: 1) == nil)
         // One that is not to go counts, whether it holds something or not.
         retire([], isMember: [true, true, false])
+        #expect(view.withVersions { $0.dueFloor } == ProtocolVersion.oldest)
         #expect(view.spoken == ProtocolVersion.oldest)
     }
 }

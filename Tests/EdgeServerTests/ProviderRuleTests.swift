@@ -26,6 +26,20 @@ struct ProviderRuleTests {
         #expect(Rejection(alipay: "PAYEE_NOT_EXIST", group: "20000", of: .payout) == .unknown)
     }
 
+    @Test("a payee's limit ends a payout, and rejected keys blame the account without ending it")
+    func limitsAndKeys() {
+        #expect(
+            Rejection(alipay: "EXCEED_LIMIT_DC_RECEIVED", group: "40004", of: .payout) == .ofTrade)
+        #expect(Rejection(alipay: "isv.invalid-parameter", group: "40002", of: .payout) == .unknown)
+        for meaning in [
+            Rejection(weChat: "SIGN_ERROR", status: 401, of: .payout),
+            Rejection(alipay: "isv.missing-app-cert-sn", group: "40001", of: .payout),
+        ] {
+            let error = #expect(throws: ProviderError.self) { try meaning.result(reason: "no") }
+            #expect(error?.blame == .account)
+        }
+    }
+
     @Test("many different trades in a row blame the account, until one is accepted")
     func streak() {
         var watch = RejectionWatch()

@@ -239,7 +239,11 @@ extension ServerTests {
 
         @Test(
             "users are read from name:password:role",
-            arguments: ["a", "a:b", "a:b:chief", ":b:app", "a::app", "a:b:app,a:c:app"])
+            arguments: [
+                "a", "a:b", "a:b:chief", ":b:app", "a::app", "a:b:app,a:c:app", "a:b:app groups=g",
+                "a:b:events g", "a:b:events groups=", "a:b:events groups=g+",
+                "a:b:events groups=*g",
+            ])
         func badUsers(_ text: String) {
             #expect(throws: RESPUser.FormatError.self) { try RESPUser.parse(text) }
         }

@@ -67,6 +67,20 @@ struct SinkJudgeTests {
         #expect(bad.progress.failures.filter(\.isFinal).count == 8)
     }
 
+    @Test("a receiver that fails every event gets new ones singly, and retries ever later")
+    mutating func runOfBadEvents() {
+        let first = send(SinkPage(fresh: (1...5).map { event($0) }), .failed("500"))
+        for entry in Int64(6)...200 {
+            let verdict = send(SinkPage(fresh: [event(entry), event(201)]), .failed("500"))
+            #expect(verdict.waitMs == 50 && verdict.retryWaitMs == nil)
+            #expect(verdict.progress.failures.map(\.event.rejections) == [0])
+        }
+        let retry = send(SinkPage(retries: [event(1, failures: 1)]), .failed("500"))
+        #expect([first.retryWaitMs, retry.retryWaitMs] == [4_000, 8_000])
+        let unavailable = send(SinkPage(fresh: [event(201)]), .deferred("503"))
+        #expect(unavailable.waitMs == 16_000)
+    }
+
     @Test("a run of failures of one type does not hide an event of another")
     mutating func otherType() {
         _ = send(SinkPage(fresh: (1...5).map { event($0) }), .failed("500"))

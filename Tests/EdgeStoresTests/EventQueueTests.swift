@@ -111,6 +111,36 @@ struct EventQueueTests {
         #expect(try catalog.groups(nowMs: 10).map(\.waiting) == [0])
     }
 
+    @Test("a reader brings back the options that a restore has lost", arguments: kinds)
+    func restored(_ kind: RetentionStore.Kind) throws {
+        let store = try store(kind, shards: 1, events: 4)
+        let (groups, catalog) = try (EventGroups(store.url), QueueCatalog(store.url))
+        var reader = EventGroups.Reader()
+        (reader.filter, reader.attemptLimit, reader.sinceMs) = (try EventFilter("rain.*"), 7, 4)
+        #expect(try groups.take(1, as: reader).entries == [4])
+        #expect(try catalog.groups(nowMs: 0).map(\.attemptLimit) == [7])
+        reader.filter = try EventFilter("rain.*,order.paid")
+        #expect(try groups.take(9, as: reader).entries == [6, 8])
+    }
+
+    @Test("events of a type that a reader does not take wait for one that does", arguments: kinds)
+    func rolledBack(_ kind: RetentionStore.Kind) throws {
+        let claims = EventQueue.openLimit + 10
+        let store = try store(kind, shards: 1, events: claims + 1)
+        let groups = try EventGroups(store.url)
+        _ = try groups.configure("g", filter: nil, attempts: 1, skipsHistory: false, nowMs: 0)
+        var older = EventGroups.Reader()
+        older.filter = try EventFilter("order.paid")
+        let paid = try (0..<15).flatMap { _ in try groups.take(1_000, as: older).entries }
+        #expect(paid == [Int64(2 * claims + 2)])
+        #expect(try store.count("event_retries WHERE due_at >= 0") == claims)
+        #expect(try groups.take(2).numbers == [2: 1, 4: 1])
+        _ = try groups.configure(
+            "g", filter: older.filter, attempts: nil, mayNarrow: true, skipsHistory: false, nowMs: 0
+        )
+        #expect(try store.count("event_retries") == 2)
+    }
+
     @Test("a group keeps its leases when it is split after an upgrade", arguments: kinds)
     func splitting(_ kind: RetentionStore.Kind) throws {
         let store = try store(kind, shards: 20, events: 1)
@@ -170,8 +200,10 @@ struct EventQueueTests {
 }
 
 extension EventGroups {
-    fileprivate func take(_ count: Int, atMs: UnixMs = 0) throws -> Page {
-        try read("g", count: count, leaseMs: 100, skipsHistory: false, nowMs: atMs)
+    fileprivate func take(_ count: Int, as reader: Reader = Reader(), atMs: UnixMs = 0) throws
+        -> Page
+    {
+        try read("g", count: count, leaseMs: 100, skipsHistory: false, reader: reader, nowMs: atMs)
     }
 }
 

@@ -211,6 +211,7 @@ class WeChatPay(Provider):
     key_id, api_key = "PUB_KEY_ID_01", secrets.token_hex(16)
     states = {"pending": "NOTPAY", "done": "SUCCESS", "closed": "CLOSED"}
     layout, no_auth = "wechat", "NO_AUTH"
+    refund_account = "支付用户零钱"
 
     def settings(self):
         return {"format": "wechatpay", "url": self.url, "notify_url": NOTIFY_URL + self.name,
@@ -314,6 +315,7 @@ class WeChatPay(Provider):
         if trade.kind == "refund":
             return {"mchid": self.merchant, "out_refund_no": trade.id,
                     "status": "SUCCESS" if trade.state == "done" else "ABNORMAL",
+                    "user_received_account": self.refund_account,
                     "refund_id": trade.transaction, "amount": {"refund": trade.fen},
                     "transaction_id": trade.payment.transaction, "success_time": at}
         if trade.kind == "payout":

@@ -77,10 +77,13 @@ def test_the_page_opens_with_the_answer_and_fits_a_phone(simulate, directory, ta
     tab.on("request", lambda request: requests.append(request.url))
     tab.goto(page.as_uri())
     assert requests == [page.as_uri()] and tab.locator("script").count() == 0
-    assert tab.locator(".verdict").inner_text().startswith("The SLO does not hold: p99 is ")
-    assert tab.locator(".answer").all_inner_texts() == [f"{needed} nodes", "No number is enough"]
+    advised = report["advice"]["nodes"]
+    assert needed * 5 / 3 + 1 <= advised < needed * 5 / 3 + 2
+    assert tab.locator(".verdict").inner_text().startswith(f"Deploy {advised} nodes: ")
+    assert "has 1 node. The SLO does not hold: p99 is " in tab.locator(".box").inner_text()
+    assert tab.locator(".answer").all_inner_texts() == [f"{needed} nodes"]
     assert "A lost node delays its users" in tab.locator(".need").last.inner_text()
-    assert "wait over 500" in tab.locator(".need").last.inner_text()
+    assert f"1 of {advised} nodes lost" in tab.locator(".box").inner_text()
     assert tab.locator(".warning", has_text="built-in").count() == 1
     assert tab.evaluate("document.documentElement.scrollWidth") <= 360
 

@@ -1,15 +1,20 @@
 """One sick node of four stops nothing, or status names the remedy."""
 
+import contextlib
+import itertools
 import json
 import re
+import time
 
 import pytest
 
 from node import eventually
-from resp import Failure
+from resp import Failure, encode
 from sick_nodes import HEALTHY, SICK, FourNodes, fill, small_disk
 from test_namespaces import inside, network  # noqa: F401
 from test_replicas import insist
+
+KILOBYTE = json.dumps({"x": "x" * 1000})
 
 
 @pytest.fixture
@@ -63,6 +68,11 @@ def test_an_isolated_node_that_reaches_the_arbiter_keeps_no_shard(make_cluster):
     eventually(lambda: cluster.get("n1", "/v1/cluster", 7603).json()["short"] == 0, 60, "copies")
     assert is_unfit(cluster, "isolated") and serving(cluster) == HEALTHY
     says(cluster, SICK, "n4 is unfit: it reaches none", "check firewalls")
+    cluster.nodes[SICK].kill()
+    with inside(cluster.network.space[SICK]):
+        cluster.nodes[SICK].launch()
+    says(cluster, SICK, "n4 is unfit: it reaches none", "ask one of n1, n2, n3")
+    assert "forget" not in cluster.run(SICK, "cluster", "status").stdout
     cluster.network.heal(SICK)
     recovers(cluster)
 
@@ -93,7 +103,105 @@ def test_a_node_with_a_full_disk_transfers_its_shards_and_a_draw_ends(make_clust
 def test_nodes_that_are_all_full_get_their_copies_and_stay_in_the_balancer(make_cluster):
     cluster = make_cluster(DOWNPOUR_MAX_MEMORY="1MiB").start()
     says(cluster, "n1", "0 of 4 nodes are healthy", "n4 is unfit: it has reached --max-memory")
+    says(cluster, "n1", "64 of 64 shards take no new work", "FULL to new work, because n4")
     assert serving(cluster) == cluster.names
+
+
+@pytest.mark.long
+def test_a_node_that_is_cut_off_at_the_first_start_creates_no_shard(make_cluster):
+    cluster = make_cluster()
+    cluster.network.cut(SICK)
+    for name, node in cluster.nodes.items():
+        with inside(cluster.network.space[name]):
+            node.launch()
+    for node in cluster.nodes.values():
+        node.start_launched()
+    eventually(lambda: cluster.get("n1", "/v1/cluster", 7603).json()["short"] == 0, 60, "copies")
+    eventually(lambda: is_unfit(cluster, "isolated") and serving(cluster) == HEALTHY)
+
+
+@pytest.mark.long
+def test_a_first_node_that_starts_alone_comes_to_serve(make_cluster):
+    cluster = make_cluster()
+    restart(cluster, ["n1"])
+    eventually(lambda: cluster.get("n1", "/v1/cluster", 7603).json()["unserved"] == 0
+               and cluster.get("n1", "/servingz").status == 200, 60, "all shards")
+
+
+@pytest.mark.long
+def test_a_node_above_its_memory_limit_gives_up_its_copies(make_cluster):
+    cluster = make_cluster()
+    cluster.open()
+    used = re.search(r"^downpour_memory_bytes (\S+)$", metrics(cluster, SICK), re.M)
+    assert cluster.nodes[SICK].stop() == 0
+    cluster.nodes[SICK].env["DOWNPOUR_MAX_MEMORY"] = str(int(float(used[1])) + (8 << 20))
+    restart(cluster, [SICK])
+    cluster.wait_placed()
+    host = cluster.resp("n1")
+
+    def grown():
+        host.send(b"".join(encode("TIMER.SET", f"t{number}", "AT", "+1h", "DATA", KILOBYTE)
+                           for number in itertools.islice(cluster.users, 500)))
+        codes = {one.code for one in (host.read() for _ in range(500)) if isinstance(one, Failure)}
+        assert codes <= {"FULL", "TRYAGAIN", "UNKNOWN"}
+        return "will drop this node" in cluster.nodes[SICK].log()
+
+    def replaced():
+        seen = cluster.get("n1", "/v1/cluster", 7603).json()
+        return seen["short"] == 0 and seen["nodes"][3]["copies"] == 0
+    eventually(grown, 120, "the limit")
+    eventually(replaced, 90, "copies on the other nodes")
+    serves(cluster)
+
+
+@pytest.mark.long
+def test_a_full_node_leaves_the_balancer_once_the_others_have_its_shards(make_cluster):
+    cluster = make_cluster()
+    cluster.nodes[SICK].env["DOWNPOUR_MAX_MEMORY"] = "1MiB"
+    restart(cluster, cluster.names)
+    eventually(lambda: cluster.get("n1", "/v1/cluster", 7603).json()["short"] == 0
+               and is_unfit(cluster, "memory_full") and serving(cluster) == HEALTHY, 90)
+
+
+@pytest.mark.long
+def test_nodes_whose_journals_are_all_exhausted_stay_in_the_balancer(make_cluster):
+    cluster = make_cluster(DOWNPOUR_SEGMENT_BYTES="262144")
+    disks = [node.data for node in cluster.nodes.values()]
+    with contextlib.ExitStack() as mounts:
+        for disk in disks:
+            mounts.enter_context(small_disk(disk))
+        cluster.open()
+        # A full node rejects grabs, but still takes a room's events.
+        host = cluster.resp("n1")
+        for room in range(16):
+            insist(host, "ROOM.OPEN", f"r{room}", "HOST", 9)
+
+        def exhausted():
+            for disk in disks:
+                fill(disk)
+            for room in range(16):
+                with cluster.resp(cluster.names[room % 4]) as sender:
+                    sender.send(encode("ROOM.PUBLISH", f"r{room}", "-", KILOBYTE))
+            return all("out of disk space" in node.log() for node in cluster.nodes.values())
+        eventually(exhausted, 120, "the end of all journals")
+        # The nodes stay for longer than a lease lasts, and than a stall takes to count.
+        for _ in range(10):
+            assert serving(cluster) == cluster.names
+            time.sleep(0.5)
+
+
+@pytest.mark.long
+def test_status_lists_the_shards_that_a_full_disk_cannot_take_over(make_cluster):
+    cluster = make_cluster()
+    disk = cluster.nodes[SICK].data
+    with small_disk(disk):
+        cluster.open()
+        filler = fill(disk)
+        cluster.nodes["n3"].kill()
+        says(cluster, "n1", "n4 cannot record on its disk")
+        filler.unlink()
+        eventually(lambda: not json.loads(
+            cluster.run("n1", "cluster", "status", "--json").stdout)["stopped"], 60)
 
 
 @pytest.mark.long
@@ -146,9 +254,10 @@ def test_status_names_the_node_that_shards_wait_for_after_a_blackout(make_cluste
         found = [(one["reason"], one["nodes"], len(one["shards"])) for one in status["stopped"]]
         return found == [("awaits_node", [SICK], status["unserved"])]
     eventually(explained, 60, "one reason for all shards that wait")
-    says(cluster, "n1", "start or reconnect n4", "downpour node forget n4")
+    says(cluster, "n1", "start or reconnect n4")
     if remedy == "start":
         restart(cluster, [SICK])
     else:
+        eventually(lambda: "node forget n4" in cluster.run("n1", "cluster", "status").stdout, 90)
         eventually(lambda: cluster.run("n1", "node", "forget", SICK, "--yes").returncode == 0, 90)
     eventually(lambda: cluster.get("n1", "/v1/cluster", 7603).json()["stopped"] == [], 60)

@@ -51,6 +51,7 @@ def lose_the_west(cluster, await_store):
 
     east = cluster.file_of(["n1", "n2", "n3"])
     eventually(lambda: "node forget n4 n5 n6" in status(node).stdout, 60, "the advice")
+    assert status(node).stdout.count("node forget") == 1
     assert "node forget n4 n5 n6" in admin(node, "loss", "show").stdout
     applied = admin(node, "topology", "apply", east)
     assert applied.returncode == 1 and "node forget" in applied.stderr, applied.stderr
@@ -306,6 +307,9 @@ def test_an_empty_node_learns_the_protocol_and_the_bans_while_another_is_down(di
     eventually(lambda: holds("shards"), 60, "shards on the empty node")
     seen = cluster.seen_by("n2")
     assert (seen["protocol"], seen["protocolKnown"]) == (protocol, 1)
+    assert "the disk of n2 was replaced" in status(empty).stdout
+    assert "back up the database again" in empty.log()
+    assert "back up the database again" not in first.log()
     wallets.retried(empty, [["WALLET.TRANSFER", user, "merchant:m", 200, "pay"] for user in USERS])
     assert wallets.retried(empty, [["RAIN.GRAB", "rain", 7]])[0][0] == "denied"
 

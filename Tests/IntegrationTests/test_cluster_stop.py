@@ -9,6 +9,7 @@ import pytest
 import tokens
 from front import NAMES, Cluster, is_replaced, with_rain
 from node import downpour, eventually
+from rooms import metric
 
 TOKENS = {"DOWNPOUR_ADMIN_TOKEN": "a" * 32, "DOWNPOUR_ADMIN_READ_TOKEN": "r" * 32}
 
@@ -74,6 +75,36 @@ def test_no_node_stops_unless_all_that_run_agree(cluster):
     eventually(lambda: "draining" in cluster.nodes["n1"].log())
     cluster.nodes["n1"].signal(signal.SIGTERM)
     assert [cluster.nodes[name].wait() for name in ("n1", "n2")] == [0, 0]
+
+
+@pytest.mark.long
+def test_a_late_boot_quarantines_nothing_of_a_rain_that_opens_later(cluster):
+    with cluster.resp("n2") as connection:
+        connection.call("RAIN.CREATE gala AMOUNT 300000 COUNT 30000 DURABILITY memory OPENS +5h")
+    cluster.run("cluster", "stop")
+    assert [node.wait() for node in cluster.nodes.values()] == [0, 0, 0]
+    for name in "n1", "n2":
+        cluster.nodes[name].launch()
+    for name in "n1", "n2":
+        cluster.nodes[name].start_launched()
+    eventually(lambda: is_replaced(cluster, "n3"), 60, "the failover")
+    cluster.nodes["n3"].start()
+    info = eventually(lambda: cluster.nodes["n2"].resp(protocol=3).call("RAIN.INFO gala"))
+    assert (info["quarantined"], info["remaining"]) == (0, 30000)
+
+
+def test_status_shows_the_units_that_a_crash_has_quarantined(start_node):
+    node = start_node()
+    for rain in "later", "early":
+        node.resp().call(f"RAIN.CREATE {rain} AMOUNT 700 COUNT 70 DURABILITY memory OPENS +5h")
+    node.resp().call("RAIN.ALTER early now OPENS 0")
+    node.kill()
+    node.start()
+    status = ("cluster", "status", "--admin", node.ready["admin"])
+    assert "70 units are quarantined, in pools such as early:" in downpour(*status).stdout
+    assert metric(node, "downpour_quarantined_units") == 70
+    node.resp().call("RAIN.RESOLVE early r RETURN")
+    assert "quarantined" not in downpour(*status).stdout
 
 
 def test_a_single_node_is_no_cluster(start_node):

@@ -125,9 +125,16 @@ def test_a_rejected_refund_goes_to_the_wallet_or_is_paid_by_hand(desk):
     order = desk.order("bob", "tea")
     desk.provider.close_payer(desk.pay(order))
     for fen, action, more in ((1000, "退到钱包", {}), (200, "已线下退款", {"线下转账单号": "b-1"}),
-                              (30, "关闭", {})):
+                              (30, "不再退款", {})):
         desk.call(f"REFUND.CREATE {order} r{fen} {fen}")
         desk.close("rejected", action, {**WHY, **more})
+
+    again = desk.order("dan", "pot")
+    desk.provider.close_payer(payment := desk.pay(again))
+    desk.call(f"REFUND.CREATE {again} r 500")
+    payment.is_payer_closed = False
+    desk.close("rejected", "重新发起")
+    assert payment.refunded == 500
 
     cancelled = desk.order("cai", "cup")
     paid = desk.checkout("late", 15500, f"ORDER {cancelled}")

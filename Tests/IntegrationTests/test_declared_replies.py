@@ -177,7 +177,7 @@ def pools(send):
     send("RAIN.CREATE", id="prize", amount=0, count=1, tiers="1x0=phone")
     send("RAIN.CREATE", id="early", amount=1000, count=1, opens="+1h", require="vip", exclude="bot")
     send("RAIN.CREATE", id="later", amount=1000, count=1, opens="+1h")
-    send("RAIN.CREATE", id="draw", amount=1000, count=2, draw=1)
+    send("RAIN.CREATE", id="draw", amount=1000, count=2, draw=1, slices=2)
     send("STOCK.CREATE", sku="s", units=9, price=100)
     send("STOCK.CREATE", sku="sd", units=1, draw=1)
     for rain in ("r", "prize", "early", "later", "draw"):
@@ -194,6 +194,8 @@ def pools(send):
     listed(send, "RAIN.TOP", "top", id="r")
     listed(send, "RAIN.ENTRIES", "entries", id="draw")
     send("STOCK.ENTRIES", id="sd")
+    listed(send, "RAIN.SHARES", "shares", id="draw")
+    send("STOCK.SHARES", id="sd")
     send("RAIN.CREATE", id="moved", amount=1000, count=2, draw=600)
     send("STOCK.CREATE", sku="moved", units=1, draw=600)
     for group in ("RAIN", "STOCK"):

@@ -18,8 +18,8 @@ def cli(node, *words):
     return result.stdout
 
 
-def draw_now(node, family, pool):
-    command(node, f"{family}.DRAW", pool, "now")
+def draw_now(node, family, pool, request="now"):
+    command(node, f"{family}.DRAW", pool, request)
     info = [f"{family}.INFO", pool]
     rooms.wait_for(lambda: command(node, *info)["round_state"], "drawn", "the draw")
 

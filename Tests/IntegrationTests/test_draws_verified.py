@@ -1,8 +1,10 @@
 """What a draw stores, and what `verify` and the manual's formulas make of it."""
 
+import contextlib
 import hashlib
 import json
 import re
+import sqlite3
 
 import pytest
 
@@ -102,10 +104,68 @@ def test_the_manual_and_verify_give_every_rank(trio, room, manual, seeded):
         wins = [entry["outcome"] == "won" for entry in own]
         assert wins == sorted(wins, reverse=True)
         assert abs(sum(wins) - 12 * len(own) / len(USERS)) < 1
+    _, shares = command(node, "RAIN.SHARES", room)
+    ordered = [slices[number] for number in sorted(slices)]
+    units = manual["shares"](seed, salt, shares[0]["lot"], 12, [len(own) for own in ordered])
+    assert units == [share["units"] for share in shares]
+    assert units == [sum(entry["outcome"] == "won" for entry in own) for own in ordered]
     [shown] = found["userEntries"]
     assert int(shown["rank"]) == ranks["张三"]
     assert slices[shown["slice"]][shown["place"] - 1]["user"] == "张三"
     assert "has no stored entry" in cli(node, "rain", "verify", room, "--user", "ann")
+
+
+@pytest.mark.parametrize("slices", [1, 4])
+def test_verify_explains_the_lot_and_finds_a_prize_that_was_moved(start_node, slices):
+    node = start_node()
+    command(node, "STOCK.CREATE", "s", "UNITS", 1, "DRAW", 600, "SLICES", slices)
+    requests = [["STOCK.RESERVE", "s", user, 1, "k"] for user in range(1, 77)]
+    wallets.retried(node, requests)
+    draw_now(node, "STOCK", "s")
+    [order] = [reply[1] for reply in wallets.retried(node, requests) if reply[0] == "repeat"]
+    command(node, "ORDER.PAY", order, "paid")
+    command(node, "STOCK.CLOSE", "s")
+    wait_for_lag([node])
+    assert verdict(node, "stock", "verify", "s")["lots"] == (slices > 1)
+    store = sqlite3.connect(node.data / "store.sqlite", timeout=20, isolation_level=None)
+
+    def problem_after(script):
+        store.executescript(script)
+        result = downpour("stock", "verify", "s", "--admin", node.ready["admin"])
+        assert result.returncode == 1, result.stdout + result.stderr
+        return result.stdout
+
+    entries = entries_of(node, "STOCK", "s")
+    [winner] = [entry for entry in entries if entry["outcome"] == "won"]
+    with contextlib.closing(store):
+        if slices > 1:
+            loser = next(entry for entry in entries if entry["slice"] != winner["slice"])
+            assert "of the 76 eligible entrants, and got 0 of the 1 units" in cli(
+                node, "stock", "verify", "s", "--user", loser["user"])
+            move = "UPDATE draw_shares SET units = (slice = {slice})"
+            assert "lot 0 of round 1 gives slice" in problem_after(move.format(**loser))
+            store.execute(move.format(**winner))
+        theft = "UPDATE orders SET user = 999; DELETE FROM draw_entries"
+        assert f'user "{winner["user"]}"' in problem_after(theft)
+        assert "who did not win" in problem_after("DELETE FROM draw_shares; DELETE FROM draw_salts")
+
+
+@pytest.mark.parametrize("level", ["0.4", "0.5"])
+def test_an_empty_round_begins_again_and_its_crowd_gets_a_spread(start_node, level):
+    node = start_node(env={"DOWNPOUR_STRICT": level})
+    command(node, "RAIN.CREATE", "r", "AMOUNT", 50, "COUNT", 50, "DRAW", 600, "SLICES", 1)
+    draw_now(node, "RAIN", "r")
+    replies = grab(node, "r", range(1, 1501))
+    if level == "0.4":
+        assert replies[0][0] == "granted"
+        eventually(lambda: "no user entered the last round" in node.log())
+    else:
+        assert {tuple(reply[:3]) for reply in replies} == {("entered", 0, None)}
+        assert node.request("POST", "/v1/rains/r/grab", {"X-User": "1"}).json()["spreadMs"] == 150
+        draw_now(node, "RAIN", "r", "again")
+    reveal(node, "r")
+    wait_for_lag([node])
+    assert verdict(node, "rain", "verify", "r")["undrawn"] == (50 if level == "0.4" else 0)
 
 
 @pytest.fixture(params=["sqlite", pytest.param("mariadb", marks=pytest.mark.long)])

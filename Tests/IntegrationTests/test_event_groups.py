@@ -194,3 +194,19 @@ def test_groups_and_sinks_keep_their_places_through_an_upgrade(directory, make_n
         assert replay.stdout == "1 replayed\n"
         shop.wait_for(names, 60)
         assert shop.accepted() == sorted(names)
+
+
+def test_an_account_uses_only_its_own_groups(start_node):
+    node = start_node(env={
+        "DOWNPOUR_RESP_USERS": "ship:s:ecret:events groups=shipping+mail-*,any:secret:events"})
+    with node.resp() as connection:
+        connection.call("AUTH", "ship", "s:ecret")
+        assert [read(connection, group) for group in ("shipping", "mail-1")] == [{}, {}]
+        for line in ("READ mail", "SET shipping2", "ACK b 1-1", "NACK b 1-1", "EXTEND b 1-1"):
+            with pytest.raises(Failure, match="NOPERM.*may not use the group"):
+                connection.call(f"EVENTS.{line}")
+        connection.call("MULTI")
+        connection.call("EVENTS.ACK b 1-1")
+        assert connection.call("EXEC")[0].code == "NOPERM"
+        connection.call("AUTH", "any", "secret")
+        assert read(connection, "b") == {}

@@ -36,6 +36,9 @@ def test_users_move_once_to_their_own_nodes_but_not_during_their_rain(site):
     assert all(strangers)
     table = cluster.run("cluster", "balance", "--dry-run").stdout
     assert re.search(rf"n1 +24 +\d+ +{sum(strangers)} +{strangers[1]}\n", table), table
+    status = cluster.run("cluster", "status").stdout
+    assert f"{100 * sum(strangers) // 24} % of about 24 viewers" in status, status
+    assert "run `downpour cluster balance`" in status
 
     report = balance(cluster, "--wait", "0s", code=1)
     assert [report["moved"], report["held"]] == strangers
@@ -43,6 +46,7 @@ def test_users_move_once_to_their_own_nodes_but_not_during_their_rain(site):
     for fan in dry:
         assert (fan.node, fan.joins) == (fan.own_node, 1 + (fan.own_node != "n1"))
     assert {(fan.node, fan.joins) for fan in wet} == {("n1", 1)}
+    assert f"{100 * strangers[1] // 24} % of about 24" in cluster.run("cluster", "status").stdout
 
 
 @pytest.mark.long

@@ -141,6 +141,27 @@ def test_who_may_not_is_told_so(start_node, scenario):
         result = load([node], scenario(), "--users", "100", env=env)
         assert result.returncode == status, (user, result.stderr)
         assert "secret" not in result.stderr
+        assert ("set DOWNPOUR_RESP_USER" in result.stderr) == (status == 77)
+
+
+@pytest.mark.parametrize("level, status", [("0.4", 0), ("0.5", 77)])
+def test_consumers_cause_a_warning_or_need_a_flag(start_node, scenario, level, status):
+    node = start_node(env={"DOWNPOUR_STRICT": level})
+    words = [scenario(), "--users", "10", "--prefix"]
+    with node.resp() as connection:
+        def has_groups(count):
+            return f"consumer_groups:{count}" in connection.call("INFO consumers")
+        eventually(lambda: has_groups(0))
+        result = load([node], *words, "alone-")
+        assert result.returncode == 0 and "consumers" not in result.stderr, result.stderr
+        connection.call("EVENTS.READ shipping")
+        eventually(lambda: has_groups(1), 70)
+    result = load([node], *words, "shared-")
+    assert result.returncode == status and "consumer groups: 1" in result.stderr, result.stderr
+    if status:
+        assert node.request("GET", "/v1/rains/shared-plenty", listener="admin").status == 404
+        result = load([node], *words, "shared-", "--feed-consumers")
+        assert result.returncode == 0 and "warning" in result.stderr, result.stderr
 
 
 def test_bad_files_options_and_addresses(scenario, directory):

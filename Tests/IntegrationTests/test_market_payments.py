@@ -113,6 +113,23 @@ def test_a_withdrawal_needs_the_password_and_happens_once(market, copies):
     assert notices == ["host.approved", "withdrawal.failed", "withdrawal.succeeded"]
 
 
+def test_a_statement_names_each_order_with_its_commission(market):
+    seller, stranger = market.user(seller=True), market.user()
+    buyer = shopper(market, market.publish(seller), fen=DEPOSIT)
+    (order,) = check_out(buyer)
+    for step in "payment", "completion":
+        buyer.post(path(order, step))
+    (sale,) = eventually(lambda: seller.get("/v1/me/statement?wallet=sales")["items"])
+    assert (sale["order"], sale["amount"], sale["commission"]) == (
+        order["id"], EARNED, DEPOSIT - EARNED)
+    eventually(lambda: len(buyer.get("/v1/me/statement")["items"]) == 2)
+    first = buyer.get("/v1/me/statement?limit=1")
+    assert [(one["order"], one["amount"]) for one in first["items"]] == [(order["id"], -DEPOSIT)]
+    assert buyer.get(f"/v1/me/statement?cursor={first['next']}")["items"][0]["amount"] == DEPOSIT
+    assert buyer.problem("GET", "/v1/me/statement?cursor=x") == (422, "cursor")
+    assert stranger.get("/v1/me/statement?wallet=sales") == {"items": []}
+
+
 def test_the_reserve_refunds_a_buyer_whose_seller_has_withdrawn(market):
     seller = market.user(seller=True)
     buyer = shopper(market, market.publish(seller), fen=DEPOSIT)

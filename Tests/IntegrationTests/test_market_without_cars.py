@@ -47,9 +47,9 @@ def test_no_page_mentions_cars_and_the_operators_menu_is_whole(demo, visit):
 def test_an_operator_adds_a_gift_and_an_unverified_viewer_is_told_before_the_tap(demo, visit):
     page = visit("manage/gifts", demo.operator, viewport=LAPTOP)
     press(page, "Add a gift")
-    fill(page, {"Name": "Crown", "Price (¥)": "99.9", "Host's share (%)": "62.5"})
+    fill(page, {"Name": "Crown", "Price (¥)": "99.9", "Host's share (%)": "42.5"})
     press(page, "Confirm")
-    expect(page.get_by_role("listitem").last).to_contain_text("Crown¥99.9062.5% for the host")
+    expect(page.get_by_role("listitem").last).to_contain_text("Crown¥99.9042.5% for the host")
 
     viewer = visit("shows/1", super(Demo, demo).user(), viewport=PHONE)
     expect(viewer.locator("#verify")).to_contain_text("for verified accounts")

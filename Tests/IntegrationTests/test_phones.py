@@ -178,6 +178,24 @@ def test_the_manuals_page_wins_once_through_a_kill(app, site, directory, make_no
     tab.close()
 
 
+def test_a_node_that_stands_in_for_a_dead_one_is_not_listed_first(directory, make_node):
+    nodes = start_cluster(directory, make_node).nodes
+    eventually(lambda: all(map(is_as_planned, nodes.values())))
+
+    def listing():
+        headers = tokens.bearer(tokens.user_token("ann"))
+        return nodes[min(nodes)].request("GET", "/v1/nodes", headers).json()
+
+    def first_urls():
+        replies = [listing() for _ in range(20)]
+        return {reply["nodes"][0]["url"] for reply in replies if reply["node"] in nodes}
+
+    own = eventually(lambda: listing()["node"])
+    eventually(lambda: first_urls() == {url_of(nodes[own])})
+    nodes.pop(own).kill()
+    eventually(lambda: first_urls() == set(map(url_of, nodes.values())))
+
+
 @pytest.mark.long
 def test_phones_use_their_own_of_six_nodes_and_leave_a_frozen_one(app, directory, make_node):
     cluster, users = start_cluster(directory, make_node, ["n4", "n5", "n6"]), 200

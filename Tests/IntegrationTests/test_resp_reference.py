@@ -24,6 +24,14 @@ def test_the_manual_has_the_tables_that_the_program_generates(directory):
     assert set(printed) <= set(PAGE.read_text().splitlines())
 
 
+def test_the_manual_has_the_strict_rules_of_the_program(directory):
+    page = PAGE.with_name("StrictRules.md")
+    copy = shutil.copy(page, directory)
+    assert downpour("manual-commands", "--rules", "--update", copy).returncode == 0
+    assert page.read_text() == (directory / page.name).read_text(), "run Sources/regenerate"
+    assert "`--strict-cron`" in page.read_text() and "`GIFT_SHARES`" in page.read_text()
+
+
 def test_the_manual_has_the_table_of_methods_that_the_program_generates(directory):
     page = PAGE.with_name("WebSocket.md")
     copy = shutil.copy(page, directory)

@@ -167,3 +167,21 @@ def test_three_nodes_agree_through_a_kill_and_a_restart(directory, make_node, ma
     data = [word for node in nodes.values() for word in ("--data", node.data)]
     audit = downpour("audit", *data, "--store", maria.url, timeout=120)
     assert audit.returncode == 0, audit.stdout + audit.stderr
+
+
+@pytest.mark.long
+def test_a_grab_that_needs_a_frozen_store_holds_up_no_live_grab(start_node, maria):
+    node = start_node(env={**ARCHIVE, "DOWNPOUR_STORE_URL": maria.url})
+    fill(node, ["old", "live"])
+    pipe(node, [("RAIN.CLOSE", "old")])
+    tap = ("RAIN.GRAB", "old", USERS[0])
+    eventually(lambda: pipe(node, [tap]) and metric([node], "downpour_archive_questions_total"), 60)
+    maria.pause()
+    with node.resp() as connection:
+        for _ in range(20):
+            connection.send(encode(*tap) + encode("RAIN.GRAB", "live", USERS[0]))
+            assert "does not reply; wait 10000 ms" in str(connection.read())
+            assert connection.read()[0] == "repeat"
+    assert metric([node], 'downpour_archive_questions_total{outcome="refused"}') > 0
+    maria.resume()
+    assert pipe(node, [tap])[0][0] == "repeat"

@@ -226,3 +226,18 @@ def test_batches_shrink_and_a_missing_permission_is_named(start_node, kafka):
     node.start()
     fire(node, "denied")
     assert "authorization failed" in eventually(lambda: breaker(node, "kafka")["error"], 30)
+
+
+@pytest.mark.parametrize("level", ["0.5", pytest.param("0.4", marks=pytest.mark.long)])
+def test_claims_are_keyed_by_user_at_the_newer_level(start_node, kafka, level):
+    node = start_node("--kafka-brokers", kafka.brokers, "--extra-events", "rain.claimed",
+                      env={"DOWNPOUR_STRICT": level})
+    users = [*map(str, range(20)), "张三", 'a","user":"b\\']
+    with node.resp() as connection:
+        connection.call("RAIN.CREATE r AMOUNT 9000 COUNT 90")
+        for user in users:
+            insist(connection, "RAIN.GRAB", "r", user)
+    records = kafka.wait_for(len(users))
+    assert {record.key for record in records} == (set(users) if level == "0.5" else {"r"})
+    assert (len({record.partition for record in records}) > 1) == (level == "0.5")
+    assert ("go to one partition" in node.log()) == (level == "0.4")

@@ -456,3 +456,16 @@ def test_nodes_share_a_webhook_within_its_concurrency(directory, make_node, rece
     first.kill()
     receiver.wait_for(names, 60)
     eventually(lambda: sorted(breaker(others[0], SHOP)["senders"]) == ["n2", "n3"], 30)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("status", [500, 422])
+def test_good_events_arrive_behind_a_run_of_bad_ones(start_node, receiver, status):
+    bad = [f"bad{number}" for number in range(200)]
+    receiver.reply = lambda event: status if event["subject"] in bad else 204
+    node = start_node("--shards", 2, env=receiver.env)
+    fire(node, *bad)
+    eventually(lambda: count_rows(node, "outbox") == len(bad))
+    fire(node, *NAMES)
+    receiver.wait_for(NAMES, 120)
+    eventually(lambda: count_rows(node, "sink_retries") == len(bad), 60)

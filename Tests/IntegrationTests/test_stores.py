@@ -35,10 +35,10 @@ def mirror(directory):
 
 
 @pytest.fixture
-def cluster(directory, make_node, maria, mirror):
+def cluster(directory, make_node, maria, mirror, request):
     cluster = Cluster(
         directory, make_node, replicas=2, store=maria.url,
-        env={"DOWNPOUR_REDIS_URL": mirror.url})
+        env={"DOWNPOUR_REDIS_URL": mirror.url, **getattr(request, "param", {})})
     cluster.start()
     cluster.wait_settled()
     return cluster
@@ -230,6 +230,8 @@ def test_a_dump_is_restored_while_users_come(maria, start_node):
     assert report.returncode == 0, report.stdout + report.stderr
 
 
+@pytest.mark.parametrize(
+    "cluster", [{"DOWNPOUR_EXTRA_EVENTS": "rain.claimed"}], indirect=True, ids=["events"])
 @pytest.mark.parametrize("since", [500, 0], ids=["grabs-since", "quiet-since"])
 @pytest.mark.long
 def test_a_database_restored_to_before_shards_moved_is_fed_from_all_journals(
@@ -272,7 +274,11 @@ def test_a_database_restored_to_before_shards_moved_is_fed_from_all_journals(
     wait_for_lag(cluster.nodes.values())
     for node in cluster.nodes.values():
         assert node.stop(60) == 0
-    audit(cluster, maria, mirror)
+    assert maria.sql("SELECT count(*) FROM outbox", "dp") == [[str(1500 + since)]]
+    assert f"found {1500 + since} events" in audit(cluster, maria, mirror)
+    maria.sql("DELETE FROM outbox ORDER BY entry_id LIMIT 398", "dp")
+    with pytest.raises(AssertionError, match="events of claims or orders missing"):
+        audit(cluster, maria, mirror)
 
 
 @pytest.mark.long

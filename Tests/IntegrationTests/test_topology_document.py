@@ -8,6 +8,7 @@ import select
 import socket
 import sqlite3
 import subprocess
+import time
 from contextlib import closing
 
 import pytest
@@ -175,6 +176,32 @@ def restorable(request, directory, make_node):
             maria.sql("SET GLOBAL read_only = 0")
         yield (Fleet(directory, make_node, store=maria.url),
                lambda path: path.write_bytes(maria.dump()), restore)
+
+
+@pytest.mark.long
+def test_a_restored_arbiter_takes_the_new_addresses_and_drops_no_backup(restorable, directory):
+    fleet, back_up, restore = restorable
+    fleet.start().wait_whole()
+    back_up(directory / "before")
+    for name, port in zip(NAMES, free_ports(3)):
+        assert fleet.nodes[name].stop() == 0
+        fleet.ports[name]["bus"] = port
+        fleet.file_of(NAMES)
+        fleet.nodes[name] = fleet.make(name, cores=1).start()
+        fleet.wait_whole()
+
+    def places():
+        return [(one["bus"], one["epoch"], one["linked"])
+                for name in NAMES for one in fleet.seen_by(name)["nodes"]]
+    before = eventually(lambda: (seen := places())[:3] * 3 == seen and seen)
+    restore(directory / "before")
+    fleet.accept()
+    # Each node reads the arbiter once a second.
+    for _ in range(60):
+        assert places() == before
+        time.sleep(0.05)
+    fleet.wait_whole()
+    assert places() == before
 
 
 @pytest.mark.long

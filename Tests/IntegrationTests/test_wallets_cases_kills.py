@@ -1,5 +1,6 @@
-"""Carts, coupons, rejections and refunds at the providers, while nodes are killed. Once staff have
-closed the cases, every buyer, seller and provider has the amount that the test's own ledger has.
+"""Carts, coupons, rejections, debts and refunds at the providers, while nodes are killed during
+payments, bills and payouts. Once staff have closed the cases, every buyer, seller and provider has
+the amount that the test's own ledger has.
 
 The ledger follows from what the people in the test mean to do; it takes no amount from a node.
 CASES_PAYMENTS and CASES_KILLS set the size of the long run.
@@ -42,8 +43,8 @@ class Order:
 
 
 class Shop:
-    def __init__(self, nodes, stand_ins):
-        self.nodes, self.stand_ins = nodes, stand_ins
+    def __init__(self, nodes, stand_ins, is_strict):
+        self.nodes, self.stand_ins, self.is_strict = nodes, stand_ins, is_strict
         self.purchases, self.closed = [], Counter()
 
     def call(self, line):
@@ -72,11 +73,10 @@ class Shop:
         known = {order.id: purchase for purchase in self.purchases for order in purchase.orders}
 
         def decide(case):
-            orders = case.get("orders")
-            if case["reason"].startswith("the provider has rejected it"):
-                orders = self.call(f"PAYMENT.INFO {case['trade']}")["order"]
-            purchase = known.get((orders or "").split(",")[0])
+            purchase = known.get(case.get("orders", "").split(",")[0])
             if purchase and (words := purchase.decisions.pop(case["problem"], None)):
+                if words.startswith("retry"):
+                    purchase.payment.is_payer_closed = False
                 self.call(f"PAYMENT.DECIDE {case['id']} {words}")
                 return [case["problem"]]
             return []
@@ -104,11 +104,17 @@ class Shop:
     def close_day(self, day):
         for provider in self.stand_ins:
             provider.close_day(day)
-        facts.await_bills(self.nodes[0], day, PATIENCE_SECONDS)
+
+        def is_booked():
+            with suppress(OSError, Closed):
+                facts.await_bills(random.choice(self.nodes), day, PATIENCE_SECONDS)
+                return True
+            return False
+        eventually(is_booked, PATIENCE_SECONDS)
 
 
 class Purchase:
-    """One buyer's payment, and what happens to it. The stories take turns, so 22 buyers have all
+    """One buyer's payment, and what happens to it. The stories take turns, so 26 buyers have all
     of them at both providers."""
 
     def __init__(self, shop, number):
@@ -120,18 +126,22 @@ class Purchase:
         self.returned, self.ledger = 0, Counter()
         # By the problem of the case that is to come.
         self.decisions = {}
+        # The command of a rejected refund and its last state; a seller with a debt, and its amount.
+        self.rejected, self.debt = None, None
 
     def make(self):
         least_orders, story, *details = [
             (1, self.pay), (1, self.refund), (1, self.cancel), (1, self.refund_all_in_console),
             *((2, self.refund_part_in_console, way) for way in ("orders", "goodwill", "write-off")),
-            *((1, self.refund_closed_account, way) for way in ("wallet", "hand", "never")),
-            (1, self.cancel_with_closed_account)][self.number % 11]
+            *((1, self.refund_closed_account, way)
+              for way in ("wallet", "hand", "never", "again")),
+            (1, self.cancel_with_closed_account), (1, self.refund_after_withdrawal),
+        ][self.number % 13]
         self.orders = [self.order(item) for item in range(self.dice.randint(least_orders, 3))]
         story(*details)
 
-    def order(self, item):
-        seller = f"merchant:{self.dice.randrange(SELLERS)}"
+    def order(self, item, seller=None):
+        seller = seller or f"merchant:{self.dice.randrange(SELLERS)}"
         shipping, discount = self.dice.randrange(1000), self.dice.randrange(5000)
         order = self.call(f"STOCK.RESERVE tea {self.number} 1 item-{item}")[1]
         self.call(f"ORDER.PRICE {order} TO {seller} SHIPPING {shipping} DISCOUNT {discount} "
@@ -197,8 +207,16 @@ class Purchase:
         order = self.dice.choice(self.orders)
         fen = order.fen if way == "never" else self.take_part(order)
         self.call(f"REFUND.CREATE {order.id} r {fen}")
+        waived = "waived" if self.shop.is_strict else "failed"
+        self.rejected = (
+            f"REFUND.CREATE {order.id} r {fen}", waived if way == "never" else "succeeded")
         if way == "never":
             self.decisions["rejected"] = "dismiss withdrawn"
+            if self.shop.is_strict:
+                self.ledger[WRITE_OFFS], order.fen = fen, 0
+        elif way == "again":
+            self.decisions["rejected"] = "retry reopened"
+            self.returned += fen
         else:
             self.repay("rejected", fen, way)
 
@@ -217,6 +235,32 @@ class Purchase:
         for order in self.orders:
             order.fen = 0
 
+    def refund_after_withdrawal(self):
+        """A small seller has taken the money out, so the provider's refund leaves a debt."""
+        order = self.order("own", f"merchant:small-{self.number}")
+        self.orders.append(order)
+        self.pay()
+        self.call(f"ORDER.COMPLETE {order.id}")
+        self.debt = order.seller, order.fen - order.fen * FEE_POINTS // 10_000
+        payout = self.pay_out("early", *self.debt)
+        eventually(lambda: self.call(f"PAYMENT.CHECK {payout}")["state"] == "succeeded",
+                   PATIENCE_SECONDS)
+        self.refund_in_console(sum(order.fen for order in self.orders))
+        for order in self.orders:
+            order.fen = 0
+
+    def pay_out(self, request, seller, fen):
+        self.ledger.update({seller: -fen, f"external:{self.provider.name}": fen})
+        return self.call(
+            f"PAYOUT.CREATE {self.provider.name} {request} {fen} WALLET {seller} ACCOUNT o1")["id"]
+
+    def earn_after_debt(self):
+        seller, fen = self.debt
+        eventually(lambda: self.call(f"WALLET.INFO {seller}").get("debt") == fen, PATIENCE_SECONDS)
+        self.ledger.update({seller: fen + 900, "external:bank": -fen - 900})
+        self.call(f"WALLET.TRANSFER external:bank {seller} {fen + 900} more-{self.number}")
+        eventually(lambda: self.call(f"WALLET.INFO {seller}")["balance"], PATIENCE_SECONDS)
+
     def refund_part_in_console(self, way):
         self.pay()
         count = {"orders": 2, "goodwill": 1, "write-off": 0}[way]
@@ -231,6 +275,11 @@ class Purchase:
 
     def complete(self):
         """Returns what each wallet must have got from this purchase."""
+        if self.rejected:
+            assert self.call(self.rejected[0])["state"] == self.rejected[1]
+        if self.debt:
+            # The payout repays the debt.
+            self.pay_out("late", self.debt[0], 500)
         ledger = Counter({self.wallet: 0, **self.ledger})
         for order in self.orders:
             fee = order.fen * FEE_POINTS // 10_000
@@ -259,18 +308,35 @@ def trade_while_killing(shop, cluster, pool, numbers, victim):
     cluster.wait_settled()
 
 
-@pytest.mark.parametrize(("payments", "kills"), [
-    pytest.param(22, 1, id="small"),
-    pytest.param(PAYMENTS, KILLS, id="full", marks=pytest.mark.long)])
-def test_everyone_has_the_right_amount(directory, make_node, payments, kills):
+def kill_during(work, shop, cluster, kills):
+    """Each kill comes when the work has called a provider again, or has ended."""
+    def calls():
+        return sum(len(provider.arrivals) for provider in shop.stand_ins)
+    with ThreadPoolExecutor(1) as worker:
+        before, running = calls(), worker.submit(work)
+        for victim in shop.nodes[::-1][:kills]:
+            eventually(lambda seen=before: calls() > seen or running.done(), PATIENCE_SECONDS)
+            victim.kill()
+            victim.start(PATIENCE_SECONDS)
+            cluster.wait_settled()
+            before = calls()
+        return running.result()
+
+
+@pytest.mark.parametrize(("payments", "kills", "is_strict"), [
+    pytest.param(26, 1, True, id="small"),
+    pytest.param(260, 3, False, id="lenient", marks=pytest.mark.long),
+    pytest.param(PAYMENTS, KILLS, True, id="full", marks=pytest.mark.long)])
+def test_everyone_has_the_right_amount(directory, make_node, payments, kills, is_strict):
     with (providers.WeChatPay() as wechat, providers.Alipay() as alipay,
           ThreadPoolExecutor(16) as pool):
         cluster = start_cluster(directory, make_node, env={
             **facts.settings(wechat, alipay, exclusive_since=facts.FIRST_DAY),
-            "DOWNPOUR_WALLET_RETENTION": "20s"})
-        shop = Shop(list(cluster.nodes.values()), [wechat, alipay])
+            "DOWNPOUR_WALLET_RETENTION": "20s",
+            **({"DOWNPOUR_STRICT": "0.5"} if is_strict else {})})
+        shop = Shop(list(cluster.nodes.values()), [wechat, alipay], is_strict)
         node = shop.nodes[0]
-        shop.call(f"STOCK.CREATE tea UNITS {1000 * payments} PRICE {PRICE} LIMIT 3 HOLD 7200 "
+        shop.call(f"STOCK.CREATE tea UNITS {1000 * payments} PRICE {PRICE} LIMIT 4 HOLD 7200 "
                   "DURABILITY journal")
         ledger = Counter({"external:suspense": 0, "external:refund-clearing": 0})
         # With a deposit, a credit that a kill has delayed cannot turn a refund into a debt.
@@ -282,9 +348,12 @@ def test_everyone_has_the_right_amount(directory, make_node, payments, kills):
         for turn in range(kills):
             trade_while_killing(
                 shop, cluster, pool, range(turn + 1, payments + 1, kills), shop.nodes[turn % 3])
-        shop.close_day(facts.FIRST_DAY)
+        kill_during(lambda: shop.close_day(facts.FIRST_DAY), shop, cluster, kills)
         shop.settle(pool)
-        for entries in pool.map(Purchase.complete, shop.purchases):
+        debtors = [one for one in shop.purchases if one.debt]
+        list(pool.map(Purchase.earn_after_debt, debtors))
+        for entries in kill_during(
+                lambda: list(pool.map(Purchase.complete, shop.purchases)), shop, cluster, kills):
             ledger.update(entries)
 
         # Each seller withdraws half, after a first try with an account that the provider rejects.
@@ -320,5 +389,6 @@ def test_everyone_has_the_right_amount(directory, make_node, payments, kills):
             return facts.cases(node) == []
         eventually(is_right, what="books that equal the ledger")
         facts.run("audit", "--admin", node.ready["admin"], env=node.env)
-        print(f"{len(shop.purchases)} payments, {kills} kills, {len(ledger)} wallets, "
+        print(f"{len(shop.purchases)} payments, {kills + 2 * min(kills, 3)} kills, "
+              f"{len(debtors)} debts, {len(ledger)} wallets, "
               f"cases closed: {dict(shop.closed)}")

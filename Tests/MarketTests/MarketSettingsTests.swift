@@ -1,3 +1,4 @@
+import Strictness
 import Testing
 
 @testable import Market
@@ -20,14 +21,17 @@ struct MarketSettingsTests {
 
     @Test("the market's strict level overrides the shared one")
     func levels() throws {
-        func rules(_ shared: String, own: String = "") throws -> Set<Rule> {
-            try Rule.enabled(
-                in: Settings(environment: [
+        func rules(_ shared: String, own: String = "") throws -> Set<StrictRule> {
+            let rules = try StrictSettings(
+                Settings(environment: [
                     "DOWNPOUR_STRICT": shared, "DOWNPOUR_MARKET_STRICT": own,
                 ]))
+            return Set(StrictRule.all(in: .shop).filter(rules.has))
         }
-        #expect(try rules("0.4") == Set(Rule.allCases))
-        #expect(try rules("false", own: "0.4") == Set(Rule.allCases))
+        let all = Set(StrictRule.all(in: .shop))
+        #expect(try rules("0.5") == all)
+        #expect(try rules("0.4") == all.subtracting([.giftShares]))
+        #expect(try rules("false", own: "0.5") == all)
         #expect(
             try rules("0.4", own: "true").intersection([.oneShare, .couponCap]) == [.couponCap])
         #expect(try rules("").isEmpty)

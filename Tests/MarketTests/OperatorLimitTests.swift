@@ -1,5 +1,6 @@
 import Foundation
 import RouteTestSupport
+import Strictness
 import Testing
 
 @testable import Market
@@ -55,6 +56,28 @@ struct OperatorLimitTests {
             #expect(try await other.call("GET /v1/me/operator-limit")["used"]?.integer == 0)
             try await shop.skip(toDay: 1)
             #expect(try await Self.decide(orders[1], 1_000, as: shop.staff) == 200)
+        }
+    }
+
+    @Test("a larger share of a gift needs an approval of that share, which works once")
+    func giftShares() async throws {
+        try await TestShop.with(["OPERATOR_LIMITS": "true", "GIFT_SHARES": "true"]) { shop in
+            func set(_ gift: String, _ share: Int) async throws -> Int {
+                let body = #"{"name":"n","price":100,"share":\#(share)}"#
+                return try await shop.staff.send("PUT /v1/gifts/\(gift)", body).status
+            }
+            #expect(try await [set("a", 10_000), set("a", 3_000)] == [403, 200])
+            #expect(
+                try await [set("a", 3_001), set("b", 3_001), set("b", 3_000)] == [403, 403, 200])
+            try await shop.staff.call("POST /v1/starter-gifts")
+            #expect(try await set("rose", 5_000) == 403)
+            let request = try await Self.ask(shop.staff, "share", "7000")
+            #expect(try await shop.staff.send("POST \(request)/approval", Self.why).status == 403)
+            let other = try await shop.market.user("otto", as: .operator).api
+            try await other.call("POST \(request)/approval", Self.why)
+            #expect(
+                try await [set("a", 9_000), set("a", 7_000), set("a", 7_000)] == [403, 200, 200])
+            #expect(try await set("b", 7_000) == 403)
         }
     }
 
@@ -147,7 +170,7 @@ struct OperatorLimitTests {
         func dailyFen(_ given: [String: String]) throws -> Int64? {
             let settings = Settings(environment: given)
             return try OperatorLimits(
-                settings, rules: Rule.enabled(in: settings), clock: MarketClock(offsetFile: nil)
+                settings, rules: StrictSettings(settings), clock: MarketClock(offsetFile: nil)
             ).dailyFen
         }
         #expect(try [dailyFen(["DOWNPOUR_STRICT": "true"]), dailyFen([:])] == [1_000_000, nil])

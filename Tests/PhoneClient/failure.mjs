@@ -43,11 +43,16 @@ const modes = {
 
 await run({
   async [mode]() {
-    const phones = [];
-    for (let number = 0; phones.length < count; number++) {
-      if ((await read(`u${number}`, "/v1/nodes")).nodes[0].url !== victim.url) continue;
+    const [users, phones] = [[], []];
+    for (let first = 0; users.length < count; first += 100) {
+      await Promise.all(Array.from({ length: 100 }, async (_, place) => {
+        const user = `u${first + place}`;
+        if ((await read(user, "/v1/nodes")).node === `n${nodes.length}`) users.push(user);
+      }));
+    }
+    for (const user of users.slice(0, count)) {
       // One at a time, because a phone that waits too long for its hint connects without it.
-      phones.push(new Phone(`u${number}`, options));
+      phones.push(new Phone(user, options));
       await until(() => phones.at(-1).node);
     }
     const viewers = await Promise.all(nodes.map(viewersOf));

@@ -122,6 +122,22 @@ await run({
     assert.deepEqual(await outcomes(entries), ["granted", "soldout"]);
   },
 
+  async "a gift that is retried under the room's next host pays nothing"() {
+    await backEnd("GIFT.SET relay PRICE 100 SHARE 10000");
+    await backEnd("WALLET.TRANSFER external:test user:relay 100 relay");
+    await backEnd("ROOM.OPEN relay HOST first");
+    const phone = new Phone("relay");
+    let host;
+    await phone.join("relay", { onEvent: (event) => (host = event.host || host) });
+    const tap = () => phone.client.call("gift.send", { room: "relay", gift: "relay" });
+    phone.intercept = ({ rpc }) => rpc && host !== "second" && { error: { code: 504, message: "lost", temporary: true } };
+    const delayed = tap();
+    await backEnd("ROOM.CLOSE relay");
+    await backEnd("ROOM.OPEN relay HOST second");
+    assert.equal((await delayed).outcome, "closed");
+    assert.equal((await tap()).outcome, "sent");
+  },
+
   async "an entrant who has left the room still wins"() {
     await backEnd("RAIN.CREATE away AMOUNT 888 COUNT 1 DRAW 600 ROOM away");
     const phone = new Phone("away");

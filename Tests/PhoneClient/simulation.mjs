@@ -45,6 +45,8 @@ export class Edge {
   sockets = new Set();
   messages = 0;
   tokenSeconds = 0;
+  /** @type {(data: object) => object | undefined} A reply in place of the usual one. */
+  onCall = () => undefined;
 
   /** @param {number} count */
   constructor(count = 3) {
@@ -109,7 +111,7 @@ export class Edge {
       this.messages++;
       if (!id || this.faults[node] === "silent") return;
       const session = { ping: PING_MS / 1000, expires: this.tokenSeconds > 0, ttl: this.tokenSeconds };
-      deliver({ id, connect: session, refresh: session, subscribe: { data: { pools: this.pools } }, rpc: rpc && { data: this.#apply(rpc.data.key) } });
+      deliver({ id, connect: session, refresh: session, subscribe: { data: { pools: this.pools } }, rpc: rpc && { data: this.onCall(rpc.data) || this.#apply(rpc.data.key) } });
     };
     return { send, close: () => (clearInterval(pings), this.sockets.delete(socket)) };
   }

@@ -73,6 +73,18 @@ const scenarios = {
     }
   },
 
+  async "entrants ask for their results within the window that the node gives"() {
+    for (const spreadMs of [undefined, 10_000]) {
+      const [edge, drawsAt, delaysMs] = [new Edge(), Date.now() + 5000, []];
+      edge.onCall = () => (Date.now() < drawsAt ? { outcome: "entered", drawsAt, spreadMs } : (delaysMs.push(Date.now() - drawsAt), { outcome: "soldout" }));
+      for (let count = 0; count < 40; count++) edge.phone().client.grab("bag");
+      await pass(30_000);
+      const [firstMs, lastMs, startMs] = [Math.min(...delaysMs), Math.max(...delaysMs), spreadMs || 0];
+      assert.equal(delaysMs.length, 40);
+      assert.ok(firstMs >= startMs && lastMs <= 2 * startMs + 3000 && lastMs - firstMs > startMs / 2, String(delaysMs));
+    }
+  },
+
   async "a combo pays for each tap"() {
     for (const call of CALLS) {
       for (const gapMs of [0, 50, 200]) {

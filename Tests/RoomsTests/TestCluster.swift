@@ -60,7 +60,7 @@ final class TestCluster {
     private var reviews: [(node: Int, id: UInt64, body: [UInt8])] = []
     /// The bodies of all requests to the service.
     private(set) var reviewed: [String] = []
-    private(set) var skippedRules: Set<StrictRule> = []
+    private(set) var skippedRules: Set<RoomRule> = []
     /// The calls that the cores have passed to their shells.
     private(set) var poolCalls: [RoomEffects.PoolCall] = []
 

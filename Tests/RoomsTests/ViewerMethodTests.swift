@@ -9,7 +9,7 @@ extension MethodSpec.Field {
         switch kind {
         case .room, .rain, .sku, .gift, .text, .requestID, .paymentID: #""a""#
         case .extra, .title, .cover: #""x""#
-        case .user: #""ann""#
+        case .user, .optionalUser: #""ann""#
         case .rainName: #""a""#
         case .flag: "true"
         case .order: #""1001z00000000""#
@@ -29,7 +29,7 @@ extension MethodSpec.Field {
         case .room, .rain, .sku, .chatID, .rainName, .flag, .before, .cursor: ["[]", #""a b""#]
         case .extra: ["\"\(String(repeating: "x", count: 255))\""]
         case .title, .cover: ["[]", #""a\nb""#]
-        case .user, .text, .requestID, .paymentID: ["[]", #""""#]
+        case .user, .optionalUser, .text, .requestID, .paymentID: ["[]", #""""#]
         case .order, .gift: ["[]"]
         }
     }

@@ -5,7 +5,7 @@ import Testing
 struct DomainWorldTests {
     private func run(
         _ domains: [String], faulty: String?, defect: WalletDefect? = nil, seed: UInt64 = 1,
-        poolDefect: PoolDefect? = nil
+        poolDefect: PoolDefect? = nil, hasCashier: Bool = false
     ) -> Failure? {
         var scenario = Scenario()
         scenario.isCluster = true
@@ -19,6 +19,7 @@ struct DomainWorldTests {
         scenario.mostFaultsPerKind = 1
         scenario.faults = [.crash]
         scenario.domains = domains
+        if hasCashier { scenario.hasCashier = true }
         let world = World(scenario, seed: seed)
         world.faultyDomain = faulty
         world.walletDefect = defect
@@ -62,6 +63,21 @@ struct DomainWorldTests {
             details.append(try #require(failure).detail)
         }
         #expect(details.last?.contains(detail) == true, "\(details)")
+    }
+
+    @Test(
+        "the oracle of refunds finds one that is paid twice or never",
+        arguments: [
+            (WalletDefect.owedRefundFails, "was paid twice"),
+            (.owedRefundDropped, "neither paid nor waived"),
+        ])
+    func findsRefund(defect: WalletDefect, detail: String) {
+        // The seed decides the strict level, and whether the provider rejects a refund.
+        let isFound = (1...UInt64(24)).contains {
+            run(["wallets"], faulty: nil, defect: defect, seed: $0, hasCashier: true)?.detail
+                .contains(detail) == true
+        }
+        #expect(isFound)
     }
 
     @Test(

@@ -14,6 +14,7 @@ PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 PR_SET_PDEATHSIG = 1
 _libc = ctypes.CDLL(None, use_errno=True)
 _ports = iter(random.sample(range(10_000, 20_000), 10_000))
+_given: set[int] = set()
 
 
 class BenchError(Exception):
@@ -25,14 +26,26 @@ def free_port():
 
     It lies below the range from which the kernel picks the ports of connections.
     """
-    for port in _ports:
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-            return port
+    return free_port_range(1)[0]
+
+
+def free_port_range(count: int) -> range:
+    """So many consecutive ports, each like that of `free_port`."""
+    for first in _ports:
+        ports = range(first, first + count)
+        if _given.isdisjoint(ports) and all(map(_is_free, ports)):
+            _given.update(ports)
+            return ports
     raise BenchError("no free port on 127.0.0.1")
+
+
+def _is_free(port: int) -> bool:
+    with socket.socket() as probe:
+        try:
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+        return True
 
 
 def die_with_parent():

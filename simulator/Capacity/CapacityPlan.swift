@@ -19,8 +19,7 @@ public struct CapacityPlan: Sendable {
         public var causes: [String] = []
         /// The loss that was simulated.
         public var assumption: String?
-        /// What the worst loss does to the scenario's cluster, or to a larger one if the survivors
-        /// would be too few for the load.
+        /// What the worst loss does to a cluster of the advised size.
         public var impact: LossImpact?
     }
 
@@ -99,7 +98,8 @@ public struct CapacityPlan: Sendable {
                     need(losses: count, atLeast: needs.last?.nodes ?? 1, progress: progress))
             }
             guard count > 0, scenario.hasSLO, let forLoad = needs[0].nodes else { continue }
-            let nodes = min(max(scenario.nodes, forLoad + count), mostNodes)
+            let advice = CapacityAdvice(forLoad: forLoad, losses: losses.max() ?? count)
+            let nodes = min(advice.nodes, mostNodes)
             guard nodes > count else { continue }
             progress("\(Text.count(nodes, "node")), \(count) lost: looking for the worst moment")
             needs[needs.count - 1].impact = candidates(count).compactMap {

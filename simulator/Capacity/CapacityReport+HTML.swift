@@ -18,8 +18,10 @@ extension CapacityReport {
 
     private var answerSection: String {
         let style =
-            objectives.isEmpty || range?.answer == .marginal ? "" : holds ? " holds" : " fails"
-        var html = "<div class=\"box\(style)\">" + HTML.paragraph(verdict, style: "verdict")
+            objectives.isEmpty || advice != nil || range?.answer == .marginal
+            ? "" : holds ? " holds" : " fails"
+        var html = "<div class=\"box\(style)\">" + HTML.paragraph(lead, style: "verdict")
+        html += afterLead.map { HTML.paragraph($0) }.joined()
         if let range { html += HTML.paragraph(range.sentence, style: "range") }
         html += warnings.map { HTML.paragraph($0, style: "warning") }.joined()
         html += consequences.map { HTML.paragraph($0) }.joined()
@@ -37,13 +39,12 @@ extension CapacityReport {
     }
 
     private func card(_ need: CapacityPlan.Need) -> String {
-        var html = need.impact.map { HTML.paragraph("At the worst moment: " + $0.sentence) } ?? ""
-        html += HTML.paragraph("Needed " + Self.purpose(need))
+        var html = HTML.paragraph("Needed " + Self.purpose(need))
         if let needed = need.nodes {
             html += HTML.paragraph(Text.count(needed, "node"), style: "answer")
             html += HTML.paragraph(comparison(needed), style: "small")
         } else {
-            html += HTML.paragraph("No number is enough", style: "answer")
+            html += HTML.paragraph(shortfall(of: need), style: advice == nil ? "answer" : "small")
         }
         html += explanations(need).map { HTML.paragraph($0, style: "small") }.joined()
         return "<div class=\"need\">\(html)</div>\n"

@@ -2,7 +2,8 @@ extension CapacityReport {
     /// The report for a terminal. Its first line is the verdict, and the warnings follow.
     public var text: String {
         var sections: [[String]] = [
-            [verdict] + warnings.flatMap { Text.wrapped($0, prefix: "Warning: ") },
+            [lead] + afterLead.flatMap { Text.wrapped($0) }
+                + warnings.flatMap { Text.wrapped($0, prefix: "Warning: ") },
             causes.flatMap { Text.wrapped($0, prefix: "- ") },
         ]
         if let range { sections.append(Text.wrapped(range.sentence)) }
@@ -42,10 +43,9 @@ extension CapacityReport {
             if need.losses > 0 {
                 lines += ["", "\(Self.label(losses: need.losses)) at the worst moment"]
             }
-            if let impact = need.impact { lines += Text.wrapped(impact.sentence, prefix: "  ") }
             let answer = need.nodes.map { "\(Text.count($0, "node")), \(comparison($0))" }
             lines.append(
-                "  \(Self.purpose(need)): \(answer ?? "no number is enough")")
+                "  \(Self.purpose(need)): \(answer ?? shortfall(of: need).lowercased())")
             for cause in explanations(need) {
                 lines += Text.wrapped(cause, prefix: "  - ")
             }

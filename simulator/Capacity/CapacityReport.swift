@@ -37,6 +37,7 @@ public struct CapacityReport: Codable, Sendable {
     public var replay: String
     /// Nodes needed, where that was asked for.
     public var plan: [CapacityPlan.Need]?
+    public var advice: CapacityAdvice?
     /// Nil without an SLO, or if it was not asked for.
     public var range: CapacityRange?
 
@@ -191,6 +192,7 @@ extension CapacityReport {
         let seeds = results.count > 1 ? " --replications \(results.count)" : ""
         replay = "downpour simulate capacity \(file) --seed \(first.seed)\(seeds)"
         self.plan = plan
+        advice = scenario.hasSLO ? plan.flatMap(CapacityAdvice.init) : nil
         verdict = judgement.sentence
         if results.count > 1, scenario.hasSLO {
             verdict += " That is the upper end of the confidence interval of \(results.count) runs."

@@ -107,7 +107,7 @@ extension CapacityRun where Queue: ~Copyable {
         let flight = flights[Int(slot)]
         switch flight.stage {
         case .copyOnly, .moneyCopy: giveBack(slot)
-        case .frame, .payoutsDue, .creditsDue, .payouts, .credits:
+        case .frame, .payoutsDue, .debit, .credits:
             // The sender repeats the message until a backup has taken over.
             if scenario.replicas > 1 {
                 return queue.push(timeNs: detectionNs(Int(flight.node)) + 1, payload: slot)

@@ -1,13 +1,14 @@
 import EdgeMemory
 import Simulator
 
-/// A funded rain's money on its way: from each slice to the rain's one escrow, and from there to the
-/// shards of the winners' wallets. The cores have no wallets here, so only the work is counted.
+/// A funded rain's money on its way. A slice's shard books its wins, credits the shards of the winners'
+/// wallets, and sends the escrow one debit. The cores have no wallets here, so only the work is counted.
 ///
 /// The times for gathering and the size of a record are those of the wallets' `Transit`.
 extension CapacityRun where Queue: ~Copyable {
     private static var itemsPerRecord: Int { 100 }
     private static var mostPayouts: Int { 16_384 }
+    private static var bookingMs: Int { 400 }
 
     @inline(never)
     mutating func payOut(from loop: Int, pool: Int, _ clockNs: inout UInt64) {
@@ -15,27 +16,22 @@ extension CapacityRun where Queue: ~Copyable {
         payouts.lastWinNs = max(payouts.lastWinNs, clockNs)
         payouts.slices[loop].count += 1
         payouts.wins[loop][pool] += 1
-        flushSlices(loop, clockNs)
+        flushSlices(loop, &clockNs)
     }
 
     /// Handles a message or a timer of the payouts.
     @inline(never)
     mutating func moveMoney(_ message: InFlight, _ loop: Int, _ clockNs: inout UInt64) {
-        let (pool, count) = (Int(message.pool), message.content)
+        let count = message.content
         // The read, and the write of the acknowledgement.
         clockNs += 2 * linkNs(Int(message.peer), loop)
         switch message.stage {
         case .payoutsDue:
             payouts.slices[loop].hasTimer = false
-            flushSlices(loop, clockNs)
-        case .payouts:
+            flushSlices(loop, &clockNs)
+        case .debit:
             payouts.escrowWaitNs = max(payouts.escrowWaitNs, clockNs - message.arrivedNs)
-            book(count, records: 1, rows: 2 * count, loop, &clockNs)
-            payouts.escrows[pool].count += count
-            flushEscrow(loop, pool, &clockNs)
-        case .creditsDue:
-            payouts.escrows[pool].hasTimer = false
-            flushEscrow(loop, pool, &clockNs)
+            book(0, records: 1, rows: 0, loop, &clockNs)
         case .credits:
             book(count, records: 1, rows: count, loop, &clockNs)
             payouts.pending -= count
@@ -49,44 +45,39 @@ extension CapacityRun where Queue: ~Copyable {
     }
 
     /// A layout puts all rains' slices of a loop on one shard, so they gather together.
-    private mutating func flushSlices(_ loop: Int, _ clockNs: UInt64) {
+    private mutating func flushSlices(_ loop: Int, _ clockNs: inout UInt64) {
         let slice = payouts.slices[loop]
         guard slice.count > 0 else { return }
         guard nowNs >= slice.dueNs || slice.count >= Self.mostPayouts else {
-            if !slice.hasTimer { setTimer(.payoutsDue, loop, 0, atNs: slice.dueNs) }
+            if !slice.hasTimer { setTimer(loop, atNs: slice.dueNs) }
             return payouts.slices[loop].hasTimer = true
         }
         let gatherMs = max(slice.gatherMs, min(4 * (slice.count - 1), scenario.shards / 2, 2_000))
-        payouts.slices[loop].restart(atNs: nowNs, forMs: gatherMs)
+        payouts.slices[loop].restart(atNs: nowNs, forMs: max(gatherMs, Self.bookingMs))
         for pool in scenario.pools.indices where payouts.wins[loop][pool] > 0 {
-            _ = sendRecords(
-                .payouts, payouts.wins[loop][pool], pool, from: loop, to: home(of: pool), clockNs)
+            bookWins(payouts.wins[loop][pool], of: pool, loop, &clockNs)
             payouts.wins[loop][pool] = 0
         }
     }
 
-    private mutating func flushEscrow(_ loop: Int, _ pool: Int, _ clockNs: inout UInt64) {
-        let escrow = payouts.escrows[pool]
-        guard escrow.count > 0 else { return }
-        guard nowNs >= escrow.dueNs else {
-            if !escrow.hasTimer { setTimer(.creditsDue, loop, pool, atNs: escrow.dueNs) }
-            return payouts.escrows[pool].hasTimer = true
-        }
-        payouts.escrows[pool].restart(atNs: nowNs, forMs: escrow.gatherMs)
+    /// With a layout in one region, a winner's wallet is on the slice's loop. Otherwise it may be anywhere.
+    private mutating func bookWins(_ wins: Int, of pool: Int, _ loop: Int, _ clockNs: inout UInt64)
+    {
+        let isLocal = scenario.regions.count < 2 && cluster.layout(of: scenario.pools[pool]) != nil
+        let shards = UInt64(isLocal ? max(scenario.shards / scenario.loops, 1) : scenario.shards)
         var credits: [Int: Int] = [:]
-        for index in 0..<UInt64(escrow.count) {
-            credits[Int(random.below(UInt64(scenario.shards), .users, nowNs, index)), default: 0] +=
-                1
+        for index in 0..<UInt64(wins) {
+            credits[Int(random.below(shards, .users, nowNs, index)), default: 0] += 1
         }
-        var records = 0
+        var records = sendRecords(.debit, 1, pool, from: loop, to: home(of: pool), clockNs)
         for (shard, count) in credits.sorted(by: { $0.key < $1.key }) {
-            records += sendRecords(
-                .credits, count, pool, from: loop, to: cluster.loop(ofShard: shard), clockNs)
+            let target = isLocal ? loop : cluster.loop(ofShard: shard)
+            records += sendRecords(.credits, count, pool, from: loop, to: target, clockNs)
         }
-        book(0, records: records, rows: 0, loop, &clockNs)
+        book(wins, records: records, rows: 2 * wins, loop, &clockNs)
     }
 
-    /// Charges the escrow's or the wallets' work to a loop, its backups and the store.
+    /// Charges one end's work to a loop, its backups and the store.
     private mutating func book(
         _ count: Int, records: Int, rows: Int, _ loop: Int, _ clockNs: inout UInt64
     ) {
@@ -120,10 +111,9 @@ extension CapacityRun where Queue: ~Copyable {
         return (count + Self.itemsPerRecord - 1) / Self.itemsPerRecord
     }
 
-    private mutating func setTimer(_ stage: InFlight.Stage, _ loop: Int, _ pool: Int, atNs: UInt64)
-    {
+    private mutating func setTimer(_ loop: Int, atNs: UInt64) {
         let slot = takeFlight(
-            InFlight(node: UInt16(loop), peer: UInt16(loop), pool: UInt16(pool), stage: stage))
+            InFlight(node: UInt16(loop), peer: UInt16(loop), stage: .payoutsDue))
         queue.push(timeNs: atNs, payload: slot)
     }
 }
@@ -148,8 +138,6 @@ struct PayoutProgress {
     var slices: [Gathered]
     /// The same payouts by loop, and then by pool.
     var wins: [[Int]]
-    /// By pool.
-    var escrows: [Gathered]
     var pending = 0
     var lastWinNs: UInt64 = 0
     var lastCreditNs: UInt64 = 0
@@ -161,6 +149,5 @@ struct PayoutProgress {
     init(_ scenario: CapacityScenario) {
         slices = Array(repeating: Gathered(), count: scenario.loops)
         wins = Array(repeating: scenario.pools.map { _ in 0 }, count: scenario.loops)
-        escrows = scenario.pools.map { _ in Gathered() }
     }
 }

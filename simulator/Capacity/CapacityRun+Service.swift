@@ -172,7 +172,7 @@ extension CapacityRun where Queue: ~Copyable {
             batch.frames.append(frames.take(flight.content).frame)
             giveBack(slot)
             return hopNs(Int(flight.peer), loop) / 2 &+ linkNs(Int(flight.peer), loop)
-        case .payoutsDue, .creditsDue, .payouts, .credits, .moneyCopy:
+        case .payoutsDue, .debit, .credits, .moneyCopy:
             giveBack(slot)
             var clockNs = atNs
             moveMoney(flight, loop, &clockNs)

@@ -24,9 +24,9 @@ struct ClusterCosts {
         idleNs + (nodes > 1 ? idleNs / 2 : 0) + UInt64(partners) * partnerNs
     }
 
-    /// The work of one end, the escrow or the wallets: on each copy's loop, and on the store's thread.
+    /// The work of one end, the slice or the wallets: on each copy's loop, and on the store's thread.
     ///
-    /// By the threads' CPU clocks, the escrow's node spends an eighth of a payout on its loop and a
+    /// By the threads' CPU clocks, the booking node spends an eighth of a payout on its loop and a
     /// quarter on the store. That a record divides in the same way is assumed.
     func work(payouts: Int, records: Int) -> (loopNs: UInt64, storeNs: UInt64) {
         let allNs = UInt64(payouts) * payoutNs + UInt64(records) * recordNs

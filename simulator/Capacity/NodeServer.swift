@@ -63,10 +63,10 @@ struct InFlight: BitwiseCopyable {
         case answered
         /// A message between a treasury, a slice or a filter's keeper.
         case frame
-        /// The timers at which a slice sends its gathered payouts, and an escrow its credits.
-        case payoutsDue, creditsDue
-        /// A record from a slice to the escrow, and one from there to a shard of wallets.
-        case payouts, credits
+        /// The timer at which a slice books its gathered wins.
+        case payoutsDue
+        /// A record from a slice to the escrow, and one to a shard of wallets.
+        case debit, credits
         /// A backup's copy of payouts or credits.
         case moneyCopy
     }

@@ -10,7 +10,7 @@ public struct Settlement: Codable, Sendable {
     public var nodesLostWithRows: Int
     /// Nil without a funded rain, as is the next.
     public var walletsSeconds: Double?
-    /// The longest wait of a payout at an event loop that holds an escrow.
+    /// The longest wait of a slice's debit at an event loop that holds an escrow.
     public var escrowWaitSeconds: Double?
     /// Nil if the scenario has no consumers.
     public var consumersSeconds: Double?
@@ -37,9 +37,9 @@ public struct Settlement: Codable, Sendable {
     /// Nil unless an escrow's loop is over a second behind.
     var escrowLimit: String? {
         guard let seconds = escrowWaitSeconds, seconds > 1 else { return nil }
-        return "All payouts of a rain pass the event loop of its escrow, which falls "
+        return "All slices of a rain report to the event loop of its escrow, which falls "
             + "\(Text.duration(ms: seconds * 1_000)) behind. That loop also has the rain's treasury, and "
-            + "a real node may lose its leases meanwhile. Split the rain into several, or use fewer packets."
+            + "a real node may lose its leases meanwhile. Split the rain into several, or use fewer slices."
     }
 
     /// The delays that are long, unless the SLO says how long they may be.
@@ -82,11 +82,10 @@ extension Settlement.Destination {
     var remedy: String {
         switch self {
         case .wallets:
-            "Slices gather payouts for up to 2 s, and all pass their rain's one escrow. Several "
-                + "smaller rains, or fewer `shards`, get the money into wallets sooner."
+            "Slices gather wins for 0.4 to 2 s. Fewer `shards` get the money into wallets sooner."
         case .store:
             "A row waits up to 250 ms for its batch. Beyond that, the store needs more `rows` a second, or more "
-                + "`writer-rows` if most rows come from one node, as a funded rain's postings do."
+                + "`writer-rows` if most rows come from one node."
         case .consumers:
             "Consumers get an event only once the store has it, and then at their own rate. They "
                 + "need a faster store, or more `events` a second."

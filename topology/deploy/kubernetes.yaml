@@ -9,7 +9,10 @@ data:
   topology.yaml: |
     version: 1
     cluster: live
-    shards: 64
+    # This can never change. Choose about four for each event loop of the largest cluster you expect.
+    shards: 256
+    # The event loops of each pod. Request one CPU more, below.
+    cores: 2
     replicas: 2
     arbiter: store
     regions:
@@ -106,7 +109,8 @@ spec:
             - {name: DOWNPOUR_ADMIN, value: "0.0.0.0:7603"}
             - {name: DOWNPOUR_TOPOLOGY, value: /etc/downpour/topology.yaml}
             - {name: DOWNPOUR_DATA, value: /var/lib/downpour/data}
-            - {name: DOWNPOUR_CORES, value: "2"}
+            # The level of a new cluster. When you upgrade, change only the image in your copy.
+            - {name: DOWNPOUR_STRICT, value: "0.5"}
           ports:
             - {name: http, containerPort: 7600}
             - {name: resp, containerPort: 7601}

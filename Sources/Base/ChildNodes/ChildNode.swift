@@ -13,7 +13,8 @@ public final class ChildNode: Sendable {
 
     /// How the node is kept from outliving this process.
     public enum Lifetime: Sendable {
-        /// It is a direct child, which the list's owner kills before it ends.
+        /// It is a direct child, which the list's owner kills before it ends. If the owner is
+        /// killed, the node ends by itself.
         case listed(in: ChildProcesses)
         /// A shell stops it when this process ends, even by SIGKILL, and then removes the directory if
         /// one is given. `pid` and the status are the shell's.
@@ -111,7 +112,8 @@ public final class ChildNode: Sendable {
         case .listed(let children):
             lifeline = nil
             process = try children.add {
-                try ChildProcess(command, environment: environment, files: files)
+                try ChildProcess(
+                    command, environment: ParentWatch.adding(to: environment), files: files)
             }
         case .supervised(let directory):
             let pipe = Pipe()

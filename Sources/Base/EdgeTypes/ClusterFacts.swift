@@ -2,6 +2,8 @@
 public struct ClusterFacts: Hashable, Sendable {
     /// The protocol that all nodes speak; nil if no node has recorded it.
     public var agreedProtocol: UInt16?
+    /// See `SpokenVersions.floor`. An earlier release drops it when it writes, and nodes add it again.
+    public var protocolFloor = ProtocolVersion.oldest
     /// The regions that names may carry.
     public var homes: Set<HomeRegion> = []
     /// By node number: the processes up to this `ReplicaID.boot` are gone for good, with their data.
@@ -12,6 +14,7 @@ public struct ClusterFacts: Hashable, Sendable {
     /// The arbiter applies a change atomically. Each may be repeated.
     public enum Change: Hashable, Sendable {
         case agree(UInt16)
+        case raiseFloor(UInt16)
         /// Adds what a node knows, for example after the arbiter was restored from a copy.
         case add(homes: Set<HomeRegion>, forgotten: [UInt16: UInt64])
         /// Asks nodes to show that they are running.
@@ -25,7 +28,10 @@ public struct ClusterFacts: Hashable, Sendable {
 
     public mutating func apply(_ change: Change) {
         switch change {
-        case .agree(let version): agreedProtocol = version
+        case .agree(let version): agreedProtocol = max(version, protocolFloor)
+        case .raiseFloor(let version):
+            protocolFloor = max(protocolFloor, version)
+            agreedProtocol = max(agreedProtocol ?? 0, protocolFloor)
         case .add(let names, let lives):
             homes.formUnion(names)
             forgotten.merge(lives, uniquingKeysWith: max)
@@ -49,7 +55,7 @@ public struct ClusterFacts: Hashable, Sendable {
     }
 }
 
-/// The stored form: `protocol=20;homes=east west;forgotten=3:81 4:95;called=`.
+/// The stored form: `protocol=20;homes=east west;forgotten=3:81 4:95;called=;floor=20`.
 extension ClusterFacts {
     public var text: String {
         func pairs(_ values: [UInt16: UInt64]) -> String {
@@ -58,6 +64,7 @@ extension ClusterFacts {
         let names = homes.map(\.description).sorted().joined(separator: " ")
         return "protocol=\(agreedProtocol.map { String($0) } ?? "");homes=\(names);"
             + "forgotten=\(pairs(forgotten));called=\(pairs(called))"
+            + (protocolFloor > ProtocolVersion.oldest ? ";floor=\(protocolFloor)" : "")
     }
 
     /// Nil if the text is damaged. Keys of later releases are skipped.
@@ -74,11 +81,11 @@ extension ClusterFacts {
 
     private mutating func take(_ word: Substring, of key: Substring) -> Bool {
         switch key {
-        case "protocol":
+        case "protocol", "floor":
             guard let version = UInt16(word), version >= ProtocolVersion.oldest else {
                 return false
             }
-            agreedProtocol = version
+            if key == "floor" { protocolFloor = version } else { agreedProtocol = version }
         case "homes":
             guard let home = HomeRegion(word.utf8) else { return false }
             homes.insert(home)

@@ -98,6 +98,8 @@ public struct DrawTally: Hashable, Sendable {
     public var entrants: UInt32 = 0
     /// True if the slice holds units that the round could give away.
     public var hasUnits = false
+    /// True if no user has entered the sealed round. Always false before `ProtocolVersion.drawLots`.
+    public var wasEmpty = false
     /// The numbers of the slice's last allotment and return.
     public var creditNumber: UInt32 = 0
     public var returnNumber: UInt32 = 0

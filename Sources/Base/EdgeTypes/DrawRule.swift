@@ -42,8 +42,12 @@ public struct DrawRule: BitwiseCopyable, Hashable, Sendable {
     public func lastDrawMs(startMs: UnixMs) -> UnixMs { startMs + rounds * roundMs }
 
     /// When an extra round that begins at a time is drawn. That is not after the pool closes.
-    public func extraDrawMs(from timeMs: UnixMs, _ terms: PoolTerms) -> UnixMs {
-        min(timeMs + min(roundMs, 10_000), terms.closesMs == 0 ? .max : terms.closesMs)
+    ///
+    /// It is short, unless it replaces a round that no user has entered and no pause has stopped.
+    public func extraDrawMs(from timeMs: UnixMs, _ control: PoolControl) -> UnixMs {
+        let isRepeated = keepsEveryEntry && !control.drawClock.wasStopped
+        let endMs = timeMs + (isRepeated ? roundMs : min(roundMs, 10_000))
+        return control.terms.closesMs == 0 ? endMs : min(endMs, control.terms.closesMs)
     }
 
     /// The round that is open at a time; `rounds` after the last one.

@@ -91,8 +91,9 @@ public struct PoolDefinition: Hashable, Sendable {
     public var slices: UInt32
     /// Empty where the pool does not tell regions apart.
     public var regions: [RegionShare]
-    /// The creator named no regions: these are the cluster's. Users of others are not refused.
+    /// The creator named no regions: these are the cluster's.
     public var hasDefaultRegions: Bool
+    public var regionRule = RegionRule.optional
     /// Slice → the number of its region, which had its shard when the pool was created; the number of
     /// regions where it had none of these and serves nobody. Empty where the cluster does not know
     /// the regions: each has slices in a row then, wherever they are.

@@ -8,8 +8,7 @@
 ///
 /// A node reads all versions that it knows. It writes what came with a version only once every node of
 /// its cluster has said that it knows that version: until then any of them may go back to the
-/// executable before. What all have spoken once is remembered (`JournalDirectory.spoken`): a cluster
-/// that has lost its power does not wait for whoever stays away.
+/// executable before. From then on that version is the cluster's floor; see `SpokenVersions`.
 public enum ProtocolVersion {
     public static let oldest: UInt16 = 1
     /// Slices of closed pools are archived: `Entry.sliceArchived`, and the answers that say so.
@@ -110,8 +109,20 @@ public enum ProtocolVersion {
     public static let eventPartitions: UInt16 = 21
     /// Nodes share the reads of a crowd, and report to a room's home by the clock.
     public static let sharedReads: UInt16 = 22
+    /// A node's card names the values of its topology file that it overrides.
+    public static let overriddenValues: UInt16 = 22
     /// The shard of a slice books the wins of a funded rain.
     public static let localWins: UInt16 = 22
+    /// A draw records its lots, its slices report empty rounds, and `entered` has a spread.
+    public static let drawLots: UInt16 = 22
+    /// The applied topology may have `loop-ports`.
+    public static let loopPorts: UInt16 = 22
+    /// A rejected refund can stay pending, and a payout repays a debt and allows for open cases.
+    public static let refundDebts: UInt16 = 22
+    /// Pools and groups with a `RegionRule`.
+    public static let regionRules: UInt16 = 22
+    /// A slice persists an earlier opening before it acknowledges a grant.
+    public static let durableOpenings: UInt16 = 22
     /// A forwarded request names the shard that it is for.
     public static let targetedForwards: UInt16 = 22
     public static let newest: UInt16 = 22

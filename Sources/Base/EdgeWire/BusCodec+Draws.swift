@@ -16,7 +16,7 @@ extension BusCodec {
     static func write(_ tally: DrawTally, to sink: inout some JournalFieldSink) {
         sink.integer(tally.poll)
         write(tally.progress, to: &sink)
-        sink.integer(UInt8(tally.hasUnits ? 1 : 0))
+        sink.integer(UInt8(tally.hasUnits ? 1 : 0) | UInt8(tally.wasEmpty ? 2 : 0))
         for number in [tally.entrants, tally.creditNumber, tally.returnNumber] {
             sink.integer(number)
         }
@@ -24,7 +24,10 @@ extension BusCodec {
 
     static func readDrawTally(_ reader: inout JournalFieldReader) -> DrawTally {
         var tally = DrawTally(poll: reader.integer(), progress: readProgress(&reader))
-        (tally.hasUnits, tally.entrants) = (reader.flag(), reader.integer())
+        let flags = reader.integer(UInt8.self)
+        if flags > 3 { reader.fail() }
+        (tally.hasUnits, tally.wasEmpty) = (flags & 1 != 0, flags & 2 != 0)
+        tally.entrants = reader.integer()
         (tally.creditNumber, tally.returnNumber) = (reader.integer(), reader.integer())
         return tally
     }

@@ -292,9 +292,11 @@ extension JournalCodec {
     private static let liveShopFlag: UInt8 = 8
     /// Its draw, group, excluded tag and prizes come next.
     private static let drawsFlag: UInt8 = 16
-    /// Its layout comes last.
+    /// Then comes its layout.
     private static let layoutFlag: UInt8 = 32
     private static let localWinsFlag: UInt8 = 64
+    /// Its `regionRule` comes last.
+    private static let regionRuleFlag: UInt8 = 128
 
     private static let pausedFlag: UInt8 = 1
     /// The control has a `drawClock`, after its `offer` if it has one.
@@ -315,7 +317,9 @@ extension JournalCodec {
         let seedFlag = definition.seedWasGiven ? seedGivenFlag : 0
         let rulesFlag = definition.needsDraws ? drawsFlag : 0
         let placeFlag = definition.layout == nil ? 0 : layoutFlag
-        sink.integer(seedFlag | secretFlag | moneyFlag | shopFlag | rulesFlag | placeFlag)
+        let regionFlag = definition.needsRegionRules ? regionRuleFlag : 0
+        sink.integer(
+            seedFlag | secretFlag | moneyFlag | shopFlag | rulesFlag | placeFlag | regionFlag)
         sink.integer(RegionsByte(definition).rawValue)
         for region in definition.regions {
             sink.text(region.name)
@@ -336,6 +340,7 @@ extension JournalCodec {
         if definition.needsLiveShop { writeShopOptions(of: definition, to: &sink) }
         if definition.needsDraws { writeRules(of: definition, to: &sink) }
         if let layout = definition.layout { sink.blob(layout.bytes) }
+        if definition.needsRegionRules { sink.integer(definition.regionRule.rawValue) }
     }
 
     private static func writeShopOptions(
@@ -356,7 +361,7 @@ extension JournalCodec {
         let durability = Durability(rawValue: reader.integer())
         if kind == nil || durability == nil { reader.fail() }
         let flags = reader.integer(UInt8.self)
-        if flags >= (flags & funderFlag == 0 ? 1 : 2) * localWinsFlag { reader.fail() }
+        if flags & localWinsFlag != 0, flags & funderFlag == 0 { reader.fail() }
         let seedWasGiven = flags & seedGivenFlag != 0
         let head = RegionsByte(rawValue: reader.integer())
         if head.count > Limits.regions { reader.fail() }
@@ -407,6 +412,10 @@ extension JournalCodec {
         }
         if flags & drawsFlag != 0 { readRules(into: &definition, &reader) }
         if flags & layoutFlag != 0 { definition.layout = readLayout(&reader) }
+        if flags & regionRuleFlag != 0 {
+            definition.regionRule = RegionRule(rawValue: reader.integer()) ?? .optional
+            if !definition.needsRegionRules { reader.fail() }
+        }
         if !definition.hasSoundSliceRegions { reader.fail() }
         return definition
     }

@@ -15,6 +15,8 @@ public struct PoolDraft: Hashable, Sendable {
     /// 0: as many as suit its size.
     public var slices: UInt32 = 0
     public var regions: [RegionShare] = []
+    /// True for `REGIONS all`. The pool's home fills in `regions`.
+    public var hasAllRegions = false
     public var seed: Bits256?
     /// nil: the node's default.
     public var durability: Durability?
@@ -50,6 +52,7 @@ public struct PoolDraft: Hashable, Sendable {
         (definition.funder, definition.tiers) = (funder, tiers)
         (definition.eligibility, definition.draw) = (eligibility, draw)
         definition.group = groupName.isEmpty ? nil : GroupLink(name: groupName)
+        if hasAllRegions { definition.regionRule = .required }
     }
 
     /// Why the draft cannot be a pool; nil where it can.
@@ -133,7 +136,7 @@ public struct PoolDraft: Hashable, Sendable {
     }
 
     private var regionsRefusal: String? {
-        guard Self.isName(name) || (slices <= 1 && regions.isEmpty) else {
+        guard Self.isName(name) || (slices <= 1 && regions.isEmpty && !hasAllRegions) else {
             return
                 "\(name) has a region in its id, so it has one slice; leave out SLICES and REGIONS"
         }

@@ -25,8 +25,9 @@ final class TransferThread: @unchecked Sendable {
         let thread = Thread { [self] in
             while true { turn() }
         }
-        thread.name = "http-calls"
         thread.start()
+        // Foundation drops a name that is set earlier.
+        thread.name = "http-calls"
     }
 
     func run(_ handle: CurlHandle) async -> CURLcode {

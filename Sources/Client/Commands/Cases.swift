@@ -8,6 +8,14 @@ extension Command<Page<PaymentCase>> {
 }
 
 extension Command<PaymentCase> {
+    /// `PAYMENT.DECIDE … retry`: sends the refund of a `rejected` case to its provider again.
+    public static func paymentDecide(retrying id: String, reason: String) -> Self {
+        let command = Request("PAYMENT.DECIDE", .idempotent).with(id).with("retry").with(reason)
+        return Self(command, changes: [CacheKey(all: .wallet), CacheKey(all: .order)]) {
+            try PaymentCase($0)
+        }
+    }
+
     /// `PAYMENT.DECIDE`: books or dismisses a case. Its `action` says which options it takes.
     ///
     /// - Parameters:

@@ -126,6 +126,39 @@ extension Command<Page<DrawEntry>> {
     }
 }
 
+/// The units that a lot has given one slice of a draw.
+public struct DrawShare: Hashable, Sendable {
+    /// Counts from 1.
+    public let round: Int
+    public let slice: Int
+    /// 0 if the region had no eligible entrant left, and went on in order of arrival.
+    public let eligible: Int
+    public let units: Int
+    /// The first slice of the region, and the lot's number there. Nil in draws of release 0.4.0.
+    public let part: Int?
+    public let lot: Int?
+    /// In hexadecimal.
+    public let salt: String?
+
+    init(_ reply: Reply) throws {
+        round = try reply["round"].count()
+        slice = try reply["slice"].count()
+        eligible = try reply["eligible"].count()
+        units = try reply["units"].count()
+        part = try reply["part"].optional?.count()
+        lot = try reply["lot"].optional?.count()
+        salt = try reply["salt"].optional?.text()
+    }
+}
+
+extension Command<Page<DrawShare>> {
+    /// `RAIN.SHARES` or `STOCK.SHARES`: lists how a draw's units went to its slices.
+    public static func drawShares(_ pool: Pool, cursor: String? = nil, count: Int? = nil) -> Self {
+        let command = Request("\(pool.family).SHARES", .readOnly).with(pool.id)
+        return page(command, cursor: cursor, count: count) { try DrawShare($0) }
+    }
+}
+
 /// What one user may have of all pools of a group. Nil is no limit.
 public struct GroupLimits: Hashable, Sendable {
     /// Packets and units.
@@ -179,9 +212,10 @@ extension Command<Void> {
     /// `GROUP.SET`: creates a group, or replaces its limits. Its slices and regions cannot change.
     ///
     /// - Parameter layout: true gives a new group the cluster's layout. It excludes `slices`.
+    /// - Parameter hasAllRegions: true for `REGIONS all`, in place of `regions`.
     public static func groupSet(
         _ name: String, _ limits: GroupLimits, slices: Int? = nil, regions: [String: Int]? = nil,
-        layout: Bool = false
+        layout: Bool = false, hasAllRegions: Bool = false
     ) -> Self {
         let shares = regions?.map { "\($0)=\($1)" }.sorted().joined(separator: ",")
         return Self(
@@ -189,7 +223,8 @@ extension Command<Void> {
                 .option("FEN", limits.fen).option("UNPAID", limits.unpaid)
                 .option("PER", limits.dailyInZone == nil ? nil : "day")
                 .option("ZONE", limits.dailyInZone).option("SLICES", slices)
-                .option("REGIONS", shares).option("LAYOUT", layout ? "current" : nil))
+                .option("REGIONS", hasAllRegions ? "all" : shares).option(
+                    "LAYOUT", layout ? "current" : nil))
     }
 
     /// `GROUP.DROP`: removes a group. It fails while one of the group's pools is open.

@@ -98,6 +98,8 @@ extension Word<Refund> {
     public static let succeeded = Self("succeeded")
     /// The order was paid outside Downpour, so you must send the money yourself.
     public static let recorded = Self("recorded")
+    /// The provider has rejected it, and staff have decided that the buyer gets nothing.
+    public static let waived = Self("waived")
     public static let failed = Self("failed")
 }
 

@@ -60,6 +60,8 @@ public struct PoolOptions: Sendable {
     public var durability: Durability?
     /// Each region's share.
     public var regions: [String: Int]?
+    /// True for `REGIONS all`, in place of `regions`. Each call for a user must then name a region.
+    public var hasAllRegions = false
     /// Users need this among their token's `tags`.
     public var requiredTag: String?
     /// Users need a connection that is subscribed to this room.
@@ -92,7 +94,9 @@ extension Request {
         let regions = options.regions?.map { "\($0)=\($1)" }.sorted().joined(separator: ",")
         return option("OPENS", options.opensMs).option("CLOSES", options.closesMs)
             .option("LIMIT", options.limit).option("SLICES", options.slices)
-            .option("DURABILITY", options.durability?.rawValue).option("REGIONS", regions)
+            .option("DURABILITY", options.durability?.rawValue).option(
+                "REGIONS", options.hasAllRegions ? "all" : regions
+            )
             .option("REQUIRE", options.requiredTag).option("ROOM", options.room)
             .option("EXCLUDE", options.excludedTag).option("GROUP", options.group)
             .option("DRAW", options.draw?.round.wholeSeconds).option("ROUNDS", options.draw?.rounds)

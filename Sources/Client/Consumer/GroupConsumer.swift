@@ -52,14 +52,16 @@ public struct GroupConsumer: Sendable {
     {
         try validate()
         do throws(DownpourError) {
-            if types != nil || attempts != nil {
-                try await persist(.eventsSet(group, types: types, attempts: attempts, start: start))
-            }
+            try await setOptions()
+            let startedMs = Int64(time(nil)) * 1_000
+            var sinceMs: Int64?
             // A small first page keeps an event that crashes the process from using up the
             // attempts of others.
             var size = 1
             while true {
-                let page = LeasedPage(self, try await read(size))
+                let page = LeasedPage(self, try await read(size, sinceMs: sinceMs))
+                // If a restore loses the group, it must not skip what has happened meanwhile.
+                if start == .next { sinceMs = startedMs }
                 try await page.handle(batches: batches, handler)
                 if let fitting = page.fittingCount { size = max(1, min(count, size * 10, fitting)) }
             }
@@ -101,22 +103,45 @@ public struct GroupConsumer: Sendable {
         }
     }
 
-    private func read(_ size: Int) async throws(DownpourError) -> [LeasedPage.Delivery] {
-        func command(counted: Bool) -> Command<[LeasedPage.Delivery]> {
-            // A read goes on waiting after its client has gone, and would lease events.
-            let read = Command.eventsRead(
-                group, count: size, wait: .seconds(1), lease: lease, start: start, counted: counted)
-            return Command(read.request) {
-                try $0.array().map { (try $0[0].text(), try $0[1].text()) }
+    private func setOptions() async throws(DownpourError) {
+        guard types != nil || attempts != nil else { return }
+        do {
+            try await persist(.eventsSet(group, types: types, attempts: attempts, start: start))
+        } catch {
+            guard error.code == .badArgument, error.message.split(separator: " ").contains("NARROW")
+            else { throw error }
+            log(
+                "group \(group) keeps the events that this consumer does not take, for one that "
+                    + "does: \(error.message)")
+            if attempts != nil {
+                try await persist(.eventsSet(group, attempts: attempts, start: start))
             }
         }
-        do {
-            return try await persist(command(counted: true))
-        } catch {
-            // Nodes of earlier releases do not count deliveries.
-            guard error.code == .syntax || error.code == .badArgument else { throw error }
-            return try await persist(command(counted: false))
+    }
+
+    /// Each read carries the options, because a restored store may have lost them.
+    private func read(_ size: Int, sinceMs: Int64?) async throws(DownpourError) -> [LeasedPage
+        .Delivery]
+    {
+        // A read goes on waiting after its client has gone, and would lease events.
+        let plain = Command.eventsRead(
+            group, count: size, wait: .seconds(1), lease: lease, start: start
+        ).request
+        let counted = plain.option("COUNTED", "yes")
+        let complete = counted.option("TYPES", types?.joined(separator: ","))
+            .option("ATTEMPTS", attempts).option("SINCE", sinceMs)
+        func command(_ request: Request) -> Command<[LeasedPage.Delivery]> {
+            Command(request) { try $0.array().map { (try $0[0].text(), try $0[1].text()) } }
         }
+        for request in [complete, counted] {
+            do {
+                return try await persist(command(request))
+            } catch {
+                // Nodes of earlier releases know fewer options.
+                guard error.code == .syntax || error.code == .badArgument else { throw error }
+            }
+        }
+        return try await persist(command(plain))
     }
 
     private func validate() throws(DownpourError) {
@@ -142,7 +167,8 @@ extension DownpourClient {
     /// A consumer of a group, which it creates if need be. Consumers of one group share its events.
     ///
     /// - Parameters:
-    ///   - types: such as `order.paid` or `refund.*`. It is stored for the whole group.
+    ///   - types: such as `order.paid` or `refund.*`. They are added to the group's. Events of the
+    ///     group's other types wait for a consumer that takes them.
     ///   - attempts: the deliveries after which an event is a dead letter, also for the whole group.
     public func consumer(group: String, types: [String]? = nil, attempts: Int? = nil)
         -> GroupConsumer

@@ -7,8 +7,8 @@ extension Dispatcher {
         guard !isClosed, !queues[lane.rawValue].isEmpty else { return }
         let now = NIODeadline.now()
         firstNode = (firstNode + 1) % nodes.count
-        if lane == .shared {
-            openSharedConnections(now: now)
+        if lane.isPipelined {
+            openConnections(of: lane, now: now)
             send(lane, to: nodes, mayShare: true, now: now)
         } else {
             dispatchApart(lane, now: now)
@@ -40,12 +40,10 @@ extension Dispatcher {
         let prompt = nodes.indices.map { nodes[(firstNode + $0) % nodes.count] }
             .filter { $0.isAvailable && $0.isPrompt(now: now) }
         let near = prompt.filter(\.isNear)
-        let staysNear = !near.isEmpty && lane != .waiting
+        let staysNear = !near.isEmpty && !lane.waits
         send(lane, to: staysNear ? near : nodes, mayShare: false, now: now)
 
-        let most =
-            lane == .waiting
-            ? configuration.waitingConnectionsPerNode : configuration.slowConnectionsPerNode
+        let most = lane.mostConnections(configuration)
         var connecting = prompt.flatMap { $0.connections(of: lane) }.count {
             $0.state == .connecting
         }
@@ -55,7 +53,7 @@ extension Dispatcher {
                 connecting += 1
             }
         }
-        if connecting == 0, lane != .waiting {
+        if connecting == 0, !lane.waits {
             let full = (staysNear ? near : nodes).filter { node in
                 node.reconnectAt > now
                     || node.connections(of: lane).count { $0.state == .ready } >= most
@@ -100,10 +98,10 @@ extension Dispatcher {
         return best
     }
 
-    private func openSharedConnections(now: NIODeadline) {
+    private func openConnections(of lane: Lane, now: NIODeadline) {
         for node in nodes where node.isAvailable && node.reconnectAt <= now {
-            for _ in node.count(of: .shared)..<configuration.connectionsPerNode {
-                open(.shared, to: node)
+            for _ in node.count(of: lane)..<configuration.connectionsPerNode {
+                open(lane, to: node)
             }
         }
     }
@@ -115,14 +113,14 @@ extension Dispatcher {
         startHeartbeats()
     }
 
-    /// Outside the shared lane, silence may be the fault of the store or a provider, so it does not
+    /// Outside the pipelined lanes, silence may be the fault of the store or a provider, so it does not
     /// count against the node. If the node itself is silent, its next new connection shows that.
     func closeStalled(_ connection: Connection) {
         let (node, reason) = (connection.node, "no reply within \(configuration.replyTimeout)")
         for other in node.connections where other.isIdle && other.lane != .shared {
             other.close(reason)
         }
-        if connection.lane == .shared { return connection.fail(reason) }
+        if connection.lane?.isPipelined == true { return connection.fail(reason) }
         connection.close("\(node.address): \(reason)")
     }
 

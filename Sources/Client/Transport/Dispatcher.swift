@@ -178,7 +178,7 @@ final class Dispatcher: @unchecked Sendable {
         case .released: return
         case .sent(let connection):
             job.abandon(error)
-            if connection.lane == .waiting { connection.close("the call was abandoned") }
+            if connection.lane?.waits == true { connection.close("the call was abandoned") }
             return
         case .backingOff(let timer): timer.cancel()
         case .new, .queued: break

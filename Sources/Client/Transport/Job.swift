@@ -49,16 +49,16 @@ final class Job: @unchecked Sendable {
         var (byteCount, waitMs, hasDefect) = (0, Int64(0), false)
         var lane = Lane.shared
         for index in requests.indices {
-            if let own = requests[index].declaration?.lane, own.rawValue > lane.rawValue {
-                lane = own
-            }
+            let own = requests[index].declaration?.lane ?? .shared
+            lane = index == 0 ? own : lane.joined(with: own)
             byteCount += requests[index].bytes.count
             waitMs = min(waitMs + max(requests[index].waitMs, 0), 86_400_000)
             hasDefect = hasDefect || requests[index].defect != nil
         }
         self.requests = requests
         self.byteCount = byteCount
-        self.lane = waitMs > 0 ? .waiting : lane
+        if waitMs > 0 { lane = requests[0].declaration?.name == "EVENTS.READ" ? .events : .waiting }
+        self.lane = lane
         wait = .milliseconds(waitMs)
         deadline = .now() + max(timeout, .zero).timeAmount + wait
         replies = Array(repeating: .null, count: requests.count)

@@ -58,14 +58,14 @@ final class Node {
 
     /// What a lane can use while the node rejects new connections: its own, or else other lanes'.
     func fallbacks(for lane: Lane) -> [Connection] {
-        let ready = connections.filter { $0.state == .ready && $0.lane != .waiting }
+        let ready = connections.filter { $0.state == .ready && $0.lane?.waits != true }
         let own = ready.filter { $0.lane == lane }
-        return lane == .waiting || !own.isEmpty ? own : ready
+        return lane.waits || !own.isEmpty ? own : ready
     }
 
     /// True if it is closed when idle. Each lane keeps one, since the node may accept no other.
     func isSpare(_ connection: Connection) -> Bool {
-        guard let lane = connection.lane, lane != .shared, lane != .waiting else { return false }
+        guard let lane = connection.lane, !lane.isPipelined, !lane.waits else { return false }
         return connections(of: lane).first { $0.state == .ready } !== connection
     }
 

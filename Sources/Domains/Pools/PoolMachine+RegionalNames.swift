@@ -11,6 +11,10 @@ extension PoolMachine {
     ) -> Bool {
         var rejection: KnownRegions.Rejection?
         switch payload {
+        case .definition(let definition, _)
+        where definition.needsRegionRules && log.spoken < ProtocolVersion.regionRules:
+            effects.fail(request.ticket, .tryAgain, PoolTexts.regionsTooEarly, waits: false)
+            return true
         case .definition(let definition, _):
             let known = log.knownRegions
             rejection =

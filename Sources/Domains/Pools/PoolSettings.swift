@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeTypes
 
 /// The part of a core's configuration that pools need. `NodeConfiguration` describes the fields.
@@ -14,7 +15,10 @@ package struct PoolSettings: Sendable {
     package var orderSalt: UInt64?
     package var groupSecret = Bits256.zero
     package var awaitsBans = false
+    package var lateRounds = OptionalRule()
     package var takesLayoutAtAnySize = false
+    package var poolRegions = OptionalRule()
+    package var groupLayouts = OptionalRule()
     package var zoneOffsetSeconds: @Sendable (String, UnixMs) -> Int? = { _, _ in nil }
     package var compactedRecords = Limits.compactedRecords
 

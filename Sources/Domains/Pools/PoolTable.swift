@@ -291,6 +291,16 @@ struct PoolTable: ~Copyable {
         return nil
     }
 
+    /// Where a slice lies in this core's tables; nil unless this core serves it.
+    func place(_ key: PoolKey, _ slice: UInt32, _ placement: Placement) -> SlicePlace? {
+        guard let pool = find(key), Int(slice) < pools[pool].slots.count else { return nil }
+        let slot = Int(pools[pool].slots[Int(slice)])
+        guard slot >= 0 else { return nil }
+        let local = placement.localIndex(of: placement.shard(of: key, slice: slice, self))
+        return SlicePlace(
+            pool: pool, local: local, slot: slot, isStock: pools[pool].definition.kind == .stock)
+    }
+
     /// The number of the pool that a SKU's slice belongs to.
     func find(stock slot: Int, _ local: Int, _ books: borrowing SlotArray<StockBook>) -> Int? {
         find(books[local].poolKey(slot: slot), slice: books[local].sliceNumber(slot: slot))?.pool

@@ -71,7 +71,7 @@ struct RoomContext: ~Copyable {
     var speaksSharedReads: Bool { regions.spoken >= ProtocolVersion.sharedReads }
 
     /// True if the node follows the rule. Otherwise the shell is told that it would have applied.
-    mutating func applies(_ rule: StrictRule) -> Bool {
+    mutating func applies(_ rule: RoomRule) -> Bool {
         if !settings.followsStrictRules, !effects.skippedRules.contains(rule) {
             effects.skippedRules.append(rule)
         }

@@ -62,7 +62,7 @@ public struct RoomEffects: ~Copyable {
     /// request may take `ReviewPolicy.longestRequestMs`, and the others `ReviewPolicy.timeoutMs`.
     public var reviews: [(id: UInt64, body: [UInt8], isPatient: Bool)] = []
     /// The rules that would have applied on a strict node.
-    public var skippedRules: [StrictRule] = []
+    public var skippedRules: [RoomRule] = []
     /// The results of `RoomCore.submit`, by its token.
     public var results: [(token: UInt64, result: RoomResult)] = []
     /// The calls whose replies are among `outputs`, and when each began by the monotonic clock.

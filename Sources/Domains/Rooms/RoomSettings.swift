@@ -28,7 +28,7 @@ public struct RoomSettings: Sendable {
     public var bannedWordAction = BannedWordAction.mask
     /// True if messages are cleaned as `ChatText` says, and blank ones are rejected.
     public var isStrict = false
-    /// True if every `StrictRule` applies.
+    /// True if every `RoomRule` applies.
     public var followsStrictRules = false
     /// True if WebSockets may use permessage-deflate.
     public var compresses = true
@@ -38,7 +38,7 @@ public struct RoomSettings: Sendable {
 }
 
 /// A rule that apps for earlier releases may not expect, so that it needs `--strict`.
-public enum StrictRule: Sendable {
+public enum RoomRule: Sendable {
     /// Only the host and moderators may list a room's members.
     case privateRosters
     /// One `delete` event names many messages.

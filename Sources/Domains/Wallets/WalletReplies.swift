@@ -81,7 +81,7 @@ public enum WalletReplies {
         "Refund",
         [
             .text("id"), .text("order"),
-            .word("state", "pending", "succeeded", "recorded", "failed"), .integer("fen"),
+            .word("state", "pending", "succeeded", "recorded", "failed", "waived"), .integer("fen"),
             .integer("restock"), way, .text("from").orNull, .text("reason").orNull,
             .text("actor").orNull, .integer("created"), .integer("ended").orNull,
             .text("replaces").orAbsent,
@@ -103,6 +103,6 @@ public enum WalletReplies {
             .integer("recorded"), .integer("refundable"), .integer("created").orNull,
             .integer("paid").orNull, .integer("completed").orNull,
             .list("refunds", of: .either(refund, trade)), .text("case").orAbsent,
-            .text("problem").orAbsent,
+            .text("problem").orAbsent, .integer("owed").orAbsent, .integer("waived").orAbsent,
         ])
 }

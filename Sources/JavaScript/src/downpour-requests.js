@@ -132,7 +132,7 @@ export class Requests {
   apply(request, reply) {
     const { saved, callers } = request;
     const now = this.clock.now();
-    // An entrant who has left the pool's room gets "denied", but can still win.
+    // Release 0.4.0 replies "denied" to an entrant who has left the pool's room, and can still win.
     const isAway = reply.outcome === "denied" && now < Number(saved.drawsAt) + DRAWING_MS
       && !this.owner.announcementOf(saved);
     const isEntered = isAway || reply.outcome === "entered" || (reply.outcome === "paused" && Boolean(saved.askAt));
@@ -145,6 +145,7 @@ export class Requests {
       const quietUntil = saved.oneRound && pool && !pool.paused ? lastDrawAt(pool) : 0;
       saved.round = pool && pool.round;
       saved.drawsAt = Number(reply.drawsAt) || now + POLL_MS;
+      saved.spreadMs = Number(reply.spreadMs) || 0;
       saved.keptUntil = Date.now() + saved.drawsAt - now + KEPT_ENTRY_MS;
       saved.askAt = Math.max(Math.min(saved.drawsAt, now + POLL_MS), quietUntil);
       saved.isOnWaitingList = saved.isOnWaitingList || reply.waiting;
@@ -176,8 +177,9 @@ export class Requests {
 
   /** @param {Types.Request} request */
   async waitForDraw(request) {
-    // A crowd must not ask all at once.
-    let delayMs = 500 + 2000 * Math.random();
+    // A crowd must not ask all at once, and the node knows how large it is.
+    const { spreadMs = 0 } = request.saved;
+    let delayMs = 500 + spreadMs + (2000 + spreadMs) * Math.random();
     // An order that the winner has not seen does not count as unpaid.
     const isUnseen = () => request.saved.type === "stock" && this.connection.platform.isHidden();
     while (!this.connection.hasEnded() && (isUnseen() || (!request.isUrgent && delayMs > 0))) {

@@ -26,6 +26,8 @@ export class Room {
     this.status = "connecting";
     this.generation = 0;
     this.hasLeft = false;
+    /** @type {string | undefined} Of the latest show. */
+    this.host = undefined;
     /** @type {Map<string, Types.Announcement>} */
     this.pools = new Map();
     // A crowd must not start to ping all at once.
@@ -119,6 +121,7 @@ export class Room {
     this.position = { recover: true, epoch, offset };
     for (const publication of publications) this.deliver(publication);
     const state = { room: {}, pools: [], ...data };
+    this.host = state.room.host || undefined;
     this.pools.clear();
     for (const pool of state.pools) this.keep(pool);
     notify(this.handlers.onState, state);
@@ -146,6 +149,7 @@ export class Room {
       this.keep(data);
       notify(type === "rain" ? this.handlers.onRain : this.handlers.onStock, data);
     }
+    if (type === "room") this.host = data.host || this.host;
     if (type === "chat") notify(this.handlers.onChat, data);
     notify(this.handlers.onEvent, data);
   }

@@ -45,7 +45,7 @@ export class Taps {
     const tap = { name, key: ownKey || "", isPrompt };
     const timer = setTimeout(() => release(false), COMBO_MS);
     this.running.add(tap);
-    // A gift goes to the host of the moment at which it arrives, so sleep counts here.
+    // A user does not expect to pay long after the tap, so sleep counts here.
     const deadline = () =>
       (PAYMENTS.includes(method) ? tappedAt + (tap.wasSent ? LAST_ATTEMPT_MS : FIRST_ATTEMPT_MS) : Infinity);
     try {

@@ -215,6 +215,7 @@ export class Downpour {
   /**
    * Calls any method of the WebSocket, such as "gift.send", and adds a `key` where one is needed. Such a
    * call waits for the reply to an equal one, and fails with `REPEATED_TAP` unless that comes within 2 s.
+   * A gift in a joined room gets the `host` of the moment, so that a retry cannot pay the next one.
    */
   call(method: string, data?: Record<string, unknown>, options?: CallOptions): Promise<any>;
   /** Calls an HTTP route, such as "/v1/cashier". With a body it is a POST with an idempotency key. */

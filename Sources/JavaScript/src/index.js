@@ -136,7 +136,9 @@ export class Downpour {
     check("data", data, is.object);
     checkOptions(options, CALL_OPTIONS);
     const { key: ownKey, ...fields } = data;
-    const send = (/** @type {string=} */ key) => this._connection.rpc(method, { ...fields, key });
+    // A delayed gift must not reach the room's next host.
+    const { host } = (method === "gift.send" && this._rooms.get(`room:${data.room}`)) || {};
+    const send = (/** @type {string=} */ key) => this._connection.rpc(method, { host, ...fields, key });
     const rules = { retry: method !== "room.like", ...options };
     return ownKey || KEYED_METHODS.includes(method) ? this._taps.run(method, fields, send, rules, ownKey)
       : this._retries.run(method, send, rules);

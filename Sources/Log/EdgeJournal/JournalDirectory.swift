@@ -32,6 +32,8 @@ public final class JournalDirectory: Sendable {
         var number: UInt32 = 0
         /// 0: not known.
         var spoken: UInt16 = 0
+        /// Earlier releases ignore it, and write 0.
+        var floor: UInt16 = 0
     }
 
     /// Opens or creates the directory (its parent must exist) and locks it.
@@ -160,7 +162,9 @@ public final class JournalDirectory: Sendable {
         let version = bytes.get(12, UInt32.self)
         guard version == 1 else { throw .unsupportedFormat(path: name, version: version) }
         let identity = JournalIdentity(cluster: bytes.get(24), node: bytes.get(32))
-        return (BootRecord(number: bytes.get(16), spoken: bytes.get(20)), identity)
+        return (
+            BootRecord(number: bytes.get(16), spoken: bytes.get(20), floor: bytes.get(22)), identity
+        )
     }
 
     private func persist(_ record: BootRecord) throws(JournalError) {
@@ -172,7 +176,7 @@ public final class JournalDirectory: Sendable {
         region.put(UInt32(1), at: 12)
         region.put(record.number, at: 16)
         region.put(record.spoken, at: 20)
-        region.put(UInt16(0), at: 22)
+        region.put(record.floor, at: 22)
         region.put(identity.cluster, at: 24)
         region.put(identity.node, at: 32)
         region.put(Checksum.crc32c(UnsafeRawBufferPointer(rebasing: buffer.bytes[12...])), at: 8)
@@ -193,11 +197,14 @@ public final class JournalDirectory: Sendable {
     /// knew; 0: it never did.
     public var spoken: UInt16 { last.withLock { $0.spoken } }
 
-    /// Makes it durable, where it is news. After `beginBoot`, from one thread.
-    public func remember(spoken: UInt16) throws(JournalError) {
+    /// The protocol below which the cluster never falls; 0 if none is recorded.
+    public var protocolFloor: UInt16 { last.withLock { $0.floor } }
+
+    /// Persists either if it has changed. The floor only rises. After `beginBoot`, from one thread.
+    public func remember(spoken: UInt16? = nil, floor: UInt16 = 0) throws(JournalError) {
         var next = last.withLock { $0 }
-        guard next.spoken != spoken else { return }
-        next.spoken = spoken
+        guard next.spoken != spoken ?? next.spoken || next.floor < floor else { return }
+        (next.spoken, next.floor) = (spoken ?? next.spoken, max(next.floor, floor))
         try persist(next)
         last.withLock { $0 = next }
     }

@@ -35,6 +35,8 @@ public final class JournalWriter: @unchecked Sendable {
     private var firstPendingNs: UInt64 = 0
     /// Somebody waits for all that has been submitted up to here.
     private var wantedPosition: UInt64 = 0
+    /// The least time from the last sync to the one that is wanted.
+    private var syncPauseNs: UInt64 = 0
     private var isSleeping = false
     private var isStopping = false
     private var hasFailed = false
@@ -70,7 +72,10 @@ public final class JournalWriter: @unchecked Sendable {
         pending.reserveCapacity(JournalWriter.mostBuffers)
         free.reserveCapacity(2 * JournalWriter.mostBuffers)
         if preparer.startsUnfilled { file.unfilledOffset = SegmentHeader.bytes }
-        thread = Thread { [self] in run() }
+        thread = Thread { [self] in
+            ThreadName.set("journal-\(lane.core)")
+            run()
+        }
     }
 
     /// Ends the process. What a failed sync has not made durable must never be acknowledged, and
@@ -97,21 +102,26 @@ public final class JournalWriter: @unchecked Sendable {
         let position = submitted.load(ordering: .relaxed) + UInt64(sink.count)
         submitted.store(position, ordering: .releasing)
         monitor.lock()
-        defer { monitor.unlock() }
         let wasEmpty = pending.isEmpty
         if sink.count > 0 {
             pendingBytes += sink.count
             enqueue(&sink)
             if wasEmpty { firstPendingNs = Clock.nowNs() }
         }
+        // A writer that sleeps although a sync is wanted wakes up when its pause ends.
+        let isPausing = syncPauseNs > 0 && wantedPosition > committed.load(ordering: .relaxed)
         if needsSync { wantedPosition = position }
-        let isDue = needsSync || pendingBytes >= configuration.writeAtBytes
-        if isSleeping && (isDue || wasEmpty) {
-            isSleeping = false
-            monitor.signal()
-        }
+        let isDue = (needsSync && !isPausing) || pendingBytes >= configuration.writeAtBytes
+        let wakes = isSleeping && (isDue || wasEmpty)
+        if wakes { isSleeping = false }
+        monitor.unlock()
+        // After unlocking, or the writer would wake only to wait for the lock.
+        if wakes { monitor.signal() }
         return position
     }
+
+    /// Sets the least time between two syncs, so that each carries more entries.
+    public func pace(syncsByNs pauseNs: UInt64) { monitor.withLock { syncPauseNs = pauseNs } }
 
     private func enqueue(_ sink: inout ByteSink) {
         if let last = pending.last,
@@ -213,12 +223,16 @@ public final class JournalWriter: @unchecked Sendable {
         while true {
             let nowNs = Clock.nowNs()
             var deadlineNs = UInt64.max
-            func isDue(_ sinceNs: UInt64, _ delayMs: Int64) -> Bool {
-                let atNs = sinceNs + UInt64(delayMs) * 1_000_000
+            func hasCome(_ atNs: UInt64) -> Bool {
                 if atNs > nowNs { deadlineNs = min(deadlineNs, atNs) }
                 return atNs <= nowNs
             }
-            let isAwaited = wantedPosition > committed.load(ordering: .relaxed)
+            func isDue(_ sinceNs: UInt64, _ delayMs: Int64) -> Bool {
+                hasCome(sinceNs + UInt64(delayMs) * 1_000_000)
+            }
+            let isAwaited =
+                wantedPosition > committed.load(ordering: .relaxed)
+                && hasCome(lastSyncNs + syncPauseNs)
             if !pending.isEmpty {
                 if isAwaited || isStopping || pendingBytes >= configuration.writeAtBytes
                     || isDue(firstPendingNs, configuration.writeDelayMs)

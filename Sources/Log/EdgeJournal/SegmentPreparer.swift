@@ -42,7 +42,10 @@ final class SegmentPreparer: @unchecked Sendable {
         } catch .noSpace {
             isFull.store(true, ordering: .releasing)
         }
-        thread = Thread { [self] in run() }
+        thread = Thread { [self] in
+            ThreadName.set("segments")
+            run()
+        }
         return first
     }
 

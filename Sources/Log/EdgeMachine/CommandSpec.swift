@@ -192,6 +192,8 @@ public struct CommandSpec: Sendable {
     /// The roles beside `operator` that may make this change through the admin API.
     public var staff: Set<StaffRole> = []
     public var spending = Spending.stated
+    /// The kind of pool that its argument `id` names, if it needs the rights to alter that pool.
+    public var alteredPool: PoolFamily?
     /// False if a second attempt has a further effect or another reply, whatever its request id.
     public var isSafeToRepeat = true
     /// Outcomes that are successes of other commands, but mean that this one has failed.

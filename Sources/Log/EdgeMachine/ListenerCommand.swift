@@ -2,7 +2,7 @@
 ///
 /// A `CommandSpec` names its case, and the server has one exhaustive switch over them.
 public enum ListenerCommand: Sendable {
-    case rainTop, rainEntries, stockEntries
+    case rainTop, rainEntries, stockEntries, rainShares, stockShares
     case giftSend
     /// Any of the commands of payments, refunds and payouts.
     case cashier

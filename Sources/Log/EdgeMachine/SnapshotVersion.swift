@@ -33,6 +33,8 @@ public enum SnapshotVersion {
     public static let layouts: UInt32 = 15
     /// Rains whose wins are booked by the shards of their slices.
     public static let localWins: UInt32 = 16
+    /// Pools and groups with a `RegionRule`.
+    public static let regionRules: UInt32 = 16
     public static let newest = localWins
 }
 

@@ -1,8 +1,8 @@
 /// Names and addresses of hosts, by their form alone.
-enum HostName {
+package enum HostName {
     /// A DNS name (RFC 1123), an IPv4 address in four decimal parts, or an IPv6 address without
     /// brackets (RFC 4291) and without an IPv4 tail.
-    static func isValid(_ text: String) -> Bool {
+    package static func isValid(_ text: String) -> Bool {
         if text.utf8.contains(UInt8(ascii: ":")) { return isIPv6(text) }
         let labels = text.split(separator: ".", omittingEmptySubsequences: false)
         guard text.utf8.count <= 253, labels.allSatisfy(isLabel) else { return false }

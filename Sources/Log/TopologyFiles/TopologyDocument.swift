@@ -19,6 +19,8 @@ public struct TopologyDocument: Sendable, Codable {
         /// What it runs with, under the keys of a topology file. `cores` and `public` are missing
         /// while they are unknown, and `public` is empty if the node has none.
         public var running: [String: String]
+        /// The values in its own topology file that its settings or its CPUs override, if known.
+        public var overridden: [String: String]?
 
         public init(_ node: ClusterNode, number: Int, _ standing: Standing) {
             (name, self.number, self.standing) = (node.name, number, standing)
@@ -109,7 +111,15 @@ public struct TopologyDocument: Sendable, Codable {
         for node in nodes where node.standing != .removed {
             guard let fields = wanted[node.name] else { continue }
             // Without `cores` in the file, a node chooses the number itself.
-            let known = node.running.filter { $0.key != "cores" || fields["cores"] != nil }
+            var known = node.running.filter { $0.key != "cores" || fields["cores"] != nil }
+            // The node has started with these values already, so another restart changes nothing.
+            for (key, value) in node.overridden ?? [:] where fields[key] == value {
+                guard let running = known.removeValue(forKey: key), key == "cores" else { continue }
+                steps.append(
+                    "\(node.name) runs with cores: \(running), although its file says \(value): "
+                        + "check its CPUs and its --cores, or give it `cores: \(running)` in the file"
+                )
+            }
             let changes = TopologyOutline.changes(
                 known.filter { $0.value != "" }, fields.filter { known[$0.key] != nil })
             guard !changes.isEmpty else { continue }

@@ -13,6 +13,8 @@ public struct NodeAddress: Sendable, Hashable {
     public let admin: UInt16
     /// Where phones reach the client listener, such as `https://hz-1.example.com`.
     public var publicURL: String?
+    /// Further HTTP ports, one for each event loop; empty without `loop-ports`.
+    public var loopPorts = 0..<0
 
     /// HTTP, RESP, bus and admin, where a file does not say.
     public static let defaultPorts: [(name: String, port: UInt16)] = [
@@ -27,6 +29,7 @@ public struct NodeAddress: Sendable, Hashable {
 ///     shards: 1024
 ///     replicas: 2
 ///     cores: 8
+///     loop-ports: 7610
 ///     arbiter: store
 ///     arbiter-region: hangzhou
 ///     regions:
@@ -38,7 +41,7 @@ public struct NodeAddress: Sendable, Hashable {
 ///           - {name: hz-2, zone: b, host: 10.0.0.12, bus: 7702}
 ///
 /// Everything but `weight` (1), `homes`, `arbiter` (`store`), `arbiter-region`, `global-region`,
-/// `cores`, `public` and ports is required.
+/// `cores`, `loop-ports`, `public` and ports is required.
 public struct TopologyFile: Sendable {
     /// The format that this reads.
     public static let version = 1
@@ -87,9 +90,9 @@ public struct TopologyFile: Sendable {
             throw arbiter.error(
                 "replicas above 1 need arbiter: store or etcd; change it, or set replicas: 1")
         }
-        let cores = try map.optional("cores").map(Part.coreCount)
+        let defaults = try Loops().overridden(by: &map)
         let parts = try regions.list { (value) throws(StrictYAMLError) in
-            try Part.read(value, cores: cores)
+            try Part.read(value, defaults: defaults)
         }
         let addresses = parts.flatMap { $0.nodes.map(\.address) }
         try checkAddresses(parts)
@@ -127,6 +130,38 @@ public struct TopologyFile: Sendable {
                 }
             }
         }
+        for node in parts.flatMap(\.nodes) {
+            let (host, ports) = (node.address.host, node.address.loopPorts)
+            for port in ports where !taken.insert("\(host):\(port)").inserted {
+                throw node.value.error(
+                    "the loops of \(node.node.name) need the ports \(ports.lowerBound) to \(ports.upperBound - 1), "
+                        + "but \(host):\(port) is taken; choose other loop-ports")
+            }
+        }
+    }
+}
+
+/// The keys `cores` and `loop-ports`, which the cluster and each node may have.
+private struct Loops {
+    var count: Int?
+    var firstPort: Int?
+
+    func overridden(by map: inout StrictMap) throws(StrictYAMLError) -> Loops {
+        Loops(
+            count: try map.optional("cores")?.count(in: 1...Topology.coreLimit) ?? count,
+            firstPort: try map.optional("loop-ports")?.count(in: 1...65_535) ?? firstPort)
+    }
+
+    func ports(of node: String, at place: StrictValue) throws(StrictYAMLError) -> Range<Int> {
+        guard let firstPort else { return 0..<0 }
+        guard let count else {
+            throw place.error("\(node) has loop-ports but no cores; give its number of event loops")
+        }
+        guard firstPort + count <= 65_536 else {
+            throw place.error(
+                "the \(count) loops of \(node) need ports above 65535; choose lower loop-ports")
+        }
+        return firstPort..<(firstPort + count)
     }
 }
 
@@ -142,14 +177,13 @@ private struct Part {
     let region: Topology.Region
     let nodes: [Node]
 
-    /// - Parameter cores: the default for its nodes.
-    static func read(_ value: StrictValue, cores: Int?) throws(StrictYAMLError) -> Part {
+    static func read(_ value: StrictValue, defaults: Loops) throws(StrictYAMLError) -> Part {
         try value.map { (map) throws(StrictYAMLError) in
             let name = try map.required("name").word()
             let weightMilli = try map.optional("weight").map(weightMilli) ?? 1_000
             let homes = try map.optional("homes")?.list(home) ?? []
             let nodes = try map.required("nodes").list { (value) throws(StrictYAMLError) in
-                try node(value, cores: cores)
+                try node(value, defaults: defaults)
             }
             return Part(
                 value: value,
@@ -159,13 +193,14 @@ private struct Part {
         }
     }
 
-    private static func node(_ value: StrictValue, cores: Int?) throws(StrictYAMLError) -> Node {
+    private static func node(_ value: StrictValue, defaults: Loops) throws(StrictYAMLError) -> Node
+    {
         try value.map { (map) throws(StrictYAMLError) in
             let name = try map.required("name").word()
             let zone = try map.required("zone").word()
             let host = try host(map.required("host"))
             let weightMilli = try map.optional("weight").map(weightMilli) ?? 1_000
-            let ownCores = try map.optional("cores").map(coreCount)
+            let loops = try defaults.overridden(by: &map)
             var ports: [UInt16] = []
             for (key, usual) in NodeAddress.defaultPorts {
                 ports.append(try map.optional(key).map(port) ?? usual)
@@ -173,10 +208,11 @@ private struct Part {
             return Node(
                 value: value,
                 node: Topology.Node(
-                    name: name, zone: zone, weightMilli: weightMilli, cores: ownCores ?? cores),
+                    name: name, zone: zone, weightMilli: weightMilli, cores: loops.count),
                 address: NodeAddress(
                     node: name, host: host, http: ports[0], resp: ports[1], bus: ports[2],
-                    admin: ports[3], publicURL: try map.optional("public").map(PublicURL.read)))
+                    admin: ports[3], publicURL: try map.optional("public").map(PublicURL.read),
+                    loopPorts: try loops.ports(of: name, at: value)))
         }
     }
 
@@ -185,10 +221,6 @@ private struct Part {
             throw value.unexpected("a region's name is needed: \(HomeRegion.rule)")
         }
         return home
-    }
-
-    static func coreCount(_ value: StrictValue) throws(StrictYAMLError) -> Int {
-        try value.count(in: 1...Topology.coreLimit)
     }
 
     private static func port(_ value: StrictValue) throws(StrictYAMLError) -> UInt16 {

@@ -14,7 +14,8 @@ public struct TopologyOutline: Hashable, Sendable {
     /// The order in which keys are written.
     private static let keys = [
         "cluster", "shards", "replicas", "arbiter", "arbiter-region", "global-region", "region",
-        "zone", "host", "http", "resp", "bus", "admin", "public", "weight", "cores", "homes",
+        "zone", "host", "http", "resp", "bus", "admin", "public", "weight", "cores", "loop-ports",
+        "homes",
     ]
     private static let defaults = Dictionary(
         uniqueKeysWithValues: NodeAddress.defaultPorts.map { ($0.name, "\($0.port)") } + [
@@ -35,6 +36,7 @@ public struct TopologyOutline: Hashable, Sendable {
                 "bus": "\(address.bus)", "admin": "\(address.admin)",
             ]
             nodes[address.node]?["public"] = address.publicURL
+            nodes[address.node]?["loop-ports"] = address.loopPorts.first.map { "\($0)" }
         }
         for region in topology.regions {
             let homes = region.homes.map { Self.quoted($0.description) }.joined(separator: ", ")

@@ -2,6 +2,7 @@ import DownpourClient
 import Foundation
 import Logging
 import NIOSSL
+import Strictness
 
 /// What every service uses: the settings, the database, the edge, the clock and the log.
 final class Platform: Sendable {
@@ -23,7 +24,7 @@ final class Platform: Sendable {
     let isBehindProxy: Bool
     /// After this time, a job or an event that a dead copy had taken goes to another copy.
     let leaseMs: Int64
-    private let rules: Set<Rule>
+    let rules: StrictSettings
 
     /// Opens the database and brings its schema up to date. The edge need not be running yet.
     init(_ settings: Settings) async throws {
@@ -37,7 +38,7 @@ final class Platform: Sendable {
         logsRequests = try settings.flag("REQUEST_LOG")
         isBehindProxy = try settings.flag("BEHIND_PROXY")
         leaseMs = try settings.integer("LEASE_SECONDS", default: 30, in: 1...3_600) * 1_000
-        rules = try Rule.enabled(in: settings)
+        rules = try StrictSettings(settings)
         operatorLimits = try OperatorLimits(settings, rules: rules, clock: clock)
         edge = try Self.edge(settings)
         database = try await Self.database(settings)
@@ -47,7 +48,7 @@ final class Platform: Sendable {
         }
     }
 
-    func enforces(_ rule: Rule) -> Bool { rules.contains(rule) }
+    func enforces(_ rule: StrictRule) -> Bool { rules.has(rule) }
 
     /// The tag that the edge requires of those who grab or reserve in a show.
     var showTag: String? { enforces(.verifiedShows) ? Account.verifiedTag : nil }

@@ -1,4 +1,5 @@
 import Foundation
+import Strictness
 
 /// The environment variables `DOWNPOUR_MARKET_…`. Each service reads its own when it starts.
 ///
@@ -6,7 +7,7 @@ import Foundation
 struct Settings: Sendable {
     static let prefix = "DOWNPOUR_MARKET_"
 
-    private static let names = Set(Rule.allCases.map(\.rawValue)).union([
+    private static let names = Set(StrictRule.all(in: .shop).compactMap(\.entry.setting)).union([
         "METRICS_TOKEN", "PUBLIC_URL", "REQUEST_LOG", "STRICT",
         "AD_CLICK_RATE", "BANNED_WORDS", "BANNED_WORDS_ACTION", "BEHIND_PROXY", "CACHE_MIB",
         "CARS", "STARTER_GIFTS",
@@ -67,25 +68,6 @@ struct Settings: Sendable {
     /// False in a shop whose pages and mails do not mention cars. The API has them either way.
     var hasCars: Bool {
         get throws(SettingError) { try flag("CARS", default: true) }
-    }
-
-    /// `STRICT` or, where that is absent, the switch that the market shares with the edge.
-    var strictLevel: Rule.Level {
-        get throws(SettingError) {
-            let own = try text("STRICT")
-            let variable = own == nil ? "DOWNPOUR_STRICT" : Self.prefix + "STRICT"
-            let value = own ?? environment[variable] ?? ""
-            if value == "0.4" { return .second }
-            guard let isOn = try? Self.flag(value, of: variable) else {
-                throw SettingError(
-                    variable: variable, "is \(value); use true or false, or the level 0.4")
-            }
-            return isOn ? .first : .off
-        }
-    }
-
-    var isStrict: Bool {
-        get throws(SettingError) { try strictLevel > .off }
     }
 
     /// The variables that still have the value of an example or a template, even inside a URL.

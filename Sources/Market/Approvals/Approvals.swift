@@ -46,7 +46,8 @@ struct Approvals: Sendable {
         let user = try await call.user(.operator)
         let body = try await call.body("action", "subject", "amount", "reason")
         let kind = try body["action"].choice(OperatorAction.Kind.self)
-        let subject = try body["subject"].id()
+        let subject =
+            try kind == .share ? body["subject"].integer(1...10_000) : body["subject"].id()
         let reason = try body["reason"].text(1...1_000, multiline: true)
         let amount = kind == .refund ? try body["amount"].id() : nil
         guard kind == .refund || body["amount"].optional == nil else {
@@ -88,6 +89,7 @@ struct Approvals: Sendable {
     private static func fen(
         of kind: OperatorAction.Kind, _ subject: Int64, asked: Int64?, in db: any Connection
     ) throws -> Int64 {
+        guard kind != .share else { return 0 }
         guard kind != .appointment else {
             guard try Account.find(subject, in: db)?.state == .active else {
                 throw Problem.notFound("the active account \(subject)")
@@ -131,7 +133,7 @@ struct Approvals: Sendable {
         guard user.id != request.operator else {
             throw Problem.forbidden("another operator must approve your own request")
         }
-        guard request.action != .appointment else { return }
+        guard request.action.isAboutOrder else { return }
         let order = try Order.find(request.subject, in: db)
         guard user.id != order.buyer, user.id != order.seller else {
             throw Problem.forbidden("another operator must approve a request about your own order")

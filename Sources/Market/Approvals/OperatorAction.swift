@@ -19,9 +19,12 @@ struct OperatorAction: Encodable, Sendable {
             .index("market_operator_actions_subject", on: "market_operator_actions", "subject_id"),
         ])
 
-    /// The subject of an `appointment` is an account, and that of the others an order.
+    /// The subject of an `appointment` is an account, that of a `share` is the host's share of one
+    /// gift in basis points, and that of the others is an order.
     enum Kind: String, Encodable, CaseIterable, SQLValueConvertible {
-        case refund, cancellation, completion, appointment
+        case refund, cancellation, completion, appointment, share
+
+        var isAboutOrder: Bool { self != .appointment && self != .share }
     }
 
     /// `expired` is not stored: it is a pending or approved request that is a day old.

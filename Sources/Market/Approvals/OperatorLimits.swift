@@ -1,4 +1,5 @@
 import Hummingbird
+import Strictness
 
 /// Logs what operators do with money, and stops what exceeds their daily limit unless a second
 /// operator has approved it.
@@ -11,11 +12,11 @@ struct OperatorLimits: Sendable {
     let dailyFen: Int64?
     private let clock: MarketClock
 
-    init(_ settings: Settings, rules: Set<Rule>, clock: MarketClock) throws {
-        let isOn = rules.contains(.operatorLimits)
+    init(_ settings: Settings, rules: StrictSettings, clock: MarketClock) throws {
+        let isOn = rules.has(.operatorLimits)
         guard try isOn || settings.text(Self.setting) == nil else {
             throw SettingError(
-                Self.setting, "needs \(Settings.prefix)\(Rule.operatorLimits.rawValue)=true")
+                Self.setting, "needs \(Settings.prefix)OPERATOR_LIMITS=true")
         }
         let fen = try settings.integer(Self.setting, default: 1_000_000, in: 0...1_000_000_000_000)
         (dailyFen, self.clock) = (isOn ? fen : nil, clock)
@@ -67,6 +68,11 @@ struct OperatorLimits: Sendable {
         try admit(.appointment, account, fen: 0, by: user, in: db)
     }
 
+    /// No daily limit can bound what a larger share of a gift will cost.
+    func admit(share basisPoints: Int, by user: Account, in db: any Connection) throws {
+        try admit(.share, Int64(basisPoints), fen: 0, by: user, in: db)
+    }
+
     private func admit(
         _ kind: OperatorAction.Kind, _ subject: Int64, fen: Int64, round: Int64? = nil,
         reason: String = "", by user: Account, in db: any Connection
@@ -103,11 +109,14 @@ struct OperatorLimits: Sendable {
     ) throws {
         guard let dailyFen else { return }
         let leftFen = try max(0, dailyFen - usedFen(by: user.id, in: db))
-        guard kind == .appointment || fen > leftFen else { return }
+        guard !kind.isAboutOrder || fen > leftFen else { return }
         let what =
-            kind == .appointment
-            ? "a new operator needs a second operator's approval"
-            : "\(fen) fen exceed the \(leftFen) fen that are left of your daily limit"
+            switch kind {
+            case .appointment: "a new operator needs a second operator's approval"
+            case .share: "a larger share of a gift needs a second operator's approval"
+            case .refund, .cancellation, .completion:
+                "\(fen) fen exceed the \(leftFen) fen that are left of your daily limit"
+            }
         throw Problem(.forbidden, "over-limit", "\(what); ask for an approval, and then try again")
     }
 }

@@ -2,6 +2,7 @@ import ArgumentParser
 import ChildNodes
 import Foundation
 import NIOCore
+import Strictness
 
 /// `downpour market demo`.
 struct Demo: AsyncParsableCommand {
@@ -74,7 +75,7 @@ struct Demo: AsyncParsableCommand {
                 // A visitor can then try a withdrawal.
                 Settings.prefix + "SETTLEMENT_DAYS": "0",
                 Settings.prefix + "CARS": String(!noCars),
-                Settings.prefix + "STRICT": "0.4",
+                Settings.prefix + "STRICT": StrictLevel.newest.rawValue,
                 // Its one operator has no one to approve the refund of a car's deposit.
                 Settings.prefix + "OPERATOR_DAILY_FEN": "100000000",
             ]))
@@ -86,7 +87,9 @@ struct Demo: AsyncParsableCommand {
         try await Search.fillIndexes(platform)
         try await withThrowingTaskGroup(of: Void.self) { [registry] tasks in
             tasks.addTask {
-                try await MarketServer(registry).run(on: http) { announce($0, secrets, platform) }
+                try await MarketServer(registry).run(on: http) {
+                    announce($0, admin: listeners.admin, secrets, platform)
+                }
             }
             tasks.addTask {
                 try await node.waitForEnd()
@@ -97,7 +100,9 @@ struct Demo: AsyncParsableCommand {
         }
     }
 
-    private func announce(_ address: ListenAddress, _ secrets: DemoSecrets, _ platform: Platform) {
+    private func announce(
+        _ address: ListenAddress, admin: String, _ secrets: DemoSecrets, _ platform: Platform
+    ) {
         let urls = hosts.map {
             $0 == address.host ? "http://\(address)/" : "http://\($0):\(address.port)/"
         }
@@ -108,6 +113,8 @@ struct Demo: AsyncParsableCommand {
               seller     \(Samples.sellerEmail)     password \(secrets.sellerPassword)
               operator   \(Samples.operatorEmail)   password \(secrets.operatorPassword)
 
+            The node's console is at http://\(admin)/, with the token \(secrets.adminToken)
+
             Register in the storefront to join the show. Ctrl-C stops the demo\(data == nil ? " and removes its data" : "").
 
             """
@@ -116,6 +123,7 @@ struct Demo: AsyncParsableCommand {
         let fields = [
             "http": "\(address)", "sellerEmail": Samples.sellerEmail,
             "sellerPassword": secrets.sellerPassword,
+            "console": "http://\(admin)/", "consoleToken": secrets.adminToken,
             "hostEmail": SampleShow.hostEmail, "hostPassword": secrets.sellerPassword,
             "operatorEmail": Samples.operatorEmail, "operatorPassword": secrets.operatorPassword,
         ]

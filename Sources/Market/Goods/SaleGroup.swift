@@ -11,8 +11,9 @@ enum SaleGroup {
     /// - Parameter rows: one for each variant, the lead first.
     static func create(_ name: String, for rows: [Sale], _ platform: Platform) async throws {
         let limits = GroupLimits(wins: Int(rows[0].limit))
+        let isNew = try await platform.edge.call(.groupInfo(name)) == nil
         if rows.reduce(0, { $0 + $1.units }) >= largeUnits {
-            guard try await platform.edge.call(.groupInfo(name)) == nil else { return }
+            guard isNew else { return }
             do {
                 // An edge that is being upgraded replies TRYAGAIN, and the sale must not wait for it.
                 return try await platform.edge.call(
@@ -21,7 +22,8 @@ enum SaleGroup {
                 platform.log.warning("creating the group \(name) without a layout: \(error)")
             }
         }
-        try await platform.edge.call(.groupSet(name, limits))
+        // One slice sells in order of arrival, to the last unit.
+        try await platform.edge.call(.groupSet(name, limits, slices: isNew ? 1 : nil))
     }
 
 }

@@ -16,6 +16,20 @@ struct Escrow: Sendable {
     /// True while an open case of the cashier may concern the order's money.
     static func hasCase(_ details: OrderDetails) -> Bool { details.reply["case"].optional != nil }
 
+    /// True while a case may take back money that the seller has got. A rejected refund has done so.
+    static func hasDoubt(_ details: OrderDetails) throws -> Bool {
+        try hasCase(details) && details.reply["problem"].text() != "rejected"
+    }
+
+    /// What the provider has rejected, and the buyer is owed until staff decide its case.
+    static func owedFen(_ details: OrderDetails) throws -> Int64 {
+        try details.reply["owed"].optional?.integer() ?? 0
+    }
+
+    static func waivedFen(_ details: OrderDetails) throws -> Int64 {
+        try details.reply["waived"].optional?.integer() ?? 0
+    }
+
     func details(_ order: Order) async throws -> OrderDetails {
         try await platform.edge.call(.orderDetails(order.edgeOrder))
     }
@@ -104,10 +118,26 @@ struct Escrow: Sendable {
     /// - Returns: nil if other refunds have left too little.
     func refundDispute(_ order: Order) async throws -> Refund? {
         do { return try await platform.edge.call(Self.refunding(order, from: nil)) } catch {
-            if error.code == .badArgument { return nil }
+            if error.code == .badArgument { return try await refundAfterWaiver(order) }
             guard error.code == .insufficient || error.code == Deposits.frozen else { throw error }
         }
         return try await platform.edge.call(Self.refunding(order, from: Refunds.wallet))
+    }
+
+    /// The order's row does not know what staff have waived, so a later dispute may grant more than
+    /// is left. It gets all of the rest.
+    private func refundAfterWaiver(_ order: Order) async throws -> Refund? {
+        let known = try await details(order)
+        guard try Self.waivedFen(known) > 0, known.refundableFen < order.dispute?.refund ?? 0 else {
+            return nil
+        }
+        do {
+            return try await platform.edge.call(
+                .refundCreate(order.edgeOrder, request: order.disputeRequest("rest")))
+        } catch {
+            guard error.code == .badArgument else { throw error }
+            return nil
+        }
     }
 
     private static func refunding(_ order: Order, from payer: String?) -> Command<Refund> {

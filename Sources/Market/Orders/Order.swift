@@ -134,7 +134,7 @@ struct Order: Encodable, Sendable {
         refunded = row.integer("refunded_fen") + transferred
         refunding = row.integer("refunding_fen")
         (refundRejected, shippingKept) = (row.integer("rejected_fen"), row.integer("kept_shipping"))
-        hasCase = state == .paid && row.flag("has_case")
+        hasCase = (state == .paid || state == .completed) && row.flag("has_case")
         exportedRevision = row.optionalText("exported_revision")
         mayBePaid = row.flag("may_be_paid")
         hold = paidBy == nil ? row.optionalText("hold_id") : nil

@@ -39,13 +39,15 @@ struct OrderClocks: Sendable {
         try start(Order.find(id, locking: true, in: db), announcing: true, in: db)
     }
 
-    /// Stops the clocks of a paid order for a case, or gives each wait its whole period again.
+    /// Stops the clocks of an order for a case, or gives each wait its whole period again.
     func setCase(_ hasCase: Bool, of id: Int64, in db: any Connection) throws {
         let order = try Order.find(id, locking: true, in: db)
-        guard order.state == .paid, order.hasCase != hasCase else { return }
+        guard order.state == .paid || order.state == .completed, order.hasCase != hasCase else {
+            return
+        }
         try order.set("has_case = \(hasCase)", in: db)
         if !hasCase {
-            try order.set("ship_by_ms = NULL", in: db)
+            if order.state == .paid { try order.set("ship_by_ms = NULL", in: db) }
             try Dispute.update("due_stage = NULL", of: id, in: db)
         }
         try schedule(lock(id, in: db), in: db)
@@ -109,7 +111,7 @@ struct OrderClocks: Sendable {
     func wake(_ id: Int64) async throws {
         let requests = RefundRequests(platform: platform)
         var seen = try await flow.load(id)
-        if seen.state == .paid { seen = try await flow.advance(id) }
+        if seen.state == .paid || seen.state == .completed { seen = try await flow.advance(id) }
         let sellerFen = try await requests.sellerBalance(for: seen)
         let wasDue = try await platform.database.write { db in
             let order = try lock(id, in: db)

@@ -1,3 +1,5 @@
+import Strictness
+
 /// What a row of the table of steps requires of an order.
 enum OrderCondition: Sendable {
     /// No case of the edge's cashier holds the order's money.
@@ -13,7 +15,7 @@ enum OrderCondition: Sendable {
     case returnOffered, returnAccepted, notSentBack
 
     /// The rule without which the API lets a step pass anyway.
-    var rule: Rule? {
+    var rule: StrictRule? {
         if self == .sellerActive { return .strictOrders }
         return [.goodsShipped, .answeredAboutParcel, .notSentBack].contains(self)
             ? .orderSteps : nil

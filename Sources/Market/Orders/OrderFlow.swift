@@ -95,7 +95,7 @@ struct OrderFlow: Sendable {
     }
 
     private func takeSteps(_ id: Int64) async throws -> Order {
-        for _ in 0..<Self.maxSteps {
+        for step in 0..<Self.maxSteps {
             let order = try await load(id)
             switch order.state {
             case .reserved: guard try await followReservation(order) else { return order }
@@ -123,7 +123,8 @@ struct OrderFlow: Sendable {
                 }
                 return order
             case .paid: guard try await followPaid(order) else { return order }
-            case .reserving, .completed, .unconfirmed: return order
+            case .completed: return step == 0 ? try await followCompleted(order) : order
+            case .reserving, .unconfirmed: return order
             }
         }
         throw Unavailable("order \(id)", "other requests keep changing it")
@@ -201,19 +202,66 @@ struct OrderFlow: Sendable {
         return true
     }
 
+    /// Follows the refunds and cases of a completed order, so that no step returns its money twice.
+    private func followCompleted(_ order: Order) async throws -> Order {
+        guard order.isInEscrow else { return order }
+        let details: OrderDetails?
+        do { details = try await escrow.details(order) } catch let error as DownpourError
+            where error.code == .noOrder
+        {
+            details = nil
+        }
+        let hasCase = try details.map(Escrow.hasDoubt) ?? false
+        guard hasCase != order.hasCase || details.map({ Escrow.differs($0, from: order) }) == true
+        else { return order }
+        return try await platform.database.write { db in
+            if let details { try escrow.record(details, of: order, in: db) }
+            try clocks.setCase(hasCase, of: order.id, in: db)
+            return try Order.find(order.id, in: db)
+        }
+    }
+
+    /// Makes the refund that a dispute has granted. Staff may have refunded the buyer at the provider
+    /// since, so if a case holds the order, the operators decide again once that has closed.
+    ///
+    /// - Returns: nil if no refund was made.
+    func refundDispute(_ order: Order) async throws -> Refund? {
+        do { return try await escrow.refundDispute(order) } catch let error as DownpourError
+            where error.code == Deposits.frozen
+        {
+            guard try await Escrow.hasDoubt(escrow.details(order)) else { throw error }
+        }
+        try await platform.database.write { db in
+            let latest = try Order.find(order.id, locking: true, in: db)
+            guard latest.dispute?.state == .refunding, latest.dispute?.round == order.dispute?.round
+            else { return }
+            try Dispute.update(
+                """
+                dispute_state = 'open', dispute_kind = 'dispute', asked_fen = \(latest.dispute?.refund),
+                  refund = NULL, verdict = NULL, closed_by = NULL, due_stage = NULL
+                """, of: order.id, in: db)
+            if latest.state == .completing { try latest.move(to: .paid, nowMs: nowMs, in: db) }
+            try clocks.setCase(true, of: order.id, in: db)
+            try notify(.disputeEscalated, of: order.id, in: db)
+        }
+        return nil
+    }
+
     private func complete(_ order: Order) async throws {
         if let hold = order.hold { return try await capture(order, hold) }
         guard try await Escrow.payer(in: escrow.details(order)) != nil else {
             return try await recordLoss(of: order)
         }
         // A refund that comes first is paid from escrow, and needs nothing of the seller.
-        if order.dispute?.state == .refunding,
-            try await escrow.refundDispute(order)?.state == .failed
-        {
+        if order.dispute?.state == .refunding {
+            let state = try await refundDispute(order)?.state
+            guard try await load(order.id).state == .completing else { return }
+            let owedFen = state == .pending ? try await Escrow.owedFen(escrow.details(order)) : 0
             try await platform.database.write { db in
                 let latest = try Order.find(order.id, locking: true, in: db)
                 guard latest.state == .completing else { return }
-                try recordRejection(latest.dispute?.refund ?? 0, of: latest, in: db)
+                try recordRejection(
+                    state == .failed ? latest.dispute?.refund ?? 0 : owedFen, of: latest, in: db)
             }
         }
         let details = try await platform.edge.call(.orderComplete(order.edgeOrder))

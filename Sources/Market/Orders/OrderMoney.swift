@@ -87,21 +87,28 @@ struct OrderMoney: Sendable {
         if hasEnded, details.refundableFen > order.shippingKept || hasUnits {
             details = try await flow.giveBack(order, details)
         } else if isGranting {
-            granted = try await escrow.refundDispute(order)
+            granted = try await flow.refundDispute(order)
+            if granted == nil, try await flow.load(order.id).isDisputed { return }
             details = try await escrow.details(order)
         }
         let owedFen = hasEnded ? details.fen - order.shippingKept : order.dispute?.refund ?? 0
         let returnedFen = details.refundedFen + details.recordedFen
         // An operator's own refund stands in for one that has failed or no longer fits.
-        let isMade = granted.map { $0.state != .pending && $0.state != .failed } ?? false
+        let isMade = granted?.state == .succeeded || granted?.state == .recorded
         let standInFen = try granted.map { try Escrow.returnedFen(in: details, after: $0) }
         let isBack =
             isMade || returnedFen >= details.fen
             || (granted?.state != .pending && standInFen ?? returnedFen >= owedFen)
-        let isOwed = (hasEnded || isGranting) && !isBack && details.refundingFen == 0
+        let waivedFen = try Escrow.waivedFen(details)
+        let isWaived =
+            !isBack && waivedFen > 0
+            && (granted.map { $0.state == .waived }
+                ?? (!hasEnded || returnedFen + waivedFen >= owedFen))
+        let isDue = (hasEnded || isGranting) && !isBack && !isWaived
         let rejectedFen =
-            try isOwed && Escrow.hasFailedRefund(details)
-            ? max(owedFen - (standInFen ?? returnedFen), 0) : 0
+            try isDue && details.refundingFen == 0 && Escrow.hasFailedRefund(details)
+            ? max(owedFen - (standInFen ?? returnedFen), 0) : Escrow.owedFen(details)
+        let isOwed = isDue && (details.refundingFen == 0 || rejectedFen > 0)
         try await platform.database.write { [details, granted] db in
             let latest = try Order.find(order.id, locking: true, in: db)
             try escrow.record(details, of: latest, in: db)
@@ -117,6 +124,12 @@ struct OrderMoney: Sendable {
             if !hasEnded, isGranting || latest.dispute?.state != .refunding {
                 try Refunds.recoverDiscount(of: latest, refundedFen: returnedFen, in: db)
             }
+            if isWaived, hasEnded || isGranting, latest.dispute?.state == .refunding {
+                try Dispute.update(
+                    "dispute_state = 'rejected', refund = NULL, closed_by = \(Dispute.Decider.operator)",
+                    of: order.id, in: db)
+                try flow.notify(.disputeDecided, of: order.id, key: "waived", in: db)
+            }
             guard isBack, hasEnded || isGranting, latest.dispute?.state == .refunding else {
                 return
             }
@@ -127,7 +140,7 @@ struct OrderMoney: Sendable {
                 try ProviderRefunds.start(details.refundedFen, of: order, nowMs: flow.nowMs, in: db)
             }
         }
-        if isBack { try await settleShipping(of: order, details) }
+        if isBack || isWaived { try await settleShipping(of: order, details) }
         guard isOwed else { return }
         throw Unavailable(
             "the refund of order \(order.id)",

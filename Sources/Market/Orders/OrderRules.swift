@@ -18,7 +18,7 @@ struct OrderRules: Sendable {
                 "COMMISSION_RATE", default: 1_000, in: Commission.range))
         capsCoupons = platform.enforces(.couponCap)
         unpaidPerDay = try settings.integer(
-            "UNPAID_PER_DAY", default: settings.isStrict ? 5 : 0, in: 0...1_000)
+            "UNPAID_PER_DAY", default: platform.enforces(.unpaidOrders) ? 5 : 0, in: 0...1_000)
     }
 
     /// The orders of one buyer that count towards the limits.

@@ -109,6 +109,7 @@ struct Refunds: Sendable {
             FROM market_orders LEFT JOIN market_disputes ON dispute_order = id
             WHERE seller_id = \(seller) AND changed_ms > \(completedAfterMs)
               AND state IN ('completing', 'completed') AND COALESCE(dispute_state, '') <> 'open'
+              AND (has_case = 0 OR state = 'completing')
             GROUP BY deposit, discount, commission, refund, refunded_fen + refunding_fen
             """)
         return groups.reduce(0) { sum, row in
@@ -125,14 +126,24 @@ struct Refunds: Sendable {
         }
     }
 
-    /// The earnings that a seller cannot withdraw: refunds that are owed, or may be granted.
+    /// The earnings that a seller cannot withdraw: refunds that are owed or may be granted, and
+    /// orders that a case of the cashier holds.
     static func withheld(from seller: Int64, in db: any Connection) throws -> Int64 {
         let disputed = try db.integer(
             """
             SELECT SUM(deposit + discount) FROM market_disputes JOIN market_orders ON id = dispute_order
             WHERE dispute_state = 'open' AND seller_id = \(seller) AND state = 'completed'
             """)
-        return try disputed + owed(by: seller, in: db)
+        let doubted = try db.rows(
+            """
+            SELECT deposit - refunded_fen - refunding_fen AS fen, commission
+            FROM market_orders LEFT JOIN market_disputes ON dispute_order = id
+            WHERE seller_id = \(seller) AND state = 'completed' AND has_case = 1
+              AND COALESCE(dispute_state, '') <> 'open'
+            """
+        )
+        .reduce(Int64(0)) { $0 + Commission($1).sellerShare(of: $1.integer("fen")) }
+        return try disputed + doubted + owed(by: seller, in: db)
     }
 
     /// What a seller has received for completed orders whose disputes are open.

@@ -152,7 +152,8 @@ struct SellerRefunds: Sendable {
         do {
             let refund = try await platform.edge.call(
                 .refundCreate(order.edgeOrder, fen: fen, request: order.request("own-\(id)")))
-            return refund.state == .pending ? .pending : refund.state == .failed ? .failed : .done
+            return refund.state == .pending
+                ? .pending : [.failed, .waived].contains(refund.state) ? .failed : .done
         } catch {
             let final: [DownpourError.Code] = [
                 .insufficient, .badArgument, .noOrder, Deposits.frozen,

@@ -2,7 +2,7 @@ import Foundation
 
 /// Where a product stands with the operators. Only its seller and operators see this.
 ///
-/// Every new product and every change of what buyers read is queued. `Rule.reviewGoods` also holds
+/// Every new product and every change of what buyers read is queued. `REVIEW_GOODS` also holds
 /// them back until they are approved, while a published product goes on selling as it was.
 struct ProductReview: Encodable, Sendable {
     enum State: String, Encodable { case pending, approved, rejected }

@@ -11,6 +11,7 @@ struct Gifts: Sendable {
     }
 
     private static let starterJob = "starter-gifts"
+    private static let defaultShare = 5_000
     private static let maxNameBytes = 64
     private static let maxPriceFen: Int64 = 100_000_000
     /// The room has a picture and a Chinese name for each of these.
@@ -55,9 +56,32 @@ struct Gifts: Sendable {
 
     /// Adds the starters that the catalogue lacks, and changes no other gift.
     func addStarters() async throws {
-        let known = try await platform.edge.call(.giftList()).map(\.id)
-        for gift in Self.starters where !known.contains(gift.id) {
-            try await platform.edge.call(.giftSet(gift.id, priceFen: gift.fen, name: gift.name))
+        let known = try await shares()
+        let most = platform.enforces(.giftShares) ? known.values.min() : nil
+        let share = most.map { min($0, Self.defaultShare) }
+        for gift in Self.starters where known[gift.id] == nil {
+            try await platform.edge.call(
+                .giftSet(gift.id, priceFen: gift.fen, name: gift.name, shareBasisPoints: share))
+        }
+    }
+
+    private func shares() async throws -> [String: Int] {
+        try await platform.edge.call(.giftList()).reduce(into: [:]) {
+            $0[$1.id] = $1.shareBasisPoints
+        }
+    }
+
+    /// One operator may keep or lower a gift's share, and give a new gift the catalogue's lowest.
+    private func admit(_ item: Item, by user: Account) async throws {
+        let known = try await shares()
+        guard item.share > known[item.id] ?? known.values.min() ?? Self.defaultShare else { return }
+        guard platform.enforces(.giftShares) else {
+            return platform.log.warning(
+                "one operator raises a gift's share; strict level 0.5 requires an approval",
+                metadata: ["operator": "\(user.id)", "gift": "\(item.id)"])
+        }
+        try await platform.database.write {
+            try platform.operatorLimits.admit(share: item.share, by: user, in: $0)
         }
     }
 
@@ -80,6 +104,7 @@ struct Gifts: Sendable {
         guard item.name.utf8.count <= Self.maxNameBytes else {
             throw Problem.invalid("name", "must be at most \(Self.maxNameBytes) bytes in UTF-8")
         }
+        try await admit(item, by: user)
         do {
             try await platform.edge.call(
                 .giftSet(id, priceFen: item.price, name: item.name, shareBasisPoints: item.share))

@@ -64,6 +64,7 @@ struct Payments: Sendable {
     func register(in registry: inout Registry) {
         flow.register(in: &registry)
         gifts.register(in: &registry)
+        Statements(platform: platform).register(in: &registry)
         ProviderRefunds(platform: platform).register(in: &registry)
         registry.onAccount(.deleted) { id, db in
             if let open = try Payment.find(

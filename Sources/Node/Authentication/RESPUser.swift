@@ -8,6 +8,8 @@ public struct RESPUser: Sendable {
     public var name: Text64
     public var password: [UInt8]
     public var role: RESPRole
+    /// Nil if it may use every consumer group that its role allows.
+    package var groups: GroupPatterns?
 
     public init(name: Text64, password: String, role: RESPRole) {
         self.name = name
@@ -20,7 +22,7 @@ public struct RESPUser: Sendable {
     }
 
     /// Reads `name:password:role,…` (`DOWNPOUR_RESP_USERS`), or one user a line. The password may
-    /// hold colons.
+    /// hold colons, and ` groups=a+b*` may follow the role.
     public static func parse(_ text: String) throws(FormatError) -> [RESPUser] {
         var users: [RESPUser] = []
         for (index, entry) in entries(text).enumerated() {
@@ -30,8 +32,10 @@ public struct RESPUser: Sendable {
             else {
                 throw FormatError(description: "user \(index + 1): expected name:password:role")
             }
+            let words = entry[entry.index(after: last)...].split(
+                maxSplits: 1, whereSeparator: \.isWhitespace)
             let role: RESPRole
-            switch entry[entry.index(after: last)...].lowercased() {
+            switch words.first?.lowercased() {
             case "app": role = .app
             case "events": role = .events
             case "pay": role = .pay
@@ -52,7 +56,19 @@ public struct RESPUser: Sendable {
             guard !password.isEmpty else {
                 throw FormatError(description: "user \(index + 1): the password is empty")
             }
-            users.append(RESPUser(name: name, password: password, role: role))
+            var user = RESPUser(name: name, password: password, role: role)
+            if words.count > 1 {
+                let (option, key) = (words[1].drop(while: \.isWhitespace), "groups=")
+                guard role == .events || role == .pay, option.hasPrefix(key),
+                    let groups = GroupPatterns(option.dropFirst(key.count))
+                else {
+                    throw FormatError(
+                        description: "user \(index + 1): only consumer groups may follow the role "
+                            + "events or pay, as in groups=shipping+mail-*")
+                }
+                user.groups = groups
+            }
+            users.append(user)
         }
         // An empty list would turn signing in off.
         guard !users.isEmpty else {

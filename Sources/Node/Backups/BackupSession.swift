@@ -152,7 +152,7 @@ package final class BackupSession: RunningBackup {
         state.withLock { $0.hasRows = true }
         let isLeftOut = state.withLock { $0.isStoreLeftOut }
         Thread { [rows] in
-            BackgroundPriority.take()
+            BackgroundPriority.take(as: "backup")
             do {
                 try dump.write(withoutStore: isLeftOut) { try rows.write($0) }
                 rows.end(.success(()))

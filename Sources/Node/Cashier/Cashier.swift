@@ -26,6 +26,12 @@ public struct Cashier: Sendable {
 
     /// False until the cluster speaks `ProtocolVersion.heldCases`.
     public var holdsCases = true
+    /// False until the cluster speaks `ProtocolVersion.refundDebts`.
+    public var knowsDebts = true
+    /// With this rule, a rejected refund stays pending until it is paid or waived.
+    public var refundDebts = OptionalRule()
+    /// With this rule, a payout leaves in its wallet what open cases may take from it.
+    public var payoutHolds = OptionalRule()
     /// When a surplus whose refund was rejected is sent again.
     public var resendMs: Int64 = 24 * 3_600_000
     /// True while this node knows of a `HistoryGap` whose pause is not recorded yet.
@@ -44,6 +50,8 @@ public struct Cashier: Sendable {
         (self.booksOrders, self.quietMs, self.digest) = (booksOrders, quietMs, digest)
     }
 
+    var keepsRefundsOwed: Bool { knowsDebts && refundDebts.isOn }
+
     /// Does what can be done for a trade now, and replies with it.
     public func check(_ id: String) -> CashierProcedure {
         CashierProcedure(self) { try $0.show($0.advance($0.find(id))) }
@@ -51,24 +59,14 @@ public struct Cashier: Sendable {
 
     // MARK: Ids
 
-    private static let hexDigits = Array("0123456789abcdef".utf8)
-
-    private func hash(_ parts: [String]) -> String {
-        var (text, digits) = ("", [UInt8]())
-        for part in parts { text += "\(part.utf8.count):\(part)" }
-        for byte in digest(Array(text.utf8)).prefix(16) {
-            digits.append(Self.hexDigits[Int(byte >> 4)])
-            digits.append(Self.hexDigits[Int(byte & 15)])
-        }
-        return String(decoding: digits, as: UTF8.self)
-    }
+    private func hash(_ parts: [String]) -> String { Trade.hash(parts, digest: digest) }
 
     /// - Parameter payer: a trade that debits a wallet lives on that wallet's shard.
     func id(_ kind: Trade.Kind, _ parts: [String], payer: String = "") -> String {
         let hash = hash(parts)
         let shard =
             WalletName(payer)?.shard(of: shards)
-            ?? ShardID((Int(hash.prefix(8), radix: 16) ?? 0) % shards)
+            ?? Trade.shard(ofHash: hash, of: shards)
         return Trade.id(kind, hash: hash, shard: shard)
     }
 

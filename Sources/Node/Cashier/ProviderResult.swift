@@ -18,6 +18,9 @@ public struct ProviderResult: Sendable {
     /// What a rejection is about: this trade, or the merchant's whole account.
     public enum Blame: String, Sendable { case trade, account }
 
+    /// The error of a call whose outcome is unknown because the merchant's keys were rejected.
+    public static let accountError = ErrorCode.noPermission
+
     public var state: State
     public var blame = Blame.trade
     /// True for a payment of which some or all has gone back to the payer.

@@ -194,6 +194,12 @@ struct AdminBody {
         try Self.quantity(key, values[key]) { RelativeTime.encoded(try Moment($0, as: role)) }
     }
 
+    /// True if the value stands for all regions of the cluster.
+    func namesAllRegions(_ key: String) -> Bool {
+        guard case .text(let text) = values[key] else { return false }
+        return RegionRule.isAll(text)
+    }
+
     /// An object of weights, or a string such as `a=60,b=40`; in the order of the names.
     func regions(_ key: String) throws -> [RegionShare]? {
         guard let field = values[key] else { return nil }

@@ -103,6 +103,7 @@ struct AdminPoolRequest {
             case .closes: try fields.time(key, as: .closing).map { given.set(.closesMs, to: $0) }
             case .slices: try slices(key).map { given.set(.slices, to: $0) }
             case .seed: try seed(key).map { given.seed = $0 }
+            case .regions where fields.namesAllRegions(key): given.hasAllRegions = true
             case .regions: try fields.regions(key).map { given.regions = $0 }
             case .tiers: try tiers(key).map { given.tiers = $0 }
             case .tag: try filled(key).map { given.eligibility.tag = $0 }

@@ -6,6 +6,7 @@ import Hummingbird
 import HummingbirdCore
 import Logging
 import NIOCore
+import NodeBasics
 import NodeRuntime
 
 /// The operators' listener: metrics, health and the REST API.
@@ -93,7 +94,9 @@ package final class AdminServer: AdminListener {
             do {
                 try await application.runService(gracefulShutdownSignals: [])
             } catch {
-                running.finish(throwing: error)
+                running.finish(
+                    throwing: ListeningError(error, host: listener.host, port: listener.port)
+                        ?? error)
                 throw error
             }
         }

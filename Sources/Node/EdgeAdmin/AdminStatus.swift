@@ -9,10 +9,12 @@ import EdgeTypes
 import EventQueues
 import Hummingbird
 import NodeRuntime
+import Pools
 import RedisStore
 import RedisSync
 import Sinks
 import StoreQueries
+import Strictness
 
 /// The status of this node, and of the cluster as it sees it.
 enum AdminStatus {
@@ -58,8 +60,24 @@ enum AdminStatus {
             status.archivedClaims += counters.archivedClaims
             status.archivedOrders += counters.archivedOrders
         }
+        status.strict = runner.options.strictness.level.rawValue
+        status.missingRules = runner.options.strictness.missing(in: .node).map {
+            .init(
+                name: $0.rawValue, level: $0.entry.level.rawValue, risk: $0.entry.risk,
+                riskChinese: $0.entry.chinese)
+        }
+        status.extraEvents = runner.options.extraEvents.names
+        let quarantined = try await quarantinedUnits(runner)
+        if quarantined.count > 0 {
+            status.quarantined = .init(units: quarantined.count, pools: quarantined.pools)
+        }
         status.unfit = runner.cluster?.links.verdict.unfitness.map {
             .init(reason: $0.rawValue, cause: $0.text, remedy: $0.remedy)
+        }
+        if let cluster = runner.cluster { status.stopped = try await StoppedShards.own(cluster) }
+        let startedMs = runner.shared.settings.profile.startedMs
+        if runner.isDiskReplaced, runner.shared.settings.clock().wallMs < startedMs + 86_400_000 {
+            status.diskReplacedMs = startedMs
         }
         if let replicas = runner.cluster?.replicas {
             status.shardsAwaitingStore = try await replicas.shardsAwaitingStore()
@@ -75,6 +93,9 @@ enum AdminStatus {
                 status.storeWarning = .some(
                     connections.warning(nodes: runner.cluster?.nodeCount ?? 1))
             }
+        }
+        if let sample = try await runner.sampleViewers() {
+            (status.viewers, status.viewersHopping) = (sample.all, sample.hopping)
         }
         if let reads = runner.history?.counters {
             status.readsByStore = Int64(reads.byPrimary)
@@ -94,6 +115,12 @@ enum AdminStatus {
         status.consumerGroups = await runner.groupWatch?.groups()?.map { NodeStatus.Group($0) }
         status.clock = AdminClock.reply(try await runner.clockReport(), runner)
         return status
+    }
+
+    static func quarantinedUnits(_ runner: NodeRunner) async throws -> QuarantinedUnits {
+        var found = QuarantinedUnits()
+        for loop in runner.loops { found.add(try await loop.readQuarantinedUnits().get()) }
+        return found
     }
 
     private static func breaker(_ breaker: BreakerStatus) -> NodeStatus.Breaker {
@@ -138,7 +165,7 @@ enum AdminStatus {
         let (links, wanted) = (cluster.links.verdict, view.wantedCopies)
         var members = plan.nodes.enumerated().map { number, node in
             ClusterReply.Member(
-                name: node.name, protocol: view.withVersions { $0.version(of: number) },
+                name: node.name, protocol: cluster.newestProtocol(of: number),
                 state: view.state(number).rawValue, region: node.region, zone: node.zone,
                 http: node.address(node.http), resp: node.address(node.resp),
                 bus: node.address(node.bus), admin: node.address(node.admin),
@@ -153,12 +180,14 @@ enum AdminStatus {
                 members[owner].epoch = max(members[owner].epoch ?? 0, rows[shard]?.epoch ?? 0)
             }
         }
+        let findings = StoppedShards(view: view, agent: agent)
         var reply = ClusterReply(
             cluster: plan.name, node: plan.nodes[plan.own].name, shards: plan.shards,
             replicas: wanted, short: held.count { $0.count < wanted },
-            unserved: unserved.count, stopped: stopped(unserved, agent, members, view),
-            stranded: stranded(rows ?? [], view),
+            unserved: unserved.count, stopped: findings.explain(unserved, members),
+            stranded: findings.stranded,
             protocol: Int(view.spoken), protocolKnown: view.agreedProtocol != nil,
+            protocolFloor: Int(view.protocolFloor),
             stopPrepared: agent?.isClusterStopping ?? false,
             failover: cluster.replicas.map(failover))
         for (number, member) in members.enumerated() {
@@ -176,37 +205,6 @@ enum AdminStatus {
             region: global.first?.region, nodes: global.map(\.name))
         reply.brokenLinks = links.broken.map { [view.name($0.low), view.name($0.high)] }
         return reply
-    }
-
-    /// - Parameter agent: nil in a cluster without replicas.
-    private static func stopped(
-        _ shards: [Int], _ agent: ReplicaAgent?, _ members: [ClusterReply.Member],
-        _ view: ClusterView
-    ) -> [ClusterReply.Stopped] {
-        let owners = view.plan.owners
-        let stoppages = shards.map { shard in
-            agent?.stoppage(of: ShardID(shard)) { $0 < members.count && members[$0].linked }
-                ?? ShardStoppage(.nodeDown, nodes: [Int(owners[shard])])
-        }
-        return ShardStoppage.Reason.allCases.compactMap { reason in
-            let places = shards.indices.filter { stoppages[$0].reason == reason }
-            guard !places.isEmpty else { return nil }
-            let nodes = Set(places.flatMap { stoppages[$0].nodes }).map(view.name).sorted()
-            let (cause, remedy) = reason.explain(nodes: nodes)
-            return ClusterReply.Stopped(
-                reason: reason.rawValue, cause: cause, remedy: remedy, nodes: nodes,
-                shards: places.map { shards[$0] })
-        }
-    }
-
-    private static func stranded(_ rows: [ShardConfiguration?], _ view: ClusterView)
-        -> ClusterReply.Stranded
-    {
-        let isDown = view.plan.nodes.indices.map { ![.alive, .suspect].contains(view.state($0)) }
-        let holders = rows.compactMap { $0?.members.map { Int($0.node) } }.filter { nodes in
-            nodes.allSatisfy { isDown.indices.contains($0) && isDown[$0] }
-        }
-        return .init(shards: holders.count, nodes: Set(holders.joined()).map(view.name).sorted())
     }
 }
 

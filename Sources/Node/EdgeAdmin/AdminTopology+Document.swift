@@ -21,14 +21,20 @@ extension AdminTopology {
         )
         for number in plan.nodes.indices {
             let loops = number == plan.own ? runner.loops.count : cluster.view.loops(of: number)
+            document.nodes[number].running["loop-ports"] = cluster.view.loopPorts(of: number).map {
+                $0.first.map(String.init) ?? ""
+            }
             document.nodes[number].running["cores"] = loops.map { "\($0)" }
             document.nodes[number].running["public"] = cluster.view.publicURL(of: number)
+            document.nodes[number].overridden = cluster.view.overriddenValues(of: number)
         }
         return document
     }
 
     /// Rejects a file that is invalid, or does not describe the target.
-    static func storedText(_ text: String, for target: PlacementTarget, _ plan: ClusterPlan) throws
+    static func storedText(
+        _ text: String, for target: PlacementTarget, _ plan: ClusterPlan, spoken: UInt16
+    ) throws
         -> String
     {
         let file: TopologyFile
@@ -42,6 +48,11 @@ extension AdminTopology {
         else {
             throw AdminProblem.badRequest(
                 "file must have this cluster's name and shards, and the nodes that stay")
+        }
+        guard spoken >= ProtocolVersion.loopPorts || file.addresses.allSatisfy(\.loopPorts.isEmpty)
+        else {
+            throw AdminProblem.badRequest(
+                "earlier releases cannot read loop-ports; apply it once every node is upgraded")
         }
         return file.storedText
     }

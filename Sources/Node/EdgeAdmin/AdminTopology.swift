@@ -44,7 +44,11 @@ enum AdminTopology {
         }
         routes.get(
             "/v1/topology", "Where shards are, where they should be, and the progress of moves.",
-            query: [.optional("pools", .count(0...1), "1 adds the largest open pools.")]
+            query: [
+                .optional(
+                    "pools", .count(0...1),
+                    "1 adds the largest open pools, and the layouts of groups.")
+            ]
         ) { request, _ in
             let (cluster, replicas) = try parts(runner)
             let pools = request.uri.queryParameters["pools"]
@@ -94,7 +98,8 @@ enum AdminTopology {
                     "shardsAtOnce must be 1 to 1024, and bytesPerSecond 0 or more")
             }
             if let file = decision.file {
-                next.topology.file = try storedText(file, for: next, cluster.plan)
+                next.topology.file = try storedText(
+                    file, for: next, cluster.plan, spoken: cluster.view.spoken)
             } else if wanted != held.members {
                 // The recorded file may no longer describe the placement.
                 next.topology.file = nil
@@ -230,7 +235,24 @@ enum AdminTopology {
             TopologyReply.Pool(
                 name: "\($0.name)", family: "\($0.family)", shards: $0.shards.map { Int($0) })
         }
+        reply.groupLayouts = try await groupLayouts(runner)
         return reply
+    }
+
+    /// Of the groups with a slice on this node: at most 32 layouts, with 100 names each.
+    private static func groupLayouts(_ runner: NodeRunner) async throws -> [TopologyReply
+        .GroupLayout]
+    {
+        var layouts: [Text64: SliceLayout] = [:]
+        for loop in runner.loops { layouts.merge(try await loop.layoutsOfGroups().get()) { $1 } }
+        var names: [SliceLayout: [String]] = [:]
+        for (name, layout) in layouts { names[layout, default: []].append("\(name)") }
+        let rows = names.map { (layout: $0.key, groups: $0.value.sorted()) }
+        return rows.sorted { $0.groups[0] < $1.groups[0] }.prefix(32).map { layout, groups in
+            TopologyReply.GroupLayout(
+                groups: Array(groups.prefix(100)),
+                servingShards: layout.table.map { Int(layout.shards[Int($0) - 1]) })
+        }
     }
 
     /// Whoever leads first.

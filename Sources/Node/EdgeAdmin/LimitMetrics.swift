@@ -1,6 +1,7 @@
 import Authentication
 import EdgeServer
 import NodeRuntime
+import Pools
 import Synchronization
 
 /// What fills up or runs out.
@@ -15,6 +16,9 @@ extension MetricsText {
         func gauge(_ name: String, _ help: String, _ value: Int?) {
             if let value { text.add(name, "gauge", help, "", Double(value)) }
         }
+        gauge(
+            "downpour_quarantined_units", "Units that a crash or a loss has taken off sale.",
+            Int(try await AdminStatus.quarantinedUnits(runner).count))
         let disk = runner.limits.disk
         gauge(
             "downpour_memory_bytes", "Resident memory without mapped files.",

@@ -9,6 +9,7 @@ import NodeRuntime
 import RedisStore
 import Sinks
 import StoreQueries
+import Strictness
 import Synchronization
 
 /// Prometheus' text format, version 0.0.4.
@@ -140,6 +141,10 @@ enum MetricsText {
                 "downpour_reads_shed_total", "counter",
                 "Requests beyond the rate of their route, or beyond the reads that may wait.",
                 label, Double(loopNumbers.shedReads))
+            text.add(
+                "downpour_grabs_changed_loop_total", "counter",
+                "Grabs and reservations that this loop passed to another loop of its node.",
+                label, Double(loopNumbers.grabsChangingLoop))
         }
         try await addReads(runner, &text)
         try await addDurations(runner, &text)
@@ -160,10 +165,23 @@ enum MetricsText {
         try await addRooms(runner, &text)
         try await addActivity(runner, &text)
         if let cluster = runner.cluster { try await addCluster(cluster, &text) }
+        addSettings(runner.options, &text)
         text.add(
             "downpour_ready", "gauge", "1 while the node takes traffic.", "",
             runner.shared.isReadyNow ? 1 : 0)
         return text.rendered
+    }
+
+    private static func addSettings(_ options: NodeOptions, _ text: inout Page) {
+        let rules = options.strictness
+        let own = StrictRule.allCases.filter { rules.has($0) != ($0.entry.level <= rules.level) }
+        let labels = [
+            ("strict", [rules.level.rawValue]), ("overrides", own.compactMap(\.entry.setting)),
+            ("extra_events", options.extraEvents.names),
+        ]
+        text.add(
+            "downpour_settings_info", "gauge", "The settings that all nodes must have alike.",
+            labels.map { "\($0)=\"\($1.joined(separator: "+"))\"" }.joined(separator: ","), 1)
     }
 
     private static func addReads(_ reads: HistoryPool.Counters, _ text: inout Page) {

@@ -3,6 +3,7 @@ public import EdgeTypes
 import EdgeWire
 import Glibc
 public import NIOCore
+import NIOPosix
 
 /// One connection to another node, dialed or accepted: who it is, then sealed records of messages.
 ///
@@ -25,6 +26,8 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         /// Dialed.
         case awaitsReply(BusHandshake.Half)
         case awaitsListener
+        /// Accepted, and between two event loops.
+        case moving
         /// Both sides agree, and this one waits for the other's large record.
         case awaitsTrial
         /// Accepted: waits for the dialer to confirm that the large record has arrived.
@@ -34,8 +37,8 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     }
 
     let node: BusNode
-    private let owner: any BusOwner
-    /// Where a stream of gossip that comes to the same port goes.
+    private var owner: any BusOwner
+    /// Nil if the connection was dialed.
     private let door: BusDoor?
     /// The dialer that made it; nil where it was accepted.
     package private(set) var link: BusLink?
@@ -261,6 +264,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     public func channelInactive(context: ChannelHandlerContext) {
         switch state {
         case .awaitsReply: end(.rejected)
+        case .moving: break
         case .idle, .awaitsOpening, .awaitsHello, .awaitsListener, .awaitsTrial,
             .awaitsConfirmation, .up, .over:
             end(.closed)
@@ -307,20 +311,18 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     }
 
     private func begin(_ context: ChannelHandlerContext) {
+        if case .moving = state {
+            startSweeping(context)
+            finishHandshake(context)
+            return take(context)
+        }
         guard case .idle = state else { return }
         address = context.channel.remoteAddress
         begun = context.eventLoop.now
         heard = begun
         // Whoever gets through the handshake has answered what was said since.
         known = begun
-        let limits = node.limits
-        let shortest = min(limits.handshakeMs, limits.probeMs, limits.silenceMs)
-        let step = TimeAmount.milliseconds(max(1, shortest / 4))
-        sweepStep = step
-        swept = begun
-        timer = context.eventLoop.scheduleRepeatedTask(initialDelay: step, delay: step) {
-            [weak self] _ in self?.sweep()
-        }
+        startSweeping(context)
         guard isDialed else {
             node.count { $0.accepted += 1 }
             isCounted = node.enter()
@@ -338,6 +340,17 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         write(BusHandshake.opening(half), context)
     }
 
+    private func startSweeping(_ context: ChannelHandlerContext) {
+        let limits = node.limits
+        let shortest = min(limits.handshakeMs, limits.probeMs, limits.silenceMs)
+        sweepStep = .milliseconds(max(1, shortest / 4))
+        swept = context.eventLoop.now
+        // A cycle until the timer is cancelled: one weak reference slows every later retain.
+        timer = context.eventLoop.scheduleRepeatedTask(initialDelay: sweepStep, delay: sweepStep) {
+            _ in self.sweep()
+        }
+    }
+
     private func write(_ bytes: [UInt8], _ context: ChannelHandlerContext) {
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: bytes)), promise: nil)
     }
@@ -347,7 +360,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     private func take(_ context: ChannelHandlerContext) {
         while true {
             switch state {
-            case .idle, .over: return
+            case .idle, .moving, .over: return
             case .awaitsOpening: if !takeOpening(context) { return }
             case .awaitsReply(let half): if !takeReply(half) { return }
             case .awaitsHello, .awaitsListener: if !takeHello(context) { return }
@@ -419,9 +432,9 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
 
     private func writeHello(_ context: ChannelHandlerContext) {
         var buffer = ByteBuffer()
-        var hello = node.hello
+        var hello = node.currentHello
         hello.purpose = purpose
-        hello.agreed = node.agreedProtocol
+        hello.loop = link?.loop
         hello.bytes.withUnsafeBytes { Self.seal($0, with: sealing, into: &buffer) }
         context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
     }
@@ -448,7 +461,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         }
         // The other side hears who this is whatever comes of it: both know the reason then.
         if isDialed { writeHello(context) }
-        if let refusal = node.hello.refusal(of: hello) {
+        if let refusal = node.check(hello) {
             node.count { $0.refused += 1 }
             end(.refused(refusal))
             return false
@@ -456,13 +469,41 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         leaveBeginning()
         peer = hello
         version = min(hello.versions.newest, node.hello.versions.newest)
+        if let loop = hello.loop, move(toLoop: Int(loop), context) { return false }
+        finishHandshake(context)
+        return true
+    }
+
+    /// Moves an accepted connection to the loop of its dialer's number, which has the same shards if
+    /// both nodes have as many loops. NIO cannot move a channel, so a new one takes over the socket.
+    ///
+    /// - Returns: false if the connection stays, which costs only a hop for each message.
+    private func move(toLoop number: Int, _ context: ChannelHandlerContext) -> Bool {
+        guard let door, !door.loops.isEmpty else { return false }
+        let target = door.loops[number % door.loops.count]
+        guard target !== context.eventLoop, let socket = context.channel.descriptor,
+            case let copy = fcntl(socket, F_DUPFD_CLOEXEC, 0), copy >= 0
+        else { return false }
+        state = .moving
+        timer?.cancel()
+        // No write is pending, since the dialer has replied to the last. Once the channel has
+        // closed, its loop no longer touches this object.
+        context.channel.closeFuture.hop(to: target).whenComplete { [self] _ in
+            guard case .moving = state else { return _ = Glibc.close(copy) }
+            owner = door.owner(target)
+            bootstrap(on: target).withConnectedSocket(copy).whenFailure { _ in self.end(.closed) }
+        }
+        context.close(promise: nil)
+        return true
+    }
+
+    private func finishHandshake(_ context: ChannelHandlerContext) {
         if purpose == .work, version >= ProtocolVersion.progress {
             state = .awaitsTrial
             if isDialed { writeZeros(BusHandshake.trialBytes, context) }
         } else {
             comeUp()
         }
-        return true
     }
 
     private func takeTrial(_ context: ChannelHandlerContext) -> Bool {
@@ -600,7 +641,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         }
         swept = now
         switch state {
-        case .idle, .over: return
+        case .idle, .moving, .over: return
         case .awaitsOpening, .awaitsHello, .awaitsReply, .awaitsListener, .awaitsTrial,
             .awaitsConfirmation:
             if now - begun >= .milliseconds(limits.handshakeMs) {
@@ -663,7 +704,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         case .over: return
         case .up: wasUp = true
         case .idle, .awaitsOpening, .awaitsHello, .awaitsReply, .awaitsListener, .awaitsTrial,
-            .awaitsConfirmation:
+            .awaitsConfirmation, .moving:
             wasUp = false
         }
         state = .over

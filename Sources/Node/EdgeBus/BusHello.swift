@@ -17,6 +17,10 @@ public struct BusHello: Hashable, Sendable {
     public var agreed: UInt16?
     /// The node's event loops; 0 from an earlier release.
     public var loops: UInt16 = 0
+    /// The dialer's event loop; nil from the listener, and from an earlier release.
+    public var loop: UInt16?
+    /// The HTTP ports of the node's event loops.
+    public var loopPorts = 0..<0
 
     /// - Precondition: name and cluster are not empty, and the boot is not 0.
     public init(
@@ -69,6 +73,9 @@ public struct BusHello: Hashable, Sendable {
         put(purpose.rawValue)
         put(agreed ?? 0)
         put(loops)
+        put(loop.map { $0 + 1 } ?? 0)
+        put(UInt16(loopPorts.lowerBound))
+        put(UInt16(loopPorts.count))
         return bytes
     }
 
@@ -107,6 +114,16 @@ public struct BusHello: Hashable, Sendable {
         offset += 2
         guard offset >= bytes.count || offset + 2 <= bytes.count else { return nil }
         if offset < bytes.count { loops = integer(offset) }
+        offset += 2
+        if offset < bytes.count {
+            guard offset + 6 <= bytes.count else { return nil }
+            let (index, first, count): (UInt16, UInt16, UInt16) = (
+                integer(offset), integer(offset + 2), integer(offset + 4)
+            )
+            loop = index == 0 ? nil : index - 1
+            loopPorts = Int(first)..<(Int(first) + Int(count))
+            guard loopPorts.upperBound <= 65_536 else { return nil }
+        }
         self.name = name
         self.cluster = cluster
     }

@@ -12,6 +12,7 @@ public final class BusLink: @unchecked Sendable {
     public let host: String
     public let port: Int
     let purpose: BusPurpose
+    let loop: UInt16?
     private let node: BusNode
     private let owner: any BusOwner
 
@@ -31,9 +32,10 @@ public final class BusLink: @unchecked Sendable {
     /// - Parameters:
     ///   - host: an address, or a name that is resolved for each attempt.
     ///   - jitterSeed: any number that other links do not have.
+    ///   - loop: the number of `eventLoop`, if the connection is to end on the same loop of the peer.
     public init(
         on eventLoop: any EventLoop, to host: String, port: Int, node: BusNode,
-        owner: any BusOwner, jitterSeed: UInt64, purpose: BusPurpose = .work
+        owner: any BusOwner, jitterSeed: UInt64, purpose: BusPurpose = .work, loop: UInt16? = nil
     ) {
         self.eventLoop = eventLoop
         self.host = host
@@ -42,6 +44,7 @@ public final class BusLink: @unchecked Sendable {
         self.owner = owner
         self.jitterSeed = jitterSeed
         self.purpose = purpose
+        self.loop = loop
     }
 
     /// Connects, and goes on until `close`. On the event loop, as all the rest.
@@ -73,17 +76,8 @@ public final class BusLink: @unchecked Sendable {
         guard !isStopped, !isSuspended, current == nil else { return }
         let made = BusConnection(node: node, owner: owner, link: self)
         current = made
-        ClientBootstrap(group: eventLoop)
+        made.bootstrap(on: eventLoop)
             .connectTimeout(.milliseconds(node.limits.connectMs))
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .channelOption(.writeBufferWaterMark, value: BusListener.waterMark)
-            .channelOption(.maxMessagesPerRead, value: 4)
-            .channelOption(.recvAllocator, value: BusListener.allocator)
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(made)
-                }
-            }
             .connect(host: host, port: port)
             .whenFailure { error in made.end(.unreachable("\(error)")) }
     }
@@ -117,5 +111,21 @@ public final class BusLink: @unchecked Sendable {
         draws &+= 1
         let random = Hash64.keyed(draws, salt: jitterSeed)
         return wait / 2 + Int64(Hash64.reduce(random, below: UInt64(wait / 2 + 1)))
+    }
+}
+
+extension BusConnection {
+    /// Makes a channel that has this connection as its handler.
+    func bootstrap(on eventLoop: any EventLoop) -> ClientBootstrap {
+        ClientBootstrap(group: eventLoop)
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .channelOption(.writeBufferWaterMark, value: BusListener.waterMark)
+            .channelOption(.maxMessagesPerRead, value: 4)
+            .channelOption(.recvAllocator, value: BusListener.allocator)
+            .channelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.pipeline.syncOperations.addHandler(self)
+                }
+            }
     }
 }

@@ -3,9 +3,16 @@ import NIOPosix
 import NodeBasics
 import Synchronization
 
-/// Where streams of gossip go that come to the same port.
+/// Where an accepted connection goes: to gossip, or to the event loop that its dialer names.
 final class BusDoor: Sendable {
     private let socket = Mutex<GossipSocket?>(nil)
+    let loops: [any EventLoop]
+    let owner: @Sendable (any EventLoop) -> any BusOwner
+
+    init(loops: [any EventLoop], owner: @escaping @Sendable (any EventLoop) -> any BusOwner) {
+        self.loops = loops
+        self.owner = owner
+    }
 
     var gossip: GossipSocket? {
         get { socket.withLock { $0 } }
@@ -31,17 +38,19 @@ public final class BusListener: Sendable {
         self.address = address
     }
 
-    /// Binds and accepts. Each connection goes to the next loop of the group.
+    /// Binds and accepts. A connection begins on the next loop of the group.
     ///
     /// - Parameters:
     ///   - port: 0: any free port.
+    ///   - loops: by number. A connection from a peer's loop `n` moves to loop `n % loops.count`.
     ///   - owner: whoever gets the messages that come on an event loop; asked on that loop.
     /// - Throws: where the address cannot be bound.
     public static func start(
         group: any EventLoopGroup, host: String, port: Int, node: BusNode,
+        loops: [any EventLoop] = [],
         owner: @escaping @Sendable (any EventLoop) -> any BusOwner
     ) async throws -> BusListener {
-        let door = BusDoor()
+        let door = BusDoor(loops: loops, owner: owner)
         let channel = try await ServerBootstrap(group: group)
             .serverChannelOption(.backlog, value: 256)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)

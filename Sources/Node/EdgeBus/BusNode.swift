@@ -65,6 +65,40 @@ public final class BusNode: Sendable {
         get { agreed.withLock { $0 } }
         set { agreed.withLock { $0 = newValue } }
     }
+
+    private let floor = Mutex(ProtocolVersion.oldest)
+    private let outdated = Mutex<[Text64: UInt16]>([:])
+
+    /// From now on, handshakes reject peers that do not speak this protocol.
+    package func require(protocol version: UInt16) {
+        precondition(version <= hello.versions.newest)
+        floor.withLock { $0 = max($0, version) }
+    }
+
+    /// The newest protocol of a peer whose last handshake was below the required one.
+    package func outdatedProtocol(of name: Text64) -> UInt16? { outdated.withLock { $0[name] } }
+
+    /// `hello`, with what has changed since the start.
+    var currentHello: BusHello {
+        var current = hello
+        current.agreed = agreedProtocol
+        current.versions.oldest = max(hello.versions.oldest, floor.withLock { $0 })
+        return current
+    }
+
+    /// Returns why a peer is rejected; nil if it is admitted.
+    func check(_ peer: BusHello) -> BusRefusal? {
+        let own = currentHello
+        outdated.withLock {
+            $0[peer.name] = nil
+            guard peer.versions.newest < own.versions.oldest, $0.count < Limits.nodes else {
+                return
+            }
+            $0[peer.name] = peer.versions.newest
+        }
+        return own.refusal(of: peer)
+    }
+
     private let beginning = Atomic<Int>(0)
 
     public init(

@@ -44,6 +44,9 @@ extension EdgeNode {
         pools.refusesAtDoor(user, pool, slice: slice, now: now, log)
     }
 
+    /// The quarantined units of the shards that this core serves.
+    public var quarantinedUnits: QuarantinedUnits { pools.quarantinedUnits(log) }
+
     /// The names of the pools that a loss on a local shard may affect, sorted.
     public func poolNames(on shard: ShardID) -> [String] { pools.poolNames(on: shard, log) }
 }

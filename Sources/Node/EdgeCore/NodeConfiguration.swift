@@ -36,8 +36,14 @@ public struct NodeConfiguration: Sendable {
     public var groupSecret = Bits256.zero
     /// True if draws wait for the first call of `EdgeNode.setBans`.
     public var awaitsBans = false
+    /// A draw's last round begins again at its first entry if no user has entered it.
+    public var lateRounds = OptionalRule()
     /// True if small pools take the layout too, as those of a simulation must.
     public var takesLayoutAtAnySize = false
+    /// A new pool or group either requires regions or ignores them: see `RegionRule`.
+    public var poolRegions = OptionalRule()
+    /// A new group without `SLICES` takes the layout.
+    public var groupLayouts = OptionalRule()
     /// The zones in which groups count their days.
     public var timeZones: any TimeZoneRules = OnlyUTC()
     /// Orders and payments that a compaction reads in a step, of which there is at most one a millisecond.
@@ -73,9 +79,11 @@ public struct NodeConfiguration: Sendable {
         settings.smallRains = smallRains
         settings.livePools = livePools
         settings.takesLayoutAtAnySize = takesLayoutAtAnySize
+        (settings.poolRegions, settings.groupLayouts) = (poolRegions, groupLayouts)
         settings.touchedOrders = touchedOrders
         settings.orderSalt = orderSalt
         (settings.groupSecret, settings.awaitsBans) = (groupSecret, awaitsBans)
+        settings.lateRounds = lateRounds
         settings.zoneOffsetSeconds = { [timeZones] in timeZones.offsetSeconds(in: $0, atMs: $1) }
         settings.compactedRecords = compactedRecords
         return settings

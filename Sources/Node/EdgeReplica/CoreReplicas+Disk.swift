@@ -24,6 +24,8 @@ struct PendingWrites {
 
     var soles: [Sole] = []
     var bases: [Base] = []
+    /// The shards whose last `Sole` could not be written.
+    var failed: Set<ShardID> = []
     var isRetrying = false
     private var orders: UInt64 = 0
 
@@ -49,6 +51,9 @@ extension CoreReplicas {
         host.wantDisk()
     }
 
+    /// The shards that cannot go on without a backup, because the disk does not take that record.
+    package var unrecordedShards: [ShardID] { disk.failed.sorted() }
+
     func saveLearned(_ shard: ShardID, _ incarnation: UInt32) {
         snapshot(shard, incarnation, order: disk.nextOrder())
     }
@@ -56,6 +61,7 @@ extension CoreReplicas {
     func cancelWrites(of shard: ShardID) {
         disk.bases.removeAll { $0.copy.shard == shard }
         disk.soles.removeAll { $0.shard == shard }
+        disk.failed.remove(shard)
         host.noteSnapshot(of: shard, sequence: 0)
     }
 
@@ -105,10 +111,12 @@ extension CoreReplicas {
         guard isPersisted else {
             // A record that was asked for since replaces the one that has failed.
             let later = Set(disk.soles.map(\.shard))
+            disk.failed.formUnion(soles.filter { isCurrent($0.shard, $0.incarnation) }.map(\.shard))
             disk.soles += soles.filter { !later.contains($0.shard) }
             return retry()
         }
         for sole in soles {
+            disk.failed.remove(sole.shard)
             let input = ReplicaInput.secured(
                 sole.shard, epoch: sole.record.record.epoch, last: sole.last,
                 incarnation: sole.incarnation)

@@ -55,8 +55,8 @@ extension CoreReplicas {
     /// Entries go to the cores of their shards. Those of a shard whose copy is arriving wait for it.
     private func receive(live: UnsafeRawBufferPointer, _ peer: ReplicaID, _ link: LinkID) -> Bool {
         let copies = incoming[link] ?? [:]
-        if cores == 1, copies.isEmpty {
-            host.tell(.live(Array(live), from: peer), core: 0)
+        if copies.isEmpty, cores == 1 || areOwn(live) {
+            host.tell(.live(Array(live), from: peer), core: index)
             return true
         }
         var parts: [[UInt8]] = Array(repeating: [], count: cores)
@@ -78,6 +78,17 @@ extension CoreReplicas {
             host.tell(.live(part, from: peer), core: core)
         }
         return true
+    }
+
+    /// True if all entries are for this core, as they are between nodes with equally many cores.
+    private func areOwn(_ entries: UnsafeRawBufferPointer) -> Bool {
+        var offset = 0
+        while offset < entries.count {
+            guard let frame = EntryFrames.next(entries, offset), Int(frame.shard) % cores == index
+            else { return false }
+            offset += frame.length
+        }
+        return offset > 0
     }
 
     // MARK: Copies

@@ -9,6 +9,8 @@ package enum ReplicaEvent: Sendable {
     /// The node leads no shard until it learns the cluster's protocol. It comes once.
     case awaitsProtocol
     case diskStalled(Bool)
+    /// See `Exhaustion`.
+    case exhausted
     /// The arbiter has stopped replying, with this error, or replies again.
     case arbiterSilent(String?)
     /// The store lacks entries that no journal here has, or has them again.
@@ -32,6 +34,8 @@ package enum ReplicaEvent: Sendable {
         case laterStart
         /// An operator has declared this node's data directory gone.
         case forgotten
+        /// The protocol's floor has risen above this process since its start.
+        case belowFloor(UInt16)
         case onlyCopyUnreadable(ShardID, error: String)
         case arbiterLacksShard(ShardID)
         case arbiterOlder(ShardID, epoch: UInt32, diskEpoch: UInt32)

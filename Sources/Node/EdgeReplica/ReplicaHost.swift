@@ -46,10 +46,14 @@ package protocol ReplicaHost: AnyObject {
     func ask(_ query: ArbiterQuery)
     /// For how long a journal has accepted nothing although entries wait for it.
     var diskStallNs: UInt64 { get }
+    /// True while the disk is full and a journal has used up its last segment.
+    var isJournalExhausted: Bool { get }
+    /// True while the process is so far above its memory limit that it must stop growing as a backup.
+    var isMemoryExhausted: Bool { get }
     /// Persists records after all earlier writes. `done` gets false if the disk has failed.
     func persist(_ records: [DiskRecord], _ done: @escaping (Bool) -> Void)
     /// Persists the cluster's protocol for the next start, if it has changed. It may fail silently.
-    func remember(spoken: UInt16)
+    func remember(spoken: UInt16, floor: UInt16)
     /// Persists the loss file after all earlier writes, if it has changed.
     func saveLosses()
     /// Adds the names of a shard's pools to its loss report.

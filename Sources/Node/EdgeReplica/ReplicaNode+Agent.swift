@@ -28,7 +28,8 @@ extension ReplicaNode {
     /// What replication finds wrong with this node, for `LinkHealth.tick`.
     package var symptoms: [Unfitness] {
         if isStalled { return [.diskStalled] }
-        return sendsHeartbeats && agent.isIsolated(nowNs: nowNs) ? [.isolated] : []
+        guard sendsHeartbeats, !exhaustion.isExhausted else { return [] }
+        return agent.isIsolated(nowNs: nowNs) ? [.isolated] : []
     }
 
     /// Takes the verdict on the nodes and their links.
@@ -78,12 +79,16 @@ extension ReplicaNode {
     /// then take its shards, and give it none.
     private var sendsHeartbeats: Bool { !isStalled && spoken != nil }
 
+    private func sendHeartbeat(_ number: UInt64, isReply: Bool, to peer: ReplicaID) {
+        guard sendsHeartbeats, !exhaustion.withholdsHeartbeats(from: Int(peer.node), agent.links)
+        else { return }
+        host.sendHeartbeat(number, isReply: isReply, to: peer)
+    }
+
     private func execute(_ output: AgentOutput) {
         switch output {
-        case .beacon(let number, let peer):
-            if sendsHeartbeats { host.sendHeartbeat(number, isReply: false, to: peer) }
-        case .beaconAnswer(let number, let peer):
-            if sendsHeartbeats { host.sendHeartbeat(number, isReply: true, to: peer) }
+        case .beacon(let number, let peer): sendHeartbeat(number, isReply: false, to: peer)
+        case .beaconAnswer(let number, let peer): sendHeartbeat(number, isReply: true, to: peer)
         case .send(let shard, let message, let peer): host.send(message, shard, to: peer)
         case .adopt(let row): host.tellAll(.configuration(row))
         case .successor(let row): host.tell(.configuration(row), row.shard)

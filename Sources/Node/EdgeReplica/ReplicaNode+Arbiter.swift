@@ -224,10 +224,13 @@ extension ReplicaNode {
         }
         arbiter.known.apply(.add(homes: facts.homes, forgotten: facts.forgotten))
         agent.forgotten = arbiter.known.forgotten
+        guard host.withVersions({ $0.adopt(floor: facts.protocolFloor) }) else {
+            return end(.belowFloor(facts.protocolFloor))
+        }
         if let version = facts.agreedProtocol, version != before?.agreedProtocol {
             host.withVersions { $0.adopt(recorded: version) }
-            agreeOnProtocol()
         }
+        agreeOnProtocol()
     }
 
     /// Tells the arbiter one thing that it lacks.
@@ -241,6 +244,8 @@ extension ReplicaNode {
 
     private func missingFact(_ recorded: ClusterFacts) -> ClusterFacts.Change? {
         if recorded.called[UInt16(me.node)] != nil { return .reply(UInt16(me.node)) }
+        let floor = host.withVersions { $0.dueFloor }
+        if floor > recorded.protocolFloor { return .raiseFloor(floor) }
         if let spoken, shouldRecord(spoken, over: recorded.agreedProtocol) { return .agree(spoken) }
         let addition = ClusterFacts.Change.add(
             homes: arbiter.known.homes, forgotten: arbiter.known.forgotten)

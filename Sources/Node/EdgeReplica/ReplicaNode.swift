@@ -74,6 +74,9 @@ package final class ReplicaNode {
     var isReadingMarks = false
     private(set) var isRunning = true
     private(set) var isStalled = false
+    private(set) var exhaustion = Exhaustion()
+    /// The protocol's floor as the links and the disk were given it.
+    private var floor = ProtocolVersion.oldest
     private var ticks = 0
     /// The store's watermarks as the cores were told them.
     private var toldStored = ShardSequences()
@@ -120,6 +123,7 @@ package final class ReplicaNode {
     package func tick(isOnGrid: Bool = false) {
         guard isRunning else { return }
         watchDisk()
+        watchRoom()
         followDepartures()
         if spoken == nil { agreeOnProtocol() }
         agent.isFrozen = !overridesFreeze && host.isRebalancingFrozen
@@ -128,6 +132,7 @@ package final class ReplicaNode {
             followTarget()
         }
         tickArbiter()
+        if host.withVersions({ $0.dueFloor }) > floor { recordFacts() }
         // The 10 ms allow for a timer that fires a little early.
         let phaseNs =
             isOnGrid ? UInt64((host.machineTime.wallMs &+ 10).magnitude % 1_000) * 1_000_000 : 0
@@ -147,7 +152,7 @@ package final class ReplicaNode {
         host.withVersions { $0.retire(target.retired, isMember: isMember) }
         agreeOnProtocol()
         // The disk may have failed the last time.
-        if ticks % 400 == 0, let spoken { host.remember(spoken: spoken) }
+        if ticks % 400 == 0, let spoken { host.remember(spoken: spoken, floor: floor) }
         recordFacts()
         setCopyRate()
         let quarantined = losses.update { $0.follow(agent, logs) { host.committedShards } }
@@ -160,20 +165,29 @@ package final class ReplicaNode {
     }
 
     func agreeOnProtocol() {
-        guard let agreed = host.withVersions({ $0.agree() }), agreed != spoken else { return }
-        spoken = agreed
+        let (agreed, durable) = host.withVersions { ($0.agree(), $0.floor) }
+        guard let agreed, agreed != spoken || durable != floor else { return }
+        precondition(durable >= floor)
+        precondition(agreed >= durable)
+        (spoken, floor) = (agreed, durable)
         agent.seeksCopies = agreed >= ProtocolVersion.formerCopies
         agent.reportsDiscards = agreed >= ProtocolVersion.progress
-        host.remember(spoken: agreed)
+        host.remember(spoken: agreed, floor: floor)
         host.speak()
     }
 
     private func watchDisk() {
         let isStalledNow = host.diskStallNs >= Self.stallNs
-        if isStalledNow, ticks % 20 == 0 { host.failHeldReplies() }
+        if ticks % 20 == 0, isStalledNow || host.isJournalExhausted { host.failHeldReplies() }
         guard isStalledNow != isStalled else { return }
         isStalled = isStalledNow
         host.report(.diskStalled(isStalled))
+    }
+
+    private func watchRoom() {
+        let wasExhausted = exhaustion.isExhausted
+        exhaustion.update(journal: host.isJournalExhausted, memory: host.isMemoryExhausted, agent)
+        if exhaustion.isExhausted, !wasExhausted { host.report(.exhausted) }
     }
 
     // MARK: The store

@@ -33,6 +33,19 @@ extension NodeRunner {
         return census
     }
 
+    /// Estimates the viewers, and those who belong on another node; nil on a lone node.
+    package func sampleViewers() async throws -> (all: Int, hopping: Int)? {
+        guard let places = cluster?.view.viewerPlaces else { return nil }
+        var sum = (all: 0, hopping: 0)
+        for loop in loops {
+            let sample = loop.eventLoop.submit { loop.startedRooms?.sampleViewers(places: places) }
+            if let part = try await sample.get() {
+                sum = (sum.all + part.all, sum.hopping + part.hopping)
+            }
+        }
+        return sum
+    }
+
     /// Ends early once the order's moves are made, so only an order without any counts all viewers.
     private func visitViewers(_ order: ViewerBalance.Order, firstLoop: Int) async throws
         -> ViewerBalance.Census

@@ -22,6 +22,7 @@ import RedisStore
 import Rooms
 import Sinks
 import StoreQueries
+import Strictness
 import Synchronization
 import Wallets
 
@@ -83,6 +84,7 @@ public final class NodeRunner: Sendable {
         var parts = try await ReplicaParts(options, directory, log)
         var options = options
         if let parts { options.cluster = parts.cluster }
+        try options.raiseProtocol(to: max(directory.protocolFloor, parts?.protocolFloor ?? 0), log)
         self.options = options
         let cluster = options.cluster
         let losses = try LossBook(directory, log)
@@ -92,6 +94,8 @@ public final class NodeRunner: Sendable {
         logFacts = checked.facts
         parts?.recovered(recovery, report)
         let boot = try directory.beginBoot()
+        let isAlone = parts == nil && cluster?.nodes.count ?? 1 == 1
+        try directory.remember(floor: isAlone ? options.newestProtocol : parts?.protocolFloor ?? 0)
         try parts?.begin(directory)
         replicas = parts
         let timeKeeper = TimeKeeper(options, directory, time, log)
@@ -124,15 +128,17 @@ public final class NodeRunner: Sendable {
         settings.events = eventFeed
         settings.log = log
         settings.providers = try Self.providers(options, log: log)
-        settings.staleSpending = OptionalRule(isOn: options.hasStrictRevocations)
-            .warning(of: "strict-revocations", to: log)
-        settings.strictRules = options.wallets.strictRules.warning(of: "strict", to: log)
-        settings.profile.seededDraws = OptionalRule(isOn: options.rejectsSeededDraws).warning(
-            of: "strict at level 0.4", to: log)
+        settings.strictness = options.strictness
+        settings.refundDebts = OptionalRule(.refundDebts, of: options.strictness, log: log)
+        settings.payoutHolds = OptionalRule(.payoutHolds, of: options.strictness, log: log)
+        settings.staleSpending = OptionalRule(.staleRevocations, of: options.strictness, log: log)
+        settings.strictRules = OptionalRule(.staffLimits, of: options.strictness, log: log)
+        settings.profile.seededDraws = OptionalRule(.seededDraws, of: options.strictness, log: log)
         settings.rooms.bannedWords?.logWarnings(to: log)
         options.warnOfUnplannedCores(log)
         DescriptorBudget.fit(
-            &settings.limits, cores: options.cores, nodes: cluster?.nodes.count ?? 0, log: log)
+            &settings.limits, cores: options.cores, nodes: cluster?.nodes.count ?? 0,
+            loopPorts: options.cluster?.loopPorts.count ?? 0, log: log)
         settings.hostNames = cluster?.nodes.map(\.host) ?? []
         settings.losses = losses
         settings.telemetry = try Telemetry(options.telemetry, node: options.name, log: log)
@@ -181,7 +187,7 @@ public final class NodeRunner: Sendable {
         sinks = try EventSinks(
             options.sinks, store: Self.storeURL(options), reconciler, node: options.name,
             isInCluster: options.cluster != nil, time: time, startedMs: settings.profile.startedMs,
-            log: log)
+            claimKeys: OptionalRule(.claimKeys, of: options.strictness, log: log), log: log)
         let wake = reconciler.map { reconciler in { @Sendable in reconciler.wake() } }
         for core in 0..<options.cores { relays[core].connect(loops[core], wake: wake) }
         snapshotted = SavedSnapshots(try directory.snapshots.coveredSequences(keeping: 1))
@@ -299,6 +305,7 @@ public final class NodeRunner: Sendable {
             openStore: {
                 let opened = try store.open(extraEvents: options.extraEvents)
                 (opened.packsLog, opened.source) = (packsLog, source)
+                try opened.noteEvents(of: options.name)
                 for weakness in try opened.weaknesses() {
                     log.warning(
                         "after a crash the store may lack what it has acknowledged",
@@ -349,6 +356,9 @@ public final class NodeRunner: Sendable {
     /// nil: a node on its own, or one that has not joined yet.
     public var cluster: ClusterService? { joined.withLock { $0 } }
 
+    /// See `ReplicaParts.isDiskReplaced`.
+    package var isDiskReplaced: Bool { replicas?.isDiskReplaced ?? false }
+
     /// Takes its part in the cluster, where there is one.
     private func join() async throws {
         guard let plan = options.cluster, let keys = options.clusterKeys else {
@@ -363,7 +373,9 @@ public final class NodeRunner: Sendable {
             return
         }
         let view = ClusterView(
-            plan, newest: options.newestProtocol, remembered: directory.spoken, log)
+            plan, newest: options.newestProtocol, remembered: directory.spoken,
+            floor: directory.protocolFloor,
+            floorWriter: replicas == nil ? FloorWriter(directory, log) : nil, log)
         let service = try await ClusterService.start(
             plan, keys: keys, boot: replicas?.start.me.boot ?? .random(in: 1 ... .max),
             bind: options.bus, seeds: options.join, shards: options.shards, group: group,
@@ -388,11 +400,14 @@ public final class NodeRunner: Sendable {
 
     /// Binds the listeners.
     public func listen() async throws -> (http: SocketAddress?, resp: SocketAddress?) {
+        for loop in loops { loop.eventLoop.execute { ThreadName.set("loop-\(loop.index)") } }
+        reportConsumers()
         try await join()
         try await followAccess()
         if mayLackTables { await reconciler?.awaitStore(within: .seconds(10)) }
         let started = try await ClientListeners.start(
-            group: group, loops: loops, resp: options.resp, http: options.http, tls: tls)
+            group: group, loops: loops, resp: options.resp, http: options.http,
+            loopPorts: options.cluster?.loopPorts ?? 0..<0, tls: tls)
         listeners.withLock { $0 = started }
         // With replicas: once the arbiter has answered.
         if replicas == nil { shared.setReady(true) }

@@ -38,6 +38,7 @@ public struct GiftSend: Procedure {
 
     private var state = State.findingHost
     private var given: Given
+    private var intendedHost: [UInt8]?
 
     private var isBanned: @Sendable ([UInt8]) -> Bool = { _ in false }
 
@@ -57,11 +58,14 @@ public struct GiftSend: Procedure {
 
     /// A viewer's call. A viewer who is banned from the room is rejected.
     ///
-    /// - Parameter priceFen: the price that the viewer saw; 0 if the call does not say.
+    /// - Parameters:
+    ///   - priceFen: the price that the viewer saw; 0 if the call does not say.
+    ///   - host: the host that the viewer saw. Under another host, the room counts as closed.
     public init(
         room: RoomID, viewer: RoomUser, walletRegion: HomeRegion? = nil, gift: [UInt8],
-        count: UInt64, key: [UInt8], priceFen: UInt64 = 0
+        count: UInt64, key: [UInt8], priceFen: UInt64 = 0, host: RoomUser? = nil
     ) {
+        intendedHost = host?.bytes
         given = Given(
             room: Array(room.name.utf8), gift: gift, count: Array(String(count).utf8), request: key,
             price: priceFen > 0 ? Array(String(priceFen).utf8) : nil, actor: Array("viewer".utf8),
@@ -82,7 +86,8 @@ public struct GiftSend: Procedure {
         case .findingHost:
             guard case .body(let live) = answer else { return .reply(answer.ofRead) }
             if case .array(let fields) = live, case .text(let host)? = fields.first,
-                case .integer(let openedMs)? = fields.last, !isBanned(Array(host.utf8))
+                case .integer(let openedMs)? = fields.last, !isBanned(Array(host.utf8)),
+                intendedHost?.elementsEqual(host.utf8) != false
             {
                 (given.host, given.opened) = (Array(host.utf8), Array(String(openedMs).utf8))
                 if case .text(let region) = fields[1] { given.hostRegion = Array(region.utf8) }

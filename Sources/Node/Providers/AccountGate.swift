@@ -32,15 +32,30 @@ final class AccountGate: Sendable {
         let deadlineMs = nowMs + Self.patienceMs
         while pacers.withLock({ $0[trade.kind]?.begin(nowMs: nowMs) }) == false {
             guard nowMs < deadlineMs else {
-                return ProviderResult(.incomplete, reason: trade.waiting)
+                guard case .other(let reason) = trade.waiting else {
+                    return ProviderResult(.incomplete)
+                }
+                return ProviderResult(.incomplete, reason: reason)
             }
             try await Task.sleep(for: .milliseconds(25))
         }
         var hasFailed = true
         defer { pacers.withLock { $0[trade.kind]?.end(hasFailed: hasFailed, nowMs: nowMs) } }
-        var result = try await send()
-        hasFailed = result.state == .absent || result.state == .incomplete
+        do {
+            let result = try await send()
+            hasFailed = result.state == .absent || result.state == .incomplete
+            return watched(result, of: trade)
+        } catch let error as ProviderError where error.blame == .account {
+            var rejected = ProviderResult(.absent, reason: error.description)
+            rejected.blame = .account
+            _ = watched(rejected, of: trade)
+            throw error
+        }
+    }
 
+    /// Counts a result, and blames the account if the provider rejects everything.
+    private func watched(_ given: ProviderResult, of trade: Trade) -> ProviderResult {
+        var result = given
         let method = trade.kind == .payment ? " by \(trade.method)" : ""
         let product = "\(trade.kind)s\(method) at \(trade.provider)"
         let isKnown = rejections[product] != nil

@@ -51,7 +51,7 @@ struct Alipay: PaymentProvider {
     private func start(_ trade: Trade, nowMs: UnixMs) async throws -> ProviderResult {
         let isOrderCode = qrProduct.isOrderCode.load(ordering: .relaxed)
         let first = try await perform(.start, trade, isOrderCode: isOrderCode, nowMs: nowMs)
-        guard trade.method == "qr", first.reason.hasPrefix("ACQ.ACCESS_FORBIDDEN")
+        guard trade.method == "qr", first.blame == .account
         else { return first }
         let second = try await perform(.start, trade, isOrderCode: !isOrderCode, nowMs: nowMs)
         if second.state == .pending {
@@ -84,16 +84,15 @@ struct Alipay: PaymentProvider {
         let reply = try await gateway.send(fields, nowMs: nowMs)
         guard reply["code"] == "10000" else {
             let (code, reason) = (reply["sub_code"], "\(reply["sub_code"]): \(reply["sub_msg"])")
-            if call == .start {
-                return try Rejection(alipay: code, group: reply["code"], of: trade.kind).result(
-                    reason: reason)
-            }
+            let meaning = Rejection(alipay: code, group: reply["code"], of: trade.kind)
+            if call == .start { return try meaning.result(reason: reason) }
             // A signed callback may have an id that is not in Alipay's form.
             let isAbsent =
                 ["ACQ.TRADE_NOT_EXIST", "TRADE_NOT_EXIST", "ORDER_NOT_EXIST"].contains(code)
                 || (trade.kind == .receipt && code == "ACQ.INVALID_PARAMETER")
             guard call == .query, isAbsent else {
-                throw ProviderError("code \(reply["code"]), \(reason.prefix(200))")
+                throw ProviderError(
+                    "code \(reply["code"]), \(reason.prefix(200))", blame: meaning.blame)
             }
             return ProviderResult(.absent)
         }

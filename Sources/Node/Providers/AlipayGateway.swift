@@ -1,9 +1,11 @@
+import Cashier
 import EdgeTypes
 import Foundation
 import HTTPCalls
 import JSON
 import OutboundHTTP
 import Synchronization
+import Wallets
 
 /// Signs calls to Alipay, and verifies what it sends. When Alipay replaces its certificate, this
 /// downloads the new one and checks it against Alipay's root certificates.
@@ -74,9 +76,13 @@ final class AlipayGateway: Sendable {
             try await fetchCertificate(serial, nowMs: nowMs)
             if verifies(signature, reply.spellings) { return reply.content }
         }
+        // Alipay cannot sign its reply to an app whose keys it does not know.
+        let meaning = Rejection(
+            alipay: reply.content["sub_code"], group: reply.content["code"], of: .payment)
         throw ProviderError(
             "the reply is not signed by one of public_keys; it says "
-                + "\(reply.content["code"].prefix(8)) \(reply.content["sub_code"].prefix(64))")
+                + "\(reply.content["code"].prefix(8)) \(reply.content["sub_code"].prefix(64))",
+            blame: meaning == .ofKeys ? .account : .trade)
     }
 
     /// True if Alipay has signed one of the spellings of a notification.

@@ -83,7 +83,11 @@ extension PaymentReport {
 package struct ProviderError: Error, CustomStringConvertible {
     package let description: String
 
-    package init(_ description: String) { self.description = description }
+    package let blame: ProviderResult.Blame
+
+    package init(_ description: String, blame: ProviderResult.Blame = .trade) {
+        (self.description, self.blame) = (description, blame)
+    }
 }
 
 extension HTTPProblem {

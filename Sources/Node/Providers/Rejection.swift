@@ -13,9 +13,15 @@ enum Rejection: Equatable {
     case ofAccount
     /// The trade succeeds later under the same id, perhaps after the merchant acts.
     case waiting
+    /// The provider rejects the merchant's keys. That says nothing about an earlier attempt.
+    case ofKeys
     case unknown
 
     init(weChat code: String, status: Int, of kind: Trade.Kind) {
+        if status == 401 || code == "SIGN_ERROR" {
+            self = .ofKeys
+            return
+        }
         self = [400, 403, 404].contains(status) ? Codes.weChat.meaning(of: code, kind) : .unknown
     }
 
@@ -26,15 +32,24 @@ enum Rejection: Equatable {
         case "40004": self = Codes.alipay.meaning(of: bare, kind)
         // The gateway has not passed the call on, because the app lacks the permission.
         case "40006": self = .ofAccount
+        // A parameter of the gateway is missing or invalid.
+        case "40001", "40002":
+            self =
+                ["signature", "cert", "app-id"].contains(where: { code.contains($0) })
+                ? .ofKeys : .unknown
         default: self = .unknown
         }
     }
 
+    var blame: ProviderResult.Blame { self == .ofAccount || self == .ofKeys ? .account : .trade }
+
     /// - Throws: if the outcome is not known.
     func result(reason: String) throws -> ProviderResult {
-        guard self != .unknown else { throw ProviderError(String(reason.prefix(200))) }
+        guard self != .unknown, self != .ofKeys else {
+            throw ProviderError(String(reason.prefix(200)), blame: blame)
+        }
         var result = ProviderResult(self == .waiting ? .incomplete : .absent, reason: reason)
-        if self == .ofAccount { result.blame = .account }
+        result.blame = blame
         return result
     }
 }
@@ -67,6 +82,8 @@ private struct Codes {
         finalPayout: ["PARAM_ERROR", "INVALID_REQUEST", "NAME_NOT_CORRECT"],
         passingPayment: ["SYSTEM", "BANK", "RETRY", "ALREADY_EXISTS", "RATELIMIT", "FREQUENCY"])
 
+    /// The codes of payouts are from `AlipayFundTransUniTransferErrorResponseModel` in Alipay's SDK.
+    /// Those that leave the outcome open, or concern an earlier request with the same id, are left out.
     static let alipay = Codes(
         waitingRefund: ["SELLER_BALANCE_NOT_ENOUGH", "REFUND_CHARGE_ERROR", "TRADE_SETTLE_ERROR"],
         account: [
@@ -75,7 +92,19 @@ private struct Codes {
             "PAYER_STATUS_ERROR", "PAYER_NOT_EXIST", "PAYER_USER_INFO_ERROR", "PAYER_CERT_EXPIRED",
             "PAYCARD_UNABLE_PAYMENT", "NO_AVAILABLE_PAYMENT_TOOLS", "NO_ACCOUNT_PAYMENT_PERMISSION",
             "BLOCK_USER_FORBBIDEN_SEND", "PERMIT_PAYER_FORBIDDEN", "EXCEED_LIMIT_DM_AMOUNT",
-            "EXCEED_LIMIT_DM_MAX_AMOUNT", "EXCEED_LIMIT_MM_AMOUNT",
+            "EXCEED_LIMIT_DM_MAX_AMOUNT", "EXCEED_LIMIT_MM_AMOUNT", "EXCEED_LIMIT_MM_MAX_AMOUNT",
+            "BALANCE_NOT_ENOUGH", "PAYMENT_MONEY_NOT_ENOUGH", "MONEY_PAY_CLOSED",
+            "PAYER_CERTIFY_CHECK_FAIL", "PAYER_PERMLIMIT_CHECK_FAILURE", "PAYER_USERINFO_NOT_EXSIT",
+            "PAYER_NOT_RELNAME_CERTIFY", "PAYER_UNABLE_PAYMENT", "PAYER_ACCOUNT_LIMIT",
+            "INVALID_PAYER_ACCOUNT", "NOT_SUPPORT_PAYER_ACCOUNT_TYPE", "NO_PERMISSION_ACCOUNT",
+            "ISV_AUTH_ERROR", "NOT_IN_WHITE_LIST", "PERMIT_PAYER_LEVEL_FORBIDDEN",
+            "PERM_AML_NOT_REALNAME_PAY", "ENTERPRISE_IDENTITY_INFO_NEED_UPDATE",
+            "PERM_PAY_USER_DAILY_QUOTA_ORG_BALANCE_LIMIT",
+            "PERM_PAY_USER_MONTH_QUOTA_ORG_BALANCE_LIMIT",
+            "PERM_PAY_CUSTOMER_DAILY_QUOTA_ORG_BALANCE_LIMIT",
+            "PERM_PAY_CUSTOMER_MONTH_QUOTA_ORG_BALANCE_LIMIT", "TRANSFER_SCENE_NAME_ILLEGAL",
+            "TRANSFER_SCENE_NAME_BLANK", "TRANSFER_SCENE_REPORT_INFO_ILLEGAL",
+            "TRANSFER_SCENE_INFO_ADMIT_FAIL",
         ],
         finalRefund: [
             "INVALID_PARAMETER", "TRADE_NOT_EXIST", "TRADE_HAS_FINISHED", "TRADE_HAS_CLOSE",
@@ -93,7 +122,18 @@ private struct Codes {
             "SECURITY_CHECK_FAILED", "EXCEED_LIMIT_SM_AMOUNT", "EXCEED_LIMIT_SM_MIN_AMOUNT",
             "EXCEED_LIMIT_PERSONAL_SM_AMOUNT", "EXCEED_LIMIT_ENT_SM_AMOUNT",
             "EXCEED_LIMIT_UNRN_DM_AMOUNT", "REMARK_HAS_SENSITIVE_WORD",
-            "MEMO_REQUIRED_IN_TRANSFER_ERROR",
+            "MEMO_REQUIRED_IN_TRANSFER_ERROR", "EXCEED_LIMIT_DC_RECEIVED",
+            "PAYEE_RECEIVE_COUNT_EXCEED_LIMIT", "PERMIT_CHECK_RECEIVE_LIMIT", "PERMIT_LIMIT_PAYEE",
+            "PERM_RECEIVE_CUSTOMER_ALMS_LIMIT", "PAYEE_OUT_PERMLIMIT_CHECK_FAILURE",
+            "PAYEE_TRUSTEESHIP_ACC_OVER_LIMIT", "TRUSTEESHIP_RECIEVE_QUOTA_LIMIT",
+            "EXCEED_LIMIT_INTERNAL_SM_AMOUNT", "RELEASE_USER_FORBBIDEN_RECIEVE",
+            "NO_ACCOUNT_USER_FORBBIDEN_RECIEVE", "GLOBAL_USER_FORBBIDEN_RECIEVE",
+            "PAYEE_USER_TYPE_ERROR", "PAYEE_USER_IS_INST", "PAYEE_IDENTITY_NOT_MATCH",
+            "PAYEE_CERT_INFO_ERROR", "CHECK_RECEIVER_CERT_NOT_ALLOW", "IDENTITY_CARD_INFO_INVALID",
+            "RECEIVER_USER_RISK_FREEZE", "USER_RISK_FREEZE", "JUDICIAL_FREEZE", "USER_NOT_EXIST",
+            "ACCOUNT_IN_NOT_EXIST", "OVERSEA_TRANSFER_CLOSE", "PERMIT_CHECK_PERM_IDENTITY_THEFT",
+            "PERMIT_CHECK_PERM_AML_CERT_EXPIRED", "PERMIT_CHECK_PERM_AML_CERT_MISS_ACC_LIMIT",
+            "PAYER_PAYEE_ACCOUNT_NAME_CAN_NOT_SAME", "PARAM_ILLEGAL", "PARAMETER_ERROR",
         ],
         passingPayment: [
             "SYSTEM_ERROR", "PROCESSING", "DEALING", "FREQUEN", "RESOURCE_LIMIT", "UNKNOW",

@@ -80,16 +80,14 @@ struct WeChatPay: PaymentProvider {
         let (status, reply) = (raw.status, ProviderJSON(raw.body) ?? ProviderJSON())
         guard raw.isSuccess else {
             let (code, reason) = (reply["code"], "\(reply["code"]): \(reply["message"])")
-            if call == .start, !code.isEmpty {
-                return try Rejection(weChat: code, status: Int(status), of: trade.kind).result(
-                    reason: reason)
-            }
+            let meaning = Rejection(weChat: code, status: Int(status), of: trade.kind)
+            if call == .start, !code.isEmpty { return try meaning.result(reason: reason) }
             // A signed callback may have an id that is not in WeChat Pay's form.
             let isAbsent =
                 ["ORDER_NOT_EXIST", "RESOURCE_NOT_EXISTS", "NOT_FOUND"].contains(code)
                 || (trade.kind == .receipt && code == "PARAM_ERROR")
             guard call == .query, isAbsent else {
-                throw ProviderError("status \(status), \(reason.prefix(200))")
+                throw ProviderError("status \(status), \(reason.prefix(200))", blame: meaning.blame)
             }
             return ProviderResult(.absent)
         }
@@ -299,9 +297,18 @@ struct WeChatPay: PaymentProvider {
         }
     }
 
+    /// Staff can end an `ABNORMAL` refund by taking its money back. WeChat Pay calls that a success,
+    /// and only these documented values say that the payer has nothing.
+    private static func wentToMerchant(_ refund: ProviderJSON) -> Bool {
+        ["商户基本账户", "商户结算银行账户"].contains { refund["user_received_account"].hasPrefix($0) }
+    }
+
     private func outgoing(_ reply: ProviderJSON, _ trade: Trade) -> ProviderResult {
         let state = reply[trade.kind == .refund ? "status" : "state"]
         switch state {
+        case "SUCCESS" where Self.wentToMerchant(reply):
+            return ProviderResult(
+                .failed, reason: "ABNORMAL: the money went to the merchant's own account")
         case "SUCCESS" where trade.kind == .refund:
             return ProviderResult(
                 .succeeded, transaction: reply["refund_id"],
@@ -394,7 +401,9 @@ struct WeChatPay: PaymentProvider {
             var fact = ProviderFact(
                 .refund, provider: name, id: inner["out_refund_no"],
                 fen: inner.object("amount").fen("refund"), trust: .known)
-            (fact.payment, fact.isConfirmed) = (inner["transaction_id"], true)
+            (fact.payment, fact.isConfirmed) = (
+                inner["transaction_id"], !Self.wentToMerchant(inner)
+            )
             fact.timeMs = ProviderText.timeMs(inner["success_time"])
             if fact.id.isEmpty { fact.id = fact.payment }
             return try .sent(fact, of: nil)

@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeStores
 import EdgeTypes
 import EventQueues
@@ -14,13 +15,14 @@ package struct EventSinks: Sendable {
     /// - Parameter startedMs: a time before this process made its first event.
     package init(
         _ options: SinkOptions, store url: StoreURL?, _ reconciler: Reconciler?, node: String,
-        isInCluster: Bool, time: NodeTime, startedMs: UnixMs, log: Logger
+        isInCluster: Bool, time: NodeTime, startedMs: UnixMs, claimKeys: OptionalRule, log: Logger
     ) throws {
         guard let url else { return }
         groups = GroupWatch(url, reconciler, time: time)
         var sinks: [(name: String, sink: any EventSink, filter: EventFilter)] = []
         if let kafka = options.kafka {
-            let sink = KafkaSink(kafka, timeoutMs: options.timeoutMs, log: log)
+            let sink = KafkaSink(
+                kafka, timeoutMs: options.timeoutMs, claimKeys: claimKeys, log: log)
             self.kafka = sink
             sinks.append(("kafka", sink, kafka.filter))
         }

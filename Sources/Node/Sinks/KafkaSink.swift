@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeTypes
 import EventQueues
 import Logging
@@ -9,7 +10,7 @@ import Synchronization
 /// The producer is idempotent and stops at its first failed message, so each partition receives a
 /// prefix of what was queued for it. After any failure the producer is discarded, and a new one
 /// starts at the first event that was not acknowledged. Events can repeat, but none overtakes an
-/// earlier one of its shard and subject. Without idempotence, a subject has one event in flight.
+/// earlier one of its shard and key. Without idempotence, a key has one event in flight.
 // SAFETY: `producer` and `options` are used only on the pool's one thread.
 package final class KafkaSink: EventSink, @unchecked Sendable {
     /// Errors that a record itself causes: corrupt (2), of invalid size (4), too large (10, 18), and
@@ -26,16 +27,18 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
     package let senderLimit = Partitions.count
     private var options: KafkaOptions
     private let timeoutMs: Int64
+    private let claimKeys: OptionalRule
     private let log: Logger
     private let thread = NIOThreadPool(numberOfThreads: 1)
     private let isInterrupted = Atomic(false)
     private var producer: KafkaProducer?
 
-    init(_ options: KafkaOptions, timeoutMs: Int64, log: Logger) {
+    init(_ options: KafkaOptions, timeoutMs: Int64, claimKeys: OptionalRule, log: Logger) {
+        self.claimKeys = claimKeys
         self.log = log
         self.options = options
         self.timeoutMs = timeoutMs
-        thread.start()
+        thread._start(threadNamePrefix: "kafka-")
     }
 
     package func send(_ events: [QueuedEvent], holding _: Partitions) async -> SinkReport {
@@ -55,11 +58,14 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
     private func deliver(_ events: [QueuedEvent]) -> SinkReport {
         var report = SinkReport(count: events.count)
         let deadline = ContinuousClock.now + Self.roundTime
+        if !claimKeys.isOn, events.contains(where: \.isClaim) {
+            claimKeys.warn("all rain.claimed events of a rain go to one partition of Kafka")
+        }
         repeat {
-            var subjects: Set<String> = []
+            var keys: Set<String> = []
             let batch = events.indices.filter {
                 guard case .unsent = report.outcomes[$0] else { return false }
-                return options.isIdempotent || subjects.insert(events[$0].subject).inserted
+                return options.isIdempotent || keys.insert(key(of: events[$0])).inserted
             }
             if batch.isEmpty { break }
             if attempt(batch, of: events, &report) != nil {
@@ -68,6 +74,10 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
             }
         } while mayContinue(report, until: deadline)
         return report
+    }
+
+    private func key(of event: QueuedEvent) -> String {
+        event.kafkaKey(claimsByUser: claimKeys.isOn)
     }
 
     /// Sends the rest one event at a time, because a broker rejects a whole batch for one record.
@@ -120,7 +130,7 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
         var pending = 0
         for index in indices {
             let code = open.produce(
-                key: events[index].subject, value: events[index].json, tag: index)
+                key: key(of: events[index]), value: events[index].json, tag: index)
             guard code == 0 else {
                 unqueued = code
                 break

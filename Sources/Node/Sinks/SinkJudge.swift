@@ -6,8 +6,10 @@ import RedisSync
 /// Chooses a sink's next events, and turns its reports into progress, retries and breaker states.
 ///
 /// It tells an outage from a bad event. Failures open the breaker and pause retries, but new events
-/// go on until `suspectLimit` of them have failed in a row. That is an outage: all events wait, no
-/// failure counts against its event, and the dead letters among the suspects are revived.
+/// go on until `suspectLimit` of them have failed in a row. That is an outage: no failure counts
+/// against its event, and the dead letters among the suspects are revived. All events then wait,
+/// unless the receiver still replies. It may have met a run of bad events, so each new one gets its
+/// first attempt, alone and at a low rate.
 struct SinkJudge: Sendable {
     struct Verdict: Sendable {
         var progress = QueueProgress()
@@ -22,6 +24,8 @@ struct SinkJudge: Sendable {
     enum Scope { case none, fresh, all }
 
     static let suspectLimit = 5
+    /// The most of those first attempts within the shortest backoff.
+    private static let probesPerBackoff = 20
     private static let deliveredLimit = 100_000
     /// The sum of an event's waits, which jitter shortens to about three days. It is turned into a
     /// number of attempts, so neither an outage nor a wrong clock uses it up.
@@ -101,7 +105,7 @@ struct SinkJudge: Sendable {
     ) -> Verdict {
         precondition(report.outcomes.count == sent.count)
         var verdict = Verdict()
-        updateBreaker(report, sent, &verdict)
+        updateBreaker(report, sent, keepsOrder: page.keepsOrder, &verdict)
         if delivered.count > Self.deliveredLimit { delivered = [] }
         pending = []
         var failures: [Int64: QueueProgress.Failure] = [:]
@@ -141,7 +145,7 @@ struct SinkJudge: Sendable {
     }
 
     private mutating func updateBreaker(
-        _ report: SinkReport, _ sent: [QueuedEvent], _ verdict: inout Verdict
+        _ report: SinkReport, _ sent: [QueuedEvent], keepsOrder: Bool, _ verdict: inout Verdict
     ) {
         var (isWorking, hasFailure, hasRejection) = (false, false, false)
         for (event, outcome) in zip(sent, report.outcomes) {
@@ -167,6 +171,15 @@ struct SinkJudge: Sendable {
             suspects = []
         }
         let probeFailed = breaker.state != .closed && (hasFailure || hasRejection)
+        let isReplying = report.outage == nil && !keepsOrder
+        let paceMs = max(1, rules.firstMs / Self.probesPerBackoff)
+        if isDown, probeFailed, isReplying, sent.allSatisfy(\.isNew) {
+            // These probes are frequent, so they must not lengthen the pause of the retries.
+            breaker.reset(failures: breaker.failures)
+            error = report.failure ?? error
+            verdict.waitMs = paceMs
+            return
+        }
         if looksDown || report.retryAfterMs != nil {
             isDown = true
             breaker.trip()
@@ -183,7 +196,8 @@ struct SinkJudge: Sendable {
         verdict.retryWaitMs = report.retryAfterMs ?? breaker.waitMs
         guard isDown else { return }
         // A sink that rejects is running, and a good event may follow a run of bad ones.
-        verdict.waitMs = report.retryAfterMs ?? (hasRejection ? rules.firstMs : breaker.waitMs)
+        let waitMs = isReplying ? paceMs : hasRejection ? rules.firstMs : breaker.waitMs
+        verdict.waitMs = report.retryAfterMs ?? waitMs
     }
 
     /// Moves each shard's position up to its first event that still has to be sent. Events that wait

@@ -21,7 +21,7 @@ final class SinkStore: @unchecked Sendable {
         self.sink = sink
         self.node = node
         self.reconciler = reconciler
-        thread.start()
+        thread._start(threadNamePrefix: "sink-")
     }
 
     func run<Result: Sendable>(

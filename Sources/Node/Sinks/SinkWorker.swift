@@ -252,8 +252,10 @@ package actor SinkWorker {
     /// - Returns: the pause before the next page.
     private func sendPage() async -> Int {
         let wasClosed = judge.breaker.state == .closed
-        // Any retry can serve as the probe.
-        let dueMs = wasClosed ? self.nowMs : UnixMs.max
+        // Any retry can serve as the probe. While retries pause, only the untried ones are read.
+        let skipsRetries =
+            !wasClosed && retriesFrom > .now && !sink.keepsOrder && judge.pending.isEmpty
+        let dueMs = wasClosed ? self.nowMs : skipsRetries ? 0 : UnixMs.max
         let horizonMs = self.nowMs + judge.longestWaitMs + TimeVerdict.toleranceMs
         let page: SinkPage
         do {
@@ -270,7 +272,7 @@ package actor SinkWorker {
         if page.fresh.isEmpty, page.retries.isEmpty {
             storeFailures[.commit] = nil
             // The events that this node has failed on are now another sender's.
-            if !wasClosed, !seats.others.isEmpty, !page.isSkipped {
+            if !wasClosed, !skipsRetries, !seats.others.isEmpty, !page.isSkipped {
                 judge.adopt(SinkHealth())
                 openSince = nil
             }

@@ -2,6 +2,7 @@ import EdgeCluster
 public import EdgeReconciler
 import EdgeStores
 public import EdgeTypes
+import Glibc
 import Synchronization
 
 /// The arbiter of a cluster: tables in a MySQL or MariaDB database.
@@ -162,15 +163,22 @@ extension MySQLArbiter.Session {
         WHERE s.id = 1 AND s.generation > 0
         """
 
-    /// Repeats `body` for as long as a call would wait for a lock.
+    /// Repeats `body` for as long as a call would wait for a lock. The first repeat is immediate, and
+    /// random pauses of up to 64 ms then keep competing nodes apart.
     fileprivate mutating func repeatAfterConflicts<T>(_ body: (inout Self) throws -> T) throws -> T
     {
         var deadline: ContinuousClock.Instant?
+        var conflicts = 0
         while deadline.map({ .now < $0 }) ?? true {
+            if conflicts > 1 { usleep(.random(in: 1_000...(1_000 << min(conflicts, 6)))) }
             do { return try body(&self) } catch is MySQLArbiterWrite.Conflict { admitted = nil }
+            conflicts += 1
             deadline = deadline ?? .now + .seconds(MySQLArbiter.lockWaitSeconds)
         }
-        throw StoreError.locked("the arbiter is busy: other nodes keep changing the same rows")
+        throw StoreError.locked(
+            "the conditions of a write to the arbiter failed \(conflicts) times in a row: either other "
+                + "nodes keep changing the same rows, or a proxy does not keep a session on one server"
+        )
     }
 
     /// Reads from the accepted server, without a lock.

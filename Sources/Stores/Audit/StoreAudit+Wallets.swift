@@ -33,6 +33,7 @@ extension AuditPass {
             awaited.formUnion(verdict.awaitedShards)
             absent.formUnion(verdict.absentShards)
         }
+        try checkEscrows(evidence: evidence)
         report.awaitedShards = awaited.sorted()
         report.hasCreditsInTransit = !awaited.isEmpty || report[.moneyStuck] != nil
         report.uncheckedShards = absent.sorted()

@@ -150,6 +150,7 @@ final class AuditPass {
     private let payments: ShardRows<StoredPayment>
     private let refunds: ShardRows<StoredRefund>
     private let movements: ShardRows<StoredMovement>
+    private let events: AuditedEvents
 
     init(
         _ engine: any SQLEngine, _ journals: AuditedJournals, _ options: AuditOptions,
@@ -181,6 +182,10 @@ final class AuditPass {
         movements = ShardRows(
             engine, table: "stock_movements", key: "id", columns: StoredMovement.columns,
             rowsAtOnce: 16, parse: StoredMovement.init)
+        let times = marks.shards.map { [marks] in marks[$0].timeMs } + [journals.runningAtMs ?? 0]
+        events = try AuditedEvents(
+            engine, rowsAtOnce: min(window, 1_024),
+            nowMs: times.reduce(UnixMs(Date().timeIntervalSince1970 * 1_000), max))
         if checkedTimes != nil { report.postings = checked?.postings ?? 0 }
     }
 
@@ -382,6 +387,7 @@ final class AuditPass {
         report.claimsFen += record.amountFen
         folding { fold throws(HistoryFault) in try fold.apply(record, userText: userText) }
         sketch.add(record.pool, record.user)
+        try events.check(record, &report)
         while let row = try claims.peek(shard) {
             if row.id > record.grantID { break }
             claims.pop(shard)
@@ -466,6 +472,7 @@ final class AuditPass {
         report.entries += 1
         folding { fold throws(HistoryFault) in try fold.apply(header, entry) }
         try keepForLaterOrders(header, entry)
+        try events.check(header, entry, &report)
         let id = EntryID.of(shard: header.shard, sequence: header.sequence)
         switch entry {
         case .orderPaid(let paid):

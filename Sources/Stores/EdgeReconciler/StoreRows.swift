@@ -150,6 +150,9 @@ public struct ExtraEvents: OptionSet, Sendable {
         ("rain.claimed", .rainClaimed), ("gift.sent", .giftSent), ("chat.sent", .chatSent),
     ]
 
+    /// The types in the set, sorted.
+    public var names: [String] { Self.byName.filter { contains($0.events) }.map(\.name).sorted() }
+
     /// False if events of this type are made only on request, and are not in the set.
     public func admits(_ type: String) -> Bool {
         Self.byName.allSatisfy { $0.name != type || contains($0.events) }

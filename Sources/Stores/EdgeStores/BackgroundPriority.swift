@@ -1,3 +1,4 @@
+import EdgeJournal
 import Glibc
 
 /// The place in the kernel's order of threads that work for nobody who waits: reconciler, mirror,
@@ -10,7 +11,10 @@ package enum BackgroundPriority {
     ///
     /// Where the process runs under a real-time policy (`chrt`, `CPUSchedulingPolicy=rr`), this thread
     /// does no longer: that is for those who answer clients.
-    package static func take() {
+    ///
+    /// - Parameter name: the thread's `ThreadName`.
+    package static func take(as name: String = "background") {
+        ThreadName.set(name)
         var none = sched_param(sched_priority: 0)
         // Thread 0 is this one. Less than it has may always be asked for.
         _ = sched_setscheduler(0, SCHED_OTHER, &none)

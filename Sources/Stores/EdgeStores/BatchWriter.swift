@@ -35,6 +35,13 @@ final class BatchWriter {
         try write { try $0.keep(cursors) }
     }
 
+    func noteEvents(of node: String) throws(StoreError) {
+        let makesEvents = extraEvents.contains(.rainClaimed)
+        do { try ClaimEventMarks.note(node: node, makesEvents: makesEvents, engine) } catch {
+            throw error as? StoreError ?? .io("\(error)")
+        }
+    }
+
     /// Runs `body` in a transaction; once more where the server has just refused rows in bulk, and so
     /// taken nothing: they go as text from then on.
     private func write<T>(_ body: (LedgerWriter) throws -> T) throws(StoreError) -> T {
@@ -98,7 +105,6 @@ final class ConcurrentPart: @unchecked Sendable {
             { argument in
                 // SAFETY: the pointer is the one retained above, and is taken once.
                 let part = Unmanaged<ConcurrentPart>.fromOpaque(argument!).takeRetainedValue()
-                Thread.current.name = "downpour.store"
                 part.write()
                 return nil
             }, part.toOpaque())

@@ -100,12 +100,10 @@ public final class Reconciler: Sendable {
         shared.withLock { shared in
             precondition(shared.thread == nil, "started twice")
             let thread = Thread { [self] in
-                BackgroundPriority.take()
+                BackgroundPriority.take(as: "store")
                 run()
                 signal.end()
             }
-            // Linux takes no more than 15 bytes.
-            thread.name = "downpour.store"
             thread.stackSize = 2 << 20
             shared.thread = thread
             shared.status.state = .running

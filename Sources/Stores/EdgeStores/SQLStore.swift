@@ -116,6 +116,9 @@ public final class SQLStore: LedgerStore {
         return try writer.apply(batch, cursors: cursors)
     }
 
+    /// Records for audits whether this node makes an event for each claim. Call it before `apply`.
+    package func noteEvents(of node: String) throws(StoreError) { try writer.noteEvents(of: node) }
+
     /// Several transactions at once, all with the server that the main connection is with.
     private func applyParts(
         of batch: EntryBatch, _ cursors: [(lane: String, cursor: SourceCursor)],

@@ -45,6 +45,8 @@ package struct EventFilter: Sendable {
         Self.knownTypes.filter { matches($0) && !other.matches($0) }
     }
 
+    func union(_ other: EventFilter) -> EventFilter { Self(unchecked: text + "," + other.text) }
+
     var text: String { Set(patterns).sorted().joined(separator: ",") }
 
     package func matches(_ type: String) -> Bool { patterns.contains { Self.matches(type, $0) } }

@@ -28,9 +28,25 @@ extension EventGroups {
         }
     }
 
+    /// What a reader expects of its group. A restored store may lack the group, or its newer types.
+    package struct Reader: Sendable {
+        /// The types that it takes; nil for all of the group's.
+        package var filter: EventFilter?
+        package var attemptLimit: Int?
+        /// A new group skips exactly the events before this time.
+        package var sinceMs: UnixMs?
+
+        package init() {}
+    }
+
+    /// The fewest new events that a read looks at while it sets some aside.
+    private static let asideCount = 200
+
     /// What a group has to deliver, as it was found without a lock.
     private struct Work {
         let filter: EventFilter
+        /// The types that the group gets and this reader does not take.
+        let otherTypes: [String]
         let backlog: [OutboxRange]
         /// Entries whose first lease has ended, and those of due retries.
         let lapsed: [Int64]
@@ -43,13 +59,14 @@ extension EventGroups {
     ///
     /// - Parameter skipsHistory: a new group starts behind the events that the store has.
     package func read(
-        _ group: String, count: Int, leaseMs: Int64, skipsHistory: Bool, nowMs: UnixMs
+        _ group: String, count: Int, leaseMs: Int64, skipsHistory: Bool, reader: Reader = Reader(),
+        nowMs: UnixMs
     ) throws -> Page {
-        let queue = queue(group)
-        var found = try findWork(queue, count: count, nowMs: nowMs)
+        let (queue, reader) = (queue(group), isUpgraded ? reader : Reader())
+        var found = try findWork(queue, reader, count: count, nowMs: nowMs)
         if found == nil {
-            try prepare(queue, skipsHistory: skipsHistory, nowMs: nowMs)
-            found = try findWork(queue, count: count, nowMs: nowMs)
+            try prepare(queue, for: reader, skipsHistory: skipsHistory, nowMs: nowMs)
+            found = try findWork(queue, reader, count: count, nowMs: nowMs)
         }
         guard let work = found else { return Page() }
         func scan(_ backlog: [OutboxRange]) throws -> OutboxScanner.Page {
@@ -80,14 +97,36 @@ extension EventGroups {
                 due: lapsed
                     + retries.sorted { ($0.dueMs ?? 0, $0.entry) < ($1.dueMs ?? 0, $1.entry) },
                 fresh: try (isFirst ? fresh : scan(backlog)).events, count: count, leaseMs: leaseMs,
-                &turn)
+                otherTypes: work.otherTypes, &turn)
             page.hasMore = fresh.hasMore || !work.lapsed.isEmpty || !work.retries.isEmpty
             return page
         } ?? Page()
     }
 
-    /// Nil if the group has to be created or split first.
-    private func findWork(_ queue: EventQueue, count: Int, nowMs: UnixMs) throws -> Work? {
+    /// Creates the group with the reader's options, or adds the reader's types to it.
+    private func prepare(_ queue: EventQueue, for reader: Reader, skipsHistory: Bool, nowMs: UnixMs)
+        throws
+    {
+        let hasOptions = reader.filter != nil || reader.attemptLimit != nil
+        let first = Options(
+            filter: reader.filter ?? EventFilter(), attemptLimit: reader.attemptLimit)
+        let isNew = try prepare(
+            queue, options: hasOptions ? first : nil,
+            startMs: reader.sinceMs ?? (skipsHistory ? .max : 0), nowMs: nowMs)
+        guard !isNew, let filter = reader.filter else { return }
+        try changeOptions(of: queue) {
+            filter.types(missingFrom: $0.filter).isEmpty
+                ? $0
+                : Options(
+                    filter: $0.filter.union(filter),
+                    attemptLimit: reader.attemptLimit ?? $0.attemptLimit)
+        }
+    }
+
+    /// Nil if the group has to be created, split or given the reader's types first.
+    private func findWork(_ queue: EventQueue, _ reader: Reader, count: Int, nowMs: UnixMs) throws
+        -> Work?
+    {
         let (options, stored, backlog, retryCount, retries) = try connection.fetch {
             try (
                 queue.options(), StoredLeases(queue), queue.backlog(), queue.retryCount(),
@@ -95,21 +134,41 @@ extension EventGroups {
             )
         }
         guard let options = options.all.first, stored.isSplit || !isUpgraded else { return nil }
+        var otherTypes: [String] = []
+        if let filter = reader.filter, filter.text != options.filter.text {
+            guard filter.types(missingFrom: options.filter).isEmpty else { return nil }
+            otherTypes = options.filter.types(missingFrom: filter)
+        }
+        let (ownCount, ownRetries) =
+            try otherTypes.isEmpty || retryCount.all[0] == 0
+            ? (retryCount, retries)
+            : connection.fetch {
+                try (
+                    queue.retryCount(except: otherTypes),
+                    queue.retries(
+                        dueMs: nowMs, horizonMs: nowMs + GroupTurn.horizonMs, limit: count,
+                        except: otherTypes)
+                )
+            }
         let leases = try stored.leases()
         let lapsed = leases.runs.filter { GroupTurn.isOver($0.endMs, nowMs: nowMs) }
             .sorted { ($0.endMs, $0.first) < ($1.endMs, $1.first) }.flatMap(\.entries).prefix(count)
+        var room = count - lapsed.count
+        if !otherTypes.isEmpty {
+            let asideLimit = max(deadLimit, EventQueue.openLimit)
+            room = min(max(room, Self.asideCount), asideLimit - retryCount.all[0])
+        }
         return Work(
-            filter: options.filter, backlog: backlog.all, lapsed: Array(lapsed),
-            retries: retries.all.map(\.entry),
-            room: min(count - lapsed.count, EventQueue.openLimit - leases.count - retryCount.all[0])
-        )
+            filter: options.filter, otherTypes: otherTypes, backlog: backlog.all,
+            lapsed: Array(lapsed), retries: ownRetries.all.map(\.entry),
+            room: min(room, EventQueue.openLimit - leases.count - ownCount.all[0]))
     }
 
     /// Events whose lease has ended come first. Those that a reader has failed on take turns with new
     /// ones, or one that is always given back at once could keep all others out.
     private static func page(
         due: [QueuedEvent], fresh: [QueuedEvent], count: Int, leaseMs: Int64,
-        _ turn: inout GroupTurn
+        otherTypes: [String], _ turn: inout GroupTurn
     ) -> Page {
         var (page, count) = (Page(), count)
         func redeliver(_ events: [QueuedEvent]) {
@@ -129,6 +188,8 @@ extension EventGroups {
         for event in fresh where page.hasRoom(within: count) {
             if event.json.isEmpty {
                 turn.skip(event)
+            } else if otherTypes.contains(event.type) {
+                turn.setAside(event)
             } else {
                 turn.deliver(event, leaseMs: leaseMs)
                 page.add(event, number: 1)

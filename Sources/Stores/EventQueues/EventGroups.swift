@@ -30,7 +30,7 @@ package final class EventGroups {
 
     let connection: QueueConnection
     let scanner: OutboxScanner
-    private let deadLimit: Int
+    let deadLimit: Int
 
     /// - Parameter deadLimit: the most dead letters of one group.
     package convenience init(_ store: StoreURL, deadLimit: Int = .max) throws(StoreError) {
@@ -90,23 +90,34 @@ package final class EventGroups {
         let queue = queue(group)
         let first = Options(filter: filter ?? EventFilter(), attemptLimit: attempts)
         let isNew = try prepare(
-            queue, options: hasOptions ? first : nil, skipsHistory: skipsHistory, nowMs: nowMs)
+            queue, options: hasOptions ? first : nil, startMs: skipsHistory ? .max : 0, nowMs: nowMs
+        )
         guard hasOptions, !isNew else { return isNew }
+        try changeOptions(of: queue) { before in
+            let next = Options(
+                filter: filter ?? before.filter, attemptLimit: attempts ?? before.attemptLimit)
+            for type in before.filter.types(missingFrom: next.filter) {
+                guard mayNarrow else { throw WouldNarrow(type: type) }
+                try queue.engine.queue(
+                    "DELETE FROM \(queue.tables.retries.name) WHERE name = ? AND type = ? "
+                        + "AND attempts = 0 AND reason = ?",
+                    queue.key + [.text(type), .text(GroupTurn.asideReason)])
+            }
+            return next
+        }
+        return isNew
+    }
+
+    func changeOptions(of queue: EventQueue, _ change: (Options) throws -> Options) throws {
         try connection.change {
             let (_, stored) = try connection.fetch {
                 try (queue.registration(locking: true), queue.options())
             }
             guard let before = stored.all.first else {
-                throw StoreError.locked("\(group) was just dropped")
+                throw StoreError.locked("\(queue.name) was just dropped")
             }
-            let next = Options(
-                filter: filter ?? before.filter, attemptLimit: attempts ?? before.attemptLimit)
-            if !mayNarrow, let type = before.filter.types(missingFrom: next.filter).first {
-                throw WouldNarrow(type: type)
-            }
-            try queue.store(options: next)
+            try queue.store(options: change(before))
         }
-        return isNew
     }
 
     /// - Returns: false if there is no such group.
@@ -118,10 +129,10 @@ package final class EventGroups {
 
     /// Creates the group and its partitions, as far as they are missing. Returns true if it is new.
     @discardableResult
-    func prepare(_ queue: EventQueue, options: Options? = nil, skipsHistory: Bool, nowMs: UnixMs)
+    func prepare(_ queue: EventQueue, options: Options? = nil, startMs: UnixMs, nowMs: UnixMs)
         throws -> Bool
     {
-        let creation = try queue.create(startMs: skipsHistory ? .max : 0, limit: Self.groupLimit) {
+        let creation = try queue.create(startMs: startMs, limit: Self.groupLimit) {
             try queue.engine.queue(
                 "INSERT INTO event_groups (name, created_at) VALUES (?, ?)",
                 queue.key + [.integer(nowMs)])

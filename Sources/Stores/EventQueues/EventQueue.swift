@@ -59,13 +59,15 @@ struct EventQueue {
     ///
     /// - Parameter horizonMs: a retry that is due after this time was scheduled by a wrong clock, and
     ///   is due now.
-    func retries(_ partitions: Partitions = .all, dueMs: UnixMs, horizonMs: UnixMs, limit: Int)
-        throws -> Rows<QueuedEvent>
-    {
+    func retries(
+        _ partitions: Partitions = .all, dueMs: UnixMs, horizonMs: UnixMs, limit: Int,
+        except types: [String] = []
+    ) throws -> Rows<QueuedEvent> {
         try connection.rows(
             """
             \(selectRetries(body: "''")) \(Self.isInPartitions("(entry_id >> 48)"))
-            AND (due_at <= ? OR due_at > ?) ORDER BY due_at, entry_id LIMIT ?
+            AND (due_at <= ? OR due_at > ?)\(Self.excluding(types))
+            ORDER BY due_at, entry_id LIMIT ?
             """,
             key
                 + [Int64(partitions.rawValue), dueMs, horizonMs, Int64(limit)].map { .integer($0) },
@@ -78,13 +80,21 @@ struct EventQueue {
             selectRetries(body: "body") + " entry_id", key, in: entries, "", Self.retry)
     }
 
-    func retryCount() throws -> Rows<Int> { try count("due_at >= 0") }
+    func retryCount(except types: [String] = []) throws -> Rows<Int> {
+        try count("due_at >= 0" + Self.excluding(types))
+    }
+
     func deadCount() throws -> Rows<Int> { try count("due_at IS NULL") }
 
     private func count(_ condition: String) throws -> Rows<Int> {
         try connection.rows(
             "SELECT COUNT(*) FROM \(tables.retries.name) WHERE name = ? AND " + condition, key
         ) { Int($0.integer(0)) }
+    }
+
+    /// - Parameter types: from `EventFilter`'s own list, and never a client's text.
+    private static func excluding(_ types: [String]) -> String {
+        types.isEmpty ? "" : " AND type NOT IN ('\(types.joined(separator: "', '"))')"
     }
 
     private static func isInPartitions(_ shard: String) -> String {

@@ -31,6 +31,9 @@ public enum EventRetention {
                     ) e WHERE time < ?
                     """, [.integer(nowMs + skewMs), .integer(nowMs - retentionMs)], for: ranges)
             }.all
+            if !ends.isEmpty {
+                try EventExpiry.note(beforeMs: nowMs - retentionMs + skewMs, engine)
+            }
             for some in ends.sorted().chunks(of: engine.locksRows ? 16 : 1) where timeMs() != nil {
                 try engine.yieldingTransaction {
                     for end in some {

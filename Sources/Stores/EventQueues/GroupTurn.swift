@@ -9,6 +9,7 @@ struct GroupTurn {
     /// No lease or delay lasts beyond an hour. One that ends later was given by a wrong clock.
     static let horizonMs: Int64 = 61 * 60_000
     static let lapseReason = "not acknowledged within its lease"
+    static let asideReason = "waits for a reader that takes its type"
 
     /// The ends of the first deliveries' leases.
     private(set) var leases: [Int64: UnixMs]
@@ -30,6 +31,15 @@ struct GroupTurn {
     }
 
     mutating func skip(_ event: QueuedEvent) { progress.positions[event.shard] = event.sequence }
+
+    /// Keeps a new event for a reader that takes its type. That uses none of its attempts.
+    mutating func setAside(_ event: QueuedEvent) {
+        precondition(!event.isRetry)
+        var event = event
+        event.reason = Self.asideReason
+        skip(event)
+        keep(event, forMs: 0)
+    }
 
     mutating func deliver(_ event: QueuedEvent, leaseMs: Int64) {
         let before = progress.positions.updateValue(event.sequence, forKey: event.shard)

@@ -72,11 +72,10 @@ public final class RedisFollower: Sendable {
         shared.withLock { shared in
             precondition(shared.thread == nil, "started twice")
             let thread = Thread { [self] in
-                BackgroundPriority.take()
+                BackgroundPriority.take(as: "redis")
                 run()
                 signal.end()
             }
-            thread.name = "downpour.redis"
             thread.stackSize = 2 << 20
             shared.thread = thread
             shared.status.state = .running

@@ -54,10 +54,14 @@ struct ClusterStatus: AsyncParsableCommand {
                     fields.merging(try replies[member.name].map(Self.fields) ?? [:]) { $1 }
                 }
             document["clockFindings"] = clocks
+            document["stopped"] = ([answer.object] + (document["nodes"] as? [[String: Any]] ?? []))
+                .flatMap { $0["stopped"] as? [Any] ?? [] }
+            document["settingFindings"] = SharedSettings(nodes).differences
             try Console.say(json: document)
         } else {
             show(cluster, replies.mapValues(\.status))
             for line in FailoverStatus.lines(failover) + clocks { Console.say(line) }
+            for line in NodeStatus.hopLines(nodes) { Console.say(line) }
             Self.showBreakers(nodes, of: cluster.nodes.count)
             if hasShortLogs {
                 for line in try await LossSurvey(options.client).shardLines { Console.say(line) }
@@ -65,7 +69,8 @@ struct ClusterStatus: AsyncParsableCommand {
         }
         guard cluster.nodes.allSatisfy(\.isHealthy), cluster.short == 0, cluster.unserved == 0,
             cluster.brokenLinks.isEmpty, !cluster.stopPrepared, !hasShortLogs, clocks.isEmpty,
-            nodes.allSatisfy({ $0.blockage == nil && $0.unfit == nil }),
+            nodes.allSatisfy({ $0.blockage == nil && $0.unfit == nil && ($0.stopped ?? []).isEmpty }
+            ),
             !failover.values.contains(where: \.isSuspended)
         else { throw Exit.failed }
     }
@@ -99,10 +104,12 @@ struct ClusterStatus: AsyncParsableCommand {
     }
 
     private static func showBreakers(_ nodes: [NodeStatus], of memberCount: Int) {
+        for line in SharedSettings(nodes).lines { Console.say(line) }
         // All nodes have the same database.
         if let warning = nodes.compactMap({ $0.storeWarning ?? nil }).first {
             Console.say("warning: \(warning)")
         }
+        if let line = NodeStatus.quarantineLine(nodes) { Console.say(line) }
         let rejections = Set(nodes.flatMap { $0.providerRejections ?? [] }).sorted()
         for line in NodeStatus.blockageLines(nodes) + rejections { Console.say(line) }
         for lines in [BreakerTable.lines(nodes, of: memberCount), GroupTable.lines(nodes: nodes)]
@@ -116,7 +123,8 @@ struct ClusterStatus: AsyncParsableCommand {
     /// The fields of a node's status that `--json` passes on as they came.
     private static let relayedKeys = [
         "clock", "consumerGroups", "failover", "providerRejections", "storeBlocked", "storeWarning",
-        "unfit",
+        "viewers", "viewersHopping", "quarantined",
+        "unfit", "stopped", "diskReplacedMs", "strict", "missingRules", "extraEvents",
     ]
 
     /// By name. A member that does not reply soon is missing.
@@ -214,6 +222,10 @@ struct ClusterStatus: AsyncParsableCommand {
         if !sidelined.isEmpty {
             Console.say("sidelined until they have been fit for a while: \(names(sidelined))")
         }
+        let reports = members.compactMap { statuses[$0.name] }
+        for line in cluster.outdatedLines + reports.compactMap(\.replacementAdvice) {
+            Console.say(line)
+        }
         let newest = members.compactMap(\.protocol).max()
         if !cluster.protocolKnown {
             Console.say(
@@ -251,6 +263,13 @@ struct ClusterStatus: AsyncParsableCommand {
                     + " or cannot commit: their requests get TRYAGAIN")
         }
         for line in cluster.stopped.flatMap(\.lines) { Console.say(line) }
-        if let advice = cluster.stranded.advice { Console.say(advice) }
+        // An earlier release does not explain its shards.
+        if cluster.stopped.isEmpty, let advice = cluster.stranded.advice { Console.say(advice) }
+        let hindered = reports.flatMap { $0.stopped ?? [] }
+        if !hindered.isEmpty {
+            let count = Set(hindered.flatMap(\.shards)).count
+            Console.say("\(count) of \(cluster.shards) shards take no new work")
+        }
+        for line in hindered.flatMap(\.lines) { Console.say(line) }
     }
 }

@@ -1,4 +1,5 @@
 import EdgeAdmin
+import Foundation
 
 // What the command line makes of the parts of a status.
 
@@ -6,10 +7,26 @@ extension ClusterReply.Member {
     var isHealthy: Bool { state == "alive" && linked && !sidelined }
 }
 
+extension ClusterReply {
+    /// A line for each node that is below the protocol's floor.
+    var outdatedLines: [String] {
+        nodes.compactMap { node in
+            guard let version = node.protocol, version < protocolFloor else { return nil }
+            return "\(node.name) is rejected: it speaks protocol \(version), and the cluster has "
+                + "finished its upgrade to \(protocolFloor)\n"
+                + "  remedy: start it with the other nodes' release, and without --protocol"
+        }
+    }
+}
+
 extension ClusterReply.Stranded {
     /// Nil if no shard is stranded.
     var advice: String? {
         guard shards > 0 else { return nil }
+        guard mayForget else {
+            return "all copies of \(shards) shards are on nodes that this one does not reach: "
+                + "start or reconnect " + nodes.joined(separator: ", ")
+        }
         return
             "\(shards) shards wait, because all their copies are on nodes that are down: start them, or "
             + "if their disks are gone for good, run: downpour node forget "
@@ -56,6 +73,37 @@ extension FailoverStatus {
 extension NodeStatus {
     var hasShortLogs: Bool { shardsWaiting + shardsPossiblyLost > 0 }
     var blockage: Blockage? { storeBlocked ?? nil }
+
+    /// Empty while less than 1 % of the viewers are on other nodes than their own.
+    static func hopLines(_ nodes: [NodeStatus]) -> [String] {
+        let viewers = nodes.compactMap(\.viewers).reduce(0, +)
+        let percent = 100 * nodes.compactMap(\.viewersHopping).reduce(0, +) / max(1, viewers)
+        guard percent > 0 else { return [] }
+        return [
+            "\(percent) % of about \(viewers) viewers are not on their own nodes, so their grabs take a hop",
+            "  remedy: run `downpour cluster balance`; if they return, renew the balancers' "
+                + "map with `downpour topology export --admin`",
+        ]
+    }
+
+    /// Nil if no unit is quarantined.
+    static func quarantineLine(_ nodes: [NodeStatus]) -> String? {
+        let found = nodes.compactMap(\.quarantined)
+        guard !found.isEmpty else { return nil }
+        let units = found.reduce(0) { $0 + $1.units }
+        let pools = Set(found.flatMap(\.pools)).sorted().prefix(10).joined(separator: ", ")
+        return "\(units) units are quarantined, in pools such as \(pools): "
+            + "run `downpour pool resolve` for each"
+    }
+
+    var replacementAdvice: String? {
+        diskReplacedMs.map {
+            let time = Date(timeIntervalSince1970: Double($0 / 1_000)).ISO8601Format()
+            return
+                "the disk of \(name) was replaced at \(time): back up the database again, unless "
+                + "you have since. The old journal can no longer refill an earlier backup"
+        }
+    }
 
     static func blockageLines(_ nodes: [NodeStatus]) -> [String] {
         var (lines, shards, removed) = ([String](), Set<UInt16>(), Set<String>())

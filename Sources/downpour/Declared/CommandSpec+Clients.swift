@@ -7,8 +7,9 @@ extension CommandSpec {
     /// What a reply may wait for. A connection's replies keep their order, so clients give each lane
     /// its own connections.
     enum Lane: String {
-        /// Only the cluster's own nodes.
-        case shared
+        /// Only the cluster's own nodes. There is one for each kind of command that `CommandOrder`
+        /// runs together, because a change of kind waits for all earlier replies.
+        case shared, read, keyed, message, mixed
         /// The store, if the pool, order or trade has left memory.
         case archive
         case store
@@ -17,15 +18,26 @@ extension CommandSpec {
 
     var lane: Lane {
         switch inListener {
-        case .giftSend: .shared
-        case .rainTop, .rainEntries, .stockEntries, .events, .walletHistory, .walletFind,
+        case .giftSend: laneOfEffect
+        case .rainTop, .rainEntries, .stockEntries, .rainShares, .stockShares, .events,
+            .walletHistory, .walletFind,
             .walletHoldInfo, .walletStatement, .walletReverse, .walletFrozen:
             .store
         case .cashier: isPaged ? .store : isReadOnly ? .archive : .provider
         case .order: group == "refund" ? .provider : .archive
         case nil where isOfPools: isPaged ? .store : isRouted && !isReadOnly ? .shared : .archive
         case nil:
-            [RoomCommand.messages, .pin].contains { $0.spec.name == name } ? .store : .shared
+            [RoomCommand.messages, .pin].contains { $0.spec.name == name } ? .store : laneOfEffect
+        }
+    }
+
+    private var laneOfEffect: Lane {
+        switch effect {
+        case .take, .local: .shared
+        case .read: .read
+        case .keyed: .keyed
+        case .message: .message
+        case .handshake, .release, .control, .exclusive: .mixed
         }
     }
 

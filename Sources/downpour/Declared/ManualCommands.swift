@@ -4,9 +4,10 @@ import EdgeWire
 import Foundation
 import Pools
 import Rooms
+import Strictness
 
-/// Writes the tables of Commands.md from the `CommandSpec`s, or that of WebSocket.md from the
-/// `MethodSpec`s.
+/// Writes the tables of Commands.md from the `CommandSpec`s, that of WebSocket.md from the
+/// `MethodSpec`s, or those of StrictRules.md.
 struct ManualCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "manual-commands", abstract: "Print the manual's tables of RESP commands.",
@@ -16,6 +17,8 @@ struct ManualCommands: ParsableCommand {
     var update: String?
     @Flag(help: "Take the table of viewers' methods instead.")
     var methods = false
+    @Flag(help: "Take the tables of strict rules instead.")
+    var rules = false
 
     private static let end = "<!-- end of generated table -->"
     /// The page's tables, each with the groups of commands that it lists.
@@ -28,7 +31,10 @@ struct ManualCommands: ParsableCommand {
     ]
 
     func run() throws {
-        let blocks = methods ? [Self.methodBlock] : Self.tables.map(Self.block)
+        let blocks =
+            rules
+            ? StrictRule.Part.allCases.map(Self.ruleBlock)
+            : methods ? [Self.methodBlock] : Self.tables.map(Self.block)
         guard let update else { return Console.say(blocks.joined(separator: "\n\n")) }
         var page = try String(contentsOfFile: update, encoding: .utf8)
         for block in blocks {
@@ -84,6 +90,18 @@ struct ManualCommands: ParsableCommand {
             start(["methods"]), "", row(columns), "|" + columns.map { _ in "---|" }.joined(),
         ]
         let rows = ViewerMethod.allCases.map { row($0.spec.manualCells) }
+        return (head + rows + ["", end]).joined(separator: "\n")
+    }
+
+    private static func ruleBlock(_ part: StrictRule.Part) -> String {
+        let head = [
+            start([part.rawValue]), "", "| level | rule | without it | own setting |",
+            "|---|---|---|---|",
+        ]
+        let rows = StrictRule.all(in: part).map(\.entry).map { rule in
+            let setting = rule.setting.map { part == .node ? "`--\($0)`" : "`\($0)`" }
+            return row(["`\(rule.level.rawValue)`", rule.text, rule.risk, setting ?? ""])
+        }
         return (head + rows + ["", end]).joined(separator: "\n")
     }
 

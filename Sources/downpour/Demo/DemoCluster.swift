@@ -4,6 +4,7 @@ import EdgeAdmin
 import EdgeServer
 import Foundation
 import Glibc
+import Strictness
 
 /// The demo's nodes: this same executable, as processes of their own, one cluster where there are
 /// several.
@@ -125,6 +126,7 @@ final class DemoCluster: Sendable {
         let worker = try children.add {
             try ChildProcess(
                 [ChildProcess.ownExecutable] + arguments,
+                environment: ParentWatch.adding(to: ProcessInfo.processInfo.environment),
                 files: [STDOUT_FILENO: pipe.fileHandleForWriting])
         }
         try pipe.fileHandleForWriting.close()

@@ -1,14 +1,9 @@
 import ArgumentParser
-import Audit
 import ChildNodes
 import EdgeLedger
-import EdgeReconciler
 import EdgeServer
-import EdgeStores
 import EdgeTypes
 import Foundation
-import RedisStore
-import RedisSync
 import Synchronization
 
 /// One command that shows the whole thing: nodes, a rain, a sale, a crowd, a crash, the audit.
@@ -94,7 +89,7 @@ struct DemoCommand: AsyncParsableCommand {
     func run() async throws {
         let place = FileManager.default.temporaryDirectory
             .appendingPathComponent("downpour-demo-\(ProcessInfo.processInfo.processIdentifier)")
-        try expectEmpty()
+        try EmptyStores.require(store: store, redis: redis, command: "demo")
         // The page's port is bound first: the nodes must know its origin.
         let web = DemoWebServer()
         let page = serve ? try await web.listen(on: listen ?? DemoAddress()) : nil
@@ -155,42 +150,6 @@ struct DemoCommand: AsyncParsableCommand {
             if keep { Console.say("\nkept: \(place.path)") }
         }
         guard result.holds else { throw Exit.failed }
-    }
-
-    /// Pools of another time would be in the way of the demo's own.
-    private func expectEmpty() throws {
-        try expectEmptyRedis()
-        guard let store else { return }
-        do {
-            let url = try StoreURL(store)
-            if case .sqlite(let path) = url, !FileManager.default.fileExists(atPath: path) {
-                return
-            }
-            guard try StoreAudit.watermarks(store: url).shards.isEmpty else {
-                Console.note("downpour demo: --store holds something already: name an empty one")
-                throw Exit.configuration
-            }
-        } catch StoreError.olderSchema(0, _, _) {
-            // It has no tables yet.
-        } catch let error as StoreError {
-            Console.note("downpour demo: \(error)")
-            throw error.exit
-        }
-    }
-
-    private func expectEmptyRedis() throws {
-        guard let redis else { return }
-        do {
-            let connection = try RedisConnection(RedisAddress(redis), name: "downpour-demo")
-            defer { connection.close() }
-            guard case .integer(0) = try connection.call("EXISTS", RedisKeys.store) else {
-                Console.note("downpour demo: --redis holds another store's data: name an empty one")
-                throw Exit.configuration
-            }
-        } catch let error as RedisError {
-            Console.note("downpour demo: \(error)")
-            throw error.exit
-        }
     }
 
     private func pace(on cluster: DemoCluster) async throws -> DemoPace {

@@ -3,6 +3,7 @@ import HTTPTypes
 import Hummingbird
 import Logging
 import NIOCore
+import NodeBasics
 import Pages
 import Synchronization
 
@@ -62,9 +63,10 @@ final class DemoWebServer: Sendable {
             for try await port in ports { address.port = port }
         } catch {
             let name = DemoAddress.authority(address.host, address.port)
-            Console.note(
-                "downpour demo: cannot listen on \(name): \(error); choose another with --listen")
-            throw Exit.ofStart(error)
+            let known = ListeningError(error, host: address.host, port: address.port)
+            let text = known?.description ?? "cannot listen on \(name): \(error)"
+            Console.note("downpour demo: \(text) (see --listen)")
+            throw Exit.ofStart(known ?? error)
         }
         return address
     }

@@ -7,18 +7,32 @@ import TopologyFiles
 struct InitCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "init",
-        abstract: "Write a topology, secrets and a scenario for a cluster on this machine.",
+        abstract: "Write the files of a new cluster, on this machine or on your hosts.",
         discussion: """
             Writes topology.yaml, secrets.env (mode 600, with new random secrets), accounts.txt \
             (for the staff), pools.yaml and scenario.yaml, and prints the commands to run next. \
             A file that exists is never changed.
+
+            With --hosts, it first checks the hosts, the database and Redis. It also writes the \
+            files of nginx, HAProxy and Prometheus, and a script that installs nodes and nginx \
+            over SSH. If a check fails or one of the files exists, it writes none.
             """)
 
     @Argument(help: "The directory to write to; it is created if needed.") var directory = "."
-    @Option(help: "Nodes of the cluster: 1 to 16.") var nodes = 3
-    @Option(help: "Event loops of each node: 1 to 64.") var cores = 1
-    @Option(help: "The first of the first node's four ports; each further node's are 10 higher.")
-    var port = 7_610
+    @Option(help: "Nodes on this machine: 1 to 16. The default is 3.") var nodes: Int?
+    @Option(
+        help: """
+            Event loops of each node: 1 to 64, and 1 by default. --hosts needs it: the cores of all \
+            hosts, or of each with commas.
+            """)
+    var cores: WordList<Int>?
+    @Option(
+        help: """
+            On this machine, the first of the first node's four ports (7610); each further node's are \
+            10 higher.
+            """)
+    var port: Int?
+    @OptionGroup(title: "Real machines") var machines: DeploymentOptions
     @Flag(help: "Also write the example topologies, scenarios and deployment files to examples/.")
     var examples = false
     @Flag(help: "Print one JSON document.") var json = false
@@ -29,60 +43,89 @@ struct InitCommand: ParsableCommand {
         var next: [String] = []
     }
 
+    private var nodeCount: Int { nodes ?? 3 }
+    private var firstPort: Int { port ?? 7_610 }
+    private var loops: [Int] { cores?.items ?? [1] }
+    private var folder: URL { URL(fileURLWithPath: directory, isDirectory: true).absoluteURL }
+    private var exampleFiles: [NewFile] {
+        examples ? ExampleFiles.all.map { NewFile("examples/" + $0.path, $0.bytes) } : []
+    }
+
     func validate() throws {
         guard !directory.isEmpty else { throw ValidationError("the directory's name is empty") }
-        guard (1...16).contains(nodes) else {
-            throw ValidationError("--nodes: expected 1 to 16, got \(nodes)")
+        if machines.hosts != nil {
+            guard nodes == nil, port == nil else {
+                throw ValidationError(
+                    "--nodes and --port are for this machine; leave them out with --hosts")
+            }
+            guard cores != nil else {
+                throw ValidationError(
+                    "--hosts needs --cores, which decides the number of shards for good")
+            }
         }
-        guard (1...Topology.coreLimit).contains(cores) else {
-            throw ValidationError("--cores: expected 1 to \(Topology.coreLimit), got \(cores)")
+        guard loops.count == 1 || loops.count == machines.hosts?.items.count else {
+            throw ValidationError("--cores: give one number, or one for each of --hosts")
         }
-        let highest = 65_536 - nodes * StarterFiles.portsPerNode
-        guard (1...highest).contains(port) else {
-            throw ValidationError("--port: expected 1 to \(highest), got \(port)")
+        for count in loops where !(1...Topology.coreLimit).contains(count) {
+            throw ValidationError("--cores: expected 1 to \(Topology.coreLimit), got \(count)")
+        }
+        guard (1...16).contains(nodeCount) else {
+            throw ValidationError("--nodes: expected 1 to 16, got \(nodeCount)")
+        }
+        let highest = 65_536 - nodeCount * StarterFiles.portsPerNode
+        guard (1...highest).contains(firstPort) else {
+            throw ValidationError("--port: expected 1 to \(highest), got \(firstPort)")
         }
     }
 
     func run() throws {
-        let folder = URL(fileURLWithPath: directory, isDirectory: true).absoluteURL
-        let store = folder.appendingPathComponent("store.sqlite").standardized.path
-        let accounts = folder.appendingPathComponent("accounts.txt").standardized.path
-        var files: [(path: String, bytes: [UInt8])] = [
-            (
-                "topology.yaml",
-                Array(StarterFiles.topology(nodes: nodes, cores: cores, firstPort: port).utf8)
-            ),
-            (
-                "secrets.env",
-                Array(StarterFiles.secrets(storePath: store, accountsPath: accounts).utf8)
-            ),
-            ("accounts.txt", Array(StarterFiles.accounts.utf8)),
-            ("pools.yaml", Array(StarterFiles.pools.utf8)),
-            ("scenario.yaml", Array(StarterFiles.scenario(cores: cores).utf8)),
+        let result = try machines.hosts.map { try writeDeployment($0.items) } ?? writeLocalCluster()
+        if json { return Console.say(try CapacityInput.json(result)) }
+        for path in result.written { Console.say("wrote \(path)") }
+        for path in result.kept { Console.say("kept \(path), which exists") }
+        let task =
+            machines.hosts == nil
+            ? "start the cluster, send it a crowd and audit the result"
+            : "install the files, with your certificate and key for nginx, and create a rain"
+        Console.say("\nNext, \(task):\n")
+        for line in result.next { Console.say("  " + line) }
+    }
+
+    private func writeDeployment(_ hosts: [String]) throws -> Result {
+        let deployment = try Deployment(hosts: hosts, cores: loops, machines)
+        do { if !machines.offline { try deployment.checkServers() } } catch {
+            Console.note(
+                "No file was written. If only the nodes can reach that server, add --offline.")
+            throw error
+        }
+        let files = try deployment.files(in: folder.standardized.path) + exampleFiles
+        try NewFile.createAll(files, in: folder)
+        return Result(written: files.map(\.path), next: deployment.nextSteps(in: directory))
+    }
+
+    private func writeLocalCluster() throws -> Result {
+        let settings = [
+            "DOWNPOUR_STORE_URL": "sqlite:\(folder.standardized.path)/store.sqlite",
+            "DOWNPOUR_ADMIN_ACCOUNTS_FILE": "\(folder.standardized.path)/accounts.txt",
         ]
-        if examples { files += ExampleFiles.all.map { ("examples/" + $0.path, $0.bytes) } }
+        let text = StarterFiles.topology(nodes: nodeCount, cores: loops[0], firstPort: firstPort)
+        let common = StarterFiles.common(
+            settings: settings, cores: Array(repeating: loops[0], count: nodeCount))
         var result = Result()
-        for (path, bytes) in files {
-            let mode: mode_t = ["secrets.env", "accounts.txt"].contains(path) ? 0o600 : 0o644
-            let isNew = try Self.create(folder.appendingPathComponent(path), bytes, mode: mode)
-            if isNew { result.written.append(path) } else { result.kept.append(path) }
-            if !json { Console.say(isNew ? "wrote \(path)" : "kept \(path), which exists") }
+        for file in [NewFile("topology.yaml", text)] + common + exampleFiles {
+            let isNew = try file.create(in: folder)
+            if isNew { result.written.append(file.path) } else { result.kept.append(file.path) }
         }
         // From the file, which may be one that was kept.
         let topology = try TopologyCommand.read(folder.appendingPathComponent("topology.yaml").path)
         result.next = nextSteps(topology.addresses)
-        if json { return Console.say(try CapacityInput.json(result)) }
-        Console.say("\nNext, start the cluster, send it a crowd and audit the result:\n")
-        for line in result.next { Console.say("  " + line) }
+        return result
     }
 
     private func nextSteps(_ addresses: [NodeAddress]) -> [String] {
-        func place(_ host: String, _ port: UInt16) -> String {
-            StarterFiles.quoted(host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)")
-        }
         guard let first = addresses.first else { return [] }
-        let admin = "--admin " + place(first.host, first.admin)
-        let resp = addresses.map { place($0.host, $0.resp) }.joined(separator: ",")
+        let admin = "--admin " + StarterFiles.place(first.host, first.admin)
+        let resp = addresses.map { StarterFiles.place($0.host, $0.resp) }.joined(separator: ",")
         var lines = directory == "." ? [] : ["cd " + StarterFiles.quoted(directory)]
         lines.append("set -a; . ./secrets.env; set +a")
         lines += addresses.map(\.node).map { name in
@@ -93,37 +136,5 @@ struct InitCommand: ParsableCommand {
             "until downpour cluster status \(admin); do sleep 1; done",
             "downpour load scenario.yaml --resp \(resp)", "downpour audit \(admin)",
         ]
-    }
-
-    /// Creates a file, with its mode set before it has any content.
-    ///
-    /// - Returns: false if the name exists, even as a symbolic link; nothing is changed then.
-    private static func create(_ file: URL, _ bytes: [UInt8], mode: mode_t) throws -> Bool {
-        func failure(_ reason: String) -> ExitCode {
-            Console.note("downpour init: cannot write \(file.path): \(reason)")
-            return Exit.configuration
-        }
-        do {
-            try FileManager.default.createDirectory(
-                at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
-        } catch {
-            throw failure(error.localizedDescription)
-        }
-        let descriptor = open(file.path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode)
-        guard descriptor >= 0 else {
-            let code = errno
-            if code == EEXIST { return false }
-            throw failure(String(cString: strerror(code)))
-        }
-        do {
-            let handle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-            try handle.write(contentsOf: bytes)
-            try handle.synchronize()
-        } catch {
-            // A partial file would be kept by the next run.
-            unlink(file.path)
-            throw failure(error.localizedDescription)
-        }
-        return true
     }
 }

@@ -1,6 +1,7 @@
 import EdgeCluster
 import EdgeServer
 import Foundation
+import Strictness
 
 /// The texts of the files that `downpour init` writes.
 enum StarterFiles {
@@ -13,66 +14,94 @@ enum StarterFiles {
             return "      - {name: n\(index + 1), zone: z\(index % 3 + 1), host: 127.0.0.1, "
                 + "http: \(port), resp: \(port + 1), bus: \(port + 2), admin: \(port + 3)}\n"
         }
-        return """
-            # A cluster on this machine. For several machines, give each node its own host, and
-            # name a MariaDB or MySQL store in secrets.env.
-            version: 1
-            cluster: local
-            # The number of shards can never change, and each event loop needs shards of its own.
-            # This is enough for ten times the loops below. If you plan for more, raise it before
-            # the first start: a power of two, about four for each loop, up to 16384.
-            shards: \(Topology.shardsToGrow(loops: nodes * cores))
-            # The event loops of each node, at most one for each CPU. A node may have its own `cores`.
-            cores: \(cores)
-            replicas: \(min(nodes, 2))
-            # With a managed database, write `arbiter: etcd` and set DOWNPOUR_ETCD_URLS. Otherwise
-            # each switchover of the database suspends failover until an operator accepts it.
-            arbiter: store
-            # The region with the database's primary server, or with most of etcd's members. It gets
-            # shard 0, whose revocations all regions need, and keeps it when you add regions.
-            arbiter-region: here
-            regions:
-              - name: here
-                nodes:
-
-            """ + rows.joined()
+        return
+            "# A cluster on this machine. `downpour init --hosts` writes one for several machines.\n"
+            + topology("local", cores: Array(repeating: cores, count: nodes), rows: rows)
     }
 
-    /// New random secrets, as both a shell and systemd's `EnvironmentFile` read them.
-    static func secrets(storePath: String, accountsPath: String) -> String {
-        let password = randomHex(bytes: 16)
-        let users =
-            "app:\(randomHex(bytes: 16)):app,pay:\(randomHex(bytes: 16)):pay,"
-            + "operator:\(password):operator"
-        return """
-            # The secrets of one cluster. Keep this file private, and out of version control.
-            # Encrypts the traffic between nodes.
-            DOWNPOUR_CLUSTER_KEY=\(randomHex(bytes: 32))
-            # Verifies users' tokens (HS256). Your issuer signs with this text as its key.
-            DOWNPOUR_TOKEN_KEY=\(randomHex(bytes: 32))
-            # Redis clients, as name:password:role.
-            DOWNPOUR_RESP_USERS=\(users)
-            # The account that `downpour load` uses.
-            DOWNPOUR_RESP_USER=operator:\(password)
-            # The admin API: the first may do everything, the second only reads.
-            DOWNPOUR_ADMIN_TOKEN=\(randomHex(bytes: 32))
-            DOWNPOUR_ADMIN_READ_TOKEN=\(randomHex(bytes: 32))
-            # The shop's token, which only erases users.
-            DOWNPOUR_ADMIN_ERASE_TOKEN=\(randomHex(bytes: 32))
-            # People get accounts with daily limits, and not the tokens.
-            DOWNPOUR_ADMIN_ACCOUNTS_FILE=\(quoted(accountsPath))
-            # The store that all nodes share; mysql://USER:PASSWORD@HOST/DATABASE for several machines.
-            DOWNPOUR_STORE_URL=\(quoted("sqlite:" + storePath))
-            # The most open red packets of one user on an event loop.
-            DOWNPOUR_OPEN_RED_PACKETS=100
-            # All strict rules of nodes and of the shop; the manual's "Who may do what" lists them.
-            DOWNPOUR_STRICT=\(StrictLevel.newest.rawValue)
+    /// - Parameter cores: by host.
+    static func topology(hosts: [String], cores: [Int], zones: [String]) -> String {
+        let rows = hosts.enumerated().map { index, host -> String in
+            let own = cores[index] == cores[0] ? "" : ", cores: \(cores[index])"
+            let address = host.contains(":") ? "\"\(host)\"" : host
+            return
+                "      - {name: n\(index + 1), zone: \(zones[index % zones.count]), host: \(address)\(own)}\n"
+        }
+        let loopPorts = """
 
+            # Each loop has an HTTP port of its own, from this one up, to which balancers send its users.
+            loop-ports: 7610
             """
+        return "# Written by `downpour init`. Each node has it as /etc/downpour/topology.yaml.\n"
+            + topology("live", cores: cores, afterCores: loopPorts, rows: rows)
+    }
+
+    private static func topology(
+        _ name: String, cores: [Int], afterCores: String = "", rows: [String]
+    ) -> String {
+        """
+        version: 1
+        cluster: \(name)
+        # The number of shards can never change, and each event loop needs shards of its own.
+        # This is enough for ten times the loops below. If you plan for more, raise it before
+        # the first start: a power of two, about four for each loop, up to 16384.
+        shards: \(Topology.shardsToGrow(loops: cores.reduce(0, +)))
+        # The event loops of each node, at most one for each CPU. A node may have its own `cores`.
+        cores: \(cores[0])\(afterCores)
+        replicas: \(min(rows.count, 2))
+        # With a managed database, write `arbiter: etcd` and set DOWNPOUR_ETCD_URLS. Otherwise
+        # each switchover of the database suspends failover until an operator accepts it.
+        arbiter: store
+        # The region with the database's primary server, or with most of etcd's members. It gets
+        # shard 0, whose revocations all regions need, and keeps it when you add regions.
+        arbiter-region: here
+        regions:
+          - name: here
+            nodes:
+
+        """ + rows.joined()
+    }
+
+    /// The files that every cluster gets beside its topology.
+    ///
+    /// - Parameters:
+    ///   - settings: values for variables of secrets.env.example.
+    ///   - cores: by node.
+    static func common(settings: [String: String], cores: [Int]) -> [NewFile] {
+        // A pool takes the layout if it has 20,000 units, and 50 for each loop.
+        let thousands = max(20, cores.reduce(0, +) / 10)
+        return [
+            NewFile("secrets.env", secrets(with: settings), mode: 0o600),
+            NewFile("accounts.txt", accounts, mode: 0o600),
+            NewFile("pools.yaml", pools(thousands: thousands)),
+            NewFile("scenario.yaml", scenario(thousands: thousands, cores: cores[0])),
+        ]
+    }
+
+    /// secrets.env.example with new random secrets, for both a shell and systemd's `EnvironmentFile`.
+    private static func secrets(with settings: [String: String]) -> String {
+        var values = settings
+        for name in [
+            "CLUSTER_KEY", "TOKEN_KEY", "ADMIN_TOKEN", "ADMIN_READ_TOKEN", "ADMIN_ERASE_TOKEN",
+        ] {
+            values["DOWNPOUR_" + name] = randomHex(bytes: 32)
+        }
+        let account = "operator:" + randomHex(bytes: 16)
+        values["DOWNPOUR_RESP_USER"] = account
+        values["DOWNPOUR_RESP_USERS"] =
+            "app:\(randomHex(bytes: 16)):app,pay:\(randomHex(bytes: 16)):pay,\(account):operator"
+        values["DOWNPOUR_STRICT"] = StrictLevel.newest.rawValue
+        let example = String(decoding: PackageResources.secrets_env_example, as: UTF8.self)
+        let lines = example.components(separatedBy: "\n").map { line -> String in
+            let name = String(line.drop { $0 == "#" }.prefix { $0 != "=" })
+            return values.removeValue(forKey: name).map { "\(name)=\(quoted($0))" } ?? line
+        }
+        precondition(values.isEmpty, "secrets.env.example lacks a variable")
+        return lines.joined(separator: "\n")
     }
 
     /// It has no account yet, since each person chooses a password.
-    static let accounts = """
+    private static let accounts = """
         # The staff's accounts, one a line. Each person runs a command like these, which asks for a
         # password. Then send the nodes SIGHUP.
         #
@@ -85,19 +114,21 @@ enum StarterFiles {
 
         """
 
-    static let pools = """
+    private static func pools(thousands: Int) -> String {
+        """
         # The rains and sales that `downpour pool apply pools.yaml` creates.
         rains:
+          # A rain of this size without `slices` is local: each user's own node decides the grab.
           - id: rain
-            amount: 50000.00 CNY
-            count: 10k
-            slices: 8
+            amount: \(thousands * 5_000).00 CNY
+            count: \(thousands)k
 
         """
+    }
 
-    static func scenario(cores: Int) -> String {
+    private static func scenario(thousands: Int, cores: Int) -> String {
         """
-        # 20,000 users grab 10,000 packets within about five seconds. `downpour simulate capacity`
+        # Two users for each packet arrive within about nine seconds. `downpour simulate capacity`
         # predicts the result, and `downpour load` sends the same users to a live cluster.
         kind: capacity
         name: first-rain
@@ -109,9 +140,9 @@ enum StarterFiles {
 
         pools:
           - name: rain
-            users: 20k
+            users: \(thousands * 2)k
             arrivals:
-              notification: {uniform: {from: 0ms, to: 4s}}
+              notification: {uniform: {from: 0ms, to: 8s}}
               reaction: {log-normal: {median: 350ms, sigma: 0.5}}
 
         slo:
@@ -120,11 +151,16 @@ enum StarterFiles {
         """
     }
 
-    /// A word as a shell reads it back.
+    /// `HOST:PORT` for a shell.
+    static func place(_ host: String, _ port: UInt16) -> String {
+        quoted(host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)")
+    }
+
+    /// A word as both a shell and systemd read it back.
     static func quoted(_ word: String) -> String {
-        let plain = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "/._-:"))
+        let plain = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "/._-:,@"))
         if word.unicodeScalars.allSatisfy(plain.contains) { return word }
-        return "'" + word.replacingOccurrences(of: "'", with: "'\\''") + "'"
+        return "'" + word.replacingOccurrences(of: "'", with: #"'"'"'"#) + "'"
     }
 
     /// - Precondition: at most 32 bytes.

@@ -29,7 +29,7 @@ struct LoadCommand: ParsableCommand {
             the name:password of an operator.
 
             Exit code 0: the SLO and all checks hold; 1: one does not; 65: bad file; 69: no reply; \
-            77: the cluster rejected the user.
+            77: the cluster rejected the user, or needs --feed-consumers.
             """)
 
     @Argument(help: "The scenario file (kind: capacity or show).") var scenario: String
@@ -44,6 +44,8 @@ struct LoadCommand: ParsableCommand {
     var admin: String?
     @Flag(help: "Let a show create money for its gifts and funded rains. Only for a test cluster.")
     var playMoney = false
+    @Flag(help: "Run even if consumer groups, sinks or Redis get the run's events as real ones.")
+    var feedConsumers = false
     @Flag(help: "Send users to the nodes in turn, not each to its own. --compare implies this.")
     var noRoute = false
     @Flag(help: "Also simulate the run, and print the prediction beside the measurement.")
@@ -109,11 +111,17 @@ struct LoadCommand: ParsableCommand {
         target.login = try login()
         let keys = wanted.entrance.hasTokens || !wanted.rooms.isEmpty ? try tokenKeys() : nil
         let control = try LoadDriver(connectingTo: target, count: target.resp.count)
+        try checkConsumers(control, nodes: target.resp.count)
+        let routes = routes(wanted, target, control)
+        if let routes, wanted.entrance.via != .resp {
+            target.http = routes.addresses
+            shared = max(shared, target.http.count)
+        }
         let requests = try LoadRequests(
             wanted, arrivals: ArrivalSchedule(wanted, seed: seed).arrivals, prefix: prefix,
             keys: keys)
         let lines = LoadLines(
-            requests, target, shared: shared, routes: routes(wanted, target, control))
+            requests, target, shared: shared, routes: routes)
         guard lines.count + 100 < downpour_raise_file_limit() else {
             throw ValidationError("\(lines.count) connections exceed the limit on open files")
         }

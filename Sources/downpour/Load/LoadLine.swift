@@ -110,7 +110,8 @@ final class LoadLine: BufferedLine {
         if greetings > 0 {
             guard !reply.isError else {
                 throw LoadFailure(
-                    description: via == .resp ? reply.text : "the node replied \(reply.text)",
+                    description: via == .resp
+                        ? reply.explanation : "the node replied \(reply.text)",
                     isRefusal: !reply.isTemporary)
             }
             greetings -= 1

@@ -7,7 +7,7 @@ struct LoadReply {
     var outcome: Outcome?
     var fen: Int64 = 0
     var packet: Int64 = -1
-    /// The id of a reservation's order, or an error's text.
+    /// The id of a reservation's order, a bulk string, or an error's text.
     var text = ""
     var isError = false
     /// True if the same request should be sent again.
@@ -19,6 +19,13 @@ struct LoadReply {
 
     /// An error's first word, or its status.
     var code: String { String(text.prefix { $0 != " " }) }
+
+    /// An error's text, and the remedy if it is about the login.
+    var explanation: String {
+        guard ["NOAUTH", "WRONGPASS", "NOPERM"].contains(code) else { return text }
+        return
+            "\(text) (the nodes need an operator's login: set DOWNPOUR_RESP_USER to its name:password)"
+    }
 
     static func error(_ text: String, isTemporary: Bool = false) -> LoadReply {
         LoadReply(text: text, isError: true, isTemporary: isTemporary)
@@ -46,6 +53,12 @@ struct ReplyReader {
         if bytes[head.lowerBound] == UInt8(ascii: "-") {
             reply = .error(text(head.dropFirst()))
             reply.isTemporary = ["TRYAGAIN", "UNKNOWN", "THROTTLED"].contains(reply.code)
+        } else if bytes[head.lowerBound] == UInt8(ascii: "$"),
+            case let length = number(at: head.lowerBound + 1), length >= 0
+        {
+            guard length <= bytes.count - cursor - 2 else { return nil }
+            reply.text = text(cursor..<cursor + Int(length))
+            cursor += Int(length) + 2
         } else if bytes[head.lowerBound] == UInt8(ascii: "*") {
             var word = 0..<0
             if readsFields { reply.fields = [:] }

@@ -122,7 +122,7 @@ extension LoadDriver {
                 throw Exit.unreachable
             }
             guard reply.isError else { return reply }
-            Console.note("downpour load: \(command): \(reply.text)")
+            Console.note("downpour load: \(command): \(reply.explanation)")
             if reply.isTemporary { throw Exit.tryLater }
             let isDenied = ["NOPERM", "NOAUTH"].contains(reply.code)
             throw isDenied ? Exit.refused : Exit.failed

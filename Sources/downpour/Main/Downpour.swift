@@ -1,5 +1,6 @@
 import ArgumentParser
 import COpenSSL
+import ChildNodes
 import Market
 import NodeBasics
 
@@ -44,6 +45,7 @@ struct Downpour: AsyncParsableCommand {
         ])
 
     static func main() async {
+        ParentWatch.start()
         // A start that fails exits while event loops still run, so OpenSSL must not free itself then.
         OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
         let words = Array(CommandLine.arguments.dropFirst())

@@ -2,7 +2,7 @@ import ArgumentParser
 import EdgeJournal
 import EdgeReconciler
 import Foundation
-import NIOCore
+import NodeBasics
 import NodeRuntime
 import RedisSync
 
@@ -40,9 +40,7 @@ extension Exit {
         case let error as StoreError: error.exit
         case let error as JournalError: error.exit
         case is NameTaken, is UnresolvedHost: tryLater
-        // Its ports are taken, or the machine has not all its addresses yet.
-        case let error as IOError where [EADDRINUSE, EADDRNOTAVAIL].contains(error.errnoCode):
-            tryLater
+        case let error as ListeningError where error.isTemporary: tryLater
         default: configuration
         }
     }

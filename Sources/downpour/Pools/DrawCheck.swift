@@ -3,11 +3,15 @@ import EdgeTypes
 import Foundation
 import Pools
 
-/// Checks the entries of a closed draw against the ranks that its revealed seed and its salts give.
+/// Checks the entries of a closed draw against the lots and ranks that its revealed seed and its salts give.
 struct DrawCheck {
-    struct Round: Hashable {
+    struct Round: Hashable, Comparable {
         let slice: Int64
         let number: Int64
+
+        static func < (left: Self, right: Self) -> Bool {
+            (left.number, left.slice) < (right.number, right.slice)
+        }
     }
 
     struct Entry {
@@ -18,10 +22,23 @@ struct DrawCheck {
         let rank: UInt64?
     }
 
-    private struct Ranked {
+    struct Ranked {
         let rank: UInt64
         let user: String
     }
+
+    /// What the store says of the entries of one round and slice.
+    struct Outcomes {
+        var won: Int64 = 0
+        var passed: Int64 = 0
+        var worstWinner: Ranked?
+        var bestLoser: Ranked?
+        /// An entrant of a round that has no salt.
+        var unranked: String?
+    }
+
+    /// The store may still be taking the draw's rows while they are read page by page.
+    private static let attempts = 3
 
     /// False if the ranks follow from the seed alone.
     let isSalted: Bool
@@ -34,12 +51,22 @@ struct DrawCheck {
     private(set) var undrawn = 0
     private(set) var standing: EntrantStanding?
     private let seed: Bits256
-    private var worstWinners: [Round: Ranked] = [:]
-    private var bestLosers: [Round: Ranked] = [:]
+    private var outcomes: [Round: Outcomes] = [:]
+    private let quotas: DrawQuotas?
     /// Nil if no loser ranks before a winner of the same round and slice, and `compare` found nothing.
     private(set) var problem: String?
 
     var winners: Int { wins.values.reduce(0, +) }
+
+    /// Repeats a check whose result may come from a store that is behind.
+    static func settled(_ check: () async throws -> DrawCheck) async throws -> DrawCheck {
+        var draw = try await check()
+        for _ in 1..<attempts where draw.problem != nil || draw.winners == 0 || draw.undrawn > 0 {
+            try await Task.sleep(for: .milliseconds(500))
+            draw = try await check()
+        }
+        return draw
+    }
 
     /// Reads all entries of the pool at `path`, and finds those of `user`.
     init(
@@ -50,6 +77,7 @@ struct DrawCheck {
         isSalted = info.integer("salted") == 1
         keepsEveryEntry = isSalted
         standing = user.map { EntrantStanding($0) }
+        quotas = try await DrawQuotas(path, info, seed: seed, client)
         try await client.forEachRow(of: path, "entries") { take($0) }
         problem = problem ?? misorder
     }
@@ -67,23 +95,31 @@ struct DrawCheck {
         entries += 1
         if salt != nil { keepsEveryEntry = true }
         standing?.take(Entry(user: name, round: round, outcome: outcome, rank: rank))
+        var found = outcomes[round] ?? Outcomes()
+        defer { outcomes[round] = found }
         if outcome == "won" {
+            found.won += 1
             wins[name, default: 0] += 1
             guard let rank else {
                 return problem = "round \(number) has a winner, but the store lacks its salt"
             }
-            if rank >= worstWinners[round]?.rank ?? 0 {
-                worstWinners[round] = Ranked(rank: rank, user: user)
+            if rank >= found.worstWinner?.rank ?? 0 {
+                found.worstWinner = Ranked(rank: rank, user: user)
             }
-        } else if outcome == "entered", let rank, rank <= bestLosers[round]?.rank ?? .max {
-            bestLosers[round] = Ranked(rank: rank, user: user)
+        } else if outcome == "passed" {
+            found.passed += 1
+        } else if let rank {
+            if rank <= found.bestLoser?.rank ?? .max {
+                found.bestLoser = Ranked(rank: rank, user: user)
+            }
+        } else {
+            found.unranked = user
         }
     }
 
     private var misorder: String? {
-        for round in worstWinners.keys.sorted(by: { ($0.number, $0.slice) < ($1.number, $1.slice) })
-        {
-            guard let winner = worstWinners[round], let loser = bestLosers[round],
+        for round in outcomes.keys.sorted() {
+            guard let winner = outcomes[round]?.worstWinner, let loser = outcomes[round]?.bestLoser,
                 loser.rank < winner.rank
             else { continue }
             return "in round \(round.number), user \(winner.user.debugDescription) won, although "
@@ -99,6 +135,9 @@ struct DrawCheck {
         for (user, count) in held where !Erasure.isPseudonym(user.idBytes) {
             undrawn += max(0, count - (wins[user] ?? 0))
         }
+        guard keepsEveryEntry else { return }
+        let erased = held.filter { Erasure.isPseudonym($0.key.idBytes) }.values.reduce(0, +)
+        problem = problem ?? quotas?.problem(outcomes, undrawn: undrawn, erased: erased)
     }
 
     var summary: String {
@@ -109,20 +148,28 @@ struct DrawCheck {
     var notes: [String] {
         var lines: [String] = []
         if !isSalted { lines.append("the draw has no salt, so its creator could know the result") }
-        if undrawn > 0 {
+        if keepsEveryEntry, quotas?.hasAllLots != true {
+            lines.append(
+                "the lots among slices are not checked, because release 0.4.0 did not publish them")
+        } else if let count = quotas?.check.lots.count, count > 0, problem == nil {
+            lines.append(
+                "the \(count) lots that shared the units among slices follow from seed and salt")
+        }
+        if undrawn > 0, problem == nil {
             lines.append(
                 "\(undrawn) went to users without a stored win, as leftovers do in order of arrival"
             )
         }
-        return lines + (standing?.lines ?? [])
+        return lines + (standing?.lines(quotas) ?? [])
     }
 
     /// What the draw adds to the output of `--json`.
     var fields: [String: Any] {
         var fields: [String: Any] = [
             "entries": entries, "winners": winners, "undrawn": undrawn, "salted": isSalted,
+            "lots": quotas?.check.lots.count ?? 0,
         ]
-        if let standing { fields["userEntries"] = standing.documents }
+        if let standing { fields["userEntries"] = standing.documents(quotas) }
         return fields
     }
 

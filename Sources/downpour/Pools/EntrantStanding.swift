@@ -1,6 +1,7 @@
 import ArgumentParser
 import EdgeTypes
 import Foundation
+import Pools
 
 /// The option of `verify` that names an entrant.
 struct EntrantOption: ParsableArguments {
@@ -32,7 +33,21 @@ struct EntrantStanding {
         return (rank, 1 + all.count { $0 < rank }, all.count)
     }
 
-    var lines: [String] {
+    /// Says how many units a slice had to give, since its first place wins nothing without one.
+    private func lot(of round: DrawCheck.Round, _ quotas: DrawQuotas?) -> String {
+        guard let shares = quotas?.shares(of: round), let first = shares.first else { return "" }
+        let later = shares.dropFirst().reduce(0) { $0 + $1.units }
+        let all = first.lot.flatMap { quotas?.check.lots[$0] }
+        let units = all.map { " of the \($0.map(\.units).reduce(0, +))" } ?? ""
+        let entrants = all.map { " of the \($0.map(\.eligible).reduce(0, +))" } ?? ""
+        return
+            "\n  a lot first shares the units among slices, with equal chances for all entrants: "
+            + "slice \(round.slice) had \(first.eligible)\(entrants) eligible entrants, "
+            + "and got \(first.units)\(units) units"
+            + (later > 0 ? ", and \(later) more later" : "")
+    }
+
+    func lines(_ quotas: DrawQuotas?) -> [String] {
         let name = "user \(user.description.debugDescription)"
         guard !own.isEmpty else { return ["\(name) has no stored entry"] }
         return own.map { entry in
@@ -41,12 +56,12 @@ struct EntrantStanding {
             let result =
                 ["won": "won", "passed": "was passed over"][entry.outcome] ?? "did not win"
             return "\(start) and \(result): place \(place.number) of \(place.among) "
-                + "in slice \(entry.round.slice), rank \(place.rank)"
+                + "in slice \(entry.round.slice), rank \(place.rank)" + lot(of: entry.round, quotas)
         }
     }
 
     /// A rank is a string, because many readers of JSON round a number of 64 bits.
-    var documents: [[String: Any]] {
+    func documents(_ quotas: DrawQuotas?) -> [[String: Any]] {
         own.map { entry in
             var document: [String: Any] = [
                 "round": entry.round.number, "slice": entry.round.slice, "outcome": entry.outcome,
@@ -54,6 +69,9 @@ struct EntrantStanding {
             if let place = place(of: entry) {
                 document["rank"] = String(place.rank)
                 (document["place"], document["among"]) = (place.number, place.among)
+            }
+            if let shares = quotas?.shares(of: entry.round), !shares.isEmpty {
+                document["sliceUnits"] = shares.map(\.units).reduce(0, +)
             }
             return document
         }

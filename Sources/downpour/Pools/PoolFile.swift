@@ -61,7 +61,7 @@ enum PoolFile {
                 guard
                     let given = try argument.spec.isRequired ? map.required(key) : map.optional(key)
                 else { continue }
-                if argument.type != .regions {
+                if argument.type != .regions || !(given.isMap || given.isList || given.isNull) {
                     try given.quantity { text throws(QuantityError) in
                         try values.set(argument, text)
                     }
@@ -75,15 +75,12 @@ enum PoolFile {
         }
     }
 
-    /// `{a: 60, b: 40}`, or `a=60,b=40` as on the command line.
+    /// Reads `{a: 60, b: 40}`.
     private static func weights(
         _ regions: StrictValue
     ) throws(StrictYAMLError) -> [(name: String, weight: Int64)] {
         guard !regions.isList else {
             throw regions.error("must be a map such as {east: 60, west: 40}, not a list")
-        }
-        guard regions.isMap else {
-            return try regions.quantity { text throws(QuantityError) in try Counts.weights(text) }
         }
         var weights: [(name: String, weight: Int64)] = []
         try regions.map { map throws(StrictYAMLError) in

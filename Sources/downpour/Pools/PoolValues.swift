@@ -29,6 +29,7 @@ struct PoolValues {
             add(key, isBare ? seconds as Any : "\(seconds)s", Durations.text(ms: seconds * 1_000))
         case .opens: try setTime(key, text, as: .opening)
         case .closes: try setTime(key, text, as: .closing)
+        case .regions where RegionRule.isAll(text): add(key, text, text)
         case .regions: setRegions(key, try Counts.weights(text))
         case .tiers:
             let prizes = Tier.list(text)?.map {

@@ -96,8 +96,11 @@ struct RainVerify: AsyncParsableCommand {
             }
         }
         guard lastDrawMs != nil, verdict.problem == nil else { return verdict }
-        var draw = try await DrawCheck(path, info, seed: seed, user: user, client)
-        draw.compare(with: holders.mapValues(\.claims), noun: "packet")
+        let draw = try await DrawCheck.settled {
+            var draw = try await DrawCheck(path, info, seed: seed, user: user, client)
+            draw.compare(with: holders.mapValues(\.claims), noun: "packet")
+            return draw
+        }
         verdict.draw = draw
         verdict.problem = draw.problem ?? check(early: holders.mapValues(\.early), against: draw)
         return verdict

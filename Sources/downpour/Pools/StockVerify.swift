@@ -14,9 +14,6 @@ struct StockVerify: AsyncParsableCommand {
     @OptionGroup var entrant: EntrantOption
     @OptionGroup var options: AdminOptions
 
-    /// The store may still be taking the draw's rows while they are read page by page.
-    private static let attempts = 3
-
     func run() async throws {
         let path = "/v1/stock/\(AdminClient.escaped(id))"
         let info = try await options.client.require("GET", path)
@@ -31,12 +28,7 @@ struct StockVerify: AsyncParsableCommand {
                     + "wait for its unpaid orders to end")
             throw Exit.tryLater
         }
-        var draw = try await check(path, info, seed: seed)
-        for _ in 1..<Self.attempts
-        where draw.problem != nil || draw.winners == 0 || draw.undrawn > 0 {
-            try await Task.sleep(for: .milliseconds(500))
-            draw = try await check(path, info, seed: seed)
-        }
+        let draw = try await DrawCheck.settled { try await check(path, info, seed: seed) }
         var problem = draw.problem
         if info.string("commitment") != PoolSeed.commitment(to: seed).hex {
             problem = "the seed does not match the commitment"

@@ -56,7 +56,20 @@ struct AdminClient: Sendable {
             Console.note("downpour: no answer from \(base)")
             throw Exit.unreachable
         }
+        if [401, 404, 405].contains(answer.status), await isClientListener() {
+            Console.note(
+                "downpour: \(base) is a node's HTTP port, which serves phones; give --admin its admin port (7603 by default)"
+            )
+            throw answer.status == 401
+                ? Exit.refused : answer.status == 404 ? Exit.failed : Exit.unreachable
+        }
         return answer
+    }
+
+    /// True if a node replies that has no `/metrics`, which the admin listener of every release has.
+    private func isClientListener() async -> Bool {
+        let reply = try? await HTTPCall("GET", base + "/metrics", timeoutMs: 2_000).send()
+        return reply?.status == 404 && reply?.header("Downpour-Node") != nil
     }
 
     /// What another node says of itself; nil, without a word, where it does not.

@@ -28,6 +28,7 @@ struct RunningCluster {
     let missing: [String]
     /// Empty unless they were requested, and if the node is of an older release.
     let pools: [TopologyReply.Pool]
+    let groupLayouts: [TopologyReply.GroupLayout]
 
     init(_ client: AdminClient, withPools: Bool = false) async throws {
         let path = withPools ? "/v1/topology?pools=1" : "/v1/topology"
@@ -42,6 +43,10 @@ struct RunningCluster {
         shardBytes = UInt64(clamping: reply.shardBytes)
         wanted = reply.shards.map(\.wanted)
         pools = (reply.pools ?? []).filter { $0.shards.allSatisfy(reply.shards.indices.contains) }
+        groupLayouts = (reply.groupLayouts ?? []).filter {
+            $0.servingShards.count == reply.shards.count
+                && $0.servingShards.allSatisfy(reply.shards.indices.contains)
+        }
         map = try Self.map(reply)
         places = Dictionary(reply.nodes.map { ($0.name, [$0.region, $0.zone]) }) { $1 }
         let absent = reply.nodes.filter { $0.state != "alive" }.map(\.name)

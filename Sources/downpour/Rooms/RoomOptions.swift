@@ -37,8 +37,6 @@ extension NodeSettings {
                 throw Complaint("expected 1s to 36500d")
             }
         }
-        try take("strict-rooms") { rooms.isStrict = try Self.flag($0) }
-        try take("strict") { rooms.followsStrictRules = try StrictLevel($0).includes(.first) }
         try take("room-compression") {
             guard $0 == "deflate" || $0 == "off" else { throw Complaint("expected deflate or off") }
             rooms.compresses = $0 == "deflate"

@@ -24,7 +24,6 @@ extension NodeSettings {
             guard !issuer.isEmpty else { throw empty }
             options.tokenIssuer = issuer
         }
-        try take("strict-revocations") { options.hasStrictRevocations = try Self.flag($0) }
     }
 
     static func audiences(_ text: String) -> [String] {

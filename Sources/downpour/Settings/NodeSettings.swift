@@ -61,11 +61,6 @@ struct NodeSettings {
             }
         }
         for (name, text) in flags { values[name] = (text, "--" + name) }
-        var inherited = values["strict"]
-        try take("strict") { inherited?.text = try String(StrictLevel($0).includes(.first)) }
-        for name in Self.names where name.hasPrefix("strict-") && values[name] == nil {
-            values[name] = inherited
-        }
     }
 
     private mutating func read(_ path: String) throws {
@@ -160,12 +155,16 @@ struct NodeSettings {
             options.cores = min(planned, ControlGroup.cores)
         }
         try take("cores") {
-            let most = min(64, options.shards)
+            let most = min(options.cluster?.plannedCores ?? 64, options.shards)
             options.cores =
                 $0.lowercased() == "auto"
                 ? min(ControlGroup.cores, most) : try Self.integer($0, 1...64)
         }
+        if let planned = options.cluster?.plannedCores, planned != options.cores {
+            options.cluster?.overridden["cores"] = "\(planned)"
+        }
         try takeWallets(&options)
+        try takeStrictness(&options)
         return options
     }
 
@@ -201,7 +200,10 @@ struct NodeSettings {
         bind("resp", &options.resp, own.resp)
         bind("bus", &options.bus, own.bus)
         bind("admin", &options.admin, own.admin)
-        try take("advertise") { options.cluster?.nodes[plan.own].host = $0 }
+        try take("advertise") {
+            options.cluster?.nodes[plan.own].host = $0
+            options.cluster?.overridden["host"] = own.host
+        }
     }
 
     private func takeEtcd(_ options: inout NodeOptions) throws {
@@ -244,7 +246,6 @@ struct NodeSettings {
         try take("resp-users") { options.respUsers = $0 }
         try take("payment-secrets") { options.paymentSecrets = $0 }
         try take("payment-providers") { options.payments.providers = $0 }
-        try take("strict-payments") { options.payments.isStrict = try Self.flag($0) }
         try take("book-order-payments") { options.payments.booksOrders = try Self.flag($0) }
         try take("admin-accounts") { text in
             do { options.adminAccounts = try AdminAccount.parse(text) } catch {

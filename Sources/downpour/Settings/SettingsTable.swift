@@ -16,7 +16,7 @@ enum GeneralSection: SettingSection {
             """
             Event loops, 1 to 64, and no more than there are shards. `auto` takes the cgroup's CPU \
             quota, rounded down, or else the cores that the process may use. \
-            If the topology file gives `cores`, that is the default, up to what `auto` would take.
+            If the topology file gives `cores`, `auto` takes no more, and is the default.
             """),
         .value(
             "shards", "n", default: "64",
@@ -303,7 +303,7 @@ enum ViewerSection: SettingSection {
             "strict",
             """
             Turn on each `--strict-…` setting that is absent, and the other \
-            [strict rules](Roles.md#strict-rules). The value `0.4` adds the newer ones.
+            [strict rules](StrictRules.md). The values `0.4` and `0.5` add the newer ones.
             """),
         .value(
             "room-compression", "mode", default: "`deflate`",

@@ -36,14 +36,5 @@ extension NodeSettings {
             if $0 == "none" { return }
             options.wallets.largestTransferFen = try Money.fen($0, in: 1...Limits.amountFen)
         }
-        try take("strict") {
-            let level = try StrictLevel($0)
-            options.wallets.strictRules.isOn = level.includes(.first)
-            options.rejectsSeededDraws = level.includes(.second)
-            options.payments.guardsPrices = level.includes(.second)
-            options.guardsRedirections = level.includes(.second)
-        }
-        try take("strict-wallets") { options.wallets.selfPayments.isOn = try Self.flag($0) }
-        try take("strict-cron") { options.isCronStrict = try Self.flag($0) }
     }
 }

@@ -23,8 +23,8 @@ struct StoreCommand: AsyncParsableCommand {
             discussion: """
                 Use this if shards have moved since the backup was made: a shard's current primary \
                 then lacks its older entries. The journals are copied over the nodes' admin APIs \
-                (DOWNPOUR_ADMIN_TOKEN) while the nodes keep serving. Set DOWNPOUR_EXTRA_EVENTS as \
-                on the nodes.
+                (DOWNPOUR_ADMIN_TOKEN) while the nodes keep serving. It writes the same \
+                --extra-events as the nodes.
 
                 Exit code 0: every shard writes to the database; 1: some entries are in no \
                 journal; 75: run it again.
@@ -51,9 +51,11 @@ struct StoreCommand: AsyncParsableCommand {
                 Console.note("downpour store: name the database with --store or DOWNPOUR_STORE_URL")
                 throw Exit.configuration
             }
-            let events = try Self.extraEvents()
+            let ownEvents = try Self.ownExtraEvents()
             let cluster = try await options.client.cluster()
-            let journals = try members(of: cluster).map { try RemoteJournal($0) }
+            let members = try members(of: cluster)
+            let events = try await Self.extraEvents(of: members, fallback: ownEvents)
+            let journals = try members.map { try RemoteJournal($0) }
             defer { withExtendedLifetime(journals) {} }
             do {
                 let committed = try Self.copy(journals, of: cluster)
@@ -164,8 +166,36 @@ struct StoreCommand: AsyncParsableCommand {
             return found
         }
 
-        /// As the nodes read it.
-        private static func extraEvents() throws -> ExtraEvents {
+        /// The extra events that any of the nodes makes.
+        ///
+        /// - Parameter fallback: stands in for a node of a release that does not report them.
+        private static func extraEvents(of members: [String], fallback: ExtraEvents) async throws
+            -> ExtraEvents
+        {
+            var events = ExtraEvents()
+            for member in members {
+                let status = try await AdminClient(base: member).require("GET", "/v1/status")
+                guard let names = status["extraEvents"] as? [String] else {
+                    Console.note(
+                        "downpour store: \(member) is too old to report its --extra-events, so "
+                            + "this command's DOWNPOUR_EXTRA_EVENTS stands in for them")
+                    events.formUnion(fallback)
+                    continue
+                }
+                for name in names {
+                    guard let known = ExtraEvents.byName.first(where: { $0.name == name }) else {
+                        Console.note(
+                            "downpour store: \(member) makes \(name) events, which this executable "
+                                + "cannot; use the nodes' own release")
+                        throw Exit.configuration
+                    }
+                    events.formUnion(known.events)
+                }
+            }
+            return events
+        }
+
+        private static func ownExtraEvents() throws -> ExtraEvents {
             do {
                 return try NodeSettings(
                     flags: [:], environment: ProcessInfo.processInfo.environment, file: nil

@@ -56,7 +56,7 @@ extension TopologyCommand {
             }
             Console.note(
                 "plan \(plan.hash): \(plan.copies) copies, \(plan.handOvers) hand-overs")
-            for note in TopologyReport(plan: plan, cost: nil, pools: cluster.pools).unusedNotes {
+            for note in TopologyReport(plan: plan, cost: nil, cluster: cluster).unusedNotes {
                 Console.note("! " + note)
             }
             let difference = try await TopologyDifference(from: cluster, to: source)
@@ -80,6 +80,12 @@ extension TopologyCommand {
             let answer = try await options.client.require("POST", "/v1/topology", body)
             let decided = try RunningCluster(options.client, answer)
             try await requireMovable(Set(topology.regions.flatMap(\.nodes).map(\.name)))
+            if plan.handOvers > 0 || difference.changes?.isEmpty != true {
+                Console.note(
+                    "the lists of nodes are now out of date: run `downpour topology export PROGRAM "
+                        + "--admin \(options.admin)` for your balancers and Prometheus, and reload the balancers"
+                )
+            }
             if noWait { return tell(decided, options, difference) }
             tell(try await follow(decided), options, difference)
         }

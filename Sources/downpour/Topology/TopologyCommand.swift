@@ -85,7 +85,8 @@ struct TopologyCommand: AsyncParsableCommand {
                 running cluster with --admin; without either, it places a new cluster. The same
                 files always give the same plan. Beside the number of copies it shows a lower bound
                 for any plan that is as well balanced. With --admin, sizes are estimated from what
-                one node holds, and notes name the open pools that new nodes would not serve.
+                one node holds, and notes name the open pools that new nodes would not serve,
+                and the groups whose layouts do not fit the plan.
                 """)
 
         @Argument(help: "The topology file to reach.") var file: String
@@ -121,18 +122,18 @@ struct TopologyCommand: AsyncParsableCommand {
                 difference = TopologyDifference(from: old, to: source)
             }
             var bytes = shardBytes?.bytes
-            var pools: [TopologyReply.Pool] = []
+            var running: RunningCluster?
             if let admin {
                 let cluster = try await RunningCluster(AdminClient(base: admin), withPools: true)
                 try cluster.compare(with: target, isStrict: false)
                 difference = try await TopologyDifference(from: cluster, to: source)
                 map = cluster.map
-                pools = cluster.pools
+                running = cluster
                 bytes = bytes ?? cluster.shardBytes
             }
             let plan = try TopologyCommand.plan(from: map, to: target)
             let cost = bytes.map { TopologyReport.Cost(shard: $0, rate: rate?.bytes) }
-            let report = TopologyReport(plan: plan, cost: cost, pools: pools)
+            let report = TopologyReport(plan: plan, cost: cost, cluster: running)
             if json {
                 var document = report.document(withMoves: true)
                 (document.changes, document.removals) = (difference?.changes, difference?.removals)

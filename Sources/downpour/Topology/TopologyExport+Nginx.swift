@@ -1,6 +1,9 @@
 // nginx cannot choose an upstream's server by name, and an upstream for each node would count
 // failures and connections apart from the others. So a hint is mapped to a key that nginx's `hash`
 // sends to the hinted node, and requests with and without a hint share all lists and retry rules.
+//
+// The ports of each loop number have upstreams of their own. Each lists every node once, in the same
+// order, so the same keys serve all of them, and a second try goes to another node.
 extension TopologyExport {
     /// One for each value of a hexadecimal digit of the random `$request_id`. With a single key,
     /// all users of a dead or overloaded node would go to the same other node.
@@ -11,7 +14,7 @@ extension TopologyExport {
 
     /// The maps and upstreams that nginx.conf includes.
     func nginxFiles(viewersPerNode: UInt32) -> [File] {
-        [file("nginx-nodes.conf", upstreams(viewersPerNode) + hintMaps + keyMaps)]
+        [file("nginx-nodes.conf", upstreams(viewersPerNode) + hintMaps + [loopMap] + keyMaps)]
     }
 
     private func upstreams(_ viewersPerNode: UInt32) -> [[String]] {
@@ -24,6 +27,12 @@ extension TopologyExport {
             ["keepalive \(count)", "keepalive_timeout 60s", "keepalive_requests 1000000"]
         }
         let idle = max(256, 8 * nodes.count)
+        let ofLoops = (0..<mostLoopPorts).flatMap { loop in
+            [
+                upstream("downpour_loop\(loop)", first + keepalive(idle / 2), requests, loop: loop),
+                upstream("downpour_viewers_loop\(loop)", first, viewers, loop: loop),
+            ]
+        }
         return [
             upstream("downpour", first + keepalive(idle), requests),
             upstream("downpour_next", next + keepalive(idle / 4), requests),
@@ -32,15 +41,18 @@ extension TopologyExport {
                 + upstream("downpour_viewers_next", next, viewers),
             upstream("downpour_probe", first + keepalive(idle / 4), "max_fails=0 max_conns=1024"),
             upstream("downpour_ready", [], "max_fails=0"),
-        ]
+        ] + ofLoops
     }
 
     private func upstream(
-        _ name: String, _ settings: [String], _ options: String
+        _ name: String, _ settings: [String], _ options: String, loop: Int? = nil
     ) -> [String] {
         var lines = ["zone \(name) \(256 * (1 + nodes.count / 64))k;"]
         lines += settings.map { $0 + ";" }
-        lines += nodes.map { "server \($0.address($0.http)) \(options);  # \($0.name)" }
+        for node in nodes {
+            let port = loop.flatMap { node.loopPorts.dropFirst($0).first } ?? Int(node.http)
+            lines.append("server \(node.address(UInt16(port))) \(options);  # \(node.name)")
+        }
         return Self.block("upstream \(name)", lines)
     }
 
@@ -65,6 +77,20 @@ extension TopologyExport {
                     "map $arg_shard/$downpour_region $downpour_node",
                     ["default $downpour_any_node;"] + Self.rows(hints)),
         ]
+    }
+
+    private var loopMap: [String] {
+        var hints: [String] = []
+        for (number, table) in routes.enumerated() {
+            for case (let shard, let node?) in table.nodeOfShard.enumerated()
+            where !nodes[node].loopPorts.isEmpty {
+                hints.append("\(shard)/\(number) _loop\(table.loopOfShard[shard]);")
+            }
+        }
+        return ["# The end of the upstream's name, if the hinted event loop has a port."]
+            + Self.block(
+                "map $arg_shard/$downpour_region $downpour_loop",
+                ["default \"\";"] + Self.rows(hints))
     }
 
     /// The entries of `split_clients`, which counts in hundredths of a percent.

@@ -7,10 +7,12 @@ struct TopologyExport {
         let http: UInt16
         let resp: UInt16
         let admin: UInt16
+        /// The HTTP port of each event loop that runs; empty if the loops have none.
+        var loopPorts = 0..<0
 
-        func address(_ port: UInt16) -> String {
-            host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]:\(port)" : "\(host):\(port)"
-        }
+        var bracketedHost: String { host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]" : host }
+
+        func address(_ port: UInt16) -> String { "\(bracketedHost):\(port)" }
     }
 
     /// Where the hints of one region lead.
@@ -19,6 +21,8 @@ struct TopologyExport {
         let region: String?
         /// By user's shard: an index of `nodes`, or nil if the user's node is not listed.
         let nodeOfShard: [Int?]
+        /// By user's shard: the event loop of that node which decides for the user.
+        let loopOfShard: [Int]
     }
 
     struct File {
@@ -30,6 +34,8 @@ struct TopologyExport {
     /// Never empty.
     let nodes: [Node]
     let routes: [Routes]
+
+    var mostLoopPorts: Int { nodes.map(\.loopPorts.count).max() ?? 0 }
 
     /// The targets for `file_sd_configs` in prometheus.yaml.
     var prometheusFiles: [File] {

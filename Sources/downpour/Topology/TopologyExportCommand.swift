@@ -19,13 +19,16 @@ extension TopologyCommand {
         }
 
         @Argument(help: "The program that reads the files.") var program: Program
-        @Argument(help: "The topology file, which gives the nodes and their addresses.")
-        var file: String
+        @Argument(
+            help:
+                "The topology file, which gives the nodes and their addresses. With --admin, the applied one by default."
+        )
+        var file: String?
         @Option(help: "The directory to write to, which must exist.") var to = "."
         @Option(help: "The admin API of a node: take the map from the running cluster.")
         var admin: String?
         @Option(help: "List only the nodes of this region.") var region: String?
-        @Option(help: "The most WebSockets from one nginx to one node; 0 for no limit.")
+        @Option(help: "The most WebSockets from one nginx to one port of a node; 0 for no limit.")
         var viewersPerNode: UInt32 = TopologyExport.usualViewersPerNode
 
         func validate() throws {
@@ -36,11 +39,14 @@ extension TopologyCommand {
         }
 
         func run() async throws {
-            let source = try TopologyCommand.read(file)
-            let nodes = try listedNodes(of: source)
-            let routes =
-                program == .prometheus
-                ? [] : try await placement(of: source.topology).routes(to: nodes)
+            let source = try await source()
+            var nodes = try listedNodes(of: source)
+            var routes: [TopologyExport.Routes] = []
+            if program != .prometheus {
+                let placement = try await placement(of: source.topology)
+                nodes = nodes.map(placement.fitted)
+                routes = placement.routes(to: nodes)
+            }
             let export = TopologyExport(
                 cluster: source.topology.cluster, nodes: nodes, routes: routes)
             switch program {
@@ -48,11 +54,26 @@ extension TopologyCommand {
                 try write(export.nginxFiles(viewersPerNode: viewersPerNode))
                 if viewersPerNode == TopologyExport.usualViewersPerNode {
                     Console.note(
-                        "nginx will send each node at most \(viewersPerNode) viewers; if it has "
+                        "nginx will send each \(export.mostLoopPorts > 0 ? "port" : "node") at most \(viewersPerNode) viewers; if it has "
                             + "more local ports than Linux's default, use --viewers-per-node")
                 }
             case .haproxy: try write(export.haproxyFiles)
             case .prometheus: try write(export.prometheusFiles)
+            }
+        }
+
+        private func source() async throws -> TopologyFile {
+            if let file { return try TopologyCommand.read(file) }
+            guard let admin else { throw ValidationError("give a topology file, or --admin") }
+            guard let document = try await TopologyDocument(AdminClient(base: admin)) else {
+                Console.note(
+                    "downpour topology: this node keeps no applied topology; name the topology file"
+                )
+                throw Exit.badInput
+            }
+            do { return try .read(document.text(), file: "the applied topology") } catch {
+                Console.note("downpour topology: \(error); name a topology file")
+                throw Exit.badInput
             }
         }
 
@@ -62,15 +83,12 @@ extension TopologyCommand {
             if let region, chosen.isEmpty {
                 let known = regions.map(\.name).joined(separator: ", ")
                 Console.note(
-                    "downpour topology: \(file) has no nodes in region '\(region)'; use one of: \(known)"
+                    "downpour topology: \(file ?? "the cluster") has no nodes in region '\(region)'; use one of: \(known)"
                 )
                 throw Exit.badInput
             }
             let names = Set(chosen.flatMap(\.nodes).map(\.name))
-            return source.addresses.filter { names.contains($0.node) }.map {
-                TopologyExport.Node(
-                    name: $0.node, host: $0.host, http: $0.http, resp: $0.resp, admin: $0.admin)
-            }
+            return source.addresses.filter { names.contains($0.node) }.map(TopologyExport.Node.init)
         }
 
         private func placement(of topology: Topology) async throws -> TopologyExport.Placement {
@@ -96,5 +114,13 @@ extension TopologyCommand {
                 Console.say(path)
             }
         }
+    }
+}
+
+extension TopologyExport.Node {
+    init(_ address: NodeAddress) {
+        self.init(
+            name: address.node, host: address.host, http: address.http, resp: address.resp,
+            admin: address.admin, loopPorts: address.loopPorts)
     }
 }

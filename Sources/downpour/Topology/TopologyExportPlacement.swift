@@ -2,6 +2,7 @@ import EdgeAdmin
 import EdgeCluster
 import EdgeMemory
 import EdgeTypes
+import TopologyFiles
 
 extension TopologyExport {
     /// The planned nodes of each shard, from which the node of each user follows.
@@ -10,6 +11,10 @@ extension TopologyExport {
         private let nodes: [(name: String, region: String)]
         /// By shard: node numbers, the primary first.
         private let members: [[UInt16]]
+        /// By name: the event loops of the nodes for which their number is known.
+        private var loops: [String: Int] = [:]
+        /// By name: the first loop port that a running node has, as text; empty if it has none.
+        private var firstLoopPorts: [String: String] = [:]
 
         /// The placement of a cluster that is started with this topology.
         init(new topology: Topology) throws {
@@ -19,6 +24,7 @@ extension TopologyExport {
                 for node in region.nodes { regions[node.name] = region.name }
             }
             nodes = map.nodes.map { ($0, regions[$0] ?? "") }
+            for node in topology.regions.flatMap(\.nodes) { loops[node.name] = node.cores }
             members = map.owners.map { owner in ([owner.primary] + owner.backups).map { UInt16($0) }
             }
         }
@@ -44,12 +50,38 @@ extension TopologyExport {
                 guard listed.contains(primary) else {
                     Console.note(
                         "downpour topology: shard \(shard) is planned on \(primary), which the file "
-                            + "lacks; export the file that was applied last")
+                            + "lacks; leave the file out to export the applied topology")
                     throw Exit.badInput
                 }
             }
             nodes = known
             members = cluster.wanted.map { names in names.compactMap { numbers[$0] } }
+            for node in topology.regions.flatMap(\.nodes) { loops[node.name] = node.cores }
+            for node in try await TopologyDocument(client)?.nodes ?? [] {
+                guard let count = node.running["cores"].flatMap({ Int($0) }), count > 0 else {
+                    continue
+                }
+                loops[node.name] = count
+                firstLoopPorts[node.name] = node.running["loop-ports"] ?? ""
+            }
+        }
+
+        /// The node with only those loop ports that it serves, and needs.
+        func fitted(_ listed: Node) -> Node {
+            guard let first = listed.loopPorts.first, let count = loops[listed.name] else {
+                return listed
+            }
+            var node = listed
+            node.loopPorts = listed.loopPorts.prefix(count)
+            if count > listed.loopPorts.count
+                || firstLoopPorts[node.name] ?? "\(first)" != "\(first)"
+            {
+                Console.note(
+                    "\(node.name) does not run with the file's cores and loop-ports, so only its "
+                        + "http port is used; restart it with the file, and export again")
+                node.loopPorts = 0..<0
+            }
+            return node
         }
 
         /// The routes of hints without a region and, if there are several regions, of each.
@@ -61,18 +93,19 @@ extension TopologyExport {
                 if number == regions.count { regions.append(node.region) }
                 regionOfNode.append(UInt16(number))
             }
-            // A user's node does not depend on the number of loops.
+            let counts = nodes.map { loops[$0.name] ?? 1 }
             let layout = ClusterLayout(
-                members: members, loops: nodes.map { _ in 1 },
+                members: members, loops: counts,
                 regions: ClusterRegions(names: regions.map { Text64($0) }, ofNode: regionOfNode))
             let places = nodes.map { node in listed.firstIndex { $0.name == node.name } }
             func table(_ region: String?) -> Routes {
                 let key: UInt32 = region.map { RegionKey.of(Text64($0)) } ?? 0
-                let nodeOfShard = members.indices.map { shard -> Int? in
-                    let serving = layout.servingShard(ofUserShard: ShardID(shard), region: key)
-                    return places[Int(members[Int(serving)][0])]
+                let serving = members.indices.map {
+                    Int(layout.servingShard(ofUserShard: ShardID($0), region: key))
                 }
-                return Routes(region: region, nodeOfShard: nodeOfShard)
+                return Routes(
+                    region: region, nodeOfShard: serving.map { places[Int(members[$0][0])] },
+                    loopOfShard: serving.map { $0 % counts[Int(members[$0][0])] })
             }
             return [table(nil)] + (regions.count > 1 ? regions.sorted().map(table) : [])
         }

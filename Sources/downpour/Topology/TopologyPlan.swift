@@ -17,6 +17,7 @@ enum TopologyPlan {
         let file = try TopologyFile.read(TextFile.read(path), file: path)
         var plan = try of(file, at: path, own: own)
         plan.fileText = file.storedText
+        plan.loopPorts = file.addresses.first { $0.node == own }?.loopPorts ?? 0..<0
         plan.publicURL = file.addresses.first { $0.node == own }?.publicURL
         plan.plannedCores = file.topology.regions.flatMap(\.nodes).first { $0.name == own }?.cores
         return plan

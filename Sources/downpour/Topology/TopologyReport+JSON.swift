@@ -60,6 +60,7 @@ extension TopologyReport {
         let globalShard: GlobalShard
         let notes: [String]
         let unservedPools: [UnservedPool]
+        let outdatedGroups: [String]
         let moves: [Move]?
         /// Of the `TopologyDifference`, if the plan starts from a file or a cluster.
         var changes, removals, followUps: [String]?
@@ -77,7 +78,7 @@ extension TopologyReport {
             globalShard: Document.GlobalShard(
                 region: global.region, nodes: global.nodes,
                 reason: topology.globalPlace?.reason.rawValue), notes: notes,
-            unservedPools: unservedPools,
+            unservedPools: unservedPools, outdatedGroups: outdatedGroups,
             moves: withMoves ? plan.moves.map(move) : nil)
     }
 

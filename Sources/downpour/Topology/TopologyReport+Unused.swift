@@ -1,5 +1,6 @@
 import EdgeAdmin
 import EdgeCluster
+import EdgeTypes
 
 /// Warnings of loops and nodes that a plan leaves without work.
 extension TopologyReport {
@@ -23,12 +24,37 @@ extension TopologyReport {
         }
     }
 
-    var unusedNotes: [String] { idleLoopNotes + unservedPoolNotes + layoutNotes }
+    /// The groups whose layouts serve a user on another node, or leave out an event loop.
+    var outdatedGroups: [String] {
+        let nodeOfShard = plan.target.owners.map(\.primary)
+        func loopCount(_ shards: some Sequence<Int>) -> Int {
+            let loops = shards.map { shard -> [Int] in
+                [nodeOfShard[shard], shard % (rows[nodeOfShard[shard]].cores ?? 1)]
+            }
+            return Set(loops).count
+        }
+        let loops = loopCount(nodeOfShard.indices)
+        return groupLayouts.filter { layout in
+            layout.servingShards.map { nodeOfShard[$0] } != nodeOfShard
+                || (loops <= SliceLayout.mostSlices && loopCount(layout.servingShards) < loops)
+        }.flatMap(\.groups).sorted()
+    }
+
+    var unusedNotes: [String] { idleLoopNotes + unservedPoolNotes + layoutNotes + groupNotes }
+
+    private var groupNotes: [String] {
+        let groups = outdatedGroups
+        guard !groups.isEmpty else { return [] }
+        return [
+            "the layouts of these groups are out of date: \(Self.listed(groups)). Their new pools "
+                + "get the old layout too, so create new groups once the shards have moved"
+        ]
+    }
 
     private var layoutNotes: [String] {
         guard plan.handOvers > 0, !pools.isEmpty else { return [] }
         return [
-            "existing groups and open pools (\(Self.listed(pools.map(\.name)))) keep their slices, "
+            "open pools (\(Self.listed(pools.map(\.name)))) keep their slices, "
                 + "so their load may be uneven, and more of their grabs forwarded"
         ]
     }

@@ -18,6 +18,7 @@ struct TopologyReport {
     let rows: [Row]
     /// Empty unless the plan starts from a running cluster.
     let pools: [TopologyReply.Pool]
+    let groupLayouts: [TopologyReply.GroupLayout]
 
     /// What there is to say of a node.
     struct Row {
@@ -51,10 +52,11 @@ struct TopologyReport {
         var primaries = 0
     }
 
-    init(plan: ShardMapPlan, cost: Cost?, pools: [TopologyReply.Pool] = []) {
+    init(plan: ShardMapPlan, cost: Cost?, cluster: RunningCluster? = nil) {
         self.plan = plan
         self.cost = cost
-        self.pools = pools
+        pools = cluster?.pools ?? []
+        groupLayouts = cluster?.groupLayouts ?? []
         rows = Self.rows(plan)
     }
 

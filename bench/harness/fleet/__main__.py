@@ -21,7 +21,7 @@ LISTS = {"only": list(PARTS), "rains": ["plain", "funded"], "routes": ["routed",
 NUMBERS = (
     ("rounds", 5, 1, 100, "rounds of each row, and kills (default 5)"),
     ("grabs", None, 100, 1_000_000, "grabs in a round (default 20000, and 40000 on one node)"),
-    ("connections", 64, 1, 512, "connections at each node (default 64)"),
+    ("connections", 64, 1, 512, "connections for each event loop (default 64)"),
     ("shards", 256, 64, 16384, "shards, except in the part `shards` (default 256)"),
     ("idle-seconds", 5, 1, 30, "how long idle CPU is measured (default 5)"),
 )
@@ -39,6 +39,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--baseline", type=os.path.abspath, metavar="BINARY",
                         help="another executable to compare with")
     parser.add_argument("--no-peer", action="store_true", help="leave out nginx and Redis")
+    parser.add_argument("--peer-in-turns", action="store_true",
+                        help="in the part `sizes`, run the peer beside the nodes, round by round")
     parser.add_argument("--no-tokens", action="store_true", help="name users by X-User")
     parser.add_argument("--pids", action="store_true",
                         help="print the servers' process ids before a row's rounds, for a profiler")
@@ -52,6 +54,8 @@ def parse() -> argparse.Namespace:
         value = getattr(options, name.replace("-", "_"))
         if value is not None and not least <= value <= most:
             parser.error(f"--{name} must be from {least} to {most}")
+    if options.peer_in_turns and options.rains != ["plain"]:
+        parser.error("--peer-in-turns needs --rains plain")
     if options.shards.bit_count() != 1:
         parser.error("--shards must be a power of two")
     if not all(1 <= nodes <= 64 for nodes in options.nodes):

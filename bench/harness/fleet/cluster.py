@@ -14,7 +14,7 @@ from typing import Any
 
 from ..generators import Sample
 from ..peers import MEAN_FEN, http_request
-from ..process import BenchError, Server, free_port
+from ..process import BenchError, Server, free_port, free_port_range
 from ..regions.cluster import LISTENERS, insist
 from ..resp import Connection
 from ..rows import Context
@@ -29,6 +29,7 @@ GRANTED = re.compile(
 ENTRIES = ("SELECT coalesce(sum(entries), 0) FROM (SELECT max(last_id) % (1 << 28) + 1 AS entries "
            "FROM edge.draw_packs GROUP BY pool_key, slice) AS slices")
 SENT = re.compile(r'(?m)^downpour_bus_requests_total\{direction="sent"\} (\S+)')
+CHANGED = re.compile(r'(?m)^downpour_grabs_changed_loop_total\S* (\S+)')
 
 
 def fields(reply: list[Any]) -> dict[str, Any]:
@@ -52,7 +53,9 @@ class Cluster:
         self.names = [f"n{node + 1}" for node in range(shape.nodes)]
         self.ports = [{one: free_port() for one in LISTENERS} for _ in self.names]
         self.http_ports = [ports["http"] for ports in self.ports]
-        self.placement = self._write_topology() if shape.nodes > 1 else f"--shards={shape.shards}"
+        self.routed_ports = self.http_ports
+        is_lone = shape.nodes == shape.loops == 1
+        self.placement = f"--shards={shape.shards}" if is_lone else self._write_topology()
         self.servers = [self.launch(node) for node in range(shape.nodes)]
         # `taskset` must have run before `settle` moves a node.
         for server in self.servers:
@@ -63,19 +66,26 @@ class Cluster:
             lambda: "v1_wallets" in self.sql("SHOW TABLES FROM edge"), timeout=60, pause=0.25)
 
     def _write_topology(self) -> str:
-        """Returns the flag that names the file. Older executables reject the key `cores`."""
-        text = (f"version: 1\ncluster: bench\nshards: {self.shape.shards}\nreplicas: 2\n"
-                "arbiter: store\nregions:\n  - name: here\n    nodes:\n")
-        for node, name in enumerate(self.names):
-            ports = ", ".join(f"{one}: {port}" for one, port in self.ports[node].items())
-            text += f"      - {{name: {name}, zone: z{node % 3}, host: 127.0.0.1, {ports}}}\n"
-        path = self.directory / "topology.yaml"
-        path.write_text(f"{text}cores: {self.shape.loops}\n")
-        if subprocess.run([str(self.binary), "topology", "check", path], capture_output=True,
-                          timeout=60, check=False).returncode:
+        """Returns the flag that names the file. Keys that an executable rejects are left out."""
+        shape, path = self.shape, self.directory / "topology.yaml"
+        copies = "replicas: 2\narbiter: store" if shape.nodes > 1 else "replicas: 1\narbiter: none"
+        loop_ports = [free_port_range(shape.loops) for _ in self.names]
+        keys = ["cores", "loop-ports"] if shape.loops > 1 else ["cores"]
+        while True:
+            text = (f"version: 1\ncluster: bench\nshards: {shape.shards}\n{copies}\n"
+                    "regions:\n  - name: here\n    nodes:\n")
+            for node, name in enumerate(self.names):
+                values = self.ports[node] | dict(zip(keys, (shape.loops, loop_ports[node][0])))
+                pairs = ", ".join(f"{key}: {value}" for key, value in values.items())
+                text += f"      - {{name: {name}, zone: z{node % 3}, host: 127.0.0.1, {pairs}}}\n"
             path.write_text(text)
-            if self.shape.side != BASELINE:
-                print(f"{self.shape}: `topology check` rejects `cores`, so the key is left out")
+            if not keys or not subprocess.run(
+                    [str(self.binary), "topology", "check", path], capture_output=True, timeout=60,
+                    check=False).returncode:
+                break
+            print(f"{shape}: `topology check` rejects the file, so `{keys.pop()}` is left out")
+        if "loop-ports" in keys:
+            self.routed_ports = [port for ports in loop_ports for port in ports]
         return f"--topology={path}"
 
     def launch(self, node: int) -> Server:
@@ -136,13 +146,15 @@ class Cluster:
         self.sql("FLUSH TABLE_STATISTICS")
         self.rows_before = self._rows()
         self.granted_before, self.sent_before = self._counters()
+        self.changed_before = sum(self._loop_changes())
 
     def requests(self, users: Sequence[int]) -> list[tuple[int, bytes]]:
-        primaries = {int(row["shard"]): row["node"] for row in map(fields, self.call("SHARDS"))}
-        if not set(primaries.values()) <= set(self.names):
+        addresses = [row.get("loop_http", row["http"]) for row in map(fields, self.call("SHARDS"))]
+        if not all(addresses):
             raise BenchError("a shard has no primary")
+        places = [self.routed_ports.index(int(one.rpartition(":")[2])) for one in addresses]
         path = f"/v1/rains/{self.rain}/grab"
-        return [(self.names.index(primaries[shard_of(user, self.shape.shards)]),
+        return [(places[shard_of(user, self.shape.shards)],
                  request(path, user, not self.options.no_tokens)) for user in users]
 
     def _rows(self) -> list[int]:
@@ -168,6 +180,11 @@ class Cluster:
                 granted[node, loop] += int(float(count))
         return granted, sum(float(count) for page in pages for count in SENT.findall(page))
 
+    def _loop_changes(self) -> list[float]:
+        """The grabs that each loop passed to another; empty for an older executable."""
+        return [float(count) for node in range(self.shape.nodes)
+                for count in CHANGED.findall(self._admin(node, "/metrics"))]
+
     def verify(self, grabs: int) -> Sample:
         by_loop, sent = self._counters()
         by_loop -= self.granted_before
@@ -178,6 +195,9 @@ class Cluster:
         for (node, _), count in by_loop.items():
             by_node[node] += count
         even = grabs / self.shape.nodes
-        return {"forwarded_percent": 100 * (sent - self.sent_before) / grabs,
+        changed = {}
+        if counts := self._loop_changes():
+            changed["changed_percent"] = 100 * (sum(counts) - self.changed_before) / grabs
+        return {"forwarded_percent": 100 * (sent - self.sent_before) / grabs, **changed,
                 "busiest_node": max(by_node.values()) / even,
                 "busiest_loop": max(by_loop.values()) / even * self.shape.loops}

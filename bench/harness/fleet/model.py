@@ -40,12 +40,14 @@ class Fleet(Protocol):
     servers: list[Server]
     databases: list[Server]
     http_ports: list[int]
+    # The ports of all event loops, or else `http_ports`.
+    routed_ports: list[int]
 
     def open_rain(self, load: Load, grabs: int) -> None:
         """Prepares a rain for at least this many grabs."""
 
     def requests(self, users: Sequence[int]) -> list[tuple[int, bytes]]:
-        """For each user, the index of the user's node and the HTTP request."""
+        """For each user, an index of `routed_ports` and the HTTP request."""
 
     def may_have_stored(self, grabs: int) -> bool:
         """A cheap test that passes no later than `has_stored`."""

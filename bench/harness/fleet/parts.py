@@ -68,15 +68,23 @@ class Run:
         for nodes in self.options.nodes:
             ours = Shape(OURS, nodes, self.options.shards)
             shapes = self._builds(1) if nodes == 1 else [ours]
+            peers = [] if self.options.no_peer else [replace(ours, side=PEER)]
+            if self.options.peer_in_turns:
+                shapes, peers = shapes + peers, []
             self.by_size |= self._measure(shapes, self.options.rains)
-            if not self.options.no_peer:
-                self.by_size |= self._measure([replace(ours, side=PEER)], ["plain"])
+            if peers:
+                self.by_size |= self._measure(peers, ["plain"])
         for compare in (report.against_peer, report.growth, report.shares, report.against_baseline):
             self.ratios += compare(self.by_size)
 
     def loops(self) -> None:
-        rows = self._measure(self._builds(3, loops=4), self.options.rains)
-        self.ratios += [*report.shares(rows), *report.against_baseline(rows)]
+        for nodes, loops in ((1, 8), (3, 4)):
+            one = Shape(OURS, nodes, self.options.shards)
+            rows = self._measure([one, *self._builds(nodes, loops)], self.options.rains)
+            for shape, load in rows:
+                if shape == replace(one, loops=loops):
+                    self.ratios += report.ratio(rows, (shape, load), (one, load))
+            self.ratios += [*report.shares(rows), *report.against_baseline(rows)]
 
     def shards(self) -> None:
         few, many = Shape(OURS, 3, 64), Shape(OURS, 3, 4096)

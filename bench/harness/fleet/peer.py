@@ -30,6 +30,7 @@ class Peer:
             context.server_core, stack.enter_context(context.directory()), "{}", "$arg_redis",
             one.load_script("grab_http.lua"))) for one in self.primaries]
         self.http_ports: list[int] = [one.port for one in fronts]
+        self.routed_ports = self.http_ports
         self.servers: list[Server] = [
             one.server for one in (*fronts, *self.primaries, *self.replicas)]
         self.databases: list[Server] = []

@@ -12,8 +12,8 @@ COLUMNS = {"cpu_us": ("CPU µs", 1), "min_us": ("min", 1), "max_us": ("max", 1),
            "net_us": ("no idle", 1), "steady_us": ("steady", 1),
            "burst_us": ("burst", 1), "database_us": ("MariaDB", 1),
            "idle_ms": ("idle", 1), "rate": ("grabs/s", 0), "p99_ms": ("p99 ms", 0),
-           "forwarded_percent": ("fwd %", 0), "busiest_node": ("node", 2),
-           "busiest_loop": ("loop", 2)}
+           "forwarded_percent": ("fwd %", 0), "changed_percent": ("chg %", 0),
+           "busiest_node": ("node", 2), "busiest_loop": ("loop", 2)}
 HEADING = f"{'NODESxLOOPS/SHARDS':32}" + "".join(f"{name:>8}" for name, _ in COLUMNS.values())
 
 

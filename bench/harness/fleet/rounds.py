@@ -73,21 +73,23 @@ class Rain:
         self.grabs: int = options.grabs or (40_000 if fleet.shape.nodes == 1 else 20_000)
         self.samples: list[Sample] = []
         self.speed = speedometer(context.server_core)
-        warm_up = max(self.grabs // 4, 3 * options.connections * fleet.shape.nodes)
+        self.ports = fleet.routed_ports if load.route == "routed" else fleet.http_ports
+        connections = options.connections * fleet.shape.nodes * fleet.shape.loops
+        warm_up = max(self.grabs // 4, 3 * connections)
         fleet.open_rain(load, warm_up + options.rounds * self.grabs)
         self.directory = stack.enter_context(context.directory())
         self.generator = stack.enter_context(generator(
-            context, "fleet_grabs", self.directory, options.connections, *fleet.http_ports))
+            context, "fleet_grabs", self.directory, connections // len(self.ports), *self.ports))
         self._write_requests(warm_up)
         self.generator.round(warm_up)
         self._drain()
 
     def _write_requests(self, count: int) -> None:
-        queues = [bytearray() for _ in self.fleet.http_ports]
+        queues = [bytearray() for _ in self.ports]
         users = list(itertools.islice(USERS, count))
         for turn, (node, request) in enumerate(self.fleet.requests(users)):
             queues[node if self.load.route == "routed" else turn % len(queues)] += request + b"\0"
-        for port, queue in zip(self.fleet.http_ports, queues):
+        for port, queue in zip(self.ports, queues):
             path = self.directory / str(port)
             # ext4 writes a truncated file out at once, which would delay the servers' syncs.
             path.unlink(missing_ok=True)

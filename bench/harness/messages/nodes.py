@@ -94,7 +94,7 @@ class Trio:
         self.nodes: dict[str, Downpour] = {}
         free = iter(listening_ports(len(NAMES) * len(LISTENERS)))
         self.ports = {name: {one: next(free) for one in LISTENERS} for name in NAMES}
-        self.env = {"DOWNPOUR_CLUSTER_KEY": secrets.token_hex(32),
+        self.env = {**context.node_env, "DOWNPOUR_CLUSTER_KEY": secrets.token_hex(32),
                     "DOWNPOUR_STORE_URL": f"sqlite:{directory}/shared.sqlite"}
         lines = ["version: 1", "cluster: bench", "shards: 64", "replicas: 2", "arbiter: store",
                  "regions:", "  - name: here", "    nodes:"]

@@ -66,7 +66,7 @@ class Site(Cluster):
             total_ns = 0
             for thread in Path(f"/proc/{server.pid}/task").iterdir():
                 try:
-                    if (thread / "comm").read_text().startswith("NIO-ELT"):
+                    if (thread / "comm").read_text().startswith(("loop-", "NIO-ELT")):
                         total_ns += int((thread / "schedstat").read_text().split()[0])
                 except (FileNotFoundError, ProcessLookupError):
                     continue

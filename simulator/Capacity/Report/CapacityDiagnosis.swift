@@ -96,7 +96,7 @@ struct CapacityDiagnosis {
             let escrow =
                 "The first limit is the loop of a rain's escrow. Its own users wait, and slices get no "
                 + "packets from its treasury, so their users are told to try again. More nodes do not help. "
-                + "Split the rain into several, or use fewer `shards`."
+                + "Split the rain into several, or use fewer slices."
             return [escrow] + late
         }
         var causes = latencyCauses(missed.filter { $0.percentile != nil })

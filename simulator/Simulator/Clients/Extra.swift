@@ -13,6 +13,9 @@ public enum Extra: String, Sendable, Codable, CaseIterable {
     case interventions
     /// Pools without `SLICES` take a layout at any size, and so do some groups.
     case layouts
+    /// Pools require regions or ignore them, and groups take the layout, as at strict level 0.5. Users
+    /// of a pool without `REGIONS` name changing regions.
+    case regionRules = "region-rules"
     /// Crowds of phones and back ends look at each pool, and pools have up to 48 slices.
     case looks
 }

@@ -18,6 +18,7 @@ extension PoolPlan {
             limit: below(3, 3) == 0 ? 1 : UInt32(1 + below(4, 4)),
             holdMs: 1_000 * Int64(1 + below(8, 5)), durability: .journal, usesRequests: true)
         if scenario.has(.looks) { plan.units = max(48, plan.units) }
+        plan.hasRegionRule = scenario.has(.regionRules)
         plan.usesRequests = kind == .stock || plan.limit > 1 || below(2, 13) == 0
         if kind != .stock {
             plan.drawAmounts(below)

@@ -86,7 +86,11 @@ final class Script {
     }
 
     private func region(_ pool: PoolPlan, _ user: Int) -> [String] {
-        pool.region(of: user, world.random).map { ["REGION", $0] } ?? []
+        if pool.hasRegionRule, pool.regions.isEmpty {
+            let number = world.random.below(3, .regions, UInt64(user), world.nowNs)
+            return number == 2 ? [] : ["REGION", "r\(number)"]
+        }
+        return pool.region(of: user, world.random).map { ["REGION", $0] } ?? []
     }
 
     private func pay(_ order: String, _ of: Operation, _ fen: Fen) -> Operation {

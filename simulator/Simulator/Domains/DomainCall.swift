@@ -65,7 +65,8 @@ struct DomainCall {
         case .walletFind: work = .procedure { try RequestFind(arguments) }
         case .walletHoldInfo: work = .procedure { HoldFind(arguments) }
         case .walletReverse: work = .cashier { try $0.reverse(arguments) }
-        case .rainEntries, .stockEntries, .walletHistory, .walletStatement, .walletFrozen,
+        case .rainEntries, .stockEntries, .rainShares, .stockShares, .walletHistory,
+            .walletStatement, .walletFrozen,
             .events:
             preconditionFailure("\(words[0]) is not simulated")
         }

@@ -102,9 +102,12 @@ final class SimulatedCore {
 
     var isOverBacklog: Bool { pending.count + writer.backlogBytes > Self.mostBacklogBytes }
 
-    /// For how long the disk has accepted nothing. A full disk counts only once it is exhausted.
+    /// For how long the disk has accepted nothing. A full disk counts only once it is exhausted and
+    /// its backlog stops the core.
     func diskStallNs(nowNs: UInt64) -> UInt64 {
-        guard writer.space == .free else { return writer.space == .exhausted ? .max : 0 }
+        guard writer.space == .free else {
+            return writer.space == .exhausted && isHeldBack ? nowNs - heldBackNs : 0
+        }
         return nowNs - min(awaitsDiskNs ?? nowNs, isHeldBack ? heldBackNs : nowNs)
     }
 

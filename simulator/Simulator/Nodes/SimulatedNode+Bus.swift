@@ -182,26 +182,10 @@ extension SimulatedNode {
     func linked(_ peer: Int) {
         let other = world.nodes[peer]
         replicas?.cores[0].core.linkUp(to: other.replicaID)
-        let agreed = other.newestVersion >= ProtocolVersion.facts ? other.versions.agree() : nil
-        versions.hear(peer, newest: other.newestVersion, agreed: agreed)
-        speak()
+        shakeHands(with: other)
         for core in cores.indices {
             cores[core].batch.linked.append(UInt16(peer))
             scheduleTick(core)
-        }
-    }
-
-    /// What this node's executable knows.
-    var newestVersion: UInt16 {
-        isUpgraded ? ProtocolVersion.newest : world.scenario.firstProtocol
-    }
-
-    /// Cores write what all nodes of the cluster know, from their next step on.
-    func speak() {
-        let spoken = versions.agree() ?? ProtocolVersion.oldest
-        for core in cores.indices where cores[core].spoken != spoken {
-            cores[core].spoken = spoken
-            cores[core].batch.spoken = spoken
         }
     }
 

@@ -72,6 +72,7 @@ extension SimulatedNode {
         case .onlyCopyUnreadable: willAcceptLoss = true
         // The other nodes have yet to tell a restored arbiter what it has lost.
         case .arbiterLacksShard, .arbiterOlder: break
+        case .belowFloor(let floor): world.fail("protocol", "node \(index) is below floor \(floor)")
         case .laterStart: world.fail("restart", "the arbiter knows a later start of node \(index)")
         }
     }

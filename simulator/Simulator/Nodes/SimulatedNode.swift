@@ -220,11 +220,7 @@ final class SimulatedNode {
             tickReplicas()
             startGossip()
         }
-        let others = world.scenario.isCluster ? knownNodes.count : 1
-        versions = SpokenVersions(
-            own: others == 1 ? 0 : index, newest: newestVersion, nodes: others,
-            remembered: directory?.spoken ?? 0)
-        speak()
+        startProtocol()
         for core in cores.indices { cores[core].batch.regions = world.scenario.clusterRegions }
         planLayout()
         world.startsLinks(of: index)
@@ -256,6 +252,9 @@ final class SimulatedNode {
             recentBytes: world.scenario.recentBytes,
             configure: {
                 $0.takesLayoutAtAnySize = world.scenario.has(.layouts)
+                $0.lateRounds.isOn = true
+                $0.poolRegions.isOn = world.scenario.has(.regionRules)
+                $0.groupLayouts.isOn = $0.poolRegions.isOn && $0.takesLayoutAtAnySize
                 $0.poolWrapper = FaultyPools(world.mutant)
                 if let defect = world.poolDefect { $0.poolWrapper = DefectivePools(defect: defect) }
                 $0.domains = DomainWorkloads.domains(

@@ -119,13 +119,21 @@ final class SimulatedReplicaHost: ReplicaHost {
 
     var diskStallNs: UInt64 { owner.cores.map { $0.diskStallNs(nowNs: world.nowNs) }.max() ?? 0 }
 
+    var isJournalExhausted: Bool { owner.cores.contains { $0.writer.space == .exhausted } }
+
+    /// Every second node goes on growing when it is full.
+    var isMemoryExhausted: Bool { owner.isMemoryFull && owner.index % 2 == 1 }
+
     func persist(_ records: [DiskRecord], _ done: @escaping (Bool) -> Void) {
         write({ [unowned self] in try self.records.persist(records) }, done)
     }
 
-    func remember(spoken: UInt16) {
-        guard owner.directory?.spoken != spoken else { return }
-        write({ [unowned owner] in try owner.directory?.remember(spoken: spoken) }, { _ in })
+    func remember(spoken: UInt16, floor: UInt16) {
+        guard owner.directory?.spoken != spoken || owner.directory?.protocolFloor ?? 0 < floor
+        else { return }
+        write(
+            { [unowned owner] in try owner.directory?.remember(spoken: spoken, floor: floor) },
+            { _ in })
     }
 
     /// Runs a write after the earlier ones, each of which takes as long as a sync.
@@ -193,6 +201,7 @@ final class SimulatedReplicaHost: ReplicaHost {
         case .diskStalled(let isStalled):
             world.note("node \(owner.index): the disk is \(isStalled ? "stalled" : "back")")
             world.probe(.diskGivenUp)
+        case .exhausted: world.note("node \(owner.index) has no room for its backups")
         case .foreignTarget: world.fail("arbiter", "node \(owner.index) rejects the target")
         case .targetChanged: owner.planLayout()
         case .ready, .awaitsProtocol, .arbiterSilent, .storeIncomplete,

@@ -18,6 +18,8 @@ final class UpgradeOracle: Oracle {
         switch entry {
         case .record where entry.setsTimeBack: ProtocolVersion.clocks
         case .orderExtended(let extended) where extended.requestHash == 0: ProtocolVersion.clocks
+        case .poolCreated(let definition, _) where definition.needsRegionRules:
+            ProtocolVersion.regionRules
         case .poolCreated(let definition, _) where definition.keepsEveryEntry:
             ProtocolVersion.sealedDraws
         case .poolControlled(_, let control, _, _, _) where control.drawClock != DrawClock():

@@ -9,7 +9,8 @@ name: downpour
 
 x-node-settings: &node-settings
   DOWNPOUR_TOPOLOGY: /etc/downpour/topology.yaml
-  DOWNPOUR_CORES: auto
+  # An upgrade replaces this file, so the level is in .env, which make-secrets writes once.
+  DOWNPOUR_STRICT: ${DOWNPOUR_STRICT:-true}
   DOWNPOUR_TRUSTED_PROXIES: 172.29.76.10/32
   DOWNPOUR_CLUSTER_KEY: ${DOWNPOUR_CLUSTER_KEY:?run ./make-secrets}
   DOWNPOUR_TOKEN_KEY: ${DOWNPOUR_TOKEN_KEY:?run ./make-secrets}

@@ -2,6 +2,7 @@
 version: 1
 cluster: compose
 shards: 64
+cores: 4
 replicas: 2
 arbiter: store
 regions:

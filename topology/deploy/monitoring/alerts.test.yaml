@@ -48,6 +48,25 @@ tests:
           - exp_labels: {severity: warning, job: downpour, node: n3}
             exp_annotations: {summary: "Some nodes cannot reach n3."}
 
+  - name: DownpourSettingsDiffer
+    interval: 1m
+    input_series:
+      - series: 'downpour_settings_info{job="other",instance="n1",strict="0.4"}'
+        values: 1x40
+      - series: 'downpour_settings_info{job="other",instance="n2",strict="0.4"}'
+        values: 1x40
+      - series: 'downpour_settings_info{job="downpour",instance="n1",strict="0.5"}'
+        values: 1x40
+      - series: 'downpour_settings_info{job="downpour",instance="n2",strict="true"}'
+        values: 1x40
+    alert_rule_test:
+      - {alertname: DownpourSettingsDiffer, eval_time: 20m, exp_alerts: []}
+      - alertname: DownpourSettingsDiffer
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour}
+            exp_annotations: {summary: "Nodes differ in their strict rules or extra events."}
+
   - name: DownpourNodeUnfit
     interval: 30s
     input_series:
@@ -207,6 +226,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: downpour, instance: n2}
             exp_annotations: {summary: "n2 does not serve shards whose log is short."}
+
+  - name: DownpourUnitsQuarantined
+    interval: 1m
+    input_series:
+      - series: 'downpour_quarantined_units{job="downpour",instance="n1"}'
+        values: 0x30
+      - series: 'downpour_quarantined_units{job="downpour",instance="n2"}'
+        values: 70x30
+    alert_rule_test:
+      - alertname: DownpourUnitsQuarantined
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 has quarantined units."}
 
   - name: DownpourEntriesMayBeLost
     interval: 30s

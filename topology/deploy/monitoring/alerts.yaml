@@ -31,6 +31,13 @@ groups:
         annotations:
           summary: "The link from {{ $labels.instance }} to {{ $labels.node }} carries no data."
 
+      - alert: DownpourSettingsDiffer
+        expr: count by (job) (count by (job, strict, overrides, extra_events) (downpour_settings_info)) > 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes differ in their strict rules or extra events."
+
       - alert: DownpourNodeUnfit
         expr: downpour_unfit == 1
         for: 1m
@@ -101,6 +108,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} may have lost acknowledged entries."
+
+      - alert: DownpourUnitsQuarantined
+        expr: downpour_quarantined_units > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has quarantined units."
 
       - alert: DownpourClockWrong
         expr: abs(downpour_clock_offset_seconds) > 2

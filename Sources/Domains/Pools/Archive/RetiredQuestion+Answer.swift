@@ -84,7 +84,9 @@ extension RetiredQuestion {
         let known = PoolUser(number, text: user.text)
         guard let slice = map.slice(of: known, region: region) else { return [] }
         guard family == .rain, user.text != nil else { return [slice] }
-        let isNamed = record.definition.regions.contains { RegionKey.of($0.name) == region }
+        let isNamed =
+            record.definition.regionRule != .ignored
+            && record.definition.regions.contains { RegionKey.of($0.name) == region }
         if record.definition.layout != nil {
             // The secret has chosen only the region, and only among regions that the creator named.
             let regions =
@@ -108,7 +110,9 @@ extension RetiredQuestion {
         throws -> Answer
     {
         let slices = candidates(record).map { slice($0, of: record) }
-        guard !slices.isEmpty else { return error(ticket, .badArgument, "no such region") }
+        guard !slices.isEmpty else {
+            return error(ticket, .badArgument, PoolTexts.badRegion(region))
+        }
         if operation == .grab, record.terms.limit > 1, requestHash == 0 {
             return error(ticket, .badArgument, "a request id is required where LIMIT > 1")
         }
@@ -138,7 +142,7 @@ extension RetiredQuestion {
         throws -> Answer
     {
         guard let number = candidates(record).first else {
-            return error(ticket, .badArgument, "no such region")
+            return error(ticket, .badArgument, PoolTexts.badRegion(region))
         }
         let slice = slice(number, of: record)
         if operation == .reserve, !(1...Int64(Limits.unitsPerOrder)).contains(argument) {

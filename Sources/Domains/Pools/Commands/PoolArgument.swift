@@ -223,8 +223,9 @@ extension PoolArgument {
             help: "Slices that the pool is split into, or auto.",
             manual: ("`auto`", "The number of [slices](Architecture.md#slices-and-treasuries)."))
         let regions = Self(
-            "regions", .regions, .option, value: "a=60,b=40", help: "Shares of regions: a=60,b=40.",
-            manual: ("the cluster's", "Each region's share."))
+            "regions", .regions, .option, value: "a=60,b=40",
+            help: "Shares of regions: a=60,b=40, or all.",
+            manual: ("the cluster's", "Each region's share, or `all`."))
         return [slices, durability, regions]
     }
 

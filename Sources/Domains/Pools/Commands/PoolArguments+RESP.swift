@@ -37,6 +37,7 @@ extension PoolArguments {
         case .seed:
             seed = Bits256(hex: word.string(bytes))
             if seed == nil { throw .argument("\(word.label) must be 64 hexadecimal digits") }
+        case .regions where RegionRule.isAll(word.string(bytes)): hasAllRegions = true
         case .regions: regions = try word.regions(bytes)
         case .tiers:
             guard let list = Tier.list(word.string(bytes)) else {

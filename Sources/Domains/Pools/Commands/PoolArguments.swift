@@ -44,6 +44,7 @@ public struct PoolArguments: Sendable {
     public var feeWallet: WalletName?
     public var seed: Bits256?
     public var regions: [RegionShare] = []
+    public var hasAllRegions = false
     public var tiers: [Tier] = []
     public var eligibility = Eligibility()
     public var groupName = ""

@@ -111,7 +111,7 @@ extension PoolArguments {
             limit: UInt32(self[.limit] ?? 1))
         draft.slices = UInt32(self[.slices] ?? 0)
         draft.durability = durability
-        draft.regions = regions
+        (draft.regions, draft.hasAllRegions) = (regions, hasAllRegions)
         draft.eligibility = eligibility
         draft.seed = seed
         draft.groupName = groupName

@@ -1,4 +1,5 @@
 import EdgeMachine
+import EdgeTypes
 import EdgeWire
 
 /// The commands of rains, SKUs and orders. Help texts and the manual list them in this order.
@@ -17,6 +18,20 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
         var declaration = command.declare()
         declaration.spec.staff = command.staff
         return declaration
+    }
+
+    /// Nil for a command about an order.
+    public var poolFamily: PoolFamily? {
+        switch self {
+        case .rainCreate, .rainGrab, .rainClaims, .rainWarm, .rainInfo, .rainList, .rainAlter,
+            .rainPause, .rainResume, .rainClose, .rainResolve:
+            .rain
+        case .stockCreate, .stockReserve, .stockOrders, .stockWarm, .stockInfo, .stockList,
+            .stockAlter, .stockPause, .stockResume, .stockClose, .stockRefill, .stockWithdraw,
+            .stockResolve:
+            .stock
+        case .orderInfo, .orderPay, .orderCancel, .orderExtend, .orderRefund: nil
+        }
     }
 
     private var staff: Set<CommandSpec.StaffRole> {

@@ -64,6 +64,7 @@ public enum PoolReplies {
         .integer("entrants").orNull.orAbsent, .integer("salted").orAbsent,
         .text("require").orAbsent, .text("room").orAbsent, .text("exclude").orAbsent,
         .text("group").orAbsent, .integer("exported_before").orAbsent, .text("layout").orAbsent,
+        .text("region_rule").orAbsent,
     ]
     private static let ofRain: [ReplyField] = [
         .integer("amount"), .integer("count"), .integer("granted"), .integer("granted_fen"),
@@ -82,6 +83,13 @@ public enum PoolReplies {
         [
             .text("user"), .integer("round"), .integer("slice"),
             .outcome("entered", "won", "passed"), .text("salt").orAbsent,
+        ])
+
+    static let share = ReplyType.map(
+        "DrawShare",
+        [
+            .integer("round"), .integer("slice"), .integer("eligible"), .integer("units"),
+            .integer("part").orAbsent, .integer("lot").orAbsent, .text("salt").orAbsent,
         ])
 
     static let group = ReplyType.map(

@@ -32,7 +32,8 @@ extension Projection {
             ("drawn_at", .integer),
         ], expiry: .init("drawn_at"))
 
-    private static let drawShares = Table(
+    /// The id is a `DrawLot.rowID`; for a share without a lot, the `EntryID` of its record.
+    static let drawShares = Table(
         "draw_shares", schema: 18, keyColumns: 2,
         [
             ("pool_key", .integer), ("id", .integer), ("round", .integer), ("slice", .integer),
@@ -63,11 +64,12 @@ extension Projection {
             ])
         case .sliceAdvanced(let pool, let slice, let progress) where progress.phase == .drawing:
             salt(progress.salt, RoundName(pool: pool, slice: slice, number: progress.round), header)
-        case .shared(let round, let eligible, let units):
+        case .shared(let round, let eligible, let units, let lot):
             Output([
                 row(
                     drawShares, round,
-                    id: EntryID.of(shard: header.shard, sequence: header.sequence),
+                    id: lot?.rowID(of: round.slice)
+                        ?? EntryID.of(shard: header.shard, sequence: header.sequence),
                     [.integer(eligible), .integer(units)], header)
             ])
         case .prize(let grant): prize(grant, header)

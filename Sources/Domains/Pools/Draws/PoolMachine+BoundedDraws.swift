@@ -57,7 +57,7 @@ extension PoolMachine {
         {
             drawMs = last.drawMs
         } else if let index, units.held > 0, draws.items[index].needsExtraRound(rule) {
-            drawMs = rule.extraDrawMs(from: nowMs, units.control.terms)
+            drawMs = rule.extraDrawMs(from: nowMs, units.control)
         } else if let index, units.held > 0, !draws.items[index].rounds.isEmpty {
             return .underWay
         } else {
@@ -87,6 +87,16 @@ extension PoolMachine {
             place.local, &log, into: &effects)
         if let index = draws.find(name) { draws.sliceTimes.wake(index, atMs: drawMs) }
         return entered
+    }
+
+    /// The end of the round that keeps a user's entry and is not drawn yet; nil if there is none.
+    func awaitedBoundedMs(_ entrant: Entrant, _ index: Int, seed: Bits256) -> UnixMs? {
+        let draw = draws.items[index]
+        return draw.rounds.first { round in
+            let rank = DrawOrder(seed: seed, round: round.number).rank(of: entrant.name)
+            return round.number >= draw.firstOpenRound
+                && round.shortlist.contains(rank: rank, user: entrant.user)
+        }?.drawMs
     }
 
     /// True if a slice past its closing time has yet to draw a round, so that `closed` may be wrong.

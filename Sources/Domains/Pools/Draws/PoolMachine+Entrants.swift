@@ -68,6 +68,50 @@ extension PoolMachine {
         return entered
     }
 
+    /// An entry still counts after its user has left the room or lost a tag, so the reply is about it.
+    ///
+    /// - Returns: nil if the user has no entry that counts. It never adds an entry or grants a unit.
+    func rulingOnEarlierEntry(
+        _ request: Request, _ entrant: Entrant, _ name: SliceName, _ place: SlicePlace,
+        _ log: borrowing ShardLog
+    ) -> Ruling? {
+        guard let rule = pools[place.pool].draw else { return nil }
+        let (index, nowMs) = (draws.find(name), log.now.wallMs)
+        guard rule.keepsEveryEntry else {
+            let seed = pools[place.pool].definition.seed
+            return index.flatMap { awaitedBoundedMs(entrant, $0, seed: seed) }.map {
+                .reply(.entered, timeMs: $0)
+            }
+        }
+        if let drawMs = awaitedDrawMs(request, entrant.user, name, place, log) {
+            return .reply(.entered, timeMs: drawMs)
+        }
+        let progress = drawProgress(index)
+        guard progress.openRound(rule) == nil,
+            let state = index.flatMap({
+                draws.items[$0].state(of: entrant.user, in: progress.round)
+            })
+        else {
+            return control(of: place).closing && mayHaveMissedWin(entrant.user, place)
+                ? .repeatWin : nil
+        }
+        let ruling = rulingAfterLastSeal(request, state, progress, place, rule, nowMs: nowMs)
+        if case .proceed = ruling { return .reply(.soldOut, timeMs: 0) }
+        return ruling
+    }
+
+    /// The `Reply.spreadMs` of an entrant of a slice's newest round.
+    func spreadMs(_ name: SliceName, _ place: SlicePlace, _ log: borrowing ShardLog) -> Int64 {
+        guard log.spoken >= ProtocolVersion.drawLots, let rule = pools[place.pool].draw,
+            let index = draws.find(name), let last = draws.items[index].rounds.indices.last
+        else { return 0 }
+        return ResultWindow.spreadMs(
+            entrants: draws.items[index].rounds[last].entries.count,
+            nextRoundMs: draws.items[index].rounds[last].number + 1 < rule.rounds
+                ? rule.roundMs : nil,
+            holdMs: place.isStock ? books[place.local].slices[place.slot].holdMs : nil)
+    }
+
     private func rulingAfterLastSeal(
         _ request: Request, _ state: EntryPack.State?, _ progress: DrawProgress,
         _ place: SlicePlace, _ rule: DrawRule, nowMs: UnixMs

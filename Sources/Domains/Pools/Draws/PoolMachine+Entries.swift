@@ -40,11 +40,16 @@ extension PoolMachine {
         let place = SlicePlace(pool: pool, local: local, slot: slot, isStock: false)
         let ruling: Ruling
         switch decision {
+        case .grant where isBarred(request, pool), .refuse where isBarred(request, pool):
+            let entrant = Self.entrant(batch, request, plan, requestHash)
+            guard let found = rulingOnEarlierEntry(request, entrant, name, place, log) else {
+                return false
+            }
+            ruling = found
         case .repeat(let position):
             repeatClaim(position, reply, place, &log, into: &effects)
             return true
         case .grant, .refuse(.soldOut, _):
-            guard request.mayWin != false || hidesExclusion(request, pool) else { return false }
             let entrant = Self.entrant(batch, request, plan, requestHash)
             ruling = judge(request, entrant, name, place, &log, into: &effects)
         case .refuse(let outcome, let timeMs):
@@ -71,6 +76,7 @@ extension PoolMachine {
             repeatClaim(position, reply, place, &log, into: &effects)
         case .reply(let outcome, let timeMs):
             (reply.outcome, reply.timeMs) = (outcome, timeMs)
+            if outcome == .entered { reply.spreadMs = spreadMs(name, place, log) }
             log.counters.grabs[Int(outcome.rawValue)] &+= 1
             effects.replies.append(reply)
         case .fail(let code, let text):
@@ -107,7 +113,7 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) -> Bool {
         guard let pool = pools.find(stock: slot, local, books), pools[pool].hasRules,
-            request.mayWin != false || hidesExclusion(request, pool)
+            request.mayWin != false || pools[pool].draw != nil
         else { return false }
         let name = SliceName(pool: request.pool, slice: books[local].sliceNumber(slot: slot))
         let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
@@ -117,16 +123,23 @@ extension PoolMachine {
             slot: slot, user: request.user, quantity: request.quantity, requestHash: requestHash,
             nowMs: nowMs)
         let place = SlicePlace(pool: pool, local: local, slot: slot, isStock: true)
+        let entrant = Entrant(
+            user: request.user, text: payload?.userText, requestHash: requestHash, walletRegion: 0)
         let ruling: Ruling
         switch decision {
+        case .answer(.repeat, let order, _):
+            noteSeen(order, local, &log, into: &effects)
+            return false
+        case .reserve where isBarred(request, pool), .answer where isBarred(request, pool):
+            guard let found = rulingOnEarlierEntry(request, entrant, name, place, log) else {
+                return false
+            }
+            ruling = found
         case .reserve, .answer(.soldOut, _, _):
-            let entrant = Entrant(
-                user: request.user, text: payload?.userText, requestHash: requestHash,
-                walletRegion: 0)
             ruling = judge(request, entrant, name, place, &log, into: &effects)
         case .answer(let outcome, let order, let timeMs):
             noteSeen(order, local, &log, into: &effects)
-            guard outcome != .repeat,
+            guard
                 let found = overrule(
                     outcome, timeMs: timeMs, request, request.user, name, place, log)
             else { return false }
@@ -149,8 +162,10 @@ extension PoolMachine {
             effects.replies.append(reply)
         case .reply(let outcome, let timeMs):
             log.counters.orders[Int(outcome.rawValue)] &+= 1
-            effects.replies.append(
-                Reply(ticket: request.ticket, shape: .reserve, outcome: outcome, timeMs: timeMs))
+            var reply = Reply(
+                ticket: request.ticket, shape: .reserve, outcome: outcome, timeMs: timeMs)
+            if outcome == .entered { reply.spreadMs = spreadMs(name, place, log) }
+            effects.replies.append(reply)
         case .fail(let code, let text):
             log.counters.errors &+= 1
             effects.fail(request.ticket, code, text, waits: false)
@@ -164,13 +179,19 @@ extension PoolMachine {
         request.isExcluded && pools[pool].draw != nil
     }
 
+    /// True for a user who gets `denied`, unless the user has entered or won before.
+    @inline(__always)
+    private func isBarred(_ request: Request, _ pool: Int) -> Bool {
+        request.mayWin == false && !hidesExclusion(request, pool)
+    }
+
     /// The ruling on a request that the pool's terms reject; nil if the plain path replies.
     private func overrule(
         _ outcome: Outcome, timeMs: UnixMs, _ request: Request, _ user: UserID, _ name: SliceName,
         _ place: SlicePlace, _ log: borrowing ShardLog
     ) -> Ruling? {
         let isHidden = hidesExclusion(request, place.pool)
-        if outcome == .closed || outcome == .paused, request.mayWin != false || isHidden,
+        if outcome == .closed || outcome == .paused,
             pools[place.pool].keepsEveryEntry
         {
             if let drawMs = awaitedDrawMs(request, user, name, place, log) {
@@ -185,7 +206,7 @@ extension PoolMachine {
 
     /// True if a user has an unpaid order, or a packet of the only round. A closing slice has dropped its
     /// entries, so it cannot tell under which request ids the user has entered.
-    private func mayHaveMissedWin(_ user: UserID, _ place: SlicePlace) -> Bool {
+    func mayHaveMissedWin(_ user: UserID, _ place: SlicePlace) -> Bool {
         if place.isStock {
             return books[place.local].orders(slot: place.slot, user: user).max {
                 $0.order.number < $1.order.number

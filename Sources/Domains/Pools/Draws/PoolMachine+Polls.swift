@@ -61,6 +61,8 @@ extension PoolMachine {
                 share(
                     treasuries[treasury].draws[part].tallies, part, treasury, rule, &log,
                     into: &effects)
+            case .offerLeftovers(let wasEmpty):
+                offerLeftovers(part, treasury, wasEmpty: wasEmpty, &log, into: &effects)
             case .poll(let countsEligible):
                 var draw = treasuries[treasury].draws[part]
                 draw.poll = DrawPoll(
@@ -104,6 +106,29 @@ extension PoolMachine {
             record, placement.localIndex(of: treasuries.shard(of: treasury)), &log, into: &effects)
     }
 
+    /// Serves what is left in order of arrival, unless an empty round has to begin again.
+    private mutating func offerLeftovers(
+        _ part: Int, _ treasury: Int, wasEmpty: Bool, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let progress = treasuries[treasury].draws[part].progress
+        let problem =
+            "no user entered the last round of '\(treasuries[treasury].definition.name)', "
+            + "so its units are served in order of arrival"
+        if wasEmpty, configuration.lateRounds.rejects(problem) {
+            return advance(
+                part, treasury, to: progress.with(.awaitingExtraRound), &log, into: &effects)
+        }
+        if log.spoken >= ProtocolVersion.drawLots {
+            let lot = treasuries[treasury].nextLot(part)
+            let round = RoundName(
+                pool: treasuries[treasury].pool, slice: lot.part, number: progress.round)
+            let local = placement.localIndex(of: treasuries.shard(of: treasury))
+            commit(.shared(round, eligible: 0, units: 0, lot), local, &log, into: &effects)
+        }
+        advance(part, treasury, to: progress.with(.inOrderOfArrival), &log, into: &effects)
+    }
+
     /// Allots the round's free units to the slices, in proportion to their eligible entrants.
     private mutating func share(
         _ tallies: [UInt32: DrawTally], _ part: Int, _ treasury: Int, _ rule: DrawRule,
@@ -115,21 +140,24 @@ extension PoolMachine {
         let units = treasuries[treasury].unitsToShare(part, rule)
         guard units > 0, counts.contains(where: { $0 > 0 }) else { return }
         let progress = treasuries[treasury].draws[part].progress
-        let allotments = holders.reduce(UInt64(0)) {
-            $0 + UInt64(treasuries[treasury][$1].allotmentNumber)
-        }
-        let lot = treasuries[treasury].definition.seed.salted(progress.salt).key(15)(allotments)
+        let lot = treasuries[treasury].nextLot(part)
+        let shares = lot.shares(
+            of: units, among: counts, seed: treasuries[treasury].definition.seed,
+            salt: progress.salt)
+        // The records come first, so that a lot is complete before any of it takes effect.
         let local = placement.localIndex(of: treasuries.shard(of: treasury))
-        for (index, share) in PartDraw.shares(of: units, among: counts, lot: lot).enumerated()
-        where counts[index] > 0 {
+        let recorded = log.spoken >= ProtocolVersion.drawLots ? lot : nil
+        for (index, share) in shares.enumerated() where counts[index] > 0 {
             let round = RoundName(
                 pool: treasuries[treasury].pool, slice: holders[index], number: progress.round)
             commit(
-                .shared(round, eligible: counts[index], units: share), local, &log, into: &effects)
-            guard share > 0 else { continue }
+                .shared(round, eligible: counts[index], units: share, recorded), local, &log,
+                into: &effects)
+        }
+        for (slice, share) in zip(holders, shares) where share > 0 {
             let ranges = treasuries[treasury].parts[part].unallotted.front(
                 share, most: Limits.rangesPerSlice)
-            guard let transfer = treasuries[treasury].allotment(round.slice, ranges) else {
+            guard let transfer = treasuries[treasury].allotment(slice, ranges) else {
                 preconditionFailure("a share exceeds the treasury")
             }
             treasuries.allotment(transfer, treasury, pools, &messenger, &log, into: &effects)

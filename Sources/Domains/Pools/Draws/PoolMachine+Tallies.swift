@@ -162,6 +162,8 @@ extension PoolMachine {
         guard let poll = draws[work: index].poll else { preconditionFailure("a reply to no poll") }
         draws[work: index].owesTally = false
         var tally = DrawTally(poll: poll.id, progress: drawProgress(index))
+        tally.wasEmpty =
+            draws.items[index].sealedCount == 0 && log.spoken >= ProtocolVersion.drawLots
         let isLost =
             place.isStock
             ? books[place.local].isQuarantined(slot: place.slot) : slices[place.slot].isQuarantined

@@ -34,7 +34,8 @@ public enum PoolRecord: Sendable {
     /// A slice has followed its treasury.
     case sliceAdvanced(PoolKey, slice: UInt32, DrawProgress)
     /// On a treasury's shard, for the store: what a slice has reported, and its share.
-    case shared(RoundName, eligible: Int64, units: Int64)
+    /// The lot needs `ProtocolVersion.drawLots`. A share without entrants ends the region's draw.
+    case shared(RoundName, eligible: Int64, units: Int64, DrawLot?)
     /// A winner has seen the order, whose expiry now counts as unpaid.
     case offerSeen(OrderID)
 
@@ -47,6 +48,7 @@ public enum PoolRecord: Sendable {
         /// It is `RoomBan.recordType`.
         case roomBan = 10
         case entries, shortlisted, treasuryAdvanced, sliceAdvanced, shared, offerSeen
+        case sharedByLot
     }
 
     public var record: DomainRecord {
@@ -113,10 +115,12 @@ public enum PoolRecord: Sendable {
             for bits in [pool.rawValue, UInt64(slice)] { fields.put(bits: bits) }
             fields.put(progress)
             return .sliceAdvanced
-        case .shared(let round, let eligible, let units):
+        case .shared(let round, let eligible, let units, let lot):
             round.write(to: &fields)
             for number in [eligible, units] { fields.put(number) }
-            return .shared
+            guard let lot else { return .shared }
+            for number in [lot.part, lot.number] { fields.put(Int64(number)) }
+            return .sharedByLot
         case .offerSeen(let order):
             fields.put(bits: order.rawValue)
             return .offerSeen
@@ -171,9 +175,10 @@ public enum PoolRecord: Sendable {
         case .sliceAdvanced:
             self = .sliceAdvanced(
                 PoolKey(rawValue: reader.bits()), slice: reader.holder(), reader.drawProgress())
-        case .shared:
+        case .shared, .sharedByLot:
             self = .shared(
-                RoundName(reading: &reader), eligible: reader.integer(), units: reader.integer())
+                RoundName(reading: &reader), eligible: reader.integer(), units: reader.integer(),
+                kind == .shared ? nil : reader.drawLot())
         case .offerSeen: self = .offerSeen(OrderID(rawValue: reader.bits()))
         }
         guard reader.isComplete else { return nil }
@@ -254,6 +259,10 @@ extension FieldReader {
     mutating func bits256() -> Bits256 { Bits256(bits(), bits(), bits(), bits()) }
 
     mutating func holder() -> UInt32 { UInt32(integer(in: 0...Int64(UInt32.max))) }
+
+    mutating func drawLot() -> DrawLot {
+        DrawLot(part: UInt32(integer(in: 0...Int64(Limits.slices))), number: holder())
+    }
 
     mutating func drawProgress() -> DrawProgress {
         var progress = DrawProgress()

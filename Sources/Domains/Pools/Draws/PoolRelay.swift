@@ -64,6 +64,6 @@ extension Domain {
     public static let draws = Domain(
         id: PoolRecord.domain, name: "draws", help: "Share limits among rains and SKUs.",
         commands: GroupCommand.allCases.map(\.spec) + EntriesQuery.specs
-            + DrawCommand.all.map(\.spec), itemLimit: .max
+            + DrawCommand.all.map(\.spec) + SharesQuery.specs, itemLimit: .max
     ) { PoolRelay() }
 }

@@ -23,29 +23,13 @@ struct PartDraw: Sendable {
 
     /// Drops the poll in progress, and has a new one sent.
     mutating func resume() { (poll, tallies, needsPoll) = (nil, [:], progress != DrawProgress()) }
-
-    /// Shares units in proportion to the counts, by systematic sampling (Madow, 1949). Each share is its
-    /// exact quota rounded up or down, and equals it on average, so every entrant has the same chance.
-    static func shares(of units: Int64, among counts: [Int64], lot: UInt64) -> [Int64] {
-        let total = Int128(counts.reduce(0, +))
-        precondition(total > 0 && units > 0)
-        let given = min(Int128(units), total)
-        var rest = Int128(lot) % total
-        let shares = counts.map { count in
-            rest += given * Int128(count)
-            defer { rest %= total }
-            return Int64(rest / total)
-        }
-        precondition(shares.reduce(0, +) == given)
-        return shares
-    }
 }
 
 extension DrawProgress {
     /// When a round ends in this region. An extra round that has not begun counts as beginning now.
     func endMs(of round: Int64, _ rule: DrawRule, _ control: PoolControl, nowMs: UnixMs) -> UnixMs {
         phase == .awaitingExtraRound
-            ? rule.extraDrawMs(from: nowMs, control.terms)
+            ? rule.extraDrawMs(from: nowMs, control)
             : rule.drawMs(of: round, control, nowMs: nowMs) + delayMs
     }
 
@@ -69,6 +53,8 @@ extension Treasury {
         /// Every slice has committed its seal, so the ranks may be decided.
         case salt
         case share
+        /// Units are left after the last round, and no eligible entrant is.
+        case offerLeftovers(wasEmpty: Bool)
         case poll(countsEligible: Bool)
         /// The poll is complete, and nothing follows from it.
         case endPoll
@@ -97,6 +83,14 @@ extension Treasury {
         guard free > 0, links.count > 1, !draws[part].hasLostTransfers else { return 0 }
         let total = parts[part].holders.reduce(free) { $0 + self[$1].leased }
         return max(0, free - rule.kept(of: total, after: draws[part].progress.round))
+    }
+
+    /// The lot that the part's next sharing takes.
+    func nextLot(_ part: Int) -> DrawLot {
+        let holders = parts[part].holders
+        return DrawLot(
+            part: holders.first ?? 0,
+            number: holders.reduce(0) { $0 &+ self[$1].allotmentNumber })
     }
 
     mutating func note(_ tally: DrawTally, from slice: UInt32) {
@@ -185,13 +179,15 @@ extension Treasury {
                 hasUnits || tallies.contains(where: \.hasUnits)
             {
                 let drawsAgain = control.drawClock.wasStopped && progress.nextRound.isValid
-                return .advance(progress.with(drawsAgain ? .awaitingExtraRound : .inOrderOfArrival))
+                if drawsAgain { return .advance(progress.with(.awaitingExtraRound)) }
+                return .offerLeftovers(
+                    wasEmpty: progress.nextRound.isValid && tallies.allSatisfy(\.wasEmpty))
             }
             return progress.phase == .drawn ? .endPoll : .advance(progress.with(.drawn))
         case .awaitingExtraRound where hasEntrants:
             var next = progress.nextRound
             next.delayMs =
-                rule.extraDrawMs(from: nowMs, control.terms)
+                rule.extraDrawMs(from: nowMs, control)
                 - rule.drawMs(of: next.round, control, nowMs: nowMs)
             return .advance(next)
         case .entering, .awaitingExtraRound, .inOrderOfArrival, .ended: return .endPoll

@@ -66,18 +66,22 @@ public enum FindingKind: UInt8, Sendable, CaseIterable {
     case walletDiffers
     case walletOverdrawn
     case rainMoney
+    /// An order has ended with money in its escrow, and no refund or case is open for it.
+    case escrowStranded
     case moneyStuck
     case moneyMissing
     case moneyDoubled
     case walletsUnchecked
     /// The store's copy of a log or its checkpoint lacks rows.
     case logMissing
+    case eventMissing
 
     /// The kind in words.
     public var title: String {
         switch self {
         case .claimMissing: "claims missing in the store"
         case .logMissing: "shards that cannot be rebuilt, because rows of their log are missing"
+        case .eventMissing: "events of claims or orders missing in the store"
         case .claimExtra: "claims in the store that the journal does not know"
         case .claimDiffers: "claims that differ"
         case .claimDoubled: "claims that stand twice in the store"
@@ -126,6 +130,7 @@ public enum FindingKind: UInt8, Sendable, CaseIterable {
         case .transferUnbalanced: "transfers whose postings do not add up to zero"
         case .walletDiffers: "wallets that differ from their postings or holds"
         case .walletOverdrawn: "wallets below zero"
+        case .escrowStranded: "ended orders with money in escrow, and no open refund or case"
         case .rainMoney: "rains whose payouts and refund differ from their grants or funding"
         case .moneyStuck: "credits that are stuck in transit"
         case .moneyMissing: "credits that are missing"
@@ -163,6 +168,9 @@ public struct AuditReport: Hashable, Sendable {
     public var orders: Int64 = 0
     public var payments: Int64 = 0
     public var refunds: Int64 = 0
+    /// Events of claims and orders that were found, and those that retention may have deleted.
+    public var events: Int64 = 0
+    public var expiredEvents: Int64 = 0
     public var pools: Int64 = 0
     public var slices: Int64 = 0
     /// Rows of the tables of rooms, inboxes, timers and wallets.
@@ -311,6 +319,11 @@ extension AuditReport: CustomStringConvertible {
         ]
         if projectedRows > 0 {
             lines.append("and \(projectedRows) rows of rooms, messages, timers and wallets")
+        }
+        if events + expiredEvents > 0 {
+            let expired = "; \(expiredEvents) older ones are absent, as they are after retention"
+            lines.append(
+                "found \(events) events of claims and orders" + (expiredEvents > 0 ? expired : ""))
         }
         if wallets > 0 {
             lines.append(

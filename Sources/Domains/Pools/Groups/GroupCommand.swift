@@ -62,10 +62,12 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
                 help: "The time zone of PER, such as Asia/Shanghai (UTC)."),
             .init(
                 "slices", .number(1...UInt64(Limits.groupSlices)), .option, value: "n",
-                help: "The slices of each of its pools (1, or one for each region)."),
+                help:
+                    "The slices of each of its pools (1 a region; at strict level 0.5, a layout)."
+            ),
             .init(
                 "regions", .text, .option, value: "a=60,b=40",
-                help: "Each region's share of its pools."),
+                help: "Each region's share of its pools, or all."),
             layout,
         ]
     }

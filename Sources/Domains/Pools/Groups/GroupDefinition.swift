@@ -22,6 +22,7 @@ public struct GroupDefinition: Hashable, Sendable {
     public var slices: UInt32 = 1
     var regions: [RegionShare] = []
     var hasDefaultRegions = false
+    var regionRule = RegionRule.optional
     var sliceRegions: [UInt8] = []
     public internal(set) var layout: SliceLayout?
     /// The pools' `userSecret`, so that all of them give a text user the same number.
@@ -38,30 +39,38 @@ public struct GroupDefinition: Hashable, Sendable {
             slices: slices, regions: regions, seed: .zero, seedWasGiven: false, commitment: .zero,
             durability: .journal, initial: PoolTerms(), hasDefaultRegions: hasDefaultRegions,
             sliceRegions: sliceRegions)
-        pool.layout = layout
+        (pool.layout, pool.regionRule) = (layout, regionRule)
         return pool
     }
 
     /// True if asking for these slices and regions agrees with the group's.
     ///
     /// - Parameter slices: 0 if none were asked for.
-    func agrees(slices: UInt32, regions wanted: [RegionShare], shards: Int) -> Bool {
+    /// - Parameter all: true for `REGIONS all`.
+    func agrees(slices: UInt32, regions wanted: [RegionShare], all: Bool, shards: Int) -> Bool {
+        if all, !template.hasAllRegions { return false }
+        if regionRule == .ignored, !wanted.isEmpty { return false }
         let isSame =
             slices == self.slices || PoolMachine.isSame(template, slices: slices, shards: shards)
         return (slices == 0 || isSame) && (wanted.isEmpty || Set(wanted) == Set(regions))
     }
 
-    /// As `REGIONS` takes them.
-    var spelledRegions: String { regions.map { "\($0.name)=\($0.weight)" }.joined(separator: ",") }
+    /// As `REGIONS` takes them; nil if the group has none, or ignores them.
+    var spelledRegions: String? {
+        if template.hasAllRegions { return "all" }
+        return regions.isEmpty || regionRule == .ignored
+            ? nil : regions.map { "\($0.name)=\($0.weight)" }.joined(separator: ",")
+    }
 
     /// The error for a request that does not agree with the group's slices.
     var slicesError: String {
         "group '\(name)' has \(layout == nil ? "SLICES \(slices)" : "a LAYOUT") and "
-            + (regions.isEmpty ? "no REGIONS" : "REGIONS \(spelledRegions)")
+            + (spelledRegions.map { "REGIONS \($0)" } ?? "no REGIONS")
             + ", which cannot differ; leave out SLICES and REGIONS"
     }
 
     private static let layoutFlag: UInt8 = 2
+    private static let regionRuleShift: UInt8 = 2
 
     func write(to fields: inout FieldWriter) {
         fields.put(name)
@@ -74,7 +83,8 @@ public struct GroupDefinition: Hashable, Sendable {
             fields.put(region.name)
             fields.put(Int64(region.weight))
         }
-        fields.put(byte: (hasDefaultRegions ? 1 : 0) | (layout == nil ? 0 : Self.layoutFlag))
+        let flags: UInt8 = (hasDefaultRegions ? 1 : 0) | (layout == nil ? 0 : Self.layoutFlag)
+        fields.put(byte: flags | (regionRule.rawValue << Self.regionRuleShift))
         if let layout { fields.put(blob: layout.bytes) }
         fields.put(blob: sliceRegions)
         let words = userSecret.words
@@ -96,7 +106,12 @@ public struct GroupDefinition: Hashable, Sendable {
         let flags = reader.byte()
         hasDefaultRegions = flags & 1 != 0
         if flags & Self.layoutFlag != 0 { layout = SliceLayout(bytes: reader.blob()) }
-        if flags & ~1 != (layout == nil ? 0 : Self.layoutFlag) { reader.fail() }
+        if flags & Self.layoutFlag != 0, layout == nil { reader.fail() }
+        if let rule = RegionRule(rawValue: flags >> Self.regionRuleShift) {
+            regionRule = rule
+        } else {
+            reader.fail()
+        }
         sliceRegions = reader.blob()
         userSecret = Bits256(reader.bits(), reader.bits(), reader.bits(), reader.bits())
         if regions.count > Limits.regions || !template.hasSoundSliceRegions { reader.fail() }

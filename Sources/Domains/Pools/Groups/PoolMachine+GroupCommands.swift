@@ -49,7 +49,7 @@ extension PoolMachine {
             .init("per", group.zone == nil ? .null : .text("day")),
             .init("zone", group.zone.map(Value.text) ?? .null),
             .init("slices", .integer(Int64(group.slices))),
-            .init("regions", group.regions.isEmpty ? .null : .text(group.spelledRegions)),
+            .init("regions", group.spelledRegions.map(Value.text) ?? .null),
         ]
         return .map(fields + (group.layout.map { [.init("layout", .text($0.name))] } ?? []))
     }
@@ -60,7 +60,10 @@ extension PoolMachine {
         // A pool's rules for slices and regions apply.
         var draft = PoolDraft(stock: given.name("name"), units: Limits.unitsPerPool)
         draft.slices = UInt32(given.number("slices") ?? 0)
-        if let text = given.text("regions") { draft.regions = try Self.regions(text) }
+        if let text = given.text("regions") {
+            draft.hasAllRegions = RegionRule.isAll(text)
+            if !draft.hasAllRegions { draft.regions = try Self.regions(text) }
+        }
         if let text = draft.refusal { throw GroupError(text: text) }
         let wantsLayout = given["layout"] != nil
         guard !wantsLayout || draft.slices == 0 else {
@@ -75,7 +78,9 @@ extension PoolMachine {
                 )
             }
             guard
-                known.agrees(slices: draft.slices, regions: draft.regions, shards: placement.shards)
+                known.agrees(
+                    slices: draft.slices, regions: draft.regions, all: draft.hasAllRegions,
+                    shards: placement.shards)
             else { throw GroupError(text: known.slicesError) }
             group = known
         } else {
@@ -139,10 +144,12 @@ extension PoolMachine {
                 text: "memory is full, or the shard has \(Limits.groupsPerShard) groups; drop some")
         }
         var group = GroupDefinition(name: draft.name)
-        (group.slices, group.regions) = (
-            max(1, draft.slices, UInt32(draft.regions.count)), draft.regions
-        )
-        let placed = try placeSlices(of: group, wantsLayout: wantsLayout, &log)
+        (group.slices, group.regions) = (draft.slices, draft.regions)
+        if draft.hasAllRegions { group.regionRule = .required }
+        let placed = try placeSlices(of: group.template, wantsLayout: wantsLayout, &log)
+        do { group.regionRule = try regionRule(of: placed, log) } catch {
+            throw GroupError(code: .tryAgain, text: error.text)
+        }
         (group.slices, group.sliceRegions, group.layout) = (
             placed.slices, placed.sliceRegions, placed.layout
         )
@@ -155,25 +162,40 @@ extension PoolMachine {
         return group
     }
 
-    private func placeSlices(of group: GroupDefinition, wantsLayout: Bool, _ log: inout ShardLog)
+    /// - Parameter asked: the group's template, with 0 slices if the command gave none.
+    private func placeSlices(of asked: PoolDefinition, wantsLayout: Bool, _ log: inout ShardLog)
         throws(GroupError) -> PoolDefinition
     {
-        if let text = unknownRegion(group.template, log) { throw GroupError(text: text) }
-        guard wantsLayout else {
-            do { return try shareAmongRegions(group.template, group.key, &log) } catch {
-                throw GroupError(code: .tryAgain, text: error.text)
-            }
-        }
-        guard log.layout != nil else {
+        if let text = unknownRegion(asked, log) { throw GroupError(text: text) }
+        let mayTakeLayout = asked.slices == 0 && log.spoken >= ProtocolVersion.layouts
+        if log.layout == nil, wantsLayout || (mayTakeLayout && configuration.groupLayouts.isOn) {
             throw GroupError(code: .tryAgain, text: "the node is starting")
         }
-        guard let placed = withLayout(group.template, log) else {
-            throw GroupError(
-                text:
-                    "LAYOUT needs a name without @, and only REGIONS that have shards in the topology"
-            )
+        if wantsLayout {
+            guard let placed = withLayout(asked, log) else {
+                throw GroupError(
+                    text:
+                        "LAYOUT needs a name without @, and only REGIONS that have shards in the topology"
+                )
+            }
+            return placed
         }
-        return placed
+        if mayTakeLayout, let placed = withLayout(asked, log), placed.servingSlices.count > 1,
+            configuration.groupLayouts.rejects(
+                "group '\(asked.name)' has no layout, so few event loops serve all its pools; "
+                    + "give LAYOUT current or SLICES")
+        {
+            return placed
+        }
+        var placed: PoolDefinition
+        do {
+            placed = try withAllRegions(asked, &log)
+            placed.slices = max(1, placed.slices, UInt32(placed.regions.count))
+            if placed.regions.count <= Limits.regions {
+                return try shareAmongRegions(placed, GroupLink.key(of: asked.name), &log)
+            }
+        } catch { throw GroupError(code: .tryAgain, text: error.text) }
+        throw GroupError(text: "a group has at most \(Limits.regions) regions; name them")
     }
 
     /// Gives a new pool the slices of its group, and has the listener send the creation again.
@@ -191,7 +213,10 @@ extension PoolMachine {
             let text = "group '\(name)' does not exist; create it with GROUP.SET"
             return effects.fail(request.ticket, .badArgument, text, waits: false)
         }
-        guard group.agrees(slices: wanted.slices, regions: wanted.regions, shards: placement.shards)
+        guard
+            group.agrees(
+                slices: wanted.slices, regions: wanted.regions, all: wanted.hasAllRegions,
+                shards: placement.shards)
         else { return effects.fail(request.ticket, .badArgument, group.slicesError, waits: false) }
         var definition = wanted
         (definition.slices, definition.sliceRegions) = (group.slices, group.sliceRegions)
@@ -199,6 +224,7 @@ extension PoolMachine {
             group.regions, group.hasDefaultRegions
         )
         (definition.userSecret, definition.layout) = (group.userSecret, group.layout)
+        definition.regionRule = group.regionRule
         definition.group?.generation = group.generation
         effects.passToShell(request.ticket, GroupedCreation.value(definition, actor: actor))
     }

@@ -96,6 +96,7 @@ struct ShardGroups: Sendable {
 
     var isEmpty: Bool { generations.isEmpty }
     var count: Int { tallies.count }
+    var needsRegionRules: Bool { tallies.values.contains { $0.group.regionRule != .optional } }
     var hasLayouts: Bool { tallies.values.contains { $0.group.layout != nil } }
     var mostUsers: Int { tallies.values.map(\.users.count).max() ?? 0 }
 

@@ -51,14 +51,23 @@ extension PoolMachine {
     }
 
     /// True if a slice whose log has lost its end cannot have granted anything there, because its
-    /// pool opens later. The lost entries may have moved the opening, so the latest terms that this
-    /// node knows from the pool's home must be the slice's.
-    func isYetToOpen(_ pool: Int, _ control: PoolControl, _ log: borrowing ShardLog) -> Bool {
-        // The lost node's clock may have been ahead.
+    /// pool opens later.
+    ///
+    /// A crash cannot hide an earlier opening, which a slice persists before it acknowledges a grant.
+    /// A lost disk can, so the latest terms that this node knows from the home must then be the slice's.
+    func isYetToOpen(
+        _ pool: Int, _ control: PoolControl, _ local: Int, _ missing: LostEntries,
+        _ log: borrowing ShardLog
+    ) -> Bool {
+        // The failed node's clock may have been ahead.
         let marginMs: Int64 = 60_000
-        guard control.terms.opensMs > log.now.wallMs + marginMs,
-            pools[pool].control.version <= control.version
+        guard control.terms.opensMs > max(log.now.wallMs, log.shards[local].timeMs) + marginMs
         else { return false }
+        guard missing == .everything else {
+            let version = max(log.spoken, configuration.smallRains?.protocolAtStart ?? 0)
+            return version >= ProtocolVersion.durableOpenings && !log.shards[local].mayLackEntries
+        }
+        guard pools[pool].control.version <= control.version else { return false }
         let home = pools[pool].treasury
         return home >= 0 ? treasuries[home].control == control : pools[pool].isAnnounced
     }

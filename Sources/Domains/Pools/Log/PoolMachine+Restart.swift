@@ -40,7 +40,7 @@ extension PoolMachine {
             for local in 0..<log.shards.count { unpackOpen(local, [.memory], log) }
             for slot in 0..<slices.count
             where log.isLocal(slices[slot].shard) && pools[slices[slot].poolIndex].isMemory {
-                quarantineRain(slot, &log, into: &effects)
+                quarantineRain(slot, .memory, &log, into: &effects)
             }
         }
         for treasury in treasuries.indices where treasuries.isServedHere(treasury, pools, log) {
@@ -97,13 +97,16 @@ extension PoolMachine {
         }
     }
 
-    /// Quarantines a rain slice, unless it is sealed, already quarantined or has never held units.
+    /// Quarantines a rain slice, unless it is sealed, already quarantined, yet to open, or has never
+    /// held units.
     /// A draw's slice gets its first units late, so it may have lost them with their grants.
     mutating func quarantineRain(
-        _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+        _ slot: Int, _ missing: LostEntries, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         guard slices[slot].localShard >= 0, !slices[slot].isQuarantined, !slices[slot].isSealed,
-            slices[slot].books.credited > 0 || pools[slices[slot].poolIndex].keepsEveryEntry
+            slices[slot].books.credited > 0 || pools[slices[slot].poolIndex].keepsEveryEntry,
+            !isYetToOpen(
+                slices[slot].poolIndex, slices[slot].control, slices[slot].localShard, missing, log)
         else { return }
         log.append(
             .sliceQuarantined(slices[slot].pool, slice: slices[slot].slice),

@@ -152,16 +152,15 @@ extension PoolMachine {
             guard missing == .everything || pools[pool].isMemory || pools[pool].isReplicated
             else { continue }
             if missing == .memory, !pools[pool].isMemory { continue }
-            if missing == .everything, isYetToOpen(pool, slices[slot].control, log) { continue }
-            quarantineRain(slot, &log, into: &effects)
+            quarantineRain(slot, missing, &log, into: &effects)
         }
         guard missing != .memory else { return }
         for slot in 0..<books[local].sliceCount
         where (missing == .everything || books[local].durability(slot: slot) == .replicated)
             && !books[local].isQuarantined(slot: slot) && !books[local].isSealed(slot: slot)
         {
-            if missing == .everything, let pool = pools.find(stock: slot, local, books),
-                isYetToOpen(pool, books[local].control(slot: slot), log)
+            if let pool = pools.find(stock: slot, local, books),
+                isYetToOpen(pool, books[local].control(slot: slot), local, missing, log)
             {
                 continue
             }

@@ -22,6 +22,11 @@ extension PoolMachine {
         let local = placement.localIndex(of: shard)
         let packed = small.packed.sorted[local].lazy.map(Int.init)
         if holds(local, homes: homes, where: \.hasLocalWins) { return SnapshotVersion.localWins }
+        if groups[local].needsRegionRules || holds(local, homes: homes, where: \.needsRegionRules)
+            || packed.contains(where: { small.packed.items[$0].needsRegionRules })
+        {
+            return SnapshotVersion.regionRules
+        }
         if holds(local, homes: homes, where: \.keepsEveryEntry) {
             return SnapshotVersion.sealedDraws
         }

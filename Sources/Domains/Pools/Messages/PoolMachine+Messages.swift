@@ -98,13 +98,7 @@ extension PoolMachine {
     // MARK: At a slice
 
     func place(_ key: PoolKey, _ slice: UInt32, _ log: borrowing ShardLog) -> SlicePlace? {
-        guard let pool = pools.find(key), Int(slice) < pools[pool].slots.count else { return nil }
-        let slot = Int(pools[pool].slots[Int(slice)])
-        guard slot >= 0 else { return nil }
-        let local = placement.localIndex(of: placement.shard(of: key, slice: slice, pools))
-        return SlicePlace(
-            pool: pool, local: local, slot: slot,
-            isStock: pools[pool].definition.kind == .stock)
+        pools.place(key, slice, placement)
     }
 
     private mutating func opened(
@@ -193,6 +187,12 @@ extension PoolMachine {
                 precondition(applied)
             } else {
                 slices[place.slot].apply(control)
+            }
+            // After a crash, `isYetToOpen` trusts the opening that is in the log.
+            if known.terms.opensMs > max(control.terms.opensMs, log.now.wallMs),
+                pools[place.pool].definition.durability != .journal
+            {
+                awaitDurability(place.local, &log, into: &effects)
             }
             release(SliceName(pool: key, slice: slice), &log, into: &effects)
         }

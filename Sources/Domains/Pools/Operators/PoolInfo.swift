@@ -212,6 +212,9 @@ enum PoolInfo {
         }
         if let rule = definition.draw { fields += drawFields(rule, treasury) }
         if let layout = definition.layout { fields.append(.init("layout", .text(layout.name))) }
+        if definition.needsRegionRules {
+            fields.append(.init("region_rule", .text("\(definition.regionRule)")))
+        }
         if let funder = definition.funder {
             fields.append(.init("from", .text(funder.description)))
         }

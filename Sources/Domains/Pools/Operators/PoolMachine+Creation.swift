@@ -39,11 +39,12 @@ extension PoolMachine {
         definition.initial = wanted.initial.resolved(from: createdMs)
         definition.draw?.createdMs = createdMs
         definition.draw?.keepsEveryEntry = log.spoken >= ProtocolVersion.sealedDraws
-        if definition.slices == 0 { definition.slices = automaticSlices(definition, log) }
-        if let problem = problem(definition, log) {
-            return effects.fail(request.ticket, .badArgument, problem)
-        }
         do {
+            definition = try withAllRegions(definition, &log)
+            if definition.slices == 0 { definition.slices = automaticSlices(definition, log) }
+            if let problem = problem(definition, log) {
+                return effects.fail(request.ticket, .badArgument, problem)
+            }
             if wanted.slices == 0,
                 let placed = withLayoutForCrowd(definition, log)
                     ?? withLayoutIfLarge(definition, log)
@@ -51,6 +52,9 @@ extension PoolMachine {
                 definition = placed
             } else if definition.group == nil {
                 definition = try shareAmongRegions(definition, request.pool, &log)
+            }
+            if definition.group == nil {
+                definition.regionRule = try regionRule(of: definition, log)
             }
         } catch { return effects.fail(request.ticket, .tryAgain, error.text) }
         definition.hasLocalWins =
@@ -161,7 +165,9 @@ extension PoolMachine {
 extension PoolDefinition {
     /// True if a CREATE of `wanted` repeats the one that made this pool.
     func matches(_ wanted: PoolDefinition, shards: Int) -> Bool {
+        guard wanted.hasAllRegions == hasAllRegions else { return false }
         var wanted = wanted
+        wanted.regionRule = regionRule
         if hasDefaultRegions, wanted.regions.isEmpty {
             wanted.regions = regions
             wanted.hasDefaultRegions = true

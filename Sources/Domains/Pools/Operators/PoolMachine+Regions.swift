@@ -10,7 +10,8 @@ import EdgeTypes
 /// slices in the other regions serve no users. The assignment is fixed at creation, although shards
 /// may change regions later.
 extension PoolMachine {
-    /// The error for a pool that cannot be created now, because a shard has no known region.
+    /// The error for a pool that cannot be created now, because a shard has no known region, or
+    /// the cluster is being upgraded.
     struct RegionUnserved: Error {
         var text: String
     }
@@ -24,6 +25,37 @@ extension PoolMachine {
         else { return nil }
         return "the topology has no region \(unknown.name): only "
             + regions.names.map { "\($0)" }.joined(separator: ", ")
+    }
+
+    /// Replaces `REGIONS all` by the regions that have shards, if there are several.
+    func withAllRegions(_ wanted: PoolDefinition, _ log: inout ShardLog) throws(RegionUnserved)
+        -> PoolDefinition
+    {
+        guard wanted.hasAllRegions, wanted.group == nil, let regions = log.regions,
+            regions.names.count > 1
+        else { return wanted }
+        var definition = wanted
+        definition.regions = try shares(of: regions, &log)
+        definition.hasDefaultRegions = true
+        return definition
+    }
+
+    /// The rule of a new pool or group whose slices have been placed.
+    func regionRule(of placed: PoolDefinition, _ log: borrowing ShardLog) throws(RegionUnserved)
+        -> RegionRule
+    {
+        var rule = placed.regionRule
+        if rule == .optional, !placed.regions.isEmpty,
+            configuration.poolRegions.rejects(
+                "'\(placed.name)' has regions, and takes requests both with and without one, "
+                    + "so a user may win twice")
+        {
+            rule = placed.hasDefaultRegions ? .ignored : .required
+        }
+        guard rule == .optional || log.spoken >= ProtocolVersion.regionRules else {
+            throw RegionUnserved(text: PoolTexts.regionsTooEarly)
+        }
+        return rule
     }
 
     /// Assigns each of a pool's regions the slices on its shards, and adds slices until every

@@ -2,6 +2,18 @@ import EdgeTypes
 
 /// Error texts of operators' commands, the same for a pool in memory and a retired one.
 enum PoolTexts {
+    /// For a request that no slice serves. `key` is its region, or 0 if it names none.
+    static func badRegion(_ key: UInt32) -> String {
+        key != 0
+            ? "no such region"
+            : "this pool was created with REGIONS, so it requires the user's region; "
+                + "give REGION, or a token with the claim reg"
+    }
+
+    static let regionsTooEarly =
+        "REGIONS all and the regions of strict level 0.5 need protocol "
+        + "\(ProtocolVersion.regionRules) on every node; finish the upgrade"
+
     static func closed(_ name: Text64) -> String {
         "the pool is closed, so '\(name)' cannot be changed; create another"
     }

@@ -20,10 +20,11 @@ struct PackedRain: Sendable {
     let durability: Durability
     let isClosed: Bool
     let isArchived: Bool
-    let hasQuarantined: Bool
+    let quarantined: Int32
     let hasSecret: Bool
     let needsLiveShop: Bool
     let needsDraws: Bool
+    let needsRegionRules: Bool
     /// See `KnownPool.isLive`.
     let isLive: Bool
     let claimCount: Int32
@@ -51,15 +52,17 @@ struct PackedRain: Sendable {
         durability = treasury.definition.durability
         isClosed = treasury.isClosed
         isArchived = slice.isArchived
-        hasQuarantined = slice.books.quarantined > 0
+        quarantined = Int32(slice.books.quarantined)
         hasSecret = treasury.definition.userSecret != nil
         needsLiveShop = treasury.definition.needsLiveShop
         needsDraws = treasury.definition.needsDraws
+        needsRegionRules = treasury.definition.needsRegionRules
         claimCount = Int32(slice.claimCount)
         sender = treasury.definition.sender
         isLive = !treasury.isClosed && !treasury.definition.isSpent(granted: slice.books.granted)
     }
 
+    var hasQuarantined: Bool { quarantined > 0 }
     var isFree: Bool { bytes.isEmpty }
     var name: ArraySlice<UInt8> { bytes[1...Int(bytes[0])] }
     private var definitionAt: Int { (Int(bytes[0]) + 8) & ~7 }
@@ -128,6 +131,8 @@ struct PackedRains: ~Copyable {
     /// For each local shard, its indices in `items`, sorted by name.
     private(set) var sorted: [[Int32]]
     private(set) var closedCount = 0
+    /// The rains that have quarantined packets.
+    private(set) var quarantinedCount = 0
     private(set) var live = LivePools()
     /// For each local shard, the total size of its blocks.
     private(set) var sizeBytes: [Int]
@@ -152,6 +157,7 @@ struct PackedRains: ~Copyable {
         sorted[local].insert(Int32(index), at: place)
         sizeBytes[local] += rain.bytes.count
         if rain.isClosed { closedCount += 1 }
+        if rain.hasQuarantined { quarantinedCount += 1 }
         if rain.isLive { live.add(1, sender: rain.sender) }
     }
 
@@ -166,6 +172,7 @@ struct PackedRains: ~Copyable {
         free.append(Int32(index))
         sizeBytes[local] -= rain.bytes.count
         if rain.isClosed { closedCount -= 1 }
+        if rain.hasQuarantined { quarantinedCount -= 1 }
         if rain.isLive { live.add(-1, sender: rain.sender) }
         return rain
     }

@@ -297,7 +297,8 @@ extension PoolMachine {
             effects.fail(request.ticket, .noRain, "no such rain", waits: false)
         case GrabPlan.Miss.unknownRegion:
             log.counters.errors &+= 1
-            effects.fail(request.ticket, .badArgument, "no such region", waits: false)
+            effects.fail(
+                request.ticket, .badArgument, PoolTexts.badRegion(request.region), waits: false)
         case GrabPlan.Miss.notOpened:
             if asksAtSlice(request, payload, on: ShardID(plan.hash), &log, into: &effects) {
                 return

@@ -92,7 +92,7 @@ extension PoolMachine {
             return nil
         }
         guard let slice = pools[pool].slice(of: request, payload) else {
-            effects.fail(request.ticket, .badArgument, "no such region")
+            effects.fail(request.ticket, .badArgument, PoolTexts.badRegion(request.region))
             return nil
         }
         let shard = placement.shard(of: request.pool, slice: slice, pools)

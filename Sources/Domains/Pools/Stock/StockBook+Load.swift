@@ -230,7 +230,10 @@ struct StockLoader: ~Copyable {
         }
         definition.seed = try bits()
         let flags = try integer(UInt8.self)
-        guard flags < 32 else { throw .inconsistent("flag") }
+        guard let rule = RegionRule(rawValue: flags >> StockSnapshot.regionRuleShift) else {
+            throw .inconsistent("flag")
+        }
+        definition.regionRule = rule
         definition.seedWasGiven = flags & 1 != 0
         if flags & StockSnapshot.tagFlag != 0 { definition.eligibility.tag = try string() }
         if flags & StockSnapshot.roomFlag != 0 { definition.eligibility.room = try string() }

@@ -154,6 +154,7 @@ extension StockBook {
         if !room.isEmpty { flags |= StockSnapshot.roomFlag }
         if definition.needsDraws { flags |= StockSnapshot.rulesFlag }
         if definition.layout != nil { flags |= StockSnapshot.layoutFlag }
+        flags |= (definition.regionRule.rawValue << StockSnapshot.regionRuleShift)
         sink.append(integer: flags)
         if !tag.isEmpty { write(Text64(tag), into: &sink) }
         if !room.isEmpty { write(Text64(room), into: &sink) }
@@ -242,4 +243,6 @@ extension StockSnapshot {
     /// Its excluded tag, group, draw and `userSecret` follow those.
     static let rulesFlag: UInt8 = 8
     static let layoutFlag: UInt8 = 16
+    /// The bits from this one on hold the `RegionRule`.
+    static let regionRuleShift: UInt8 = 5
 }

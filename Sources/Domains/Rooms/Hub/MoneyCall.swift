@@ -6,7 +6,8 @@ public enum MoneyCall: Sendable {
     case wallet
     case catalogue
     case top(RoomID, count: UInt64)
-    case sendGift(RoomID, gift: [UInt8], count: UInt64, key: [UInt8], priceFen: UInt64)
+    case sendGift(
+        RoomID, gift: [UInt8], count: UInt64, key: [UInt8], priceFen: UInt64, host: RoomUser?)
     case sendRain(RoomID, Fen, count: Int64, key: [UInt8], isForSubscribers: Bool)
     case winners(rain: Text64, count: UInt64)
 

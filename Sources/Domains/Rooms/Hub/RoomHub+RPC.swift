@@ -155,7 +155,7 @@ extension RoomHub {
             return money(
                 .sendGift(
                     given.room, gift: given.bytes, count: given.count, key: key,
-                    priceFen: given.number))
+                    priceFen: given.number, host: given.givenUser))
         case .giftTop where context.speaksLiveShop:
             return .call(.query(given.room, .top(count: UInt32(given.count))))
         case .giftTop: return money(.top(given.room, count: given.count))

@@ -10,7 +10,7 @@ import ViewerProtocol
 /// It points into the frame that it was read from. Reading a grab or a reserve allocates nothing.
 struct MethodArguments {
     private(set) var givenRoom: RoomID?
-    private var givenUser: RoomUser?
+    private(set) var givenUser: RoomUser?
     private var givenPool: PoolKey?
     private var givenOrder: OrderID?
     private var givenChatID: String?
@@ -51,7 +51,8 @@ struct MethodArguments {
         case .room:
             givenRoom = value?.idBytes.flatMap { RoomID($0) }
             if givenRoom == nil { throw .http(400, "\(name) must be \(Self.idRule)") }
-        case .user:
+        case .optionalUser where value == nil: break
+        case .user, .optionalUser:
             givenUser = value?.idBytes.flatMap(RoomUser.init)
             if givenUser == nil { throw .http(400, "\(name) must name a user: \(UserName.rule)") }
         case .rain: givenPool = try Self.pool(.rain, value, name)

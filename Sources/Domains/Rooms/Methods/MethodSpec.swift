@@ -24,6 +24,7 @@ public struct MethodSpec: Sendable {
             /// A room that the caller's token allows.
             case room
             case user
+            case optionalUser
             case rain
             /// The id of a rain as text, and not as its hash.
             case rainName
@@ -70,7 +71,7 @@ public struct MethodSpec: Sendable {
         public var isRequired: Bool {
             switch kind {
             case .room, .user, .rain, .sku, .order, .gift, .text, .chatID, .paymentID, .number: true
-            case .before, .cursor, .optionalNumber: false
+            case .before, .cursor, .optionalNumber, .optionalUser: false
             case .extra, .title, .cover: false
             case .requestID(let isRequired): isRequired
             case .count(_, let fallback): fallback == nil

@@ -171,10 +171,12 @@ public enum ViewerMethod: Int, CaseIterable, Sendable {
                     room, Field("key", .paymentID), Field("gift", .gift),
                     Field("count", .count(0 ... .max, default: 1)),
                     Field("price", .optionalNumber(1...UInt64(Limits.amountFen))),
+                    Field("host", .optionalUser),
                 ], cost: .limited(perSecond: 5_000),
                 help: "Pays for a gift to the room's host. A `price` that has changed gets 422.",
                 replyHelp: #"`{"outcome":"sent","balance":…}`. The other outcomes are "#
-                    + "`repeat`, `insufficient` and `closed` (the room is not live).")
+                    + "`repeat`, `insufficient` and `closed` (the room is not live, or has another `host`)."
+            )
         case .giftTop:
             MethodSpec(
                 "gift.top",

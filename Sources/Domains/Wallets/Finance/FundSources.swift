@@ -149,11 +149,18 @@ public struct FundSources: Sendable {
 extension WalletMachine {
     /// Throws if a new refund would take money that did not come from its provider. Refunds that are
     /// under way have left the balance already, so two of them cannot share one top-up.
-    func checkLeaving(_ refund: Trade, _ keptFen: Fen) throws(WalletError) {
-        guard let wallet = WalletName(refund.wallet),
-            case let freeFen = accounts.balance(of: wallet) - keptFen, refund.fen > freeFen
+    func checkLeaving(_ trade: Trade, _ keptFen: Fen) throws(WalletError) {
+        guard let wallet = WalletName(trade.wallet),
+            case let freeFen = accounts.balance(of: wallet) - keptFen - trade.debtFen,
+            trade.fen > freeFen
         else { return }
-        throw WalletError(.insufficient, FundSources.excess(refund, leavableFen: max(0, freeFen)))
+        guard trade.kind == .refund else {
+            throw WalletError(
+                .insufficient,
+                "wallet \(wallet.quoted) must keep \(keptFen) fen for open cases; decide those first"
+            )
+        }
+        throw WalletError(.insufficient, FundSources.excess(trade, leavableFen: max(0, freeFen)))
     }
 }
 

@@ -3,7 +3,7 @@ import EdgeMemory
 import EdgeTypes
 
 /// One `REFUND.CREATE`: what is to go back, and by which way. The plan is fixed before any money
-/// moves, and it is stored as a trade that stays pending until its last step.
+/// moves, and only the decision about a rejection changes it. It stays pending until its last step.
 public struct Repayment: TradeRecord {
     public enum Way: Int64, Sendable {
         /// From an order's escrow to the wallet that has paid.
@@ -28,6 +28,18 @@ public struct Repayment: TradeRecord {
         /// True if the order's account decides whether the refund fits.
         public var usesAccount: Bool { [.wallet, .booked, .cashier, .cleared].contains(self) }
         public var usesProvider: Bool { [.cashier, .surplus, .receipt].contains(self) }
+    }
+
+    /// What a provider's rejection does, or has done, to a pending repayment.
+    public enum Stage: String, Sendable {
+        /// A rejection ends it as failed, and makes its amount refundable again.
+        case failing = ""
+        /// A rejection leaves it `owed`.
+        case paying
+        /// Its last attempt has failed for certain, and it waits for the decision of its case.
+        case owed
+        /// It was owed, and the provider has returned all of the payment by itself since.
+        case covered
     }
 
     public struct Plan: Equatable, Sendable {
@@ -58,8 +70,15 @@ public struct Repayment: TradeRecord {
     public var paidMs: UnixMs = 0
     /// The id of the rejected repayment that an operator has settled with this one.
     public var replaces = ""
-    /// How many of a surplus's refunds the provider has rejected before the present one.
+    /// How many of its refunds the provider has rejected before the present one.
     public var rejections: Int64 = 0
+
+    // Kept only while it is pending.
+    public var stage = Stage.failing
+    /// The provider that has rejected it, and that provider's id of the payment.
+    public internal(set) var rejectedBy = ""
+    var payment = ""
+    var decidedMs: UnixMs = 0
 
     public init(stored: Trade) { self.stored = stored }
 
@@ -72,7 +91,45 @@ public struct Repayment: TradeRecord {
     /// True for a surplus that goes to its `destination`, since the provider has rejected it.
     public var isSettledByHand: Bool { plan.way == .surplus && !transaction.isEmpty }
     /// True if the provider has made the refund already.
-    public var isReported: Bool { [.cashier, .cleared].contains(plan.way) && !transaction.isEmpty }
+    public var isReported: Bool {
+        [.cashier, .cleared, .receipt].contains(plan.way) && !transaction.isEmpty
+    }
+    public var isOwed: Bool { isOpen && stage == .owed }
+    /// True if its money is written off. It then ends in the state `closed`.
+    public var isWaived: Bool { plan.destination == Trade.writeOffWallet }
+    /// True if it has been paid or waived.
+    public var isSettled: Bool { state == .succeeded || state == .closed }
+
+    /// Records that an attempt has failed, unless that is known already.
+    public mutating func owe(after refund: Outgoing, attempt: Int64) {
+        precondition(refund.state == .failed, "the provider may still send the money")
+        guard isOpen, stage == .paying, rejections == attempt else { return }
+        (stage, rejections, stored.waiting) = (.owed, attempt + 1, nil)
+        (rejectedBy, payment, stored.reason) = (refund.provider, refund.payment, refund.reason)
+    }
+
+    /// Lets an owed repayment go on.
+    public mutating func resume(as next: Stage, by actor: String, note: String, nowMs: UnixMs) {
+        precondition(isOwed, "an attempt may be under way")
+        precondition(next == .paying || next == .covered)
+        (stage, stored.actor, stored.reason, decidedMs) = (next, actor, note, nowMs)
+        stored.waiting = nil
+    }
+
+    /// Sends its money to a wallet in place of the provider.
+    public mutating func redirect(to wallet: String, transaction: String) {
+        precondition(isOwed || stored.version == 0, "an attempt may be under way")
+        plan.way = WalletName(wallet)?.kind == .external ? .booked : .wallet
+        (plan.destination, self.transaction) = (wallet, transaction)
+    }
+
+    /// A failed repayment as its caller sees it once staff have replaced it. It is never stored.
+    public func shown(as replacement: Self) -> Self {
+        var shown = replacement
+        (shown.stored.id, shown.stored.createdMs) = (id, createdMs)
+        (shown.replaces, shown.rejections) = (replaces, rejections + 1)
+        return shown
+    }
 
     public mutating func settleByHand(into wallet: String, transaction: String, by actor: String) {
         precondition(isOpen, "the repayment has ended")
@@ -86,10 +143,13 @@ public struct Repayment: TradeRecord {
         kind.letter + String(id.dropFirst().dropLast(4).reversed()) + id.suffix(4)
     }
 
-    /// `recorded` says that Downpour has sent the payer nothing.
+    /// True if it has ended, and its caller must send the money.
+    public var isRecorded: Bool {
+        state == .succeeded && [.booked, .outside].contains(plan.way) && fen > 0 && rejections == 0
+    }
+
     public var shownState: String {
-        let isRecord = [.booked, .outside].contains(plan.way) && fen > 0
-        return isRecord && state == .succeeded ? "recorded" : state.rawValue
+        isRecorded ? "recorded" : state == .closed ? "waived" : state.rawValue
     }
 
     public static let replyKeys = WalletReplies.refund.fields.map(\.name)
@@ -102,7 +162,7 @@ public struct Repayment: TradeRecord {
             .text(id), .text(order), .text(shownState), .integer(fen),
             .integer(plan.restock), .text(way),
             Value(unlessEmpty: plan.way.usesAccount ? plan.payer : ""),
-            Value(unlessEmpty: isOpen ? waiting : reason),
+            Value(unlessEmpty: isOpen && !isOwed ? waiting?.message ?? "" : reason),
             Value(unlessEmpty: actor),
             .integer(createdMs), Value(unlessZero: stored.endedMs),
         ]

@@ -35,7 +35,7 @@ extension TradeChange {
             let kind: PostingKind = after.isOpen ? .order : .refundShare
             return Debit(payer: charge.payer, parts: [(payee, after.fen, kind)])
         }
-        guard let repayment = Repayment(after), after.state == .succeeded,
+        guard let repayment = Repayment(after), repayment.isSettled,
             [.wallet, .booked, .cleared].contains(repayment.plan.way) || repayment.isSettledByHand
         else { return nil }
         return Debit(payer: escrow, parts: [(repayment.plan.destination, after.fen, .refund)])
@@ -108,7 +108,7 @@ extension TradeChange {
         }
         return after.kind == .order
             ? (after.state == .paid ? "order.funded" : "order.completed")
-            : (after.state == .failed ? "order.repayment_failed" : "order.repaid")
+            : (after.state == .succeeded ? "order.repaid" : "order.repayment_failed")
     }
 }
 

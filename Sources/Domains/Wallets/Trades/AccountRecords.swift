@@ -16,7 +16,7 @@ public struct BillCursor: TradeRecord {
 
     public mutating func finish(_ day: BillDay) {
         guard isOpen, dayStartMs == day.startMs else { return }
-        waiting = ""
+        waiting = nil
         if isOnce { state = .closed } else { dayStartMs = day.adding(1).startMs }
     }
 }

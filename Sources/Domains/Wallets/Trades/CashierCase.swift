@@ -35,6 +35,10 @@ public struct CashierCase: TradeRecord {
     }
 
     public var isDismissed: Bool { state == .failed }
+    /// True if the shard opens and closes it together with the trade that it is about.
+    public var followsTrade: Bool {
+        problem.followsTrade || (problem == .rejected && id == TradeCase.id(about: about))
+    }
 
     /// The fact that an open case waits to book, if it has one.
     public var fact: ProviderFact? {

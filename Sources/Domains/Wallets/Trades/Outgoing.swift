@@ -20,6 +20,8 @@ public struct Outgoing: TradeRecord {
     public var subject = ""
     /// What the payee's app needs to confirm it.
     public var parameters = ""
+    /// The wallet's debt, which is repaid in the record that holds the payout's money.
+    public var debtFen: Fen = 0
 
     // Of a refund.
     public var receipt = ""

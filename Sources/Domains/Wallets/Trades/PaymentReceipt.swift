@@ -134,6 +134,18 @@ public struct PaymentReceipt: TradeRecord {
         restate()
     }
 
+    /// Keeps the amount of a plain order's rejected repayment from other refunds, under the id of
+    /// its next attempt. The repayment's own id is listed too, so that the order's details find it.
+    public mutating func reserve(_ next: Outgoing, forRejected repayment: String) {
+        precondition(next.receipt == id, "the refund is of another payment")
+        guard refunds.count < 4 * Trade.refundLimit, refund(next.id) == nil else { return }
+        if refund(repayment) == nil { refunds.append(Refund(id: repayment, outcome: .failed)) }
+        let fits = next.fen <= restFen
+        refunds.append(Refund(id: next.id, outcome: fits ? .reserved : .failed))
+        if fits { refundedFen += next.fen }
+        restate()
+    }
+
     /// Makes the amount of a failed refund available again. If the top-up was reversed in full
     /// meanwhile, the amount is reversed too.
     public mutating func release(_ failed: Outgoing) {

@@ -19,30 +19,52 @@ extension Trade {
     static let replyKeys = WalletReplies.trade.fields.map(\.name)
 
     /// The columns of `table`.
-    var row: [Projection.Cell] {
-        Self.cells([
-            id, kind.rawValue, provider, state.rawValue, wallet, order, transaction, reference,
-            receipt, orderPayment, account, reason, refunds, actor,
-        ])
-            + [fen, refundedFen, settledFen, version].map(Projection.Cell.integer)
-            + Self.cells([expiresMs, paidMs, createdMs, endedMs])
-    }
+    var row: [Projection.Cell] { cells(withPending: false) { $0 } }
 
-    private var cells: [Projection.Cell] {
-        // A charge that makes a debt ends in the record that begins it.
-        guard isOpen || (kind == .charge && debtFen > 0) else { return row }
-        return row + Self.cells([method, subject, holder, returnURL, payerIP, qr, url, parameters])
-            + Self.cells([totalFen, attempts, sentMs]) + Self.cells([waiting])
-            + Self.cells([debtFen])
+    /// A charge that makes a debt ends in the record that begins it.
+    private var hasPendingFields: Bool { isOpen || (kind == .charge && debtFen > 0) }
+
+    @inline(__always)
+    private func cells<Item>(withPending: Bool, as item: (Projection.Cell) -> Item) -> [Item] {
+        var items: [Item] = []
+        items.reserveCapacity(40)
+        func add(_ texts: String...) {
+            for text in texts { items.append(item(text.isEmpty ? .null : .text(text))) }
+        }
+        func add(unlessZero numbers: Int64...) {
+            for number in numbers { items.append(item(number == 0 ? .null : .integer(number))) }
+        }
+        add(id, kind.rawValue, provider, state.rawValue, wallet, order, transaction, reference)
+        add(receipt, orderPayment, account, reason, refunds, actor)
+        for number in [fen, refundedFen, settledFen, version] {
+            items.append(item(.integer(number)))
+        }
+        add(unlessZero: expiresMs, paidMs, createdMs, endedMs)
+        guard withPending else { return items }
+        add(method, subject, holder, returnURL, payerIP, qr, url, parameters)
+        add(unlessZero: totalFen, attempts, sentMs)
+        add(waiting?.stored ?? "")
+        add(unlessZero: debtFen)
+        return items
     }
 
     /// Reads a row of `table`, which the fields of a pending trade may follow.
     public init?(row: [Projection.Cell]) {
-        var rest = row[...]
-        func text() -> String { rest.popFirst()?.text ?? "" }
-        func number() -> Int64 { rest.popFirst()?.number ?? 0 }
-        guard row.allSatisfy({ (0...(1 << 61)).contains($0.number ?? 0) }),
-            case let id = text(), let kind = Kind(rawValue: text()), Self.kind(ofID: id) == kind,
+        var rest = row.makeIterator()
+        self.init(cells: { rest.next() ?? .null })
+    }
+
+    /// - Parameter next: gives the cells in order, and nulls after the last.
+    @inline(__always)
+    private init?(cells next: () -> Projection.Cell) {
+        var isInRange = true
+        func text() -> String { if case .text(let text) = next() { text } else { "" } }
+        func number() -> Int64 {
+            guard case .integer(let number) = next() else { return 0 }
+            if !(0...(1 << 61)).contains(number) { isInRange = false }
+            return number
+        }
+        guard case let id = text(), let kind = Self.kind(ofID: id), kind.rawValue == text(),
             case let provider = text(), let state = State(rawValue: text())
         else { return nil }
         self.init(id: id, kind: kind, provider: provider, fen: 0)
@@ -53,20 +75,23 @@ extension Trade {
         (expiresMs, paidMs, createdMs, endedMs) = (number(), number(), number(), number())
         (method, subject, holder, returnURL, payerIP) = (text(), text(), text(), text(), text())
         (qr, url, parameters, totalFen, attempts) = (text(), text(), text(), number(), number())
-        (sentMs, waiting, debtFen) = (number(), text(), number())
+        (sentMs, waiting, debtFen) = (number(), TradeWait(stored: text()), number())
+        guard isInRange else { return nil }
     }
 
     /// All of it, for a listener.
-    public var value: Value { .array(cells.map(Self.value)) }
+    public var value: Value { .array(cells(withPending: hasPendingFields, as: Self.value)) }
 
     public init?(_ value: Value) {
         guard case .array(let items) = value else { return nil }
-        self.init(
-            row: items.map { item in
-                if case .text(let text) = item { return .text(text) }
-                if case .integer(let number) = item { return .integer(number) }
-                return .null
-            })
+        var rest = items.makeIterator()
+        self.init(cells: {
+            switch rest.next() {
+            case .text(let text)?: .text(text)
+            case .integer(let number)?: .integer(number)
+            default: .null
+            }
+        })
     }
 
     /// What a client sees.
@@ -74,7 +99,7 @@ extension Trade {
         let cells =
             Self.cells([
                 id, kind.rawValue, provider, state.rawValue, wallet, order, transaction, receipt,
-                qr, url, parameters, reason.isEmpty && isOpen ? waiting : reason,
+                qr, url, parameters, reason.isEmpty && isOpen ? waiting?.message ?? "" : reason,
             ])
             + [.integer(fen), .integer(refundedFen)] + Self.cells([createdMs, expiresMs])
         return .map(zip(Self.replyKeys, cells).map { .init($0, Self.value($1)) })
@@ -89,24 +114,35 @@ extension Trade {
     }
 
     private static func value(_ cell: Projection.Cell) -> Value {
-        cell.text.map(Value.text) ?? cell.number.map(Value.integer) ?? .null
+        switch cell {
+        case .null: .null
+        case .integer(let number): .integer(number)
+        case .text(let text): .text(text)
+        }
     }
 }
 
 extension Trade: RecordBody {
     init?(reading reader: inout FieldReader) {
-        self.init(
-            row: (0..<reader.byte()).map { _ in
-                switch reader.byte() {
-                case 1: .integer(reader.integer())
-                case 2: Projection.Cell(utf8: reader.blob())
-                default: .null
-                }
-            })
+        var left = reader.byte()
+        func next() -> Projection.Cell {
+            guard left > 0 else { return .null }
+            left -= 1
+            return switch reader.byte() {
+            case 1: .integer(reader.integer())
+            case 2: .text(String(decoding: reader.blobSlice(), as: UTF8.self))
+            default: .null
+            }
+        }
+        let trade = Trade(cells: next)
+        // A later release may have written more cells.
+        while left > 0 { _ = next() }
+        guard let trade else { return nil }
+        self = trade
     }
 
     func write(to fields: inout FieldWriter) {
-        let cells = cells
+        let cells = cells(withPending: hasPendingFields) { $0 }
         fields.put(byte: UInt8(cells.count))
         for cell in cells {
             switch cell {

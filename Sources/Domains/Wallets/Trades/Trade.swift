@@ -13,7 +13,7 @@ public struct Trade: Equatable, Sendable {
         case receipt
         case refund
         case payout
-        /// A `NameClaim`, or `FeeShares`.
+        /// A `NameClaim`, `FeeShares` or `PayoutHolds`.
         case claim
         /// Something that needs an operator; see `TradeCase`.
         case `case`
@@ -32,7 +32,7 @@ public struct Trade: Equatable, Sendable {
         public var isOfOrder: Bool { self == .order || self == .charge || self == .repayment }
 
         /// The first character of an id. `PAYMENT.LIST` leaves out those that sort before `d`.
-        var letter: String {
+        public var letter: String {
             switch self {
             case .receipt: "m"
             case .payout: "o"
@@ -41,7 +41,10 @@ public struct Trade: Equatable, Sendable {
             case .order: "a"
             case .charge: "W"
             case .repayment: "Y"
-            case .payment, .refund, .claim, .bill: "\(rawValue.prefix(1))"
+            case .payment: "p"
+            case .refund: "r"
+            case .claim: "c"
+            case .bill: "b"
             }
         }
     }
@@ -114,9 +117,9 @@ public struct Trade: Equatable, Sendable {
     public var attempts: Int64 = 0
     /// When it was sent last, by the listener's clock.
     public var sentMs: UnixMs = 0
-    /// Why it does not go on. It is still tried again.
-    public var waiting = ""
-    /// The part of a reported trade that its wallet could not cover. The shard sets it.
+    public var waiting: TradeWait?
+    /// The part of a reported trade that its wallet could not cover, which the shard sets. Of
+    /// any other payout, the debt that its wallet has repaid first.
     public var debtFen: Fen = 0
 
     public init(id: String, kind: Kind, provider: String, fen: Fen) {
@@ -151,18 +154,49 @@ public struct Trade: Equatable, Sendable {
 
     /// 32 letters and digits, which both WeChat Pay and Alipay accept: kind, hash and shard.
     public static func id(_ kind: Kind, hash: String, shard: ShardID) -> String {
-        kind.letter + hash.prefix(27) + String(0x1_0000 + Int(shard), radix: 16).dropFirst()
+        let place = hex([UInt8(shard >> 8), UInt8(shard & 255)])
+        return String(
+            decoding: Array(kind.letter.utf8) + hash.utf8.prefix(27) + place, as: UTF8.self)
+    }
+
+    /// The 32 hexadecimal digits of which an id is made. Each part is hashed with its length.
+    public static func hash(_ parts: [String], digest: ([UInt8]) -> [UInt8]) -> String {
+        var input: [UInt8] = []
+        input.reserveCapacity(128)
+        for part in parts {
+            input += String(part.utf8.count).utf8
+            input.append(UInt8(ascii: ":"))
+            input += part.utf8
+        }
+        return String(decoding: hex(digest(input).prefix(16)), as: UTF8.self)
+    }
+
+    private static func hex(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
+        (0..<2 * bytes.count).map { place in
+            let digit = (bytes[bytes.startIndex + place / 2] >> (place % 2 == 0 ? 4 : 0)) & 15
+            return digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
+        }
     }
 
     /// Nil if the text is not an id.
     public static func kind(ofID id: String) -> Kind? {
-        guard id.utf8.count == 32, id.utf8.dropFirst().allSatisfy("0123456789abcdef".utf8.contains)
-        else { return nil }
-        return Kind.allCases.first { id.hasPrefix($0.letter) }
+        var id = id
+        return id.withUTF8 { bytes in
+            let isHex = bytes.dropFirst().allSatisfy {
+                $0 &- UInt8(ascii: "0") < 10 || $0 &- UInt8(ascii: "a") < 6
+            }
+            guard bytes.count == 32, isHex else { return nil }
+            return Kind.allCases.first { $0.letter.utf8.first == bytes[0] }
+        }
     }
 
     public static func shard(ofID id: String, of shards: Int) -> ShardID {
         ShardID(Int(UInt16(id.suffix(4), radix: 16) ?? 0) % shards)
+    }
+
+    /// The shard of a trade that debits no wallet.
+    public static func shard(ofHash hash: String, of shards: Int) -> ShardID {
+        ShardID((Int(hash.prefix(8), radix: 16) ?? 0) % shards)
     }
 
     /// A receipt shares the log of the payment that it counts, so a loss cannot part them.

@@ -24,14 +24,12 @@ public enum TradeCase: String, CaseIterable, Sendable {
     /// The provider rejects the merchant, and not only one trade.
     case account
 
-    // About priced orders.
+    // About orders.
     /// See `ClearingCase`.
     case unassigned
     /// The provider has rejected a refund, so the buyer is still owed its amount.
     case rejected
 
-    /// The `Trade.waiting` of what a pause holds back. The pause has one case for all of them.
-    public static let pausedReason = "new payouts and refunds are paused; see the open cases"
     /// A payee has one day to confirm a payout, and a refund to a bank card takes up to three.
     private static let mostAgeMs: [Trade.Kind: Int64] = [
         .payment: 6 * 3_600_000, .receipt: 3_600_000, .payout: 26 * 3_600_000,
@@ -56,24 +54,35 @@ public enum TradeCase: String, CaseIterable, Sendable {
         case .paused: "book the bills if this is the live cluster, or dismiss it to release now"
         case .account: "correct the account at the provider; the next success closes the case"
         case .unassigned: "book it with its ORDERS or FROM a wallet, or dismiss it to write it off"
-        case .rejected: "book it to the buyer's WALLET, or with the TRANSACTION that you have paid"
+        case .rejected:
+            "retry it, book it to the buyer's WALLET or with the TRANSACTION that you have paid, "
+                + "or dismiss it to waive the refund"
         }
     }
 
     /// The case that a trade needs at this time, and its reason.
     static func of(_ trade: Trade, nowMs: UnixMs) -> (problem: TradeCase, reason: String)? {
         if trade.state == .suspense { return (.suspense, trade.reason) }
-        guard trade.isOpen, trade.kind != .case, trade.waiting != pausedReason else { return nil }
+        guard trade.isOpen, trade.kind != .case, trade.waiting != .paused else { return nil }
         if trade.state == .stuck { return (.noReply, "the provider gives no reply about it") }
-        if !trade.waiting.isEmpty { return (.waiting, trade.waiting) }
-        guard let mostMs = mostAgeMs[trade.kind], nowMs - trade.createdMs > mostMs else {
+        let repayment = Repayment(trade)
+        if repayment?.isOwed == true { return (.rejected, reason(ofRejection: trade.reason)) }
+        if let wait = trade.waiting, wait != .account { return (.waiting, wait.message) }
+        let sinceMs = max(trade.createdMs, repayment?.decidedMs ?? 0)
+        guard let mostMs = mostAgeMs[trade.kind], nowMs - sinceMs > mostMs else {
             return nil
         }
         return (.overdue, "the \(trade.kind) has not ended within \(mostMs / 3_600_000) h")
     }
 
+    public static func reason(ofRejection cause: String) -> String {
+        "the provider has rejected the refund: \(cause)"
+    }
+
     /// The id of the case about a trade. Both are on the same shard.
-    static func id(about trade: String) -> String { Trade.Kind.case.letter + trade.dropFirst() }
+    public static func id(about trade: String) -> String {
+        Trade.Kind.case.letter + trade.dropFirst()
+    }
 
     static let replyKeys = WalletReplies.tradeCase.fields.map(\.name)
 

@@ -44,8 +44,18 @@ public struct TradeChange: Sendable {
         return after.kind == .charge ? !after.isOpen : after.isOutgoing && after.isOpen
     }
 
-    /// Lends the wallet of a reported trade what it lacks.
+    /// The debt that the wallet of a new payout repays first.
+    var repaidDebtFen: Fen {
+        before == nil && after.kind == .payout && after.isOpen && !isReported ? after.debtFen : 0
+    }
+
+    /// Lends the wallet of a reported trade what it lacks, or repays a debt before a payout.
     private func enterDebt(in books: inout some Books) {
+        if repaidDebtFen > 0, let from = WalletName(after.wallet) {
+            books.change(from, balance: -repaidDebtFen, held: 0)
+            books.pay(
+                repaidDebtFen, from: from, to: from.debtWallet, .debt, memo: Array(after.id.utf8))
+        }
         guard isReported, after.debtFen > 0, let from = WalletName(after.wallet) else { return }
         let debt = from.debtWallet
         books.credit(debt, -after.debtFen)

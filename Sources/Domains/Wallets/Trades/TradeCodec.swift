@@ -12,6 +12,8 @@ public struct TradeCodec {
 
     init(_ trade: Trade, isReading: Bool) { (self.trade, self.isReading) = (trade, isReading) }
 
+    /// Inlined, like `convert` and `list`, so that the key path becomes a plain access.
+    @inline(__always)
     fileprivate mutating func map<Field>(
         _ field: inout Field, _ column: WritableKeyPath<Trade, Field>
     ) {
@@ -19,6 +21,7 @@ public struct TradeCodec {
     }
 
     /// A column is written only if its field has changed, which keeps compare-and-set exact.
+    @inline(__always)
     private mutating func convert<Field: Equatable>(
         _ field: inout Field, _ column: TextColumn, read: (String) -> Field?,
         write: (Field) -> String
@@ -31,16 +34,17 @@ public struct TradeCodec {
         }
     }
 
+    @inline(__always)
     fileprivate mutating func list<Item: ListItem>(
-        _ items: inout [Item], _ column: TextColumn, by separator: Character
+        _ items: inout [Item], _ column: TextColumn, by separator: Unicode.Scalar
     ) {
         convert(
             &items, column,
             read: { text in
-                let words =
-                    text.isEmpty
-                    ? [] : text.split(separator: separator, omittingEmptySubsequences: false)
-                let items = words.compactMap { Item(word: $0) }
+                guard !text.isEmpty else { return [] }
+                let words = text.utf8.split(
+                    separator: UInt8(ascii: separator), omittingEmptySubsequences: false)
+                let items = words.compactMap { Item(word: Substring($0)) }
                 return items.count == words.count ? items : nil
             }, write: { $0.map(\.word).joined(separator: String(separator)) })
     }
@@ -93,6 +97,13 @@ extension Payment {
 }
 
 extension PaymentReceipt {
+    private static let splitMark = "it is being given to its orders"
+
+    /// True for a pending receipt that may have paid an order, and so must not be suspended.
+    public var isSplitting: Bool { stored.reason == Self.splitMark }
+
+    public mutating func beginSplit() { if state == .pending { stored.reason = Self.splitMark } }
+
     public mutating func map(_ codec: inout TradeCodec) {
         codec.map(&transaction, \.transaction)
         codec.map(&merchantID, \.reference)
@@ -124,6 +135,7 @@ extension Outgoing {
         codec.map(&order, \.order)
         codec.map(&orderPayment, \.orderPayment)
         codec.map(&reversedFen, \.settledFen)
+        codec.map(&debtFen, \.debtFen)
         codec.flag(&needsTransferCheck, \.method, as: "unchecked")
         codec.flag(&isMatchedByAmount, \.subject, as: NamedRefund.reportedID(fen: fen).description)
     }
@@ -161,6 +173,10 @@ extension Repayment {
         codec.map(&paidMs, \.paidMs)
         codec.map(&replaces, \.orderPayment)
         codec.count(&rejections, \.refunds)
+        codec.word(&stage, \.method)
+        codec.map(&rejectedBy, \.holder)
+        codec.map(&payment, \.parameters)
+        codec.map(&decidedMs, \.sentMs)
         var numbers = [
             plan.way.rawValue, plan.restock, plan.way == .purchase ? plan.feeFen : plan.dueFen,
         ]
@@ -194,6 +210,12 @@ extension FeeShares {
     public mutating func map(_ codec: inout TradeCodec) {
         codec.list(&shares, \.refunds, by: " ")
         codec.flag(&isClosed, \.reason, as: "the fee was reversed")
+    }
+}
+
+extension PayoutHolds {
+    public mutating func map(_ codec: inout TradeCodec) {
+        codec.list(&holds, \.refunds, by: " ")
     }
 }
 
@@ -311,6 +333,15 @@ extension FeeShares.Share: ListItem {
     }
 
     fileprivate var word: String { "\(isReturned ? "-" : "+")\(fen):\(repayment)" }
+}
+
+extension PayoutHolds.Hold: ListItem {
+    fileprivate init?(word: Substring) {
+        guard let fen = Fen(word.dropFirst(33)) else { return nil }
+        self.init(caseID: String(word.prefix(32)), fen: fen)
+    }
+
+    fileprivate var word: String { "\(caseID):\(fen)" }
 }
 
 extension ClearingCase.Part: ListItem {

@@ -23,8 +23,9 @@ extension TradeCommand {
         [
             .init("id", .id, help: "The id of a case."),
             .init(
-                "decision", .choice(["book", "dismiss"]),
-                help: "Book the money, or close the case without that; see the case's `action`."),
+                "decision", .choice(["book", "dismiss", "retry"]),
+                help:
+                    "Book the money, close the case without that, or send a rejected refund again."),
             .init("reason", .text, help: "Why, in up to 200 bytes. It is kept with the case."),
             .init(
                 "wallet", .text, .option, value: "w",

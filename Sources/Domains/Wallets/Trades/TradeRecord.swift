@@ -73,7 +73,7 @@ extension TradeRecord {
         set { stored.actor = newValue }
     }
 
-    public var waiting: String {
+    public var waiting: TradeWait? {
         get { stored.waiting }
         set { stored.waiting = newValue }
     }

@@ -19,14 +19,29 @@ extension WalletMachine {
             var new = CashierCase(
                 problem, id: id, provider: trade.provider, fen: trade.restFen, reason: reason)
             (new.about, new.transaction) = (trade.id, trade.transaction)
+            if problem == .rejected, let owed = Repayment(trade) {
+                (new.provider, new.orders, new.transaction) = (
+                    owed.rejectedBy, [owed.order], owed.payment
+                )
+            }
+            if problem == .waiting, let surplus = Repayment(trade), surplus.plan.way == .surplus,
+                !surplus.reason.isEmpty
+            {
+                // This shows that the provider has rejected it, so that it can be paid in another way.
+                new.orders = trade.orders
+            }
             next = new.trade
             next.createdMs = known.flatMap { $0.isOpen ? $0.createdMs : nil } ?? step.timeMs
             next.version = known?.version ?? 0
             guard next != known else { return }
         } else {
-            guard let known, known.isOpen else { return }
-            next = known
-            (next.state, next.endedMs, next.actor) = (.closed, step.timeMs, trade.actor)
+            guard var ended = known.flatMap({ CashierCase($0) }), ended.isOpen else { return }
+            (ended.state, ended.stored.endedMs, ended.actor) = (.closed, step.timeMs, trade.actor)
+            if ended.problem == .rejected, let decided = Repayment(trade) {
+                ended.note = decided.reason
+                if decided.isWaived { ended.state = .failed }
+            }
+            next = ended.trade
         }
         next.version += 1
         commit(.tradeChanged, TradeChange(from: known, to: next), &step)

@@ -61,6 +61,10 @@ extension WalletMachine {
         if let keptFen = given.number("keep") { try checkLeaving(change.after, Fen(keptFen)) }
         let credits = accounts.transit.count
         commit(.tradeChanged, change, &step)
+        if change.repaidDebtFen > 0, let payer = WalletName(change.after.wallet) {
+            // This lets the payout go out at once, and keeps a second one from repaying again.
+            commit(.debtNoted, Debt(name: payer.debtWallet, fen: 0), &step)
+        }
         followWithCase(change.after, &step)
         guard accounts.transit.count > credits else {
             return step.reply(command.ticket, change.after.value)
@@ -116,11 +120,16 @@ extension WalletMachine {
         guard !change.isReported else { return try checkSuspension(step) }
         try checkFreeze(of: from)
         if trade.kind == .payout { try settings.check(fen: trade.fen) }
-        let balance = accounts.balance(of: from)
+        guard change.repaidDebtFen == 0 || change.repaidDebtFen == debt(of: from) else {
+            throw WalletError(
+                .tryAgain, "the debt of wallet \(from.quoted) has just changed; try again")
+        }
+        let balance = accounts.balance(of: from) - change.repaidDebtFen
         // The receipt decides what may leave suspense.
         if trade.wallet != Trade.suspenseWallet,
             try !mayDebit(trade.fen, from, balance: balance, step)
         {
+            guard from.kind != .escrow else { throw WalletError.moneyOnItsWay(order: trade.order) }
             throw WalletError(
                 .insufficient,
                 "wallet \(from.quoted) has \(balance) fen, and cannot pay \(trade.fen)")
@@ -157,9 +166,9 @@ extension WalletMachine {
         trades.outgoing.remove(slot)
         trades.stuck.remove(slot)
         trades.cases.remove(slot)
-        if row.trade.state == .open, let problem = row.trade.problem {
+        if row.trade.state == .open, let known = CashierCase(row.trade) {
             trades.cases.insert(slot)
-            if problem.followsTrade { return }
+            if known.followsTrade { return }
         }
         if row.trade.isOpen, row.trade.isOutgoing { trades.outgoing.insert(slot) }
         let handRecordKey = row.trade.handRecordKey

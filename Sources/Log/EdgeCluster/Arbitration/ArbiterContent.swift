@@ -49,6 +49,15 @@ public struct ArbiterContent: Hashable, Sendable {
         if let own, let number = record.number(of: own.name) { noteReport(own, number) }
     }
 
+    /// Takes a running node's addresses of the nodes that have not reported their own yet. It would
+    /// otherwise read the copy's addresses, and lose its links to peers that have moved since.
+    mutating func takeAddresses(from known: ArbiterRecord) {
+        for number in unreported.map(Int.init) where number < known.nodes.count {
+            precondition(record.nodes[number].name == known.nodes[number].name)
+            record.nodes[number] = known.nodes[number]
+        }
+    }
+
     /// A node starts, and gets its number.
     ///
     /// - Parameter kept: its data directory's record. It counts as a report only while one is

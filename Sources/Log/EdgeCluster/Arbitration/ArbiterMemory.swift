@@ -34,6 +34,8 @@ public struct ArbiterMemory: Sendable {
     public var known = ArbiterRecord()
     /// Nil before the first call.
     public private(set) var seen: ArbiterPosition?
+    /// True until a node that has attended reads the arbiter. Its addresses may be older than the copy's.
+    private var isFromDisk = false
 
     public init() {}
 
@@ -51,10 +53,12 @@ public struct ArbiterMemory: Sendable {
     /// Adds what this process knows to an arbiter's content.
     public func report(to content: inout ArbiterContent) throws(ArbiterRejection) {
         try content.report(known, from: own)
+        if own != nil, !isFromDisk { content.takeAddresses(from: known) }
     }
 
     /// Notes a position of the accepted arbiter. A report that was owed must be stored by now.
     public mutating func note(_ position: ArbiterPosition) {
+        if owesReport(at: position) { isFromDisk = false }
         if owesReport(at: position) || !isAhead(of: position) { seen = position }
     }
 
@@ -73,6 +77,7 @@ public struct ArbiterMemory: Sendable {
     public mutating func attend(_ own: ClusterNode, kept: ArbiterRecord?, generation: Int64) {
         self.own = own
         if let kept { known = kept }
+        isFromDisk = true
         seen = seen ?? ArbiterPosition(generation: generation, revision: 0)
     }
 

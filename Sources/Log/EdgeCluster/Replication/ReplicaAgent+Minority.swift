@@ -39,11 +39,28 @@ extension ReplicaAgent {
         return nowNs < sinceNs + Self.minorityWaitNs || !hasReadTwice
     }
 
+    /// True if this process has had no link yet, in a cluster where that makes it a minority.
+    private var hasMetNoPeer: Bool { pairs.count > 2 && pairs.allSatisfy { $0 == nil } }
+
+    /// A node without any link creates shards only after the next candidates have had their turn. The
+    /// wait begins again whenever the arbiter shows that other nodes are at work.
+    func waitsToFound(_ nowNs: UInt64) -> Bool {
+        guard hasMetNoPeer else { return false }
+        let foreign = rows.indices.filter { rows[$0].map { $0.primary.node != me.node } ?? false }
+        return nowNs < (foreign.map { changedNs[$0] }.max() ?? beganNs) + 2 * Self.substituteNs
+    }
+
     /// True if this node reaches none of several partners, and is no shard's only member. The last
     /// survivor of a region is thus isolated only until it has taken over.
     public func isIsolated(nowNs: UInt64) -> Bool {
-        guard let minoritySinceNs, nowNs >= minoritySinceNs + times.graceNs else { return false }
-        return countPartners(nowNs).heard == 0
+        let isCutOff =
+            if let minoritySinceNs {
+                nowNs >= minoritySinceNs + times.graceNs && countPartners(nowNs).heard == 0
+            } else {
+                hasMetNoPeer && nowNs >= beganNs + Self.minorityWaitNs
+                    && rows.contains { $0?.members.contains { $0.node != me.node } == true }
+            }
+        return isCutOff
             && !rows.contains { $0?.primary == me && $0?.members.count == 1 }
     }
 }

@@ -39,10 +39,11 @@ extension ReplicaAgent {
         var left = isLeaving(me.node) ? rows.count : atOnce
         // Moves that wait for the store hold up other moves, but no repair.
         var waiting = 0
+        let mayFound = !waitsToFound(nowNs)
         // From the first on: those that have begun are brought to their end before others begin.
         for shard in rows.indices {
             guard let row = rows[shard] else {
-                found(ShardID(shard), nowNs)
+                if mayFound { found(ShardID(shard), nowNs) }
                 continue
             }
             let isRepair = row.members.count < plan.replicas

@@ -11,6 +11,11 @@ public struct ShardStoppage: Hashable, Sendable {
         case linkBroken = "link_broken"
         case failingOver = "failing_over"
         case opening
+        /// The node that was asked is isolated, so it cannot know whether the shard serves.
+        case isolated
+        /// Only the shard's own node knows these two.
+        case full
+        case diskFailed = "disk_failed"
     }
 
     public let reason: Reason
@@ -24,15 +29,32 @@ public struct ShardStoppage: Hashable, Sendable {
 }
 
 extension ShardStoppage.Reason {
-    public func explain(nodes: [String]) -> (cause: String, remedy: String) {
+    /// - Parameter mayForget: see `ReplicaAgent.suggestsForgetting`.
+    public func explain(nodes: [String], mayForget: Bool = false) -> (cause: String, remedy: String)
+    {
         let names = nodes.joined(separator: ", ")
         let start = "start or reconnect \(names)"
-        let startOrForget =
-            "\(start); only for disks that are gone for good, run: downpour node forget "
+        let forget =
+            "; only for disks that are gone for good, run: downpour node forget "
             + nodes.joined(separator: " ")
+        let startOrForget = start + (mayForget ? forget : "")
         return switch self {
-        // Status offers to forget these nodes once gossip has declared them dead.
-        case .copiesDown: ("no node with a copy can be reached", start)
+        case .copiesDown: ("no node with a copy can be reached", startOrForget)
+        case .isolated:
+            (
+                "this node is isolated, and they may be serving without it",
+                "ask one of \(names) with --admin; if none of them runs, start them"
+            )
+        case .full:
+            (
+                "they reply FULL to new work, because \(names) is full and no fit copy has taken over",
+                "make room on \(names) or on the nodes with their backups"
+            )
+        case .diskFailed:
+            (
+                "\(names) cannot record on its disk that it goes on without their other copies",
+                "free space on the disk of \(names), or repair it"
+            )
         case .nodeDown: ("the node with the only copy cannot be reached", start)
         case .awaitsNode:
             ("all copies stopped, and the latest entries may be only on \(names)", startOrForget)
@@ -52,6 +74,16 @@ extension ShardStoppage.Reason {
 }
 
 extension ReplicaAgent {
+    /// After a power failure, machines take different times to come back.
+    private static let bootSpreadNs: UInt64 = 60_000_000_000
+
+    /// Whether status may name `node forget` for nodes that do not run.
+    ///
+    /// - Parameter wereSeenToEnd: true if gossip has reported the death or departure of each.
+    public func suggestsForgetting(wereSeenToEnd: Bool, nowNs: UInt64) -> Bool {
+        links.unfitness != .isolated && (wereSeenToEnd || nowNs >= beganNs + Self.bootSpreadNs)
+    }
+
     /// Explains a shard that is known not to serve. O(members).
     ///
     /// - Parameter isReached: whether a node runs, and this one has links to it.
@@ -74,6 +106,9 @@ extension ReplicaAgent {
         }
         if !running.isEmpty { return ShardStoppage(.failingOver, nodes: running) }
         if away.isEmpty { return ShardStoppage(.opening, nodes: restarted) }
+        if restarted.isEmpty, links.unfitness == .isolated {
+            return ShardStoppage(.isolated, nodes: away)
+        }
         return ShardStoppage(restarted.isEmpty ? .copiesDown : .awaitsNode, nodes: away)
     }
 }

@@ -41,6 +41,8 @@ public struct PartSlices: RandomAccessCollection, Sendable {
 public struct SliceMap: Sendable {
     @usableFromInline let salt: UInt64
     @usableFromInline let sliceCount: UInt32
+    @usableFromInline let requiresRegion: Bool
+    private let ignoresRegion: Bool
     /// Whether users of regions that the pool does not have go where those without one do.
     private let takesStrangers: Bool
     /// True if the creator named no regions. With a layout, users without one then take their shard's.
@@ -69,7 +71,10 @@ public struct SliceMap: Sendable {
         hasDefaultRegions = definition.hasDefaultRegions
         table = definition.layout?.table ?? []
         weights = definition.layout?.weights ?? []
-        takesStrangers = definition.hasDefaultRegions || definition.regions.count == 1
+        requiresRegion = definition.regionRule == .required
+        ignoresRegion = definition.regionRule == .ignored
+        takesStrangers =
+            (definition.hasDefaultRegions && !requiresRegion) || definition.regions.count == 1
         let slices: [PartSlices]
         if !definition.sliceRegions.isEmpty {
             slices = Self.parts(definition.sliceRegions, regions: definition.regions.count)
@@ -122,9 +127,11 @@ public struct SliceMap: Sendable {
     ///
     /// - Parameter region: the key of the user's home region; 0 where none was given: then a
     ///   hash of the user over the pool's weights.
-    /// - Returns: nil where the pool's creator named regions, and this is none of them.
+    /// - Returns: nil if the pool's creator gave regions and this is none of them, or if the pool
+    ///   requires a region and none was given.
     @inlinable
     public func slice(of user: PoolUser, region: UInt32) -> UInt32? {
+        if requiresRegion, region == 0 { return nil }
         if sliceCount == 1 { return 0 }
         guard regions.isEmpty else { return sliceByRegion(of: user, region: region) }
         guard table.isEmpty else { return UInt32(table[Int(user.shard(of: table.count))]) }
@@ -133,7 +140,8 @@ public struct SliceMap: Sendable {
     }
 
     @usableFromInline
-    func sliceByRegion(of user: PoolUser, region key: UInt32) -> UInt32? {
+    func sliceByRegion(of user: PoolUser, region given: UInt32) -> UInt32? {
+        let key = ignoresRegion ? 0 : given
         let hash = Hash64.keyed(user.number, salt: salt)
         guard let region = region(of: hash, key) else { return nil }
         if !table.isEmpty {

@@ -10,7 +10,7 @@ import { canAuthorize, signInMethods } from "./wechat.js";
 
 const ROLES = { buyer: t("buyer", "买家"), seller: t("seller", "卖家"), operator: t("operator", "运营") };
 const COUPON_STATES = {
-  available: t("available", "可使用"), reserved: t("reserved", "订单占用中"), used: t("used", "已使用"), expired: t("expired", "已过期"),
+  available: t("available", "购车可用"), reserved: t("reserved", "订单占用中"), used: t("used", "已使用"), expired: t("expired", "已过期"),
 };
 
 export const roleNames = (roles) => roles.map((role) => ROLES[role]).join(t(", ", "、"));
@@ -28,7 +28,7 @@ async function entrance(title, query, submit, fields, ...footer) {
 export const signIn = (_, { next, by }) => entrance(t("Sign in", "登录"), { next, by },
   async (values) => setSession(await post("/v1/sessions", values)), [emailField(), passwordField()],
   h("p", h("a", { href: "#/reset" }, t("Forgot your password?", "忘记密码？"))),
-  h("p", t("New here? ", "还没有账号？"), h("a", { href: withQuery("#/register", { next, by }) }, t("Register", "注册")), hasCars && t(" and get a coupon.", "即送优惠券")));
+  h("p", t("New here? ", "还没有账号？"), h("a", { href: withQuery("#/register", { next, by }) }, t("Register", "注册")), hasCars && t(" and get a coupon for a car.", "即送购车券")));
 
 async function signUp(values) {
   const grant = await post("/v1/accounts", values);
@@ -45,8 +45,9 @@ export const register = (_, { next, by }) => entrance(t("Register", "注册"), {
   ],
   h("p", t("Registered already? ", "已有账号？"), h("a", { href: withQuery("#/sign-in", { next, by }) }, t("Sign in", "登录"))));
 
-const coupon = ({ amount, expiresAt, state }) =>
-  [t(`${yuan(amount)} until ${day(expiresAt)}`, `${yuan(amount)}，${day(expiresAt)}到期`), badge(state, COUPON_STATES[state])];
+const coupon = ({ amount, expiresAt, state, maxRate }) =>
+  [t(`${yuan(amount)} until ${day(expiresAt)}, for cars only`, `${yuan(amount)} 购车券，${day(expiresAt)}到期`)
+    + (maxRate === undefined ? "" : t(`, and at most ${maxRate / 100}% of the deposit`, `，最多抵扣定金的 ${maxRate / 100}%`)), badge(state, COUPON_STATES[state])];
 
 const deleteAccount = () => guardedAction(t("Delete account", "注销账号"),
   () => [

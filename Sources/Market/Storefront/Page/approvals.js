@@ -7,6 +7,7 @@ const PAGE = "#/manage/approvals";
 const ACTIONS = {
   refund: t("Refund", "裁决退款"), cancellation: t("Cancel and refund", "取消并退款"),
   completion: t("Pay the seller", "完成订单并打款"), appointment: t("Make an operator", "设为运营"),
+  share: t("Raise a gift's share", "提高礼物分成"),
 };
 const STATES = {
   pending: t("To approve", "待审批"), approved: t("Approved", "已通过"), done: t("Done", "已执行"),
@@ -41,6 +42,7 @@ async function row(item) {
   const person = async (account) => `${await nameOf(account)} (${account})`;
   const link = action === "appointment"
     ? h("a", { href: withQuery("#/manage/accounts", { who: subject }) }, await person(subject))
+    : action === "share" ? h("a", { href: "#/manage/gifts" }, t(`${subject / 100}% for the host`, `主播分成 ${subject / 100}%`))
     : h("a", { href: `#/orders/${subject}` }, t(`Order ${subject}`, `订单 ${subject}`));
   return h("li.panel.stack",
     h("div.spread", h("strong", `${id} · ${ACTIONS[action]}`), badge(state, STATES[state])),

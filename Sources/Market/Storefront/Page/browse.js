@@ -37,13 +37,12 @@ export async function home() {
     get("/v1/recommendations", { limit: PAGE_SIZE }), get("/v1/ads/slots/home"), get("/v1/offers"), liveNow(), listed("cities"),
   ].map((part) => part.catch(() => null)));
   return [
-    h("div.hero", h("h1", t("Find your next car", "好车好物，边看边买")), h("p", t("Used cars with a condition report and a valuation.", "车况看得清，价格有参考。")),
+    h("div.hero", h("h1", t("Watch, chat and buy", "直播好物，边看边买")), h("p", t("Live shows with red packets and flash sales, and used cars.", "看直播、抢红包、秒好物，还有二手好车。")),
       form("form.inline", submitSearch,
         h("select", { name: "city", "aria-label": t("Your city", "所在城市"), onchange: rememberCity },
           cityOptions(cities, myCity()).map(([value, text]) => h("option", { value, selected: value === myCity() }, text))),
-        h("input", { name: "q", type: "search", "aria-label": t("Search the shop", "搜索商城"), placeholder: t("Cars, goods or hosts", "车、商品或主播") }),
-        h("button.primary", t("Search", "搜索"))),
-      h("a", { href: "#/valuation" }, t("What is my car worth?", "我的车值多少钱？免费估价"))),
+        h("input", { name: "q", type: "search", "aria-label": t("Search the shop", "搜索商城"), placeholder: t("Goods, hosts or cars", "商品、主播或二手车") }),
+        h("button.primary", t("Search", "搜索")))),
     live,
     ad && advertisement(ad),
     offers?.items.length > 0 && section(t("This week's offers", "本周特价"),
@@ -51,7 +50,8 @@ export async function home() {
       cards(offers.items.map(({ listing, price }) => ({ ...listing, offerPrice: price })))),
     section(recommended?.source === "tags" ? t("Recommended for you", "猜你喜欢") : t("Popular cars", "热门车源"),
       recommended?.items.length ? cards(recommended.items)
-        : empty(recommended ? t("No cars are listed yet.", "还没有在售车源。") : t("The cars cannot be shown at the moment.", "车源暂时无法显示。"))),
+        : empty(recommended ? t("No cars are listed yet.", "还没有在售车源。") : t("The cars cannot be shown at the moment.", "车源暂时无法显示。")),
+      h("p", h("a", { href: "#/valuation" }, t("What is my car worth?", "我的车值多少钱？免费估价")))),
   ];
 }
 

@@ -73,7 +73,7 @@ const PROBLEMS = {
   "wechat-payee": "微信窗口未能打开，请在本账号绑定的微信中确认收款",
   "wechat-sheet": "微信窗口未能打开，请升级微信后重试",
   "wechat-snapshot": "请点击页面底部的“使用完整服务”后再试",
-  "over-limit": [[/a new operator/, "新增运营人员需要另一位运营审批"], "金额超过了你的每日剩余额度，需要另一位运营审批"],
+  "over-limit": [[/a new operator/, "新增运营人员需要另一位运营审批"], [/a larger share/, "提高礼物分成需要另一位运营审批"], "金额超过了你的每日剩余额度，需要另一位运营审批"],
   "is-operator": "请先取消该账号的运营权限",
   "money-left": "钱包里还有余额或冻结款项，请先提现或处理完订单",
   "name-not-allowed": "昵称含有违禁词或保留词，请换一个",

@@ -17,7 +17,8 @@ import { streamPanel } from "./studio-stream.js";
 const POLL_MS = 3000;
 
 const countdownField = () => field(t("Countdown", "倒计时"), "countdown", {
-  value: 10, options: [[0, t("None", "立即开始")], ...[5, 10, 30, 60, 300].map((seconds) => [seconds, t(`${seconds} s`, `${seconds} 秒`)])],
+  hint: t("With less than 30 s, a viewer whose connection has stalled may miss the start.", "少于 30 秒时，连接卡住的观众可能错过开始。"),
+  value: 30, options: [[0, t("None", "立即开始")], ...[5, 10, 30, 60, 300].map((seconds) => [seconds, t(`${seconds} s`, `${seconds} 秒`)])],
 });
 
 // A draw gives every viewer who enters in time the same chance, so a script gains nothing by its speed.

@@ -9,10 +9,11 @@ const PAYER = "market.payer";
 const POLL_MS = 1000;
 const PAID_ATTEMPTS = 20;
 const QUIET_ZONE = 4;
-const NAMES = { wechat: t("WeChat Pay", "微信支付"), alipay: t("Alipay", "支付宝"), demo: t("Demo payment", "模拟支付") };
+// An operator names the providers, usually with one of these beginnings.
+const NAMES = [[/^(wechat|weixin|wx)/i, t("WeChat Pay", "微信支付")], [/^(ali|zhifubao|zfb)/i, t("Alipay", "支付宝")], [/^demo$/, t("Demo payment", "模拟支付")]];
 
 export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
-export const providerName = (name) => NAMES[name] ?? name;
+export const providerName = (name) => NAMES.find(([start]) => start.test(name))?.[1] ?? name;
 export const allProviders = async () => (await getPublic("/v1/payment-providers")).items;
 const weChatProvider = async () => isInWeChat && (await signInMethods()).wechat?.provider;
 

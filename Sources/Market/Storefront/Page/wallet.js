@@ -5,6 +5,7 @@ import { guardedAction } from "./confirm.js";
 import {
   action, badge, confirmDialog, confirmedAction, facts, fen, field, h, moneyField, pagedList, panel, poll, redraw, t, time, toast, yuan,
 } from "./dom.js";
+import { failureNote, statementPanel } from "./statement.js";
 import { allProviders, pay, postOnce, providerField, providerName, providers } from "./top-up.js";
 import { isInWeChat, requestTransfer, signInMethods } from "./wechat.js";
 
@@ -30,9 +31,9 @@ function sendBack(topUp, balance) {
   }, ".link");
 }
 
-const paymentRow = (balance) => (payment) => h("li.spread",
+const paymentRow = (balance) => async (payment) => h("li.spread",
   h("div", h("h3", `${KINDS[payment.kind]} ${yuan(payment.amount)}`),
-    h("small", `${providerName(payment.provider)} · ${time(payment.createdAt)}`),
+    h("small", `${providerName(payment.provider)} · ${time(payment.createdAt)}`), await failureNote(payment),
     payment.kind === "top-up" && payment.state === "succeeded" && balance > 0 && sendBack(payment, balance)),
   badge(...STATES[payment.state]));
 
@@ -106,13 +107,18 @@ export async function wallet(_, __, signal) {
     toast(t("The play money is in your wallet.", "体验金已到账"));
     redraw();
   };
+  const sells = hasRole("seller") || earnings.sales > 0;
+  const statements = Promise.all([
+    sells && statementPanel(t("Statement of sales", "货款明细"), "sales"), statementPanel(t("Statement", "收支记录"), "own"),
+  ]);
   return [h("h1", t("Wallet", "我的钱包")), h("div.stack.column", pending,
     panel(t("Your money", "账户余额"), h("div.stack",
       facts([[t("Balance", "可用余额"), h("strong.amount", yuan(money.balance))], [t("Held for orders", "担保中"), yuan(money.held)]]),
       names.length > 0 && confirmedAction(t("Top up", "充值"), [amountField(), providerField(names)],
         ({ provider, amount }) => pay({ provider, amount: fen(amount) }).then(redraw), ".primary"),
       playMoney && action(t(`Get ${yuan(playMoney)} of play money`, `领取 ${yuan(playMoney)} 体验金`), getPlayMoney))),
-    (hasRole("seller") || earnings.sales > 0 || earnings.gifts > 0) && earningsPanel(earnings, payees, wechat?.provider),
-    panel(t("Payments and withdrawals", "收支记录"),
-      await pagedList("/v1/me/payments", paymentRow(money.balance), t("There are none yet.", "暂无记录"))))];
+    (sells || earnings.gifts > 0) && earningsPanel(earnings, payees, wechat?.provider),
+    panel(t("Payments and withdrawals", "支付与提现"),
+      await pagedList("/v1/me/payments", paymentRow(money.balance), t("There are none yet.", "暂无记录"))),
+    await statements)];
 }

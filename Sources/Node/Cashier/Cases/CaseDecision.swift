@@ -6,7 +6,9 @@ import Wallets
 
 /// The arguments of `PAYMENT.DECIDE`.
 struct CaseDecision: Sendable {
-    let isBooking: Bool
+    enum Choice: String { case book, dismiss, retry }
+
+    let choice: Choice
     let actor: String
     let note: String
     let wallet: String?
@@ -19,7 +21,10 @@ struct CaseDecision: Sendable {
             throw ArgumentError("reason is required; say why in a few words")
         }
         (self.note, actor) = (note, given.actor.description)
-        (isBooking, transaction) = (given.text("decision") == "book", given.text("transaction"))
+        guard let choice = given.text("decision").flatMap(Choice.init) else {
+            throw ArgumentError("the decision must be book, dismiss or retry")
+        }
+        (self.choice, transaction) = (choice, given.text("transaction"))
         wallet = given["wallet"] == nil ? nil : try given.wallet(at: 3, "WALLET").description
         payer = given["from"] == nil ? nil : try given.wallet(at: 5, "FROM").description
         if let payer, WalletName(payer)?.kind == .external, payer != Trade.writeOffWallet {
@@ -51,12 +56,17 @@ struct CaseDecision: Sendable {
         }
     }
 
+    var isBooking: Bool { choice == .book }
+
     /// Rejects an option that the case would ignore.
     func check(for known: CashierCase) throws {
         let owesBuyer = known.problem == .rejected || known.problem == .waiting
+        let needsPayer =
+            known.problem == .unassigned || (known.problem == .rejected && !known.followsTrade)
         let options = [
+            ("retry", choice == .retry && known.problem != .rejected, false),
             ("ORDERS", !orders.isEmpty, !owesBuyer && !known.orders.isEmpty),
-            ("FROM", payer != nil, known.problem == .unassigned || known.problem == .rejected),
+            ("FROM", payer != nil, needsPayer),
             ("TRANSACTION", transaction != nil, owesBuyer),
         ]
         for (name, isGiven, applies) in options where isGiven && !(applies && isBooking) {

@@ -9,7 +9,11 @@ extension Clerk {
     func recheck(_ known: CashierCase) throws {
         switch known.problem {
         case .unassigned: try advance(clearing: decode(ClearingCase.self, known.trade))
-        case .rejected: if try review(rejected: known) { try hold(known.orders, for: known.id) }
+        case .rejected where known.followsTrade: try repay(find(Repayment.self, known.about))
+        case .rejected:
+            if try review(rejected: known) {
+                try hold(rejected: find(Repayment.self, known.about), for: known.id)
+            }
         case .account: if try hasRecovered(known) { try close(known) }
         case .unknownPayment, .noWallet, .maybeRecorded, .conflict:
             if let fact = known.fact { try book(fact) }
@@ -25,7 +29,9 @@ extension Clerk {
         guard known.isOpen else { return try decision.confirm(known) }
         try decision.check(for: known)
         try once { try carryOut(decision, on: known) }
-        let after = try decision.confirm(find(CashierCase.self, id))
+        let found = try find(CashierCase.self, id)
+        // A refund that is rejected again, or has to wait, opens its case anew.
+        let after = try found.isOpen && found.followsTrade ? found : decision.confirm(found)
         // These stay open until the nodes have carried the decision out.
         let isSlow =
             [.paused, .unassigned, .rejected].contains(known.problem)
@@ -39,6 +45,7 @@ extension Clerk {
     private func carryOut(_ decision: CaseDecision, on known: CashierCase) throws {
         switch known.problem {
         case .unassigned: try assign(decode(ClearingCase.self, known.trade), decision)
+        case .rejected where known.followsTrade: try settle(owed: known, decision)
         case .rejected: try settle(rejected: known, decision)
         case .suspense, .noReply, .waiting, .overdue: try carryOut(decision, onTradeOf: known)
         case _ where !decision.isBooking: try close(known, by: decision)
@@ -69,9 +76,10 @@ extension Clerk {
     private func carryOut(_ decision: CaseDecision, onTradeOf known: CashierCase) throws {
         let trade = try find(known.about)
         if !decision.isBooking, let bill = BillCursor(trade) {
+            guard try openCase(known.id)?.stored.version == known.stored.version else { return }
             // The nodes skip a bill that they cannot get.
             try change(bill) {
-                guard $0.waiting == known.reason else { return }
+                guard $0.waiting != nil, $0.day == bill.day else { return }
                 $0.actor = decision.actor
                 $0.finish($0.day)
             }
@@ -104,9 +112,17 @@ extension Clerk {
     // MARK: Holds
 
     /// A case is written before its holds, and ends after them. Each check of it renews them.
-    func hold(_ orders: [String], for id: String) throws {
+    ///
+    /// - Parameter fen: what the case may take back from the payees of completed orders.
+    func hold(_ orders: [String], for id: String, fen: Fen) throws {
         guard !orders.isEmpty else { return }
-        try changeAccounts(of: orders) { $0.hold(for: id) }
+        var releasedFen: [String: Fen] = [:]
+        for account in try changeAccounts(of: orders, { $0.hold(for: id) }) {
+            releasedFen[account.terms.payee, default: 0] += account.releasedFen - account.feeFen
+        }
+        for (payee, mostFen) in releasedFen.sorted(by: { $0.key < $1.key }) {
+            try holdPayouts(of: payee, fen: min(fen, mostFen), for: id)
+        }
         if try openCase(id) == nil { try endHolds(orders, for: id) }
     }
 
@@ -114,19 +130,18 @@ extension Clerk {
         try changeAccounts(of: orders) { $0.endHold(for: id) }
     }
 
-    private func changeAccounts(of orders: [String], _ edit: (inout OrderAccount) -> Void) throws {
-        try once {
-            for order in orders {
-                if let account = try account(of: order) { try change(account, edit) }
-            }
-        }
+    @discardableResult
+    private func changeAccounts(of orders: [String], _ edit: (inout OrderAccount) -> Void) throws
+        -> [OrderAccount]
+    {
+        try once { try orders.compactMap { try account(of: $0).map { try change($0, edit) } } }
     }
 
     /// Ends the holds that a late procedure has left behind, and those of refunds that were made up for.
     func reviewHolds(of account: OrderAccount) throws {
         for id in account.holds {
             if let known = try openCase(id) {
-                if known.problem == .rejected { try review(rejected: known) }
+                if known.problem == .rejected, !known.followsTrade { try review(rejected: known) }
             } else {
                 try endHolds([account.order], for: id)
             }
@@ -153,9 +168,10 @@ extension Clerk {
         }
     }
 
-    /// True if a later trade of the rejected kind has succeeded. The store is asked, so that healthy
-    /// trades need no further step.
+    /// True if the rejected trade, or a later one of its kind, has succeeded. The store is asked, so
+    /// that healthy trades need no further step.
     private func hasRecovered(_ known: CashierCase) throws -> Bool {
+        if try load(Outgoing.self, known.about)?.state == .succeeded { return true }
         guard cashier.hasStore, let kind = Trade.kind(ofID: known.about) else { return false }
         let state: Trade.State = kind == .payment ? .paid : .succeeded
         let since = Projection.Cell.integer(known.timeMs + 1)

@@ -47,7 +47,7 @@ extension Clerk {
     @discardableResult
     private func enter(_ known: ClearingCase) throws -> PaymentReceipt {
         try once {
-            try hold(known.orders, for: known.id)
+            try hold(known.orders, for: known.id, fen: known.openFen)
             let receipt = try find(PaymentReceipt.self, known.receipt)
             var refund = Outgoing(
                 refund: known.refundID, of: receipt, fen: known.fen, from: Trade.clearingWallet)

@@ -2,8 +2,10 @@ import EdgeMachine
 import EdgeTypes
 import Wallets
 
-/// A priced order's refund that the provider has rejected. Its money waits in escrow, and its case
-/// holds the order until the buyer has that money in another way.
+/// A rejected refund that has ended as `failed`, as it does without the rule `refundDebts`.
+///
+/// An ended record never changes, so its case keeps the debt, and a successor pays it. Decisions and
+/// a back end's next attempt derive that successor's id from the failed one, so only one of them pays.
 extension Clerk {
     private func caseID(ofRejected repayment: String) -> String {
         cashier.id(.case, ["rejected", repayment])
@@ -16,47 +18,75 @@ extension Clerk {
         var new = CashierCase(
             .rejected, id: caseID(ofRejected: repayment.id), provider: refund.provider,
             fen: repayment.fen,
-            reason: "the provider has rejected the refund: \(refund.reason)")
+            reason: TradeCase.reason(ofRejection: refund.reason))
         (new.about, new.orders, new.transaction) = (repayment.id, [repayment.order], refund.payment)
-        return try add(new).isOpen ? new.id : nil
+        let saved = try add(new)
+        if !cashier.refundDebts.isOn {
+            try once {
+                cashier.refundDebts.warn("rejected refund \(repayment.id) has ended as failed")
+            }
+        }
+        return saved.isOpen ? saved.id : nil
     }
 
-    /// Closes the case if the buyer is no longer owed its money, and otherwise returns true.
-    ///
-    /// A later refund of the same amount counts as another attempt, so that the buyer is paid once.
-    /// If that is rejected too, its case replaces this one.
-    @discardableResult
-    func review(rejected known: CashierCase) throws -> Bool {
+    /// The successors of a failed repayment, and the id that the next one would have.
+    func attempts(after failed: Repayment) throws -> (made: [Repayment], nextID: String) {
         try once {
-            guard let account = try account(of: known.orders[0]) else { return true }
-            let refunds = try account.refunds.compactMap { try load(Repayment.self, $0.id) }
-            let returnedFen = refunds.filter { $0.state == .succeeded }.reduce(0) { $0 + $1.fen }
-            let isEmpty = returnedFen >= account.fen
-            let isReplaced = try refunds.attempts(after: known).contains {
-                try $0.state == .succeeded
-                    || ($0.state == .failed && load(caseID(ofRejected: $0.id)) != nil)
+            var (line, previous) = ([failed], failed.id)
+            while true {
+                let id = cashier.id(.repayment, of: failed.order, previous)
+                guard line.last?.state == .failed, let next = try load(Repayment.self, id) else {
+                    return (Array(line.dropFirst()), id)
+                }
+                // A back end that asks for another amount makes a refund of its own.
+                let followsLast =
+                    next.replaces.isEmpty && previous == line.last?.id && next.fen == failed.fen
+                if followsLast || line.contains(where: { $0.id == next.replaces }) {
+                    line.append(next)
+                }
+                previous = id
             }
-            if isEmpty || isReplaced { try close(known) }
-            return !isEmpty && !isReplaced
         }
     }
 
-    /// Makes a new repayment that needs no provider. To dismiss the case leaves the money with the order.
+    /// Closes the case if the buyer is no longer owed its money, or if a successor has a case of its
+    /// own. Otherwise it returns true.
+    @discardableResult
+    func review(rejected known: CashierCase) throws -> Bool {
+        try once {
+            guard let failed = try load(Repayment.self, known.about),
+                let priced = try quote(known.orders).first
+            else { return true }
+            let (made, standing) = (try attempts(after: failed).made, try standing(of: priced))
+            let isReplaced = try made.contains {
+                try $0.isSettled || $0.isOwed
+                    || ($0.state == .failed && load(caseID(ofRejected: $0.id)) != nil)
+            }
+            guard isReplaced || standing.refundedFen + standing.recordedFen >= standing.totalFen
+            else { return true }
+            try endHolds(known.orders, for: known.id)
+            try change(known) {
+                if $0.isOpen { $0.state = made.last?.isWaived == true ? .failed : .closed }
+            }
+            return false
+        }
+    }
+
     func settle(rejected known: CashierCase, _ decision: CaseDecision) throws {
         guard try review(rejected: known) else { return }
-        // Decisions and a back end's next attempt take the failed refund's id as their request id,
-        // so only one of them pays.
-        let order = known.orders[0]
-        var (id, earlier) = (known.about, Repayment?.none)
-        repeat {
-            id = cashier.id(.repayment, of: order, id)
-            earlier = try load(Repayment.self, id)
-        } while earlier?.state == .failed || (earlier?.replaces == "" && earlier?.fen != known.fen)
-        guard decision.isBooking || earlier != nil else { return try dismiss(known, decision) }
+        guard let failed = try load(Repayment.self, known.about) else {
+            guard decision.choice == .dismiss else { throw Rejection.missing(known.about) }
+            return try dismiss(known, decision)
+        }
+        let (order, (made, id)) = (failed.order, try attempts(after: failed))
+        let earlier = made.last { $0.state != .failed }
+        if decision.choice == .dismiss, earlier == nil, try !needsWriteOff(failed) {
+            return try dismiss(known, decision)
+        }
         let repayment: Repayment =
             try earlier
             ?? once {
-                let new = try replacement(id, for: known, decision)
+                let new = try replacement(id, for: failed, decision)
                 let saved = try change(CashierCase.self, known.id) {
                     if $0.isOpen { ($0.actor, $0.note) = (decision.actor, decision.note) }
                 }
@@ -65,13 +95,25 @@ extension Clerk {
                 }
                 return try add(new)
             }
-        guard try repay(repayment).state != .failed, !repayment.replaces.isEmpty else {
+        let isOvertaken = try repay(repayment).state == .failed && !repayment.plan.way.usesProvider
+        guard !isOvertaken, !repayment.replaces.isEmpty else {
             throw Rejection(.tryAgain, "another refund of order \(order) came first; try again")
         }
         try review(rejected: known)
     }
 
-    /// A booking writes its note before it pays, so the case decides which of the two came first.
+    /// True if no completion would take the money out of escrow: the refund has ended its order, or
+    /// another wallet has paid it for the payee.
+    private func needsWriteOff(_ failed: Repayment) throws -> Bool {
+        guard cashier.keepsRefundsOwed, let account = try account(of: failed.order),
+            account.waitingFen > 0
+        else { return false }
+        return account.isCompleted
+            ? !failed.plan.payer.isEmpty : account.refundableFen <= failed.fen
+    }
+
+    /// Leaves the money with the order. A booking writes its note before it pays, so the case decides
+    /// which of the two came first.
     private func dismiss(_ known: CashierCase, _ decision: CaseDecision) throws {
         let saved = try change(known) {
             guard $0.isOpen, $0.note.isEmpty else { return }
@@ -89,49 +131,51 @@ extension Clerk {
         }
     }
 
-    private func replacement(_ id: String, for known: CashierCase, _ decision: CaseDecision) throws
+    private func replacement(_ id: String, for failed: Repayment, _ decision: CaseDecision) throws
         -> Repayment
     {
-        let standing = try standing(of: quote(known.orders[0]))
-        let (order, refunds) = (standing.order, standing.refunds.compactMap { Repayment($0) })
-        let destination = try decision.destination(for: order)
-        guard let failed = refunds.first(where: { $0.id == known.about }), failed.state == .failed,
-            refunds.attempts(after: known).allSatisfy({ $0.state == .failed }),
-            standing.refundableFen >= known.fen || standing.refundingFen == 0
+        let standing = try standing(of: quote(failed.order))
+        let order = standing.order
+        let destination = try decision.redirection(for: order)
+        guard failed.state == .failed,
+            standing.refundableFen >= failed.fen || standing.refundingFen == 0
         else {
             throw Rejection(
                 .tryAgain, "a refund of \(order.name) is pending; try again once it has ended")
         }
         // The payment has less left than its orders if a provider's refund was written off.
-        let fen = min(known.fen, standing.refundableFen, standing.receipt?.restFen ?? 0)
+        let restFen = decision.choice == .dismiss ? failed.fen : standing.receipt?.restFen ?? 0
+        let fen = min(failed.fen, standing.refundableFen, restFen)
         guard fen > 0 else {
             throw Rejection(.badArgument, "the buyer has the whole payment back; dismiss the case")
         }
         let request = RefundRequest(
             id: id, fen: fen, restock: min(failed.plan.restock, order.quantity - order.restocked),
             payer: decision.payer ?? "", actor: decision.actor)
-        var plan = try plan(request, standing)
-        (plan.way, plan.destination) = (decision.wallet == nil ? .booked : .wallet, destination)
         var new = Repayment(
-            id: id, order: failed.order, fen: fen, plan: plan, actor: decision.actor)
-        (new.replaces, new.transaction) = (failed.id, decision.transaction ?? "")
+            id: id, order: failed.order, fen: fen, plan: try plan(request, standing),
+            actor: decision.actor)
+        (new.replaces, new.reason) = (failed.id, decision.note)
+        if let destination {
+            new.redirect(to: destination, transaction: decision.transaction ?? "")
+        }
+        if cashier.keepsRefundsOwed { new.stage = .paying }
+        // A plain order's receipt counts it, so the order must not list it as only recorded.
+        if standing.funded == nil { new.rejections = 1 }
         return new
     }
 }
 
-extension [Repayment] {
-    /// Those of an order's repayments that try again to pay what a case owes.
-    fileprivate func attempts(after known: CashierCase) -> [Repayment] {
-        guard let failed = first(where: { $0.id == known.about }), !failed.isOpen else { return [] }
-        return drop { $0.id != failed.id }.dropFirst().filter {
-            guard $0.replaces.isEmpty else { return $0.replaces == failed.id }
-            // One that was under way before the rejection is a refund of its own.
-            return $0.fen == known.fen && $0.createdMs >= failed.stored.endedMs
+extension CaseDecision {
+    /// Where the money of a rejected refund goes; nil for the provider.
+    func redirection(for order: PoolOrder) throws -> String? {
+        switch choice {
+        case .book: try destination(for: order)
+        case .dismiss: Trade.writeOffWallet
+        case .retry: nil
         }
     }
-}
 
-extension CaseDecision {
     /// The wallet that gets what the provider would not return to an order's buyer.
     func destination(for order: PoolOrder) throws -> String {
         let buyer = "user:" + order.user

@@ -22,7 +22,7 @@ extension Cashier {
         case .price:
             let (terms, goodsFen) = try Self.terms(given)
             return CashierProcedure(self) {
-                try $0.details($0.price($0.quote(id), terms, goodsFen: goodsFen))
+                try $0.details($0.price(id, terms, goodsFen: goodsFen))
             }
         case .charge:
             let (request, region) = (try given.requestID(), given.region("wallet_region"))
@@ -60,7 +60,7 @@ extension Cashier {
             fen: given["fen"] == nil ? nil : try given.fen(at: 2, "fen", in: Self.amounts),
             restock: Int64(given.number("restock") ?? 0),
             payer: given["from"] == nil ? "" : try given.innerWallet(at: 4, "FROM"),
-            actor: given.actor.description)
+            actor: given.actor.description, name: try given.requestID())
         return CashierProcedure(self) { try .body($0.refund(order: order, request).reply) }
     }
 
@@ -107,7 +107,7 @@ extension Cashier {
             let standing = try clerk.standing(of: priced)
             let isTaken =
                 standing.funded.map { fen > 0 || $0.refundableFen > 0 }
-                ?? (fen > 0 && (standing.receipt != nil || standing.state == "paying"))
+                ?? (fen > 0 && (standing.receipt != nil || standing.isPaying))
             let text =
                 "ORDER.REFUND only records, and the buyer of order \(order.text) gets no money; "
                 + "use REFUND.CREATE (`downpour refund create`)"

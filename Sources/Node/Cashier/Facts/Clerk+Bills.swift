@@ -142,7 +142,7 @@ extension Clerk {
             return bill
         }
         let reason = "the bill of \(bill.day) is not reconciled: \(cause.prefix(200))"
-        return try change(bill) { if $0.isOpen, $0.day == bill.day { $0.waiting = reason } }
+        return try change(bill) { if $0.isOpen, $0.day == bill.day { $0.waiting = .other(reason) } }
     }
 
     func isPaused(_ provider: String) throws -> Bool {

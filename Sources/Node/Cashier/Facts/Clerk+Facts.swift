@@ -35,6 +35,11 @@ extension Cashier {
         }
     }
 
+    func caseID(of fact: ProviderFact) -> String {
+        let what = "\(fact.kind.rawValue) \(fact.line.rawValue)"
+        return id(.case, [account(of: fact.provider).key, what, fact.id, fact.payment])
+    }
+
     /// Books a fact once, or keeps it as a case. It replies with `outcome` and `id`.
     public func book(_ fact: ProviderFact) -> CashierProcedure {
         CashierProcedure(self) { try $0.book(fact) }
@@ -53,11 +58,7 @@ extension Clerk {
             .body(.map([.init("outcome", .text(outcome)), .init("id", Value(unlessEmpty: id))]))
         }
         var fact = reported
-        let caseID = try once {
-            let what = "\(fact.kind.rawValue) \(fact.line.rawValue)"
-            return cashier.id(
-                .case, [cashier.account(of: fact.provider).key, what, fact.id, fact.payment])
-        }
+        let caseID = try once { cashier.caseID(of: fact) }
         let known = try load(CashierCase.self, caseID)
         // The operator may have corrected the books by hand.
         if known?.isDismissed == true { return reply("dismissed", caseID) }
@@ -104,7 +105,7 @@ extension Clerk {
             if !new.orders.isEmpty { $0.orders = new.orders }
             $0.keep(fact, estimatedFen: estimatedFen)
         }
-        if saved.isOpen { try hold(saved.orders, for: saved.id) }
+        if saved.isOpen { try hold(saved.orders, for: saved.id, fen: saved.fen) }
     }
 
     private func verdict(on fact: ProviderFact, _ decision: CaseDecision?) throws -> FactVerdict {

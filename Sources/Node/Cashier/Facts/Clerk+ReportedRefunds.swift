@@ -66,6 +66,9 @@ extension Clerk {
             refund.fact.fen = result.fen
             if result.timeMs > 0 { refund.fact.timeMs = result.timeMs }
         }
+        if let verdict = try once({ [refund] in try match(withRejected: refund) }) {
+            return verdict
+        }
         return try receipt.shares.isEmpty
             ? mark(refund, decision) : book(forOrders: refund, decision)
     }
@@ -137,9 +140,6 @@ extension Clerk {
         if !refund.isDecided, refund.number.isEmpty ? receipt.refundedFen > 0 : hasNameless {
             return refund.doubt(.maybeRecorded, ReportedRefund.namelessReason)
         }
-        if !refund.isDecided, try once({ try wasPaidByHand(fen, on: accounts) }) {
-            return refund.doubt(.maybeRecorded, "\(fen) fen recorded by hand may be this refund")
-        }
         if refund.isOfCart, cashier.holdsCases { return try mark(refund, decision) }
         // The cashier's own number ends with the shard of its order.
         var fitting = accounts.filter {
@@ -162,13 +162,6 @@ extension Clerk {
             actor: Trade.providerActor)
         (new.transaction, new.paidMs) = (refund.fact.id, refund.fact.timeMs)
         return try doubt(after: repay(add(new)), refund) ?? .booked(new.id)
-    }
-
-    /// Staff may have paid a rejected refund in the provider's own console.
-    private func wasPaidByHand(_ fen: Fen, on accounts: [OrderAccount]) throws -> Bool {
-        try accounts.flatMap(\.refunds).filter { $0.fen == fen }.contains {
-            try load(Repayment.self, $0.id)?.plan.destination == Trade.byHandWallet
-        }
     }
 
     /// A repayment that stays pending gets a case of its own.

@@ -7,8 +7,24 @@ enum ChargeOutcome: String { case paid, insufficient, returned }
 
 /// Pays priced orders, with a provider's money or from the buyer's wallet.
 extension Clerk {
-    /// The `reason` of a pending receipt that may have paid an order, and must not be suspended.
-    private static let splitBegun = "it is being given to its orders"
+    /// Adds a receipt that fits priced orders, and pays them. They are all reserved, so nothing can
+    /// suspend it, and its first version already says that the split has begun.
+    ///
+    /// - Returns: nil for other orders, or if an earlier report has left the receipt in another state.
+    func payReservedOrders(_ orders: [PricedOrder], with new: PaymentReceipt) throws -> Received? {
+        let begun: PaymentReceipt? = try once {
+            guard !orders.isEmpty, orders.allSatisfy({ $0.account != nil && $0.order.isReserved })
+            else { return nil }
+            var first = new
+            first.beginSplit()
+            let saved = try add(first)
+            let hasBegun = saved.state == .pending && saved.isSplitting
+            return hasBegun && saved.agrees(with: new) ? saved : nil
+        }
+        guard let begun else { return nil }
+        let receipt = try split(begun, among: orders)
+        return (receipt, .outcome(receipt.hasBought ? .paid : .refund))
+    }
 
     /// Nil unless the receipt is pending, and its orders are priced.
     func applyToPricedOrders(_ pending: PaymentReceipt) throws -> Received? {
@@ -28,11 +44,11 @@ extension Clerk {
             let reason =
                 "\(ended.name) is \(ended.state); after a restore or a loss, check whether it was delivered"
             try change(pending) {
-                if $0.reason != Self.splitBegun { $0.suspend(reason, forGood: true) }
+                if !$0.isSplitting { $0.suspend(reason, forGood: true) }
             }
         }
         var receipt = try change(PaymentReceipt.self, pending.id) {
-            if $0.state == .pending { $0.reason = Self.splitBegun }
+            $0.beginSplit()
         }
         if receipt.state == .pending {
             // Another report may have replaced it while it was in suspense.
@@ -91,7 +107,7 @@ extension Clerk {
 
     /// False if the account knows of another payment, which the order has forgotten in a loss.
     private func fund(_ priced: PricedOrder, by source: String) throws -> Bool {
-        let account = try changeAccount(of: priced.order.id.text) {
+        let account = try change(priced.requireAccount()) {
             $0.fund(by: source, nowMs: cashier.nowMs)
         }
         return account.source == source

@@ -60,7 +60,17 @@ extension Clerk {
                 let ids =
                     standing.funded?.refunds.map(\.id) ?? standing.receipt?.refunds.map(\.id) ?? []
                 standing.refunds = try ids.compactMap { try load($0) }
-                standing.cases = try priced.account?.holds.compactMap(openCase) ?? []
+                var cases = priced.account?.holds ?? []
+                if standing.funded == nil {
+                    // The provider's own refund stands for a repayment that was sent again.
+                    standing.refunds.removeAll {
+                        Repayment($0).map { $0.plan.way == .receipt && !$0.isOwed } ?? false
+                    }
+                }
+                cases += standing.refunds.filter { Repayment($0)?.isOwed == true }.map {
+                    TradeCase.id(about: $0.id)
+                }
+                standing.cases = try cases.compactMap(openCase)
                 return standing
             }
         }
@@ -98,10 +108,10 @@ extension Clerk {
     }
 
     /// `ORDER.PRICE`: gives an unpaid order its account, and makes its reference lead to it.
-    func price(_ priced: PricedOrder, _ wanted: OrderAccount.Terms, goodsFen: Fen?) throws
+    func price(_ id: String, _ wanted: OrderAccount.Terms, goodsFen: Fen?) throws
         -> PricedOrder
     {
-        let order = priced.order
+        guard let order = try once({ try order(id) }) else { throw Rejection.missing(order: id) }
         var terms = wanted
         (terms.listedFen, terms.goodsFen) = (order.listedFen, goodsFen ?? order.listedFen)
         guard Cashier.amounts.contains(terms.totalFen) else {
@@ -110,7 +120,7 @@ extension Clerk {
                 "goods, shipping and discount come to \(terms.totalFen) fen, and must come to 0 "
                     + "to \(Limits.amountFen)")
         }
-        let account = try priced.account ?? addAccount(to: order, terms)
+        let account = try addAccount(to: order, terms)
         if Trade.wallet(account.terms.payee, mayBe: terms.payee) {
             terms.payee = account.terms.payee
         }
@@ -120,8 +130,14 @@ extension Clerk {
         return PricedOrder(order: order, account: account)
     }
 
+    /// Returns the earlier account, if the order has one.
     private func addAccount(to order: PoolOrder, _ terms: OrderAccount.Terms) throws -> OrderAccount
     {
+        if !order.isReserved || !terms.reference.isEmpty,
+            let known = try reading({ try account(of: order.id.text) })
+        {
+            return known
+        }
         guard order.isReserved else {
             throw Rejection(.mismatch, "\(order.name) is \(order.state), so it cannot be priced")
         }
@@ -145,7 +161,8 @@ extension Clerk {
                 : Rejection(.tryAgain, "the payment of \(order.name) is being booked; try again")
         }
         try reviewHolds(of: known)
-        let account = try changeAccount(of: known.order) { $0.complete(nowMs: cashier.nowMs) }
+        let current = try known.isHeld ? find(OrderAccount.self, known.id) : known
+        let account = try change(current) { $0.complete(nowMs: cashier.nowMs) }
         if !account.isCompleted, let id = account.holds.first {
             throw Rejection.held(order, by: id)
         }

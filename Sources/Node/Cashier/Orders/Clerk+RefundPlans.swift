@@ -13,6 +13,8 @@ struct RefundRequest: Sendable {
     /// Empty unless it stands in for the payee.
     var payer: String
     var actor: String
+    /// The request id as it was given, which may be the id of a rejected refund.
+    var name = ""
 }
 
 /// Decides the way of an order's refund, and checks that it can be made. A refund that these checks
@@ -22,13 +24,21 @@ extension Clerk {
     func refund(order: String, _ request: RefundRequest) throws -> Repayment {
         let repayment: Repayment = try once {
             if let known = try load(Repayment.self, request.id) { return known }
+            // This asks for another attempt at a failed refund. One that stayed owed needs none.
+            if Trade.kind(ofID: request.name) == .repayment,
+                let known = try load(Repayment.self, request.name),
+                known.order == order, known.rejections > 0, known.state != .failed
+            {
+                return known
+            }
             do {
                 let standing = try standing(of: quote(order))
                 let plan = try once { try self.plan(request, standing) }
                 let fen = request.fen ?? standing.refundableFen
-                return try add(
-                    Repayment(
-                        id: request.id, order: order, fen: fen, plan: plan, actor: request.actor))
+                var new = Repayment(
+                    id: request.id, order: order, fen: fen, plan: plan, actor: request.actor)
+                if cashier.keepsRefundsOwed { new.stage = .paying }
+                return try add(new)
             } catch let rejection as Rejection
                 where [.badArgument, .insufficient, .frozen].contains(rejection.code)
             {
@@ -46,7 +56,11 @@ extension Clerk {
                 "this request id has refunded \(repayment.fen) fen with RESTOCK "
                     + "\(repayment.plan.restock) on order \(order); use a new one")
         }
-        return try repay(repayment)
+        let latest = try repay(repayment)
+        guard latest.state == .failed, let replacement = try attempts(after: latest).made.last,
+            !replacement.replaces.isEmpty, replacement.state != .failed
+        else { return latest }
+        return try latest.shown(as: repay(replacement))
     }
 
     func plan(_ request: RefundRequest, _ standing: OrderStanding) throws -> Repayment.Plan {
@@ -89,7 +103,7 @@ extension Clerk {
     }
 
     func require(_ fen: Fen, in name: String) throws {
-        guard fen > 0, !name.hasPrefix("external") else { return }
+        guard fen > 0, WalletName(name)?.kind != .external else { return }
         let (payer, quoted) = (try wallet(name), name.debugDescription)
         guard !payer.isFrozen else {
             throw Rejection(.frozen, "wallet \(quoted) is frozen, and cannot pay this refund")
@@ -158,6 +172,9 @@ extension OrderStanding {
     }
 
     private var advice: String {
+        if owedFen > 0 {
+            return "; \(owedFen) fen are owed in a rejected refund, so decide its case"
+        }
         guard funded == nil, recordedFen > 0, let receipt else { return "" }
         return "; ORDER.REFUND has recorded \(recordedFen) fen, and if the payer did not "
             + "get those, send them with PAYMENT.REFUND \(receipt.id)"

@@ -20,40 +20,107 @@ extension Clerk {
     func repay(_ repayment: Repayment) throws -> Repayment {
         guard repayment.isOpen else { return repayment }
         do { return try once { try carryOut(repayment) } } catch let rejection as Rejection {
-            // The escrow lacks money only while that is on its way.
-            let needsPerson =
-                [.insufficient, .frozen].contains(rejection.code)
-                && !rejection.text.contains(OrderAccount.escrowPrefix)
+            let needsPerson = [.insufficient, .frozen].contains(rejection.code)
             // The provider has paid a reported refund already, so the books must not lag for long.
             let isLate = repayment.isReported && cashier.nowMs - repayment.createdMs > 600_000
             guard needsPerson || isLate else { return repayment }
             return try ifPossible {
                 try change(Repayment.self, repayment.id) {
-                    if $0.isOpen { $0.waiting = rejection.text }
+                    if $0.isOpen { $0.waiting = .other(rejection.text) }
                 }
             } ?? repayment
         }
     }
 
     private func carryOut(_ repayment: Repayment) throws -> Repayment {
+        switch repayment.stage {
+        case .owed:
+            try hold(rejected: repayment, for: TradeCase.id(about: repayment.id))
+            return repayment
+        case .covered: return try withdraw(covered: repayment)
+        case .paying where repayment.rejections > 0:
+            try endHolds([repayment.order], for: TradeCase.id(about: repayment.id))
+        case .paying, .failing: break
+        }
         switch repayment.plan.way {
         case .surplus: return try returnSurplus(repayment)
         case _ where repayment.fen == 0, .purchase, .outside:
             return try repayThroughOrder(repayment)
-        case .wallet, .booked, .cashier, .cleared: return try repayFromEscrow(repayment)
-        case .receipt:
-            switch try sendBack(repayment) {
-            case .pending: return repayment
-            case .impossible(let reason): return try end(repayment, failing: reason)
-            case .rejected(let refund): return try end(repayment, failing: refund.reason)
-            case .succeeded:
-                // The provider's refund has recorded its own amount.
-                if repayment.plan.restock > 0 {
-                    try record(repayment, fen: 0, restock: repayment.plan.restock)
-                }
-                return try end(repayment)
+        case .cashier, .cleared: return try repayFromEscrow(repayment)
+        case .receipt: return try repayThroughReceipt(repayment)
+        case .wallet, .booked:
+            return try plainReceipt(of: repayment).map { try repay(redirected: repayment, of: $0) }
+                ?? repayFromEscrow(repayment)
+        }
+    }
+
+    private func repayThroughReceipt(_ repayment: Repayment) throws -> Repayment {
+        switch try sendBack(repayment) {
+        case .pending: return repayment
+        case .impossible(let reason): return try end(repayment, failing: reason)
+        case .rejected(let refund):
+            var next = repayment
+            next.rejections += 1
+            if repayment.stage == .paying, try reserveOnReceipt(next) {
+                return try owe(repayment, after: refund)
+            }
+            // If other refunds have left too little, the case decides about the rest.
+            if cashier.knowsDebts { _ = try openRejectedCase(of: repayment, refund) }
+            return try end(repayment, failing: refund.reason)
+        case .succeeded:
+            // The provider's refund has recorded its own amount.
+            if repayment.plan.restock > 0 {
+                try record(repayment, fen: 0, restock: repayment.plan.restock)
+            }
+            return try end(repayment)
+        }
+    }
+
+    /// A plain order's money goes from its payee through the order's escrow to its destination.
+    private func repay(redirected repayment: Repayment, of receipt: PaymentReceipt) throws
+        -> Repayment
+    {
+        guard try reserveOnReceipt(repayment) else {
+            return try end(repayment, failing: "other refunds came first")
+        }
+        try collect(repayment.fen, from: receipt.wallet, as: "payee", for: repayment)
+        try recordWhatFits(repayment, fen: repayment.fen)
+        return try end(repayment)
+    }
+
+    /// Nil unless the repayment is for an order without a price that a provider has paid.
+    func plainReceipt(of repayment: Repayment) throws -> PaymentReceipt? {
+        guard !repayment.plan.receipt.isEmpty else { return nil }
+        return try load(PaymentReceipt.self, repayment.plan.receipt).flatMap {
+            $0.shares.isEmpty ? $0 : nil
+        }
+    }
+
+    /// False if other refunds have left too little of a plain order's payment.
+    private func reserveOnReceipt(_ repayment: Repayment) throws -> Bool {
+        let receipt = try find(PaymentReceipt.self, repayment.plan.receipt)
+        let next = refund(for: repayment, of: receipt)
+        // A run that was overtaken may find the mark of an attempt that has failed since.
+        return try change(receipt) { $0.reserve(next, forRejected: repayment.id) }.counts(
+            refund: next.id) || load(next.id) != nil
+    }
+
+    private func owe(_ repayment: Repayment, after refund: Outgoing) throws -> Repayment {
+        let saved = try change(repayment) { $0.owe(after: refund, attempt: repayment.rejections) }
+        return saved.isOwed ? try repay(saved) : saved
+    }
+
+    /// Frees the amount for the provider's own refund, which includes it.
+    private func withdraw(covered repayment: Repayment) throws -> Repayment {
+        if let receipt = try plainReceipt(of: repayment) {
+            try change(receipt) { $0.release(refund(for: repayment, of: receipt)) }
+        } else {
+            try changeAccount(of: repayment.order) {
+                $0.endHold(for: TradeCase.id(about: repayment.id))
+                $0.release(refund: repayment.id, isAdvanced: !repayment.plan.payer.isEmpty)
             }
         }
+        return try end(repayment, failing: repayment.reason)
     }
 
     private func repayFromEscrow(_ repayment: Repayment) throws -> Repayment {
@@ -86,16 +153,14 @@ extension Clerk {
         switch plan.way.usesProvider ? try sendBack(repayment) : .succeeded {
         case .pending: return repayment
         case .impossible(let reason): ended = try fail(reason, heldBy: nil)
+        case .rejected(let sent) where repayment.stage == .paying:
+            ended = try owe(repayment, after: sent)
         case .rejected(let sent):
             ended = try fail(sent.reason, heldBy: openRejectedCase(of: repayment, sent))
         case .succeeded:
-            // `ORDER.REFUND` may have recorded the amount or the units meanwhile.
-            var choices: [(Fen, Int64)] = [
-                (refund.listedFen, plan.restock), (0, plan.restock), (refund.listedFen, 0),
-            ]
-            choices.removeAll { $0 == (0, 0) }
-            if account.terms.listedFen == 0, account.refundableFen == 0 { choices.append((0, 0)) }
-            _ = try choices.first { try record(repayment, fen: $0, restock: $1) == nil }
+            try recordWhatFits(
+                repayment, fen: refund.listedFen,
+                endsFreeOrder: account.terms.listedFen == 0 && account.refundableFen == 0)
             ended = try end(repayment)
         }
         try ifPossible { try reviewHolds(of: account) }
@@ -147,7 +212,8 @@ extension Clerk {
                     return
                 }
                 if isDue { $0.rejections += 1 }
-                $0.waiting = isDue ? "" : text
+                $0.waiting = isDue ? nil : .other(text)
+                $0.reason = isDue ? "" : refund.reason
             }
         }
     }
@@ -185,7 +251,7 @@ extension Clerk {
             (charge.order, charge.payer, charge.payee) = (repayment.order, payer, payee)
             charge.actor = repayment.actor
             // This allows a debt. The first run does not, since the payee's money may be in transit.
-            if repayment.isReported, !repayment.waiting.isEmpty {
+            if repayment.isReported, repayment.waiting != nil {
                 charge.reportedRefund = repayment.transaction
             }
             try add(charge)
@@ -217,10 +283,10 @@ extension Clerk {
     }
 
     private func refund(for repayment: Repayment, of receipt: PaymentReceipt) -> Outgoing {
-        let way = repayment.plan.way
-        let wallet = way == .receipt ? receipt.wallet : OrderAccount.escrow(of: repayment.order)
+        let wallet =
+            receipt.shares.isEmpty ? receipt.wallet : OrderAccount.escrow(of: repayment.order)
         let id =
-            way == .cashier
+            repayment.plan.way == .cashier && repayment.rejections == 0
             ? Repayment.counterpart(of: repayment.id, .refund)
             : cashier.id(
                 .refund, [receipt.id, repayment.id, "\(repayment.rejections)"], payer: wallet)
@@ -230,6 +296,17 @@ extension Clerk {
             refund.setReported(as: repayment.transaction, atMs: repayment.paidMs)
         }
         return refund
+    }
+
+    /// `ORDER.REFUND` may have recorded the amount or the units meanwhile. A waiver only restocks.
+    private func recordWhatFits(_ repayment: Repayment, fen: Fen, endsFreeOrder: Bool = false)
+        throws
+    {
+        let (fen, restock) = (repayment.isWaived ? 0 : fen, repayment.plan.restock)
+        var choices: [(Fen, Int64)] = [(fen, restock), (0, restock), (fen, 0)]
+        choices.removeAll { $0 == (0, 0) }
+        if endsFreeOrder, !repayment.isWaived { choices.append((0, 0)) }
+        _ = try choices.first { try record(repayment, fen: $0, restock: $1) == nil }
     }
 
     /// Records the refund with its order, or returns why the order rejects that for good.
@@ -249,7 +326,8 @@ extension Clerk {
 
     private func end(_ repayment: Repayment, failing reason: String? = nil) throws -> Repayment {
         try change(repayment) {
-            $0.end(as: reason == nil ? .succeeded : .failed, reason: reason ?? "")
+            if let reason { return $0.end(as: .failed, reason: reason) }
+            $0.end(as: $0.isWaived ? .closed : .succeeded, reason: $0.isWaived ? $0.reason : "")
         }
     }
 }

@@ -5,28 +5,39 @@ import Wallets
 /// An order as its SKU's shard has it.
 struct PoolOrder: Sendable {
     let id: OrderID
-    let state: String
-    let sku: String
-    let user: String
+    private(set) var state = ""
+    private(set) var sku = ""
+    private(set) var user = ""
     /// Empty until it is paid.
-    let payment: String
-    let quantity: Int64
-    let restocked: Int64
-    /// The quantity times the SKU's price.
-    let listedFen: Fen
-    let refundedFen: Fen
-    let expiresMs: UnixMs
+    private(set) var payment = ""
+    private(set) var quantity: Int64 = 0
+    private(set) var restocked: Int64 = 0
+    private(set) var refundedFen: Fen = 0
+    private(set) var expiresMs: UnixMs = 0
+    private var priceFen: Fen = 0
 
     /// - Parameter info: the reply to `ORDER.INFO`.
     init(_ id: OrderID, _ info: CoreAnswer) {
         self.id = id
-        (state, sku) = (info.text("state") ?? "", info.text("sku") ?? "")
-        (user, payment) = (info.text("user") ?? "", info.text("payment") ?? "")
-        (quantity, restocked) = (info.number("qty") ?? 0, info.number("restocked") ?? 0)
-        listedFen = quantity &* (info.number("price") ?? 0)
-        (refundedFen, expiresMs) = (info.number("refunded") ?? 0, info.number("expires") ?? 0)
+        guard case .body(.map(let fields)) = info else { return }
+        for field in fields {
+            switch field.value {
+            case .text(let text) where field.key == "state": state = text
+            case .text(let text) where field.key == "sku": sku = text
+            case .text(let text) where field.key == "user": user = text
+            case .text(let text) where field.key == "payment": payment = text
+            case .integer(let number) where field.key == "qty": quantity = number
+            case .integer(let number) where field.key == "price": priceFen = number
+            case .integer(let number) where field.key == "restocked": restocked = number
+            case .integer(let number) where field.key == "refunded": refundedFen = number
+            case .integer(let number) where field.key == "expires": expiresMs = number
+            default: break
+            }
+        }
     }
 
+    /// The quantity times the SKU's price.
+    var listedFen: Fen { quantity &* priceFen }
     var isReserved: Bool { state == "reserved" }
     var name: String { "order \(id.text)" }
 
@@ -56,7 +67,7 @@ extension [PricedOrder] {
                 ? Rejection(.noOrder, "an order id has 13 letters and digits")
                 : .missing(order: text)
         }
-        guard Set(map(\.order.id)).count == count, count <= Trade.orderLimit else {
+        guard count == 1 || Set(map(\.order.id)).count == count, count <= Trade.orderLimit else {
             return Rejection(
                 .mismatch, "a payment covers up to \(Trade.orderLimit) different orders")
         }
@@ -103,7 +114,9 @@ struct OrderStanding: Sendable {
 
     private var priced: PricedOrder { PricedOrder(order: order, account: account) }
 
-    private var isInEscrow: Bool { if case .paying = source { true } else { funded != nil } }
+    var isPaying: Bool { if case .paying = source { true } else { false } }
+
+    private var isInEscrow: Bool { isPaying || funded != nil }
 
     private func sum(_ isCounted: (Trade) -> Bool) -> Fen {
         refunds.filter(isCounted).reduce(0) { $0 + $1.fen }
@@ -112,14 +125,17 @@ struct OrderStanding: Sendable {
     /// What has reached the payer.
     var refundedFen: Fen {
         if case .purchase = source { return order.refundedFen }
-        return sum { (Repayment($0)?.shownState ?? $0.state.rawValue) == "succeeded" }
+        return sum { $0.state == .succeeded && Repayment($0)?.isRecorded != true }
     }
 
     var refundingFen: Fen { sum(\.isOpen) }
 
+    /// The part of `refundingFen` that waits for the decision of a case.
+    var owedFen: Fen { sum { Repayment($0)?.isOwed == true } }
+
     /// What is noted as refunded although Downpour has sent nothing.
     var recordedFen: Fen {
-        guard funded == nil else { return sum { Repayment($0)?.shownState == "recorded" } }
+        guard funded == nil else { return sum { Repayment($0)?.isRecorded == true } }
         return max(0, order.refundedFen - refundedFen)
     }
 
@@ -170,6 +186,10 @@ struct OrderStanding: Sendable {
             "refunding": refundingFen, "recorded": recordedFen, "refundable": refundableFen,
         ]
         for (key, number) in numbers { fields[key] = .integer(number) }
+        for (key, fen) in [("owed", owedFen), ("waived", sum { $0.state == .closed })] where fen > 0
+        {
+            fields[key] = .integer(fen)
+        }
         fields["expires"] = Value(unlessZero: order.expiresMs)
         fields["created"] = Value(unlessZero: account?.createdMs ?? 0)
         fields["paid"] = Value(unlessZero: funded?.paidMs ?? receipt?.createdMs ?? 0)

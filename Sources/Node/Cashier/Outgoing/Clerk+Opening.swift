@@ -71,12 +71,19 @@ extension Clerk {
             return known
         }
         let debts = payer.debtWallet.description
-        if case let fen = try wallet(debts).balanceFen, fen < 0 {
+        let debtFen = try max(0, -wallet(debts).balanceFen)
+        let mayRepay = new.kind == .payout && cashier.knowsDebts
+        if debtFen > 0, try !mayRepay || wallet(new.wallet).balanceFen < debtFen + new.fen {
             return try known(
                 or: .frozen,
-                "wallet \(payer) owes \(-fen) fen from a reversal; repay that to \(debts) first")
+                "wallet \(payer) owes \(debtFen) fen from a reversal; repay that to \(debts) first")
         }
-        guard cashier.hasAllPostings, new.kind == .refund, payer.kind != .platform else {
+        if new.kind == .payout {
+            var payout = new
+            payout.debtFen = debtFen
+            return try add(payout, keeping: heldFen(before: payout))
+        }
+        guard cashier.hasAllPostings, payer.kind != .platform else {
             return try add(new)
         }
         if let earlier = try load(Outgoing.self, new.id) { return earlier }

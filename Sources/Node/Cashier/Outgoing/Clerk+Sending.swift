@@ -8,10 +8,6 @@ import Wallets
 extension Clerk {
     /// After this many, a provider that replies only to queries needs an operator.
     private static let quietAttempts: Int64 = 5
-    /// Nothing ends a debt by itself, so a trade that waits for its wallet gets a case.
-    private static let stoppedReason = "its wallet is frozen or in debt"
-    private static let resolvingReason =
-        "it is not sent for now, so that an operator can resolve it"
 
     /// Does what can be done now.
     @discardableResult
@@ -54,7 +50,7 @@ extension Clerk {
         switch result.state {
         case .absent:
             let isResolving =
-                held.waiting == Self.resolvingReason
+                held.waiting == .resolving
                 && abs(cashier.nowMs - held.sentMs) < 2 * cashier.quietMs
             return isResolving ? held : try sendUnlessPaused(held)
         case .incomplete: return try sendAttempt(held)
@@ -66,7 +62,7 @@ extension Clerk {
     private func sendUnlessPaused(_ held: Outgoing) throws -> Outgoing {
         guard try isPaused(held.provider) else { return try sendAttempt(held) }
         guard let result = try ifPossible({ try ask(.query, held) }), result.state != .absent else {
-            return try wait(held, for: TradeCase.pausedReason)
+            return try wait(held, for: .paused)
         }
         return try result.state == .succeeded ? take(result, for: held) : sendAttempt(held)
     }
@@ -77,27 +73,24 @@ extension Clerk {
         precondition(held.transaction.isEmpty, "money is sent a second time")
         var next = held
         (next.state, next.attempts, next.sentMs) = (.pending, held.attempts + 1, cashier.nowMs)
-        if [TradeCase.pausedReason, Self.stoppedReason, Self.resolvingReason].contains(next.waiting)
-        {
-            next.waiting = ""
-        }
+        if [.paused, .stopped, .resolving].contains(next.waiting) { next.waiting = nil }
         do {
             guard let saved = try put(next, over: held) else {
                 return try find(Outgoing.self, held.id)
             }
             next = saved
         } catch let rejection as Rejection where rejection.code == .frozen {
-            return cashier.booksFacts ? try wait(held, for: Self.stoppedReason) : held
+            return cashier.booksFacts ? try wait(held, for: .stopped) : held
         }
         switch try attempt({ try start(next) }) {
         case .success(let result): return try take(result, for: next)
         case .failure(let rejection):
             guard next.attempts >= Self.quietAttempts else { throw rejection }
-            return try wait(next, for: String(rejection.text.prefix(200)))
+            return try wait(next, for: .other(String(rejection.text.prefix(200))))
         }
     }
 
-    private func wait(_ held: Outgoing, for reason: String) throws -> Outgoing {
+    private func wait(_ held: Outgoing, for reason: TradeWait) throws -> Outgoing {
         try change(held) { if $0.isOpen { $0.waiting = reason } }
     }
 
@@ -106,9 +99,13 @@ extension Clerk {
         case .pending, .incomplete:
             try change(held) {
                 guard $0.isOpen else { return }
-                ($0.state, $0.waiting) = (.pending, result.reason)
+                ($0.state, $0.waiting) = (.pending, TradeWait(other: result.reason))
                 if !result.parameters.isEmpty { $0.parameters = result.parameters }
             }
+        // The provider has not used the id, so each later check sends it again.
+        case .absent
+        where result.blame == .account && held.kind == .refund && cashier.keepsRefundsOwed:
+            try wait(held, for: .account)
         case .failed, .absent:
             try fail(held, result.reason.isEmpty ? "the provider has rejected it" : result.reason)
         case .succeeded where result.fen != held.fen:
@@ -186,7 +183,10 @@ extension Clerk {
         if let repayment = Repayment(trade) {
             guard repayment.plan.way == .surplus, outcome == .succeeded else {
                 throw Rejection(
-                    .badArgument, "\(id) follows its refund at the provider; resolve that")
+                    .badArgument,
+                    repayment.isOwed
+                        ? "\(id) was rejected; decide its case \(TradeCase.id(about: id))"
+                        : "\(id) follows its refund at the provider; resolve that")
             }
             return try settle(
                 surplus: repayment, into: repayment.plan.destination, transaction: transaction,
@@ -239,7 +239,7 @@ extension Clerk {
         }
         if isQuiet(held) { return nil }
         // One that is sent again and again would never become quiet.
-        if !held.waiting.isEmpty { _ = try wait(held, for: Self.resolvingReason) }
+        if held.waiting != nil { _ = try wait(held, for: .resolving) }
         let minutes = (held.sentMs + cashier.quietMs - cashier.nowMs + 59_999) / 60_000
         throw Rejection(
             .mismatch,

@@ -7,20 +7,22 @@ extension Cashier {
     /// Takes a provider's own notification. Any reply but an error says that the money is recorded.
     public func notified(_ report: PaymentReport) -> CashierProcedure {
         CashierProcedure(self) { clerk in
-            try clerk.take(report).map { try clerk.show($0.trade) } ?? .ok
+            try clerk.take(report).map { .body($0.trade.reply) } ?? .ok
         }
     }
 
     /// Pays a pending payment of a provider that has no money and no records of its own.
     public func pretendPaid(_ id: String, at provider: String) -> CashierProcedure {
-        showing { clerk in
+        CashierProcedure(self) { clerk in
             let payment = try clerk.find(Payment.self, id)
             guard payment.provider == provider else { throw Rejection.missing(id) }
-            guard payment.state != .closed else {
+            // A check closes the payment if it finds the order paid by an interrupted attempt.
+            guard try payment.state != .closed || clerk.receipt(of: id, under: [provider]) != nil
+            else {
                 throw Rejection(.mismatch, "payment \(id) is closed")
             }
             let report = PaymentReport(provider: provider, transaction: id, fen: payment.fen)
-            return try clerk.pay(payment, with: report).trade
+            return try .body(clerk.pay(payment, with: report).trade.reply)
         }
     }
 }
@@ -32,8 +34,16 @@ extension Clerk {
 
     func create(_ new: Payment, for user: UserName?) throws -> Payment {
         let payment = try once {
-            try new.orders.isEmpty
-                ? add(new) : load(Payment.self, new.id) ?? add(fit(new, toOrdersOf: user))
+            guard !new.orders.isEmpty else { return try add(new) }
+            do { return try add(once { try fit(new, toOrdersOf: user) }) } catch let problem
+                as Rejection
+            {
+                // A repeated request finds its payment, whatever has become of the orders.
+                guard problem.code != .unknown, let known = try load(Payment.self, new.id) else {
+                    throw problem
+                }
+                return known
+            }
         }
         guard
             (payment.provider, payment.fen, payment.orders) == (new.provider, new.fen, new.orders),
@@ -143,7 +153,7 @@ extension Clerk {
             problem = Rejection(
                 .mismatch, "payment \(payment.id) is of \(payment.fen) fen, not \(report.fen)")
         }
-        let receipt = try receive(report, problem: problem).receipt
+        let receipt = try receive(report, problem: problem, isRefunded: isRefunded).receipt
         guard receipt.state != .pending else {
             throw Rejection(.unknown, "receipt \(receipt.id) is not booked yet; try again")
         }

@@ -85,7 +85,10 @@ extension Clerk {
         }
     }
 
-    func receive(_ report: PaymentReport, problem: Rejection? = nil) throws -> Received {
+    /// - Parameter isRefunded: true if no later report may apply the money.
+    func receive(_ report: PaymentReport, problem: Rejection? = nil, isRefunded: Bool = false)
+        throws -> Received
+    {
         try once {
             // A bill does not always tell an account's apps apart, so the money may have been booked
             // under the name of another.
@@ -99,9 +102,12 @@ extension Clerk {
                 }
                 return cashier.receipt(for: report)
             }
-            guard let problem = try problem ?? misfit(of: new) else { return try accept(new) }
+            let orders = try problem == nil ? quote(new.orders) : []
+            guard let problem = try problem ?? once({ misfit(of: new, for: orders) }) else {
+                return try payReservedOrders(orders, with: new) ?? accept(new)
+            }
             var suspended = new
-            suspended.suspend(problem.text, forGood: problem == .refundedEarly)
+            suspended.suspend(problem.text, forGood: isRefunded)
             // An earlier release may have counted it, and kept no receipt.
             if try isCounted(new.transaction, under: [new.provider]) || new.fen == 0 {
                 (suspended.state, suspended.orderPayment) = (.failed, "")
@@ -110,9 +116,9 @@ extension Clerk {
         }
     }
 
-    private func misfit(of new: PaymentReceipt) throws -> Rejection? {
+    private func misfit(of new: PaymentReceipt, for orders: [PricedOrder]) -> Rejection? {
         guard new.orders.isEmpty else {
-            return try quote(new.orders).problem(paying: new.fen, for: new.orders)
+            return orders.problem(paying: new.fen, for: new.orders)
         }
         return new.wallet.isEmpty
             ? Rejection(.noOrder, "the payment names no wallet and no order") : nil
@@ -183,7 +189,10 @@ extension Clerk {
         var (state, reason) = (Trade.State.paid, "")
         if case .error(let code, let text) = answer {
             guard code == .mismatch || code == .noOrder else { throw Rejection(code, text) }
-            (state, reason) = (answer == conflict(receipt) ? .failed : .suspense, text)
+            // The amount is checked first, so a mismatch of a counted id is with an earlier payment.
+            let isTaken =
+                try code == .mismatch && isCounted(receipt.transaction, under: [receipt.provider])
+            (state, reason) = (isTaken ? .failed : .suspense, text)
         } else if answer == .outcome(.refund) {
             let isBooked = name != payment || !receipt.wallet.isEmpty
             state =

@@ -46,7 +46,7 @@ public struct CashierProcedure: Procedure {
 }
 
 /// The error of a step, or the one with which a procedure replies.
-struct Rejection: Error, Equatable {
+struct Rejection: Error {
     let code: ErrorCode
     let text: String
 
@@ -80,6 +80,7 @@ final class Clerk {
         case reply(CoreAnswer)
         /// Replaces the entries of a `once` that has ended.
         case result(depth: Int, any Sendable)
+        case rejection(depth: Int, Rejection)
     }
 
     private struct Waiting: Error {}
@@ -121,24 +122,55 @@ final class Clerk {
     /// steps lie behind it. `body` must not change a variable outside itself.
     @discardableResult
     func once<Output: Sendable>(_ body: () throws -> Output) throws -> Output {
-        let start = position
-        if start < history.count, case .result(depth, let recorded) = history[start] {
-            guard let result = recorded as? Result<Output, Rejection> else {
+        if let recorded = try recordedResult() {
+            guard let output = recorded as? Output else {
                 preconditionFailure("a procedure is not deterministic")
             }
-            position += 1
-            return try result.get()
+            return output
         }
+        let start = position
         depth += 1
-        let result = try attempt(body)
-        depth -= 1
-        history.replaceSubrange(start..<position, with: [.result(depth: depth, result)])
+        defer { depth -= 1 }
+        do {
+            let output = try body()
+            replaceEntries(from: start, with: .result(depth: depth - 1, output))
+            return output
+        } catch {
+            if let rejection = rejection(in: error) {
+                replaceEntries(from: start, with: .rejection(depth: depth - 1, rejection))
+            }
+            throw error
+        }
+    }
+
+    private func recordedResult() throws -> (any Sendable)? {
+        guard position < history.count else { return nil }
+        switch history[position] {
+        case .result(let level, let output) where level == depth:
+            position += 1
+            return .some(output)
+        case .rejection(let level, let rejection) where level == depth:
+            position += 1
+            throw rejection
+        case .reply, .result, .rejection: return nil
+        }
+    }
+
+    private func replaceEntries(from start: Int, with entry: Entry) {
+        precondition(position == history.count, "a procedure is not deterministic")
+        while history.count > start + 1 { history.removeLast() }
+        if history.count > start { history[start] = entry } else { history.append(entry) }
         position = start + 1
-        return try result.get()
+    }
+
+    /// Most errors are `Waiting`, and pass many callers. This spares them a cast in each.
+    private func rejection(in error: any Error) -> Rejection? {
+        awaited == nil ? error as? Rejection : nil
     }
 
     func attempt<Output>(_ body: () throws -> Output) throws -> Result<Output, Rejection> {
-        do { return .success(try body()) } catch let rejection as Rejection {
+        do { return .success(try body()) } catch {
+            guard let rejection = rejection(in: error) else { throw error }
             return .failure(rejection)
         }
     }

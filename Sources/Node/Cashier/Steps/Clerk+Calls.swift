@@ -44,8 +44,16 @@ extension Clerk {
 
     func ask(_ call: ProviderCall, _ record: some TradeRecord) throws -> ProviderResult {
         try once {
-            guard let result = try ProviderResult(perform(.provider(call, record.trade)).value)
-            else {
+            let answer: CoreAnswer
+            do { answer = try perform(.provider(call, record.trade)) } catch let rejection
+                as Rejection where rejection.code == ProviderResult.accountError
+            {
+                if [.payment, .refund, .payout].contains(record.kind) {
+                    try ifPossible { try openAccountCase(about: record, rejection.text) }
+                }
+                throw Rejection(.unknown, rejection.text)
+            }
+            guard let result = ProviderResult(answer.value) else {
                 throw Rejection(.unknown, "the provider's reply is malformed")
             }
             return result

@@ -1,23 +1,25 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Procedures
 import Wallets
 
 /// Reads records, and changes them by compare-and-set.
 extension Clerk {
     /// Reads a trade from its shard, or else from the store. `checked` is the entry that the store
     /// was known to have.
-    private func lookUp(_ id: String) throws -> (trade: Trade?, checked: UInt64) {
+    private func lookUp(_ id: @autoclosure () -> String) throws -> (trade: Trade?, checked: UInt64)
+    {
         try once {
-            let value = try send(.tradeGet, ["id": id]).value
+            let value = try perform(.trade(.get(id: id()))).value
             guard let seen = value.storePosition else { return (Trade(value), 0) }
             var query = RowQuery(
-                Trade.table, where: [("id", .equal, .text(id))], order: "id", isDescending: false,
+                Trade.table, where: [("id", .equal, .text(id()))], order: "id", isDescending: false,
                 limit: 1)
             query.seen = seen
             guard let row = try rows(query).first else { return (nil, seen.sequence) }
             guard let trade = Trade(row: row) else {
-                throw Rejection(.tryAgain, "the store's row of trade \(id) is damaged")
+                throw Rejection(.tryAgain, "the store's row of trade \(id()) is damaged")
             }
             return (trade, seen.sequence)
         }
@@ -34,7 +36,7 @@ extension Clerk {
     func load<Record: TradeRecord>(_: Record.Type, _ id: @autoclosure () -> String) throws
         -> Record?
     {
-        try once { try load(id()).flatMap { Record($0) } }
+        try once { try lookUp(id()).trade.flatMap { Record($0) } }
     }
 
     func find<Record: TradeRecord>(_ type: Record.Type, _ id: String) throws -> Record {
@@ -45,7 +47,7 @@ extension Clerk {
     /// An open case never leaves its shard's memory, so this needs no store.
     func openCase(_ id: String) throws -> CashierCase? {
         try once {
-            try Trade(send(.tradeGet, ["id": id]).value).flatMap {
+            try Trade(perform(.trade(.get(id: id))).value).flatMap {
                 $0.isOpen ? CashierCase($0) : nil
             }
         }
@@ -62,19 +64,16 @@ extension Clerk {
     func put<Record: TradeRecord>(
         _ new: Record, over old: Record?, checked: UInt64 = 0, keeping keptFen: Fen = 0
     ) throws -> Record? {
-        try once {
+        func write() -> ProcedureStep {
             let (before, after) = (old?.trade, new.trade)
             precondition(before == nil || before?.id == after.id, "a record replaces another")
-            guard before != after else { return old }
-            var given = ["id": after.id, "checked": String(checked)]
-            if keptFen > 0 { given["keep"] = String(keptFen) }
-            // The shard checks that the wallet's region exists.
-            if after.wallet != before?.wallet, !after.wallet.isEmpty {
-                given["wallet"] = after.wallet
-            }
-            let saved = try send(
-                .tradePut, given, bytes: ["change": TradeChange(from: before, to: after).bytes])
-            return try Trade(saved.value).map { try decode(Record.self, $0) }
+            guard before != after else { return .reply(.ok) }
+            return .trade(
+                .put(TradeChange(from: before, to: after), checked: checked, keptFen: keptFen))
+        }
+        return try once {
+            guard case .body(let saved) = try perform(write()) else { return old }
+            return try Trade(saved).map { try decode(Record.self, $0) }
         }
     }
 
@@ -124,6 +123,14 @@ extension Clerk {
                 }
                 if let saved { return saved }
             }
+        }
+    }
+}
+
+extension ProcedureStep {
+    fileprivate static func trade(_ step: TradeStep) -> Self {
+        do { return .command(step.command, try step.arguments()) } catch {
+            return .reply(.error(.badArgument, error.description))
         }
     }
 }

@@ -6,6 +6,7 @@ import Foundation
 import HTTPTypes
 import NodeRuntime
 import Quantities
+import Strictness
 import Synchronization
 import Wallets
 
@@ -25,7 +26,8 @@ struct AdminLimits {
     func limitFen() async -> Fen? {
         guard let account = AdminCaller.current.account else { return nil }
         if let fen = account.limitFen { return fen == .max ? nil : fen }
-        guard runner.options.isStrict, await runner.loops[0].keepsStaffLimits() else { return nil }
+        guard runner.options.strictness.has(.staffLimits), await runner.loops[0].keepsStaffLimits()
+        else { return nil }
         return AdminAccount.strictLimitFen
     }
 

@@ -8,6 +8,7 @@ import NodeBasics
 import NodeRuntime
 import Rooms
 import StoreQueries
+import Strictness
 import Wallets
 
 /// Finds the commands that move no money, but change who gets later money. Nothing bounds that
@@ -22,7 +23,9 @@ struct AdminRedirections {
 
     /// Below the strict level that has this rule, a redirection is only logged.
     func needsApproval(_ spec: CommandSpec, _ given: CommandArguments) async throws -> Bool {
-        guard !runner.options.guardsRedirections else { return try await redirects(spec, given) }
+        guard !runner.options.strictness.has(.redirections) else {
+            return try await redirects(spec, given)
+        }
         if (try? await redirects(spec, given)) == true {
             runner.log.warning(
                 "one person changes who gets money; strict at level 0.4 requires an approval",

@@ -21,9 +21,9 @@ struct AdminSpending {
         guard !caller.maySpendFromAnyWallet, !command.spec.isReadOnly else { return }
         if let named = given.wallet { try checkFunding(from: named.description) }
         if command == .orderRefund { return try await checkRefund(given) }
-        if command.spec.group == "stock" { return try await checkCreator(command, given.pool) }
+        if command.poolFamily == .stock { return try await checkCreator(command, given.pool) }
         // A rain's times and limit decide who gets its money.
-        guard command.spec.group == "rain", !command.createsPool else { return }
+        guard command.poolFamily == .rain, !command.createsPool else { return }
         var query = PoolArguments()
         query.pool = given.pool
         let rain = try await AdminPools.read(.rainInfo, query, runner).fields()
@@ -35,10 +35,10 @@ struct AdminSpending {
 
     /// Moving the end of a draw's round needs the same rights as altering its pool.
     func checkChange(_ spec: CommandSpec, _ given: CommandArguments) async throws {
-        guard ["rain", "stock"].contains(spec.group), !spec.isReadOnly else { return }
+        guard let family = spec.alteredPool else { return }
         var altered = PoolArguments()
         altered.pool = given.name("id")
-        try await check(spec.group == "rain" ? .rainAlter : .stockAlter, altered)
+        try await check(family == .rain ? .rainAlter : .stockAlter, altered)
     }
 
     /// Earlier releases had one list for spending and refunding, so it may name the buyers' money.
@@ -55,7 +55,7 @@ struct AdminSpending {
     private func checkCreator(_ command: PoolCommand, _ pool: Text64) async throws {
         let open: [PoolCommand] = [.stockCreate, .stockWarm, .stockPause, .rainWarm, .rainPause]
         guard !open.contains(command) else { return }
-        let (isRain, rules) = (command.spec.group == "rain", runner.shared.settings.strictRules)
+        let (isRain, rules) = (command.poolFamily == .rain, runner.shared.settings.strictRules)
         if rules.isOn {
             try await AdminPools.require(pool, isRain ? .rainInfo : .stockInfo, runner)
         }

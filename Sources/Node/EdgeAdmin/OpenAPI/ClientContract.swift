@@ -31,7 +31,10 @@ struct ClientContract {
 
     private mutating func addPools() {
         let exported = ReplyField.integer("exported_before").orAbsent
-        let times: [ReplyField] = [.integer("opens").orAbsent, .integer("draws_at").orAbsent]
+        let times: [ReplyField] = [
+            .integer("opens").orAbsent, .integer("draws_at").orAbsent,
+            .integer("spread_ms").orAbsent,
+        ]
         let won: [ReplyField] = [
             .init("outcome", .word(["granted"] + PoolReplies.misses)), .integer("amount").orAbsent,
             .integer("packet").orAbsent, .integer("at").orAbsent, .text("prize").orAbsent,

@@ -25,6 +25,8 @@ package struct ClusterReply: ReplyRecord, Decodable {
     package struct Stranded: ReplyRecord, Decodable {
         package var shards = 0
         package var nodes: [String] = []
+        /// False while they may be starting, or the node that replies may be the one that is cut off.
+        package var mayForget = true
     }
 
     /// The shards that do not serve for one reason.
@@ -57,6 +59,8 @@ package struct ClusterReply: ReplyRecord, Decodable {
     package var stranded = Stranded()
     package var `protocol` = 0
     package var protocolKnown = true
+    /// Nodes below this protocol are rejected.
+    package var protocolFloor = 0
     package var nodes: [Member] = []
     package var removed: [Removed] = []
     /// Nil from an older node.
@@ -100,6 +104,13 @@ package struct TopologyReply: ReplyRecord, Decodable {
         package var shards: [Int] = []
     }
 
+    /// Groups of pools that have the same layout.
+    package struct GroupLayout: ReplyRecord, Decodable {
+        package var groups: [String] = []
+        /// By user's shard: the shard of the slice that serves the user.
+        package var servingShards: [Int] = []
+    }
+
     package var cluster = ""
     package var version: Int64 = 0
     package var state = ""
@@ -112,6 +123,7 @@ package struct TopologyReply: ReplyRecord, Decodable {
     package var nodes: [Node] = []
     package var shards: [Shard] = []
     package var pools: [Pool]?
+    package var groupLayouts: [GroupLayout]?
 }
 
 /// `POST /v1/cluster/stop`: the nodes that have agreed, and for how long their shards stay.

@@ -28,6 +28,12 @@ package struct NodeStatus: ReplyRecord, Decodable {
         package var remedy = ""
     }
 
+    /// The quarantined units of the shards that the node leads, and up to ten of their pools.
+    package struct Quarantined: ReplyRecord, Decodable {
+        package var units: Int64 = 0
+        package var pools: [String] = []
+    }
+
     /// The last four fields are those of a sink.
     package struct Breaker: ReplyRecord, Decodable {
         package var target = ""
@@ -52,11 +58,30 @@ package struct NodeStatus: ReplyRecord, Decodable {
         package var attempts = 0
     }
 
+    /// A strict rule that is off on this node.
+    package struct MissingRule: ReplyRecord, Decodable {
+        package var name = ""
+        package var level = ""
+        package var risk = ""
+        package var riskChinese = ""
+    }
+
     package var name = ""
     package var ready = false
+    /// The strict level. Releases before 0.5.0 lack this field and the next two.
+    package var strict: String?
+    package var missingRules: [MissingRule]?
+    package var extraEvents: [String]?
     package var unfit: Unfit?
+    /// The shards that this node's disk or memory keeps from taking new work.
+    package var stopped: [ClusterReply.Stopped]?
+    /// When this process started on a replacement disk. It is shown for a day.
+    package var diskReplacedMs: Int64?
     package var cores = 0
     package var connections = 0
+    /// In a cluster, estimates of the node's viewers, and of those whose grabs hop to another node.
+    package var viewers: Int?
+    package var viewersHopping: Int?
     package var granted: UInt64 = 0
     package var entries: UInt64 = 0
     package var archivedSlices: UInt64 = 0
@@ -65,6 +90,7 @@ package struct NodeStatus: ReplyRecord, Decodable {
     package var replayedEntries: Int64 = 0
     package var shardsWaiting = 0
     package var shardsPossiblyLost = 0
+    package var quarantined: Quarantined?
     /// The shards that it leads whose missing copy is made, and waits for the store.
     package var shardsAwaitingStore: Int?
     package var store: String?

@@ -115,6 +115,8 @@ struct AuditReply: ReplyRecord {
     var walletFaultCount: Int64 = 0
     var walletFaults: [Fault] = []
     var settledRains: Int64 = 0
+    var events: Int64 = 0
+    var expiredEvents: Int64 = 0
     var mirroredPools: Int64 = 0
     var mirroredSlices: Int64 = 0
     var entries: Int64 = 0

@@ -8,6 +8,7 @@ import NIOCore
 import NodeBasics
 import Procedures
 import Providers
+import Strictness
 import Synchronization
 import Wallets
 
@@ -50,6 +51,10 @@ struct CashierWork {
     /// so one payment in 10 s after the first 10.
     private lazy var payers = UserBuckets(RateLimit(perSecond: 1, burst: 10), users: 65_536)
 
+    /// The procedures that are under way, and do not wait for a provider.
+    var running = 0
+    var tickPauseNs: UInt64 = 0
+
     private var lanes: [String: Lane] = [:]
     /// The trades whose bills are being reconciled.
     var bills: Set<String> = []
@@ -79,10 +84,13 @@ extension ServerLoop {
         ) { ServerLoop.sha256($0) }
         cashier.hasAllPostings = shared.settings.archive != nil && shared.settings.isStoreShared
         (cashier.accounts, cashier.hasStore) = (providers.accounts, shared.settings.archive != nil)
-        cashier.keepsRejectedPayouts = shared.settings.strictRules.isOn
+        cashier.keepsRejectedPayouts = shared.settings.strictness.has(.rejectedPayouts)
         // The admin API also computes ids with it, on other threads.
         cashier.booksFacts = eventLoop.inEventLoop && spoken >= ProtocolVersion.providerFacts
         cashier.holdsCases = cashier.booksFacts && spoken >= ProtocolVersion.heldCases
+        cashier.knowsDebts = cashier.booksFacts && spoken >= ProtocolVersion.refundDebts
+        cashier.refundDebts = shared.settings.refundDebts
+        cashier.payoutHolds = shared.settings.payoutHolds
         cashier.isPausing =
             cashier.booksFacts && !providers.accounts.isEmpty
             && shared.historyGaps.withLock { gaps in
@@ -117,12 +125,12 @@ extension ServerLoop {
     }
 
     final func ask(_ call: ProviderCall, _ trade: Trade, then: @escaping (CoreAnswer) -> Void) {
-        func fail(_ text: String) {
+        func fail(_ text: String, as code: ErrorCode = .unknown) {
             shared.providerFailures.add(1, ordering: .relaxed)
             warn(
                 "a call to a payment provider has failed; it is tried again", trade.provider,
                 "\(trade.kind) \(trade.id): \(text)")
-            then(.error(.unknown, "provider \(trade.provider): \(text)"))
+            then(.error(code, "provider \(trade.provider): \(text)"))
         }
         guard let provider = shared.providers.value.byName[trade.provider] else {
             return fail("it is not in this node's DOWNPOUR_PAYMENT_PROVIDERS")
@@ -135,6 +143,7 @@ extension ServerLoop {
             return then(.error(.tryAgain, "the bill is being reconciled"))
         }
         cashierWork[lane].calls += 1
+        countProcedures(-1)
         let (nowMs, store) = (shared.settings.clock().wallMs, shared.settings.payments.store)
         eventLoop.makeFutureWithTask { [self] () -> ProviderResult in
             guard isBill else { return try await provider.perform(call, trade, nowMs: nowMs) }
@@ -146,9 +155,12 @@ extension ServerLoop {
         }
         .assumeIsolated().whenComplete { [self] result in
             cashierWork[lane].calls -= 1
+            countProcedures(1)
             cashierWork.bills.remove(trade.id)
             switch result {
             case .success(let result): then(result.answer)
+            case .failure(let error as ProviderError) where error.blame == .account:
+                fail(error.description, as: ProviderResult.accountError)
             case .failure(let error): fail((error as? HTTPProblem)?.detail ?? "\(error)")
             }
         }

@@ -15,7 +15,7 @@ extension ServerLoop {
     final func pay(
         guarded request: Request, _ payload: Payload, then: @escaping (CoreAnswer) -> Void
     ) {
-        guard let id = guardedPayment(in: payload), cashier.booksFacts else {
+        guard let id = guardedPayment(in: payload), cashier.booksFacts || !knowsProtocol else {
             return ask(request, payload: payload, then: then)
         }
         run(cashier.problem(withPaying: request.order, payment: id)) { [self] found in

@@ -22,8 +22,13 @@ public struct ClusterPlan: Sendable, Hashable {
     public var own: Int
     /// Where phones reach this node; nil if they are not to be told.
     public var publicURL: String?
+    /// The HTTP ports of this node's event loops; empty without `loop-ports`.
+    public var loopPorts = 0..<0
     /// This node's `cores` in its topology file, if the file gives them.
     public var plannedCores: Int?
+    /// The values in this node's topology file that it does not run with, by key. Its own settings or
+    /// its CPUs override them.
+    public var overridden: [String: String] = [:]
     /// The `homes` of all regions in this node's topology file.
     public var homes: [HomeRegion]
     /// This node's topology file.

@@ -34,6 +34,7 @@ package final class ClusterView: GossipOwner {
         var planned: [[UInt16]] = []
         /// By node: its event loops, as its last handshake gave them.
         var loops: [Int: Int] = [:]
+        var loopPorts: [Int: Range<Int>] = [:]
         var isLayoutStale = true
     }
 
@@ -43,6 +44,8 @@ package final class ClusterView: GossipOwner {
     /// Who must know of those that go.
     package let replicas = Mutex<ReplicaService?>(nil)
     let directory = Mutex(NodeDirectory())
+    /// Nil in a cluster with an arbiter.
+    let floorWriter: FloorWriter?
 
     /// What this node speaks.
     package let ownVersions: ProtocolRange
@@ -50,7 +53,12 @@ package final class ClusterView: GossipOwner {
     /// - Parameters:
     ///   - newest: the newest version of the protocol that this node may speak.
     ///   - remembered: what all nodes spoke when this one last knew; 0: it never did.
-    package init(_ plan: ClusterPlan, newest: UInt16, remembered: UInt16 = 0, _ log: Logger) {
+    package init(
+        _ plan: ClusterPlan, newest: UInt16, remembered: UInt16 = 0, floor: UInt16 = 0,
+        floorWriter: FloorWriter? = nil, _ log: Logger
+    ) {
+        precondition(floor <= newest)
+        self.floorWriter = floorWriter
         self.log = log
         ownVersions = ProtocolRange(oldest: ProtocolVersion.oldest, newest: newest)
         var known = Known(
@@ -59,6 +67,7 @@ package final class ClusterView: GossipOwner {
                 ? Array(repeating: [], count: plan.shards) : plan.owners.map { [Int($0)] },
             versions: SpokenVersions(
                 own: plan.own, newest: newest, nodes: plan.nodes.count, remembered: remembered))
+        known.versions.adopt(floor: floor)
         known.committers = known.holders
         known.planned = plan.owners.map { [$0] }
         known.states[plan.nodes[plan.own].name] = .alive
@@ -89,6 +98,11 @@ package final class ClusterView: GossipOwner {
         }
     }
 
+    /// The node that leads a shard when all is as planned; nil while there is no plan.
+    func plannedOwnerNumber(of shard: Int) -> Int? {
+        known.withLock { $0.planned.dropFirst(shard).first?.first.map { Int($0) } }
+    }
+
     /// Plans the layout anew if the placement or a node's loops have changed since the last call.
     ///
     /// - Parameter ownLoops: also assumed for a node that has not been heard.
@@ -105,8 +119,9 @@ package final class ClusterView: GossipOwner {
         return ClusterLayout(members: known.planned, loops: loops, regions: known.plan.regions)
     }
 
-    func hear(_ number: Int, loops: Int) {
+    func hear(_ number: Int, loops: Int, ports: Range<Int> = 0..<0) {
         known.withLock {
+            $0.loopPorts[number] = ports
             if $0.loops.updateValue(loops, forKey: number) != loops { $0.isLayoutStale = true }
         }
     }
@@ -166,9 +181,14 @@ package final class ClusterView: GossipOwner {
     /// The protocol that this node may write. Any node can read the oldest.
     package var spoken: UInt16 { agreedProtocol ?? ProtocolVersion.oldest }
 
-    /// Takes what a peer's handshake says.
+    package var protocolFloor: UInt16 { withVersions { $0.floor } }
+
+    /// Takes what a peer's handshake says. Its oldest protocol is its floor.
     func hear(_ number: Int, _ versions: ProtocolRange, agreed: UInt16? = nil) {
-        withVersions { $0.hear(number, newest: versions.newest, agreed: agreed) }
+        withVersions {
+            $0.hear(number, newest: versions.newest, agreed: agreed)
+            $0.adopt(floor: versions.oldest)
+        }
     }
 
     package func state(_ number: Int) -> State {
@@ -209,12 +229,31 @@ package final class ClusterView: GossipOwner {
         }
     }
 
+    /// The HTTP ports of a node's event loops; nil before its first handshake.
+    package func loopPorts(of number: Int) -> Range<Int>? {
+        known.withLock { number == $0.plan.own ? $0.plan.loopPorts : $0.loopPorts[number] }
+    }
+
+    /// The HTTP address of the event loop that leads a shard, if that loop has a port.
+    func loopAddress(of shard: Int, ownLoops: Int) -> String? {
+        guard let number = ownerNumber(of: shard), let ports = loopPorts(of: number) else {
+            return nil
+        }
+        let port = ports.dropFirst(shard % (loops(of: number) ?? ownLoops)).first
+        return port.map { port in known.withLock { $0.plan.nodes[number].address(port) } }
+    }
+
     /// A peer's event loops; nil if it has not been heard.
     package func loops(of number: Int) -> Int? { known.withLock { $0.loops[number] } }
 
     /// Empty if the node has none; nil if it has not been heard lately.
     package func publicURL(of number: Int) -> String? {
         directory.withLock { $0.card(of: number) }.map { $0.publicURL ?? "" }
+    }
+
+    /// A node's `ClusterPlan.overridden`; nil while it has sent no card.
+    package func overriddenValues(of number: Int) -> [String: String]? {
+        directory.withLock { $0.card(of: number) }?.overridden
     }
 
     package func name(_ number: Int) -> String {

@@ -7,7 +7,7 @@ enum CopyThreads {
     /// As old as the process.
     private static let pool: NIOThreadPool = {
         let pool = NIOThreadPool(numberOfThreads: 2)
-        pool.start()
+        pool._start(threadNamePrefix: "copies-")
         return pool
     }()
 

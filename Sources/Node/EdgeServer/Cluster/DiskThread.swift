@@ -17,7 +17,7 @@ package final class DiskThread: @unchecked Sendable {
         self.directory = directory
         records = DiskRecords(sole)
         self.log = log
-        pool.start()
+        pool._start(threadNamePrefix: "disk-")
     }
 
     /// A process begins: before the thread has anything to do.
@@ -63,14 +63,8 @@ package final class DiskThread: @unchecked Sendable {
 
     /// Makes durable what all nodes speak, where it is news. Nobody hears whether it was done: it is
     /// to be asked for again.
-    func remember(spoken: UInt16) {
-        guard directory.spoken != spoken else { return }
-        pool.submit { [self] state in
-            guard case .active = state else { return }
-            do { try directory.remember(spoken: spoken) } catch {
-                log.warning("cannot write to the data directory", metadata: ["error": "\(error)"])
-            }
-        }
+    func remember(spoken: UInt16, floor: UInt16) {
+        attempt { [directory] in try directory.remember(spoken: spoken, floor: floor) }
     }
 
     /// Waits for what was begun, and notes that the process ends in good order.

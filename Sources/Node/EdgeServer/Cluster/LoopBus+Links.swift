@@ -138,7 +138,9 @@ extension LoopBus {
 
     /// - Returns: this node's card.
     private func renewDirectory() -> NodeCard {
-        let card = NodeCard(isServing: loop.notServingText == nil, publicURL: plan.publicURL)
+        let card = NodeCard(
+            isServing: loop.notServingText == nil, publicURL: plan.publicURL,
+            overridden: spoken ?? 0 >= ProtocolVersion.overriddenValues ? plan.overridden : [:])
         let nowNs = SystemClock.monotonicNs()
         view.directory.withLock {
             $0.receive(card, from: plan.own, nowNs: nowNs)

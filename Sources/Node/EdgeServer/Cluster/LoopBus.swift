@@ -102,7 +102,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
             let salt = UInt64(loop.index) << 32 | UInt64(purpose.rawValue) << 16 | UInt64(number)
             links[number] = BusLink(
                 on: loop.eventLoop, to: peer.host, port: peer.bus, node: node, owner: self,
-                jitterSeed: Hash64.mix(node.hello.boot, salt), purpose: purpose)
+                jitterSeed: Hash64.mix(node.hello.boot, salt), purpose: purpose, loop: loop.index)
         }
     }
 
@@ -122,12 +122,13 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
         speak()
         let regions = plan.regions.ofNode
         monitor.withHealth { health, _ in health.grow(regions: regions) }
-        guard linkTimer == nil else { return }
+        guard linkTimer == nil, !hasStopped else { return }
         let interval = TimeAmount.nanoseconds(Int64(LinkHealth.tickNs))
         // Nodes take turns in groups, so that the probes of a large cluster do not all arrive at once.
         let phase = TimeAmount.milliseconds(Int64(plan.own / 32 * 50))
-        linkTimer = GridTimer(on: loop.eventLoop, every: interval, phase: phase) { [weak self] in
-            self?.checkLinks()
+        // A cycle until `stop`: one weak reference slows every later retain.
+        linkTimer = GridTimer(on: loop.eventLoop, every: interval, phase: phase) { [self] in
+            checkLinks()
         }
     }
 
@@ -179,6 +180,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
         isClosing = true
         hasStopped = true
         linkTimer?.cancel()
+        linkTimer = nil
         for node in links.indices { stopWaiting(for: node) }
         for link in links + beaconLinks { link?.close() }
         for connection in connections { connection.close() }
@@ -231,16 +233,28 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
     private func hear(_ connection: BusConnection) {
         guard let hello = connection.peer, let number = plan.number(of: hello.name) else { return }
         connection.peerNumber = number
-        if hello.loops > 0 { view.hear(number, loops: Int(hello.loops)) }
-        let before = view.agreedProtocol
+        if hello.loops > 0 { view.hear(number, loops: Int(hello.loops), ports: hello.loopPorts) }
+        let before = (view.agreedProtocol, view.protocolFloor)
         view.hear(number, hello.versions, agreed: hello.agreed)
-        guard view.agreedProtocol != before else { return }
-        for peer in loop.peers { peer.eventLoop.execute { peer.bus?.speak() } }
+        let announce: @Sendable () -> Void = { [peers = loop.peers] in
+            for peer in peers { peer.eventLoop.execute { peer.bus?.speak() } }
+        }
+        let floor = view.withVersions { $0.dueFloor }
+        view.floorWriter?.persist(floor) { [view] in
+            if view.withVersions({ $0.adopt(floor: floor) }) { announce() }
+        }
+        // The floor may also have passed this peer during its handshake.
+        if (view.agreedProtocol, view.protocolFloor) != before || hello.versions.newest < floor {
+            announce()
+        }
     }
 
     /// Has the core write what all nodes speak. On the loop.
     func speak() {
         node.agreedProtocol = view.agreedProtocol
+        let floor = view.protocolFloor
+        node.require(protocol: floor)
+        for connection in connections where connection.version < floor { connection.close() }
         let told = view.spoken
         guard told != spoken else { return }
         log.info("cluster protocol in use", metadata: ["protocol": "\(told)"])
@@ -388,6 +402,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
 
     /// Seals and writes what the tick has left. At its end.
     func flush() {
+        guard !dirty.isEmpty else { return }
         // A link that ends meanwhile may leave answers for others: they go with the next tick.
         var connections: [BusConnection] = []
         swap(&connections, &dirty)
@@ -395,6 +410,8 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
             connection.mark = 0
             connection.flush()
         }
+        connections.removeAll(keepingCapacity: true)
+        if dirty.isEmpty { swap(&connections, &dirty) }
     }
 
     // MARK: Receiving

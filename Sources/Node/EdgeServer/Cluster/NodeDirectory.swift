@@ -7,27 +7,39 @@ import EdgeWire
 /// Like a `TraceNote`, it travels as a message for rooms, under a key that no shard has.
 ///
 ///     0 version (1)   1 serving (0 or 1)   2 the public URL, to the end
+///
+/// In version 2, a line `KEY=VALUE` follows the URL for each overridden value.
 struct NodeCard: Hashable {
     static let key = UInt16.max - 1
 
     var isServing: Bool
     var publicURL: String?
+    /// As `ClusterPlan.overridden`.
+    var overridden: [String: String] = [:]
 
     func encode(into sink: inout ByteSink) {
         BusCodec.encodeRooms(key: Self.key, into: &sink) { body in
-            body.append(byte: 1)
+            body.append(byte: overridden.isEmpty ? 1 : 2)
             body.append(byte: isServing ? 1 : 0)
             body.append(text: publicURL ?? "")
+            for (key, value) in overridden { body.append(text: "\n\(key)=\(value)") }
         }
     }
 }
 
 extension NodeCard {
-    /// Nil if the bytes are not a card of this version.
+    /// Nil if the bytes are not a card of a known version.
     init?(_ bytes: UnsafeRawBufferPointer) {
-        guard (2...512).contains(bytes.count), bytes[0] == 1 else { return nil }
+        guard (2...1_024).contains(bytes.count), (1...2).contains(bytes[0]) else { return nil }
         isServing = bytes[1] == 1
-        publicURL = bytes.count > 2 ? String(decoding: bytes[2...], as: UTF8.self) : nil
+        let lines = String(decoding: bytes[2...], as: UTF8.self)
+            .split(separator: "\n", omittingEmptySubsequences: false)
+        publicURL = lines[0].isEmpty ? nil : String(lines[0])
+        for line in lines.dropFirst() {
+            let parts = line.split(separator: "=", maxSplits: 1)
+            guard parts.count == 2 else { return nil }
+            overridden[String(parts[0])] = String(parts[1])
+        }
     }
 }
 

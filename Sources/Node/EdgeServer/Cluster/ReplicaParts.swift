@@ -19,6 +19,10 @@ package struct ReplicaParts: Sendable {
     package let cluster: ClusterPlan
     /// Who it registers as once an operator has accepted the server that answers; nil: it has.
     package let registers: Registration?
+    /// The protocol's floor in the arbiter; 0 if it could not be read.
+    package var protocolFloor: UInt16 = 0
+    /// True if the node has run before, and now starts with an empty data directory.
+    package var isDiskReplaced = false
 
     package struct Registration: Sendable {
         package var own: ClusterNode

@@ -18,8 +18,10 @@ extension ReplicaService {
                 "this node leads no shard until the arbiter or its peers tell it the cluster's protocol"
             )
         case .diskStalled(true):
-            log.error("journal stalled for 3 s or out of space; this node's shards will fail over")
+            log.error("journal stalled for 3 s; this node's shards will fail over")
         case .diskStalled(false): log.info("the journal is being written again")
+        case .exhausted:
+            log.error("out of disk space or memory; fit nodes will drop this node as their backup")
         case .arbiterSilent(let error?):
             log.warning("the arbiter does not answer", metadata: ["error": "\(error)"])
         case .arbiterSilent(nil): log.info("the arbiter answers again")
@@ -101,6 +103,8 @@ extension ReplicaEvent.Reason {
             "the arbiter knows a later start of this node; check this machine's clock, and that no other process uses its name"
         case .forgotten:
             "this node was forgotten with `downpour node forget`, so its data directory serves nothing; move the directory aside, and start the node with an empty one"
+        case .belowFloor(let floor):
+            "the cluster has finished its upgrade to protocol \(floor), and cannot go back; start this node with an executable that speaks it"
         case .onlyCopyUnreadable:
             "the only copy of a shard cannot be read: bring its files back, or start once with --accept-loss"
         case .arbiterLacksShard:
@@ -112,7 +116,7 @@ extension ReplicaEvent.Reason {
 
     fileprivate var metadata: Logger.Metadata {
         switch self {
-        case .laterStart, .forgotten: [:]
+        case .laterStart, .forgotten, .belowFloor: [:]
         case .onlyCopyUnreadable(let shard, let error): ["shard": "\(shard)", "error": "\(error)"]
         case .arbiterLacksShard(let shard): ["shard": "\(shard)"]
         case .arbiterOlder(let shard, let epoch, let diskEpoch):

@@ -9,6 +9,7 @@ import EdgeTypes
 import NIOCore
 import NIOPosix
 import NodeBasics
+import Synchronization
 
 /// The server's loops, links and threads, as the `ReplicaNode` uses them. On the first loop.
 extension ReplicaService: ReplicaHost {
@@ -112,11 +113,17 @@ extension ReplicaService: ReplicaHost {
         return loops.reduce(0) { max($0, $1.diskStandsStillForNs(nowNs: nowNs)) }
     }
 
+    package var isJournalExhausted: Bool { loops.contains { $0.journal?.isExhausted == true } }
+
+    package var isMemoryExhausted: Bool { loop.shared.isMemoryExhausted.load(ordering: .relaxed) }
+
     package func persist(_ records: [DiskRecord], _ done: @escaping (Bool) -> Void) {
         parts.disk.persist(records, loop.eventLoop.callback(done))
     }
 
-    package func remember(spoken: UInt16) { parts.disk.remember(spoken: spoken) }
+    package func remember(spoken: UInt16, floor: UInt16) {
+        parts.disk.remember(spoken: spoken, floor: floor)
+    }
 
     package func saveLosses() { losses.save() }
 

@@ -56,7 +56,7 @@ package final class ReplicaService: @unchecked Sendable {
         failover = FailoverMonitor(log)
         copyFile = ArbiterCopyFile(parts.disk.directory, log)
         view.want(parts.start.target)
-        arbiterThread.start()
+        arbiterThread._start(threadNamePrefix: "arbiter-")
     }
 
     private func makeNode() -> ReplicaNode {
@@ -136,6 +136,17 @@ package final class ReplicaService: @unchecked Sendable {
     /// The shards led here that have too few copies until the store catches up.
     package func shardsAwaitingStore() async throws -> Int {
         try await withNode { $0.agent.shardsAwaitingStore(nowNs: SystemClock.now().monotonicNs) }
+    }
+
+    /// See `CoreReplicas.unrecordedShards`.
+    package func unrecordedShards() async throws -> [Int] {
+        var shards: [ShardID] = []
+        for loop in loops {
+            shards += try await loop.eventLoop.submit {
+                loop.bus?.replicas?.core.unrecordedShards ?? []
+            }.get()
+        }
+        return shards.map(Int.init)
     }
 
     /// What is held of every shard, and what should be.

@@ -3,6 +3,7 @@ public import EdgeMachine
 import EdgeReconciler
 import EdgeTypes
 import Glibc
+import NIOCore
 import NIOPosix
 public import Pools
 import StoreQueries
@@ -38,7 +39,9 @@ public final class ArchiveReader: Sendable {
         case rows([[Projection.Cell]])
         case winners(WinnerScan)
         /// Nothing now, for this reason.
-        case nothing(String)
+        case nothing(String, cause: Cause = .other)
+
+        public enum Cause: Sendable { case behind, gap, other }
     }
 
     private let history: HistoryPool
@@ -47,6 +50,7 @@ public final class ArchiveReader: Sendable {
     private let told = Mutex(Counters())
     /// When those asked that no thread has come to yet, oldest first.
     private let waiting = Mutex<[ContinuousClock.Instant]>([])
+    private let silence = Mutex(StoreSilence())
 
     /// The pool lets eight ask at once: half are left to operators.
     private static let threadCount = 4
@@ -57,15 +61,16 @@ public final class ArchiveReader: Sendable {
 
     public init(_ history: HistoryPool) {
         self.history = history
-        threads.start()
+        threads._start(threadNamePrefix: "archive-")
     }
 
     public var counters: Counters { told.withLock { $0 } }
 
-    /// Asks the store.
-    ///
-    /// - Parameter then: is told once, in any thread.
-    public func ask(_ question: StoreQuestion, then: @escaping @Sendable (Found) -> Void) {
+    /// Queries the store as `read` does.
+    func ask(
+        _ question: StoreQuestion, urgentOn loop: (any EventLoop)? = nil,
+        then: @escaping @Sendable (Found) -> Void
+    ) {
         let query: Query = { history in
             switch question {
             case .claims(let question): .claims(try history.claims(question))
@@ -75,13 +80,44 @@ public final class ArchiveReader: Sendable {
                     asOf: try history.watermarks()[EntryID.shard(of: question.last)].sequence)
             }
         }
-        read(seen: [question.last], query, then: then)
+        read(seen: [question.last], urgentOn: loop, query, then: then)
     }
 
     typealias Query = @Sendable (StoreHistory) throws -> Found
 
     /// Runs a query on a store that has the entries `seen`, which are `EntryID`s.
-    func read(seen: [Int64], _ query: @escaping Query, then: @escaping @Sendable (Found) -> Void) {
+    ///
+    /// - Parameters:
+    ///   - loop: the caller's, if live grabs wait behind this request. It then does not wait for a
+    ///     silent store.
+    ///   - then: is called once, on any thread.
+    func read(
+        seen: [Int64], urgentOn loop: (any EventLoop)? = nil, _ query: @escaping Query,
+        then: @escaping @Sendable (Found) -> Void
+    ) {
+        guard let loop else { return submit(seen, query, then: then) }
+        let isBusy = open.load(ordering: .relaxed) > 0
+        if silence.withLock({ $0.isSilent(hasOpenQueries: isBusy, now: .now) }) {
+            // The query serves as a probe.
+            if isBusy { told.withLock { $0.refused += 1 } } else { submit(seen, query) { _ in } }
+            return then(.nothing(Self.silent))
+        }
+        // A promise keeps its first result.
+        let found = loop.makePromise(of: Found.self)
+        let pause = TimeAmount(StoreSilence.patience)
+        let watch = loop.scheduleRepeatedTask(initialDelay: pause, delay: pause) { [self] _ in
+            if silence.withLock({ $0.givesUp(now: .now) }) { found.succeed(.nothing(Self.silent)) }
+        }
+        found.futureResult.whenSuccess {
+            watch.cancel()
+            then($0)
+        }
+        submit(seen, query) { found.succeed($0) }
+    }
+
+    private func submit(
+        _ seen: [Int64], _ query: @escaping Query, then: @escaping @Sendable (Found) -> Void
+    ) {
         guard open.wrappingAdd(1, ordering: .relaxed).oldValue < Self.mostOpen else {
             open.wrappingSubtract(1, ordering: .relaxed)
             told.withLock { $0.refused += 1 }
@@ -108,12 +144,16 @@ public final class ArchiveReader: Sendable {
                 case .cancelled: .nothing("the node stops")
                 case .active: find(seen, query, asked)
                 }
+            let succeeded = if case .nothing = found { false } else { true }
+            silence.withLock { $0.queryEnded(succeeded: succeeded, after: .now - asked, now: .now) }
             open.wrappingSubtract(1, ordering: .relaxed)
             then(found)
         }
     }
 
     static let behind = "it has left memory, and the store has not come as far again"
+    /// The wait is the clients' default timeout, so they fail the call instead of retrying it.
+    private static let silent = "this needs the store, which does not reply; wait 10000 ms"
     private static let tooLong = "the store takes too long for all who ask"
 
     private func find(_ seen: [Int64], _ query: Query, _ asked: ContinuousClock.Instant) -> Found {
@@ -128,10 +168,10 @@ public final class ArchiveReader: Sendable {
             return found
         } catch let gap as StoreGap {
             told.withLock { $0.failed += 1 }
-            return .nothing(gap.description)
+            return .nothing(gap.description, cause: .gap)
         } catch StoreError.behind {
             told.withLock { $0.failed += 1 }
-            return .nothing(Self.behind)
+            return .nothing(Self.behind, cause: .behind)
         } catch {
             told.withLock { $0.failed += 1 }
             return .nothing("it has left memory, and the store does not answer")

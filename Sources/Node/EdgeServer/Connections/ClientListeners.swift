@@ -7,7 +7,8 @@ import NIOPosix
 import NIOSSL
 import NodeBasics
 
-/// The listening sockets of a node's clients. Each accepted connection goes to the next loop.
+/// The listening sockets of a node's clients. Each accepted connection goes to the next loop,
+/// unless it came to the port of one loop.
 public final class ClientListeners: Sendable {
     public struct Address: Sendable, Hashable {
         public var host: String
@@ -34,10 +35,12 @@ public final class ClientListeners: Sendable {
     public let respAddress: SocketAddress?
     public let httpAddress: SocketAddress?
 
-    private init(loops: [ServerLoop], resp: (any Channel)?, http: (any Channel)?) {
+    private init(
+        loops: [ServerLoop], resp: (any Channel)?, http: (any Channel)?, all: [any Channel]
+    ) {
         self.loops = loops
         shared = loops[0].shared
-        channels = [resp, http].compactMap { $0 }
+        channels = all
         respAddress = resp?.localAddress
         httpAddress = http?.localAddress
     }
@@ -46,23 +49,36 @@ public final class ClientListeners: Sendable {
     ///
     /// - Parameters:
     ///   - loops: connected to each other; all the event loops of `group`, in any order.
-    ///   - tls: where given, both listeners speak TLS only.
+    ///   - loopPorts: further ports on the host of `http`, which the loops take in turn.
+    ///   - tls: where given, all listeners speak TLS only.
     /// - Throws: where an address cannot be bound; nothing then stays bound.
     public static func start(
         group: any EventLoopGroup, loops: [ServerLoop], resp: Address?, http: Address?,
-        tls: TLSHolder? = nil
+        loopPorts: Range<Int> = 0..<0, tls: TLSHolder? = nil
     ) async throws -> ClientListeners {
         precondition(!loops.isEmpty)
         let byLoop = LoopTable(loops)
         for loop in loops { try await loop.start().get() }
-        var respChannel: (any Channel)?
-        if let resp { respChannel = try await bind(.resp, resp, group, byLoop, tls) }
+        var channels: [any Channel] = []
+        @discardableResult
+        func listen(_ kind: Kind, at address: Address?, on group: any EventLoopGroup) async throws
+            -> (any Channel)?
+        {
+            guard let address else { return nil }
+            channels.append(try await bind(kind, address, group, byLoop, tls))
+            return channels.last
+        }
         do {
-            var httpChannel: (any Channel)?
-            if let http { httpChannel = try await bind(.http, http, group, byLoop, tls) }
-            return ClientListeners(loops: loops, resp: respChannel, http: httpChannel)
+            // These come first, so that the choice of any free port cannot take one of them.
+            for (index, port) in loopPorts.enumerated() {
+                let address = http.map { Address(host: $0.host, port: port) }
+                try await listen(.http, at: address, on: loops[index % loops.count].eventLoop)
+            }
+            let resp = try await listen(.resp, at: resp, on: group)
+            let http = try await listen(.http, at: http, on: group)
+            return ClientListeners(loops: loops, resp: resp, http: http, all: channels)
         } catch {
-            try? await respChannel?.close()
+            for channel in channels { try? await channel.close() }
             throw error
         }
     }

@@ -19,12 +19,12 @@ package struct DescriptorBudget {
     /// - Parameters:
     ///   - nodes: of the cluster; 0 for a node on its own.
     ///   - wanted: the limits as they are configured.
-    init(descriptors: Int, cores: Int, nodes: Int, wanted: ServerLimits) {
+    init(descriptors: Int, cores: Int, nodes: Int, loopPorts: Int = 0, wanted: ServerLimits) {
         self.descriptors = descriptors
         // Files, stores and their readers; each event loop's selector and journal files; the admin
         // listener's event loops; sockets that are being rejected.
-        let own = 128 + 12 * cores + 3 * System.coreCount
-        let rejected = 2 * Self.rejectedSockets + 2 * Self.acceptsAtOnce
+        let own = 128 + 12 * cores + loopPorts + 3 * System.coreCount
+        let rejected = 2 * Self.rejectedSockets + (2 + loopPorts) * Self.acceptsAtOnce
         // Links in both directions, unfinished handshakes and gossip streams.
         let bus = nodes == 0 ? 0 : 128 + nodes * (2 * cores + 6)
         // The last share is for nodes that join later.
@@ -35,9 +35,12 @@ package struct DescriptorBudget {
     }
 
     /// Raises the process's limit as far as it may, and lowers the connection limits to fit it.
-    package static func fit(_ limits: inout ServerLimits, cores: Int, nodes: Int, log: Logger) {
+    package static func fit(
+        _ limits: inout ServerLimits, cores: Int, nodes: Int, loopPorts: Int = 0, log: Logger
+    ) {
         let budget = DescriptorBudget(
-            descriptors: raiseLimit(), cores: cores, nodes: nodes, wanted: limits)
+            descriptors: raiseLimit(), cores: cores, nodes: nodes, loopPorts: loopPorts,
+            wanted: limits)
         if budget.clients < limits.connections {
             log.log(
                 level: budget.clients < 1_000 ? .warning : .info,

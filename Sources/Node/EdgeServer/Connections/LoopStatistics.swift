@@ -4,6 +4,8 @@ public struct LoopStatistics: Sendable {
     public var steps: UInt64 = 0
     /// Requests that reached the core.
     public var requests: UInt64 = 0
+    /// Grabs and reservations that arrived on this loop, and went to another loop of the node.
+    public var grabsChangingLoop: UInt64 = 0
     public var accepted: UInt64 = 0
     /// Connections closed because they did not read, or were silent for too long.
     public var cutOff: UInt64 = 0

@@ -37,6 +37,14 @@ extension CoreLoop where Core == EdgeNode {
         eventLoop.submit { [unowned self] in core.pools.spreadPools() }
     }
 
+    package func layoutsOfGroups() -> EventLoopFuture<[Text64: SliceLayout]> {
+        eventLoop.submit { [unowned self] in core.pools.layoutsOfGroups() }
+    }
+
+    package func readQuarantinedUnits() -> EventLoopFuture<QuarantinedUnits> {
+        eventLoop.submit { [unowned self] in core.quarantinedUnits }
+    }
+
     package func readShardTimes() -> EventLoopFuture<ShardTimes> {
         eventLoop.submit { [unowned self] in core.shardTimes(now: shared.settings.clock()) }
     }

@@ -1,4 +1,5 @@
 import EdgeLedger
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -29,9 +30,17 @@ extension ServerLoop {
         guard let archive = shared.settings.archive, let body,
             let question = StoreQuestion(body)
         else { return answerArchived(reply, nil, .nothing(RESPEncoder.archivedDetail)) }
-        archive.ask(question) { [self] found in
+        archive.ask(question, urgentOn: loopIfUrgent(reply.ticket)) { [self] found in
             eventLoop.execute { [self] in answerArchived(reply, question, found) }
         }
+    }
+
+    /// This loop, if the request is in a back end's run of grabs, whose replies all wait for it.
+    final func loopIfUrgent(_ ticket: Ticket) -> (any EventLoop)? {
+        guard ticket.connection < table.count,
+            let connection = table[Int(ticket.connection)] as? RESPConnection
+        else { return nil }
+        return connection.order.running == .take ? eventLoop : nil
     }
 
     /// Phones have a rate, over HTTP and WebSocket alike. Back ends and shared reads have none.
@@ -56,7 +65,7 @@ extension ServerLoop {
             case .reply(let answer, let body): deliver(answer, body: body, needs: .now)
             case .decide(let request, let payload): askAgain(request, payload)
             }
-        case (.nothing(let why), _): refuse(reply.ticket, why)
+        case (.nothing(let why, _), _): refuse(reply.ticket, why)
         case (.claims, _), (.orders, _), (.retired, _), (.survey, _), (.names, _), (.rows, _),
             (.winners, _):
             preconditionFailure("an answer to another question")

@@ -79,6 +79,11 @@ extension ServerLoop {
                 let core = forward.to.core
                 precondition(core != Int(index) && core < peers.count)
                 outgoing[core].append(forward)
+                if request.ticket.core == index,
+                    request.operation == .grab || request.operation == .reserve
+                {
+                    statistics.grabsChangingLoop &+= 1
+                }
             } else if let bus {
                 bus.ask(forward)
             } else {

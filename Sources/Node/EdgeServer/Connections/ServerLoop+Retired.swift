@@ -21,7 +21,8 @@ extension ServerLoop {
         guard let archive = shared.settings.archive else {
             return finish(ticket, .error(.tryAgain, Self.noStore))
         }
-        archive.read(seen: [question.last] + (question.marks ?? [])) { history in
+        let seen = [question.last] + (question.marks ?? [])
+        archive.read(seen: seen, urgentOn: loopIfUrgent(ticket)) { history in
             try history.checkGaps(ofRetired: question.pool, on: EntryID.shard(of: question.last))
             let visits = try question.survey(ticket, history)
             guard visits.isEmpty else { return .survey(visits) }
@@ -39,7 +40,7 @@ extension ServerLoop {
         case .retired(.reply(let reply, let body)): deliver(reply, body: body, needs: .now)
         case .retired(.again(let request, let payload)): askAgain(request, payload)
         case .survey(let visits): survey(visits[...], ticket, question)
-        case .nothing(ArchiveReader.behind)
+        case .nothing(_, .behind)
         where question.followsRefunds && attempt < Self.storeAttempts && !isHalted:
             eventLoop.scheduleTask(in: Self.storePause) { [self] in
                 askStore(ticket, question, attempt: attempt + 1)
@@ -206,7 +207,7 @@ extension ServerLoop {
 extension ArchiveReader.Found {
     /// Why the store gave no result.
     fileprivate var problem: String {
-        guard case .nothing(let why) = self else {
+        guard case .nothing(let why, _) = self else {
             preconditionFailure("a result of another query")
         }
         return why

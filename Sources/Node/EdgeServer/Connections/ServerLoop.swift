@@ -183,6 +183,12 @@ public class ServerLoop: @unchecked Sendable {
     /// True once every node of the cluster has rooms.
     final var speaksRooms: Bool { spoken >= ProtocolVersion.rooms }
     package var spoken: UInt16 { preconditionFailure("a loop without a core") }
+    /// False while `spoken` only stands in for an unknown protocol. A rule that guards money must
+    /// then wait, since the cluster may well have it.
+    final var knowsProtocol: Bool {
+        spoken > ProtocolVersion.oldest
+            || shared.cluster.map { $0.agreedProtocol == spoken } ?? true
+    }
     final var cashierWork = CashierWork()
     /// The regions that names may carry. The bus keeps it up to date.
     final var homeRegions: [HomeRegion] = []
@@ -212,6 +218,7 @@ public class ServerLoop: @unchecked Sendable {
         if isTickScheduled { return }
         isTickScheduled = true
         sharedReadNs = 0
+        if cashierWork.tickPauseNs > 0 { return schedulePaced(tickTask) }
         eventLoop.execute(tickTask)
     }
 
@@ -628,17 +635,13 @@ public class ServerLoop: @unchecked Sendable {
     }
 
     /// For how long the disk has taken nothing that somebody waits for, or so little that nothing is
-    /// read, ns. A full disk is another matter, as long as it has room for what is not new: the node
-    /// refuses grants, and goes on. From any thread.
+    /// read, ns. A full disk counts only once it is exhausted and its backlog stops this loop. From any
+    /// thread.
     final func diskStandsStillForNs(nowNs: UInt64) -> UInt64 {
-        var longest: UInt64 = 0
-        for since in [heldBackNs.load(ordering: .relaxed), diskSilentNs.load(ordering: .relaxed)]
-        where since != 0 && since < nowNs {
-            longest = max(longest, nowNs - since)
-        }
-        guard let journal, journal.isFull else { return longest }
-        // A full node is only a backup, so nothing waits for its disk until the backlog stops it.
-        return journal.isExhausted ? .max : 0
+        func elapsed(_ sinceNs: UInt64) -> UInt64 { sinceNs == 0 ? 0 : nowNs - min(nowNs, sinceNs) }
+        let heldNs = elapsed(heldBackNs.load(ordering: .relaxed))
+        if let journal, journal.isFull { return journal.isExhausted ? heldNs : 0 }
+        return max(heldNs, elapsed(diskSilentNs.load(ordering: .relaxed)))
     }
 
     private final func holdBack() {

@@ -8,6 +8,7 @@ import Pools
 import Procedures
 import Providers
 public import Rooms
+import Strictness
 import Synchronization
 
 /// What all the loops of a node share: settings that never change, and a few counters.
@@ -33,6 +34,9 @@ public final class ServerShared: Sendable {
         package var staleSpending = OptionalRule()
         /// The strict rules that have no setting of their own.
         package var strictRules = OptionalRule()
+        package var refundDebts = OptionalRule()
+        package var payoutHolds = OptionalRule()
+        package var strictness = StrictSettings()
         public var paymentSecrets = PaymentSecrets()
         package var payments = PaymentOptions()
         package var providers = PaymentProviders()
@@ -118,6 +122,10 @@ public final class ServerShared: Sendable {
     let isBadlyLinked = Atomic<Bool>(false)
     /// True while new work is rejected because of `--max-memory`.
     package let isMemoryFull = Atomic<Bool>(false)
+    /// Counts what receives the cluster's events. `groups` is nil if the store cannot be read.
+    package let countConsumers = Mutex<@Sendable () async -> (groups: Int?, sinks: Int)>({ (0, 0) })
+    /// See `ReplicaHost.isMemoryExhausted`.
+    package let isMemoryExhausted = Atomic<Bool>(false)
     let isClosing = Atomic<Bool>(false)
     /// When the copy of revocations and bans was last known to be current, by `nowMs`.
     package let accessReadMs = Atomic<Int64>(0)

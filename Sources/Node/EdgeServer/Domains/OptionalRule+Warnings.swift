@@ -1,13 +1,18 @@
 import EdgeMachine
 import Logging
+import Strictness
 import Synchronization
 
 extension OptionalRule {
-    /// The same rule, which logs the calls that it lets pass, but at most one a minute.
-    package func warning(of setting: String, to logger: Logger) -> OptionalRule {
+    /// A rule of the table. It logs the calls that it lets pass, but at most one a minute.
+    package init(_ rule: StrictRule, of strictness: StrictSettings, log: Logger?) {
+        self.init(isOn: strictness.has(rule))
+        guard let logger = log else { return }
+        let level = rule.entry.level
+        let setting =
+            rule.entry.setting ?? (level == .first ? "strict" : "strict at level \(level.rawValue)")
         let next = Mutex(ContinuousClock.now)
-        var rule = self
-        rule.warn = { problem in
+        warn = { problem in
             let isDue = next.withLock { next in
                 guard next <= .now else { return false }
                 next = .now + .seconds(60)
@@ -18,6 +23,5 @@ extension OptionalRule {
                 "accepted a command that --\(setting) would reject",
                 metadata: ["problem": "\(problem)"])
         }
-        return rule
     }
 }

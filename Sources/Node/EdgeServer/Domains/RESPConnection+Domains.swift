@@ -1,3 +1,4 @@
+import Authentication
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -23,6 +24,15 @@ extension RESPConnection {
             if command.isListing {
                 loop.list(command, arguments, for: ticket)
             } else if command.inListener != nil {
+                if command.inListener == .events, let groups, let group = arguments.text("group"),
+                    !groups.matches(group)
+                {
+                    return refuse(
+                        RESPRefusal(
+                            "NOPERM",
+                            "'\(userName)' may not use the group \(group); see its groups= in "
+                                + "DOWNPOUR_RESP_USERS"))
+                }
                 loop.run(command, arguments) { [loop, ticket] in loop.deliver($0, to: ticket) }
             } else {
                 let (request, payload) = try command.request(arguments, ticket)

@@ -39,6 +39,11 @@ extension ServerLoop {
                 read(
                     seen: [], { store in try entries.rows { try store.rows($0) } },
                     reply: { .body(entries.reply($0)) }, then: then)
+            case .rainShares, .stockShares:
+                let shares = SharesQuery(given, command.inListener == .rainShares ? .rain : .stock)
+                read(
+                    seen: [], { store in try shares.rows { try store.rows($0) } },
+                    reply: { .body(shares.reply($0)) }, then: then)
             case .giftSend where isBanned(given["user"]):
                 then(.error(.noPermission, TokenFailure.banned.rawValue))
             case .cashier:
@@ -73,7 +78,23 @@ extension ServerLoop {
     }
 
     package final func run(_ procedure: some Procedure, then: @escaping (CoreAnswer) -> Void) {
+        begin(procedure, then: then)
+    }
+
+    private final func begin(_ procedure: some Procedure, then: @escaping (CoreAnswer) -> Void) {
+        // The cashier's procedures take their rules from the protocol at their start.
+        guard knowsProtocol else {
+            return then(.error(.tryAgain, "this node does not know the cluster's protocol yet"))
+        }
         perform(procedure.start(), of: procedure, then: then)
+    }
+
+    package final func run(_ procedure: CashierProcedure, then: @escaping (CoreAnswer) -> Void) {
+        countProcedures(1)
+        begin(procedure) { [self] answer in
+            countProcedures(-1)
+            then(answer)
+        }
     }
 
     private final func perform(
@@ -135,10 +156,10 @@ extension ServerLoop {
         let found = eventLoop.makePromise(of: ArchiveReader.Found.self)
         found.futureResult.assumeIsolated().whenSuccess { [self] found in
             if case .rows(let rows) = found { return then(reply(rows)) }
-            if case .nothing(let text) = found, text.hasPrefix(StoreGap.prefix) {
+            if case .nothing(let text, .gap) = found {
                 return then(.error(.tryAgain, text))
             }
-            guard case .nothing(ArchiveReader.behind) = found, pauseMs < 1_000, !isHalted else {
+            guard case .nothing(_, .behind) = found, pauseMs < 1_000, !isHalted else {
                 return then(.storeIsDown)
             }
             eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(pauseMs)) { [self] in

@@ -78,6 +78,15 @@ package enum EventCommand: CaseIterable, Sendable {
         .init(
             "counted", .choice(["yes", "no"]), .option, default: "no",
             help: "Whether each event says in `deliveries` how often it was delivered (no)."),
+        .init(
+            "types", .text, .option, value: "list",
+            help: "The types that this reader takes. They are added to the group's."),
+        .init(
+            "attempts", .number(0...1_000_000), .option, value: "n",
+            help: "The group's ATTEMPTS, if this read creates it or adds a type."),
+        .init(
+            "since", .number(0...UInt64(Int64.max)), .option, value: "ms",
+            help: "In place of START: a new group starts with the events of this Unix time."),
     ]
 
     private static let nackOptions: [CommandSpec.Argument] = [

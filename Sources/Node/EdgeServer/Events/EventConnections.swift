@@ -28,7 +28,7 @@ final class EventConnections: Sendable {
         // SQLite has one writer at a time.
         let count = if case .sqlite = store { 1 } else { 8 }
         threads = NIOThreadPool(numberOfThreads: count)
-        threads.start()
+        threads._start(threadNamePrefix: "events-")
     }
 
     func stop() async {

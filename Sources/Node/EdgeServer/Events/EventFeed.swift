@@ -56,6 +56,7 @@ public final class EventFeed: Sendable {
         } catch is EventGroups.UpgradeInProgress {
             return .error(.tryAgain, "a group can have options once every node is upgraded")
         } catch let error as EventGroups.WouldNarrow {
+            // The clients' consumers recognise this error by the word NARROW.
             return .error(
                 .badArgument,
                 "the group gets \(error.type), which these TYPES leave out; use another group, "
@@ -116,12 +117,16 @@ public final class EventFeed: Sendable {
     private func read(_ group: String, _ given: CommandArguments) async throws -> [Value] {
         let deadline = ContinuousClock.now + .milliseconds(given.number("wait") ?? 0)
         let isCounted = given.text("counted") == "yes"
+        var reader = EventGroups.Reader()
+        reader.filter = try given.text("types").map { try EventFilter($0) }
+        reader.attemptLimit = given.number("attempts").map { Int($0) }
+        reader.sinceMs = given.number("since").map { UnixMs($0) }
         while true {
-            let page = try await withGroups {
+            let page = try await withGroups { [reader] in
                 try $0.read(
                     group, count: Int(given.number("count") ?? 100),
                     leaseMs: Int64(given.number("lease") ?? 30_000),
-                    skipsHistory: given.text("start") == "next", nowMs: self.nowMs)
+                    skipsHistory: given.text("start") == "next", reader: reader, nowMs: self.nowMs)
             }
             guard page.deliveries.isEmpty, !isStopping.load(ordering: .relaxed) else {
                 nextPolls.withLock { $0[group] = nil }

@@ -20,8 +20,11 @@ extension HTTPConnection {
             let shard = layout.servingShard(ofUserShard: route.shard, region: route.region)
             let number = view.ownerNumber(of: Int(shard))
             let node = number.map { view.plan.nodes[$0] }
+            // One node may take over all shards of a failed one, but it has no room for all its viewers.
+            let planned = view.plannedOwnerNumber(of: Int(shard)) ?? number
+            let isStandIn = planned.flatMap(directory.card)?.isServing != true
             // A region that the request names comes first, even before the user's node.
-            if let node, let card = number.flatMap(directory.card), card.isServing,
+            if !isStandIn, let node, let card = number.flatMap(directory.card), card.isServing,
                 let url = card.publicURL,
                 named == nil || node.region == nodes.first?.region
             {

@@ -82,6 +82,10 @@ extension ServerLoop {
         } else if reply.outcome == .entered {
             body.append(",\"drawsAt\":")
             body.append(decimal: reply.timeMs)
+            if reply.spreadMs > 0 {
+                body.append(",\"spreadMs\":")
+                body.append(decimal: reply.spreadMs)
+            }
         } else if reply.outcome == .soldOut, reply.shape == .reserve, reply.timeMs != 0 {
             body.append(",\"waiting\":true")
         }

@@ -1,6 +1,9 @@
 import EdgeTypes
 import EdgeWire
 import Glibc
+import NIOCore
+import Strictness
+import Synchronization
 
 /// INFO, with the fields that Redis clients and health checks look for.
 extension RESPConnection {
@@ -15,6 +18,7 @@ extension RESPConnection {
     func info(_ bytes: RawSpan) {
         var wanted: Set<String> = []
         for index in 1..<loop.arguments.count { wanted.insert(word(bytes, index).lowercased()) }
+        if wanted == ["consumers"] { return describeConsumers() }
         let wantsAll = wanted.isEmpty || !wanted.isDisjoint(with: ["all", "default", "everything"])
         var blocks: [String] = []
         for section in Section.allCases where wantsAll || wanted.contains(section.rawValue) {
@@ -22,6 +26,20 @@ extension RESPConnection {
             blocks.append("# \(title)\r\n" + lines(of: section).map { "\($0)\r\n" }.joined())
         }
         value(.text(blocks.joined(separator: "\r\n")))
+    }
+
+    /// This section waits for the store, so it is given only to a client that asks for it alone.
+    private func describeConsumers() {
+        let count = loop.shared.countConsumers.withLock { $0 }
+        let needsConsent = loop.shared.settings.strictness.has(.loadConsent)
+        Task { [loop = loop as ServerLoop, ticket] in
+            let (groups, sinks) = await count()
+            let text =
+                "# Consumers\r\nconsumer_groups:\(groups ?? -1)\r\nevent_sinks:\(sinks)\r\n"
+                + "load_needs_consent:\(needsConsent ? 1 : 0)\r\n"
+            loop.eventLoop.execute { loop.finish(ticket, .body(.text(text))) }
+        }
+        sent()
     }
 
     private func lines(of section: Section) -> [String] {

@@ -80,6 +80,7 @@ extension RESPConnection {
     private func logOut() {
         let open = loop.shared.settings.respUsers.isEmpty
         role = open ? .operator : .anyone
+        groups = nil
         userName = open ? "default" : Text64()
     }
 
@@ -105,6 +106,7 @@ extension RESPConnection {
             return wrong
         }
         role = found.role
+        groups = found.groups
         userName = found.name
         return nil
     }
@@ -219,7 +221,11 @@ extension RESPConnection {
     /// Every shard, or the one that serves a user of a pool.
     private func shards(_ bytes: RawSpan) {
         guard loop.arguments.count > 1 else {
-            return value(.array((0..<loop.shared.settings.profile.shards).map(row)))
+            return value(
+                .array(
+                    (0..<loop.shared.settings.profile.shards).map {
+                        row($0, more: loopFields(ofUserShard: $0))
+                    }))
         }
         do throws(RESPRefusal) {
             let whose = try RESPRequests.whose(bytes, loop.arguments)
@@ -254,6 +260,9 @@ extension RESPConnection {
         for family in [PoolFamily.rain, .stock] {
             switch loop.shard(of: user, in: .of(family, name), region: region) {
             case .at(let shard): return shard
+            case .noRegion where region == 0:
+                throw RESPRefusal(
+                    "BADARG", "pool '\(name)' requires the user's region; give REGION")
             case .noRegion: throw RESPRefusal("BADARG", Self.unknownRegionText("pool '\(name)'"))
             case .noPool: continue
             }
@@ -262,7 +271,7 @@ extension RESPConnection {
     }
 
     /// A shard, and who serves it: null where nobody does now.
-    private func row(_ shard: Int) -> Value {
+    private func row(_ shard: Int, more: [Value.Field] = []) -> Value {
         let names: [String?]
         if let cluster = loop.shared.cluster {
             let owner = cluster.owner(of: shard)
@@ -277,6 +286,15 @@ extension RESPConnection {
             [.init("shard", .integer(Int64(shard)))]
                 + zip(["node", "resp", "http"], names).map { key, name in
                     .init(key, name.map { .text($0) } ?? .null)
-                })
+                } + more)
+    }
+
+    /// The port on which a large pool decides for the users of a shard, if the cluster has one.
+    private func loopFields(ofUserShard shard: Int) -> [Value.Field] {
+        guard let serving = loop.layout?.servingShard(ofUserShard: ShardID(shard), region: 0),
+            let address = loop.shared.cluster?.loopAddress(
+                of: Int(serving), ownLoops: loop.peers.count)
+        else { return [] }
+        return [.init("loop_http", .text(address))]
     }
 }

@@ -26,6 +26,8 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     private var hasInputEnded = false
     var isRESP3 = false
     var role: RESPRole { didSet { updateFastPath() } }
+    /// The consumer groups that the user is limited to.
+    var groups: GroupPatterns?
     var userName: Text64 { didSet { actor = userName.bytes } }
     /// `userName`, kept as bytes so that a transfer need not convert it.
     private(set) lazy var actor = userName.bytes

@@ -31,6 +31,18 @@ extension RoomLoop {
         wake()
         return census
     }
+
+    /// Estimates this loop's viewers, and those who belong on another node, from at most 512 slots.
+    package func sampleViewers(places: [ViewerBalance.Place]) -> (all: Int, hopping: Int) {
+        let order = ViewerBalance.Order(goal: .own, count: 0, olderThanMs: 0, force: true)
+        let step = slotCount / 512 + 1
+        var census = ViewerBalance.Census()
+        for slot in stride(from: 0, to: slotCount, by: step) {
+            census = balance(
+                order, slots: slot..<(slot + 1), rushing: [], places: places, adding: census)
+        }
+        return (census.viewers * step, census.movable * step)
+    }
 }
 
 extension ClusterView {

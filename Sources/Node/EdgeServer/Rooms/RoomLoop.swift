@@ -47,7 +47,7 @@ package final class RoomLoop {
     private var waiters: [UInt64: Waiter] = [:]
     private var nextToken: UInt64 = 0
     private var warnsOfUncleanText: Bool
-    private var warnedRules: Set<StrictRule> = []
+    private var warnedRules: Set<RoomRule> = []
     private var poolQueries: [UInt32: PoolName] = [:]
     private var nextQuery: UInt32 = 0
     private var timer: (dueMs: Int64, task: Scheduled<Void>)?

@@ -32,7 +32,7 @@ package final class ReplicaLosses: Sendable {
         self.log = log
         (disk, store) = (parts.disk, parts.store)
         restorer = LogRestorer(parts.store, loops, parts.disk.directory, book, log)
-        thread.start()
+        thread._start(threadNamePrefix: "losses-")
     }
 
     func end() async throws {

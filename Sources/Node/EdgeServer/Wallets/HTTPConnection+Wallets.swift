@@ -59,7 +59,7 @@ extension HTTPConnection {
                 "counted a callback with an unknown status; --strict-payments would not",
                 report.provider, report.transaction)
         }
-        let hasReceipts = loop.spoken >= ProtocolVersion.liveShop
+        let hasReceipts = !loop.knowsProtocol || loop.spoken >= ProtocolVersion.liveShop
         let procedure: any Procedure =
             hasReceipts ? loop.cashier.callback(report) : try callback.withoutReceipt()
         current.shape = .pool

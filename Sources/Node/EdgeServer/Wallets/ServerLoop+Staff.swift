@@ -3,11 +3,11 @@ import NIOCore
 
 /// What the admin API needs for the daily limits of staff.
 extension ServerLoop {
-    /// False until every node can count what staff move. From any thread.
+    /// False only if some node is known to be too old to count what staff move. From any thread.
     package final func keepsStaffLimits() async -> Bool {
         await withCheckedContinuation { continuation in
             eventLoop.execute { [self] in
-                continuation.resume(returning: spoken >= ProtocolVersion.staff)
+                continuation.resume(returning: !knowsProtocol || spoken >= ProtocolVersion.staff)
             }
         }
     }

@@ -35,11 +35,11 @@ extension ServerLoop {
             query(
                 GiftCommand.top.declared,
                 ["room": Array(room.name.utf8), "count": Array(String(count).utf8)])
-        case .sendGift(let room, let gift, let count, let key, let priceFen):
+        case .sendGift(let room, let gift, let count, let key, let priceFen, let host):
             send(
                 GiftSend(
                     room: room, viewer: user, walletRegion: region, gift: gift, count: count,
-                    key: key, priceFen: priceFen),
+                    key: key, priceFen: priceFen, host: host),
                 then: reply(as: WalletCommand.giftSend.declared))
         case .winners(let rain, let count):
             winners.top(of: rain, count: count) { [self] in deliver($0, to: ticket) }

@@ -58,8 +58,10 @@ public final class ClusterService: Sendable {
             name: Text64(own.name), boot: boot, cluster: Text64(plan.name),
             shards: UInt32(shards), versions: view.ownVersions, owners: plan.ownersKey)
         hello.loops = UInt16(loops.count)
+        hello.loopPorts = plan.loopPorts
         let node = BusNode(hello, keys: keys)
         node.agreedProtocol = view.agreedProtocol
+        node.require(protocol: view.protocolFloor)
         let links = LinkMonitor(view, loops: loops.count, log)
         let buses = loops.map { LoopBus($0, plan, node, view, links, log) }
         // Before anybody can connect: what comes must find its way back.
@@ -72,6 +74,7 @@ public final class ClusterService: Sendable {
         }
         let listener = try await BusListener.start(
             group: group, host: bind.host, port: bind.port, node: node,
+            loops: loops.map(\.eventLoop),
             owner: { eventLoop in
                 guard let place = loops.firstIndex(where: { $0.eventLoop === eventLoop }) else {
                     preconditionFailure("a connection on no loop of this node")
@@ -109,6 +112,12 @@ public final class ClusterService: Sendable {
             }.get()
         }
         return ClusterService(node, listener, gossip, loops, view, links, replicas)
+    }
+
+    /// The newest protocol of a node, also if it is rejected for that; nil if it is not known.
+    package func newestProtocol(of number: Int) -> UInt16? {
+        node.outdatedProtocol(of: Text64(view.name(number)))
+            ?? view.withVersions { $0.version(of: number) }
     }
 
     /// Makes the peers witnesses of this node's time, and this node a witness of theirs.

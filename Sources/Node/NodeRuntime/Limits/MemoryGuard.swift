@@ -31,6 +31,8 @@ struct MemoryGuard: Sendable {
             }
             pauseMs = (limit - used) / Self.fastestBytesPerMs
             pauseMs = min(max(pauseMs, Self.intervalMs.lowerBound), Self.intervalMs.upperBound)
+            shared.isMemoryExhausted.store(
+                used - budgetBytes >= budgetBytes / 10, ordering: .relaxed)
             guard isFull != (used >= limit) else { continue }
             isFull.toggle()
             shared.isMemoryFull.store(isFull, ordering: .relaxed)

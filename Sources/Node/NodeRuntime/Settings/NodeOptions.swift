@@ -10,6 +10,7 @@ import Providers
 import RedisSync
 public import Rooms
 import Sinks
+public import Strictness
 public import Wallets
 
 /// What one node is told at its start, checked.
@@ -46,20 +47,11 @@ public struct NodeOptions: Sendable {
     public var tokenAudiences: [String] = []
     public var tokenAudienceClaim = "aud"
     public var tokenIssuer: String?
-    /// True if all viewers stop spending while the node cannot read revocations.
-    public var hasStrictRevocations = false
     public var respUsers: String?
     public var paymentSecrets: String?
     public var payments = PaymentOptions()
     public var wallets = WalletSettings()
-    /// True with `--strict`.
-    public var isStrict: Bool { wallets.strictRules.isOn }
-    /// Rejects a cron expression whose weekdays other schedulers count differently.
-    public var isCronStrict = false
-    /// Rejects a draw whose creator gives its seed.
-    public var rejectsSeededDraws = false
-    /// A person with a daily limit needs an approval to change who gets money.
-    public var guardsRedirections = false
+    public var strictness = StrictSettings()
     public var adminToken: String?
     public var adminReadToken: String?
     /// Allows nothing but erasing a user.

@@ -13,6 +13,7 @@ import Foundation
 import Logging
 import NodeBasics
 import Pools
+import Strictness
 import Wallets
 
 /// Runs a server's `CheckedRecovery` against its store and its arbiter.
@@ -84,12 +85,13 @@ final class NodeStart: RecoveryHost {
         _ store: StoreURL?, _ log: Logger? = nil
     ) -> NodeRecovery {
         let cluster = options.cluster
-        var (wallets, cron) = (options.wallets, OptionalRule(isOn: options.isCronStrict))
-        if let log {
-            wallets.selfPayments = wallets.selfPayments.warning(of: "strict-wallets", to: log)
-            wallets.strictRules = wallets.strictRules.warning(of: "strict", to: log)
-            cron = cron.warning(of: "strict-cron", to: log)
-        }
+        let lateRounds = OptionalRule(.lateRounds, of: options.strictness, log: log)
+        var wallets = options.wallets
+        wallets.selfPayments = OptionalRule(.selfPayments, of: options.strictness, log: log)
+        wallets.strictRules = OptionalRule(.debtors, of: options.strictness, log: log)
+        let cron = OptionalRule(.cronWeekdays, of: options.strictness, log: log)
+        let regions = OptionalRule(.poolRegions, of: options.strictness, log: log)
+        let layouts = OptionalRule(.groupLayouts, of: options.strictness, log: log)
         return NodeRecovery(
             shards: options.shards, cores: options.cores, node: cluster?.own ?? 0,
             nodes: cluster?.nodes.count ?? 1, owners: cluster?.owners ?? [],
@@ -104,6 +106,8 @@ final class NodeStart: RecoveryHost {
             configure: { [wallets, cron] in
                 ($0.timeZones, $0.groupSecret) = (SystemTimeZones(), PoolSeed.random())
                 $0.awaitsBans = true
+                $0.lateRounds = lateRounds
+                ($0.poolRegions, $0.groupLayouts) = (regions, layouts)
                 $0.domains = Domain.all(
                     timeZones: $0.timeZones, hasStore: $0.hasStore, wallets: wallets,
                     ambiguousCron: cron)

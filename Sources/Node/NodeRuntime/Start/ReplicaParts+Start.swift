@@ -53,6 +53,17 @@ extension ReplicaParts {
             start: start, arbiter: asked, store: store, disk: DiskThread(directory, sole, log),
             shipping: ShippingTable(shards: plan.shards), cluster: cluster,
             registers: isCopy ? Registration(own: own, founding: founding) : nil)
+        protocolFloor = news?.facts?.protocolFloor ?? 0
+        // A floor shows that all nodes have run, and a node that joins has no planned shard yet.
+        let hasRun =
+            protocolFloor > ProtocolVersion.oldest
+            && target.members.joined().contains(UInt16(number))
+        isDiskReplaced = lives.first == nil && (hasRun || lastLife > 0 || forgotten > 0)
+        if isDiskReplaced {
+            log.warning(
+                "this node's disk was replaced: back up the database again, because the old journal can no longer refill an earlier backup"
+            )
+        }
     }
 
     /// Between two tries to reach the arbiter.

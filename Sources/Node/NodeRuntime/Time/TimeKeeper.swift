@@ -69,6 +69,7 @@ final class TimeKeeper: Sendable {
             of: ClockMemory.self, bufferingPolicy: .bufferingNewest(1))
         // A thread of its own: a task's timer wakes three threads, and an idle node pays for each.
         let watching = Thread { [self] in
+            ThreadName.set("time")
             var verdictCount = time.verdictCount
             repeat {
                 let hasStepped = observe().hasStepped
@@ -81,7 +82,6 @@ final class TimeKeeper: Sendable {
             } while stopping.wait(timeout: .now() + Self.tick) == .timedOut
             unsaved.finish()
         }
-        watching.name = "downpour.time"
         watching.start()
         // Apart from the thread, which a stalled disk must not hold up.
         let task = Task { [self] in for await memory in memories { await save(memory) } }
@@ -129,6 +129,7 @@ final class TimeKeeper: Sendable {
     /// The reconciler reports a store that does not reply, so a failure here is silent.
     private func ask(_ store: StoreClock) {
         let thread = Thread { [weak self] in
+            ThreadName.set("store-clock")
             while self?.isStopped.load(ordering: .relaxed) == false {
                 let sample = store.sample(monotonicNs: SystemClock.monotonicNs).map {
                     ClockSample(
@@ -140,7 +141,6 @@ final class TimeKeeper: Sendable {
                 usleep(UInt32(pauseMs) * 1_000)
             }
         }
-        thread.name = "downpour.clock"
         thread.start()
     }
 }

@@ -69,8 +69,9 @@ package struct BooksRepair: Sendable {
         // First, so that a copy of that command which is still on its way does nothing.
         _ = await ask(reports.map(\.suspension))
         let shards = Set(own + reports.map(\.shard)).sorted()
-        let canName = runner.shared.spoken(runner.options) >= ProtocolVersion.namedDismissals
         let cuts = await ask(shards.map(RepairCall.cut))
+        // Before the shards have replied, the protocol may be unknown.
+        let canName = runner.shared.spoken(runner.options) >= ProtocolVersion.namedDismissals
         // These reports are pending, or have come since.
         let reported = Set(runner.losses.file.reports.map(\.shard))
         let calls = zip(shards, cuts).compactMap { shard, cut -> RepairCall? in

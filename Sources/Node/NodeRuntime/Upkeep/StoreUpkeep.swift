@@ -1,3 +1,4 @@
+import EdgeJournal
 import EdgeServer
 import EdgeStores
 import EdgeTypes
@@ -160,6 +161,7 @@ struct StoreUpkeep {
             let isDue = due.withLock { $0.map { $0 <= .now } == true && $0.take() != nil }
             guard isDue else { return }
             Thread.detachNewThread { [self] in
+                ThreadName.set("store-upkeep")
                 work()
                 due.withLock { $0 = .now + pause }
             }

@@ -116,7 +116,9 @@ final class PoolVisit {
     private func awaitDraw(_ reply: JSONSlice, key: String, isNew: Bool) {
         entry = key
         let waitMs = min(max(reply.ms(until: "drawsAt") ?? 0, 0), 86_400_000)
-        later(ms: waitMs + 500 + Int(2_000 * show.jitter()), askForResult)
+        let spreadMs = Int(min(max(reply.integer("spreadMs") ?? 0, 0), 60_000))
+        let jitterMs = Int(Double(2_000 + spreadMs) * show.jitter())
+        later(ms: waitMs + 500 + spreadMs + jitterMs, askForResult)
         guard isNew, !pool.isSale, show.scenario.followsPage else { return }
         for read in 0..<Self.winnersReads {
             show.loop.after(ms: waitMs + Int(1_000 * (Double(read) + chance("winners")))) {

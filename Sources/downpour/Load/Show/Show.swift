@@ -7,7 +7,7 @@ final class Show {
     let room: String
     let pools: [ShowPool]
     /// The nodes, or their balancers.
-    let target: LoadTarget
+    var target: LoadTarget
     let phonesTLS: ClientTLS?
     /// False if phones ignore the hint that leads them to their own nodes.
     let isRouted: Bool

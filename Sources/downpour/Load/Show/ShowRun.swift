@@ -22,6 +22,7 @@ final class ShowRun {
         self.show = show
         self.control = control
         let routes = show.isRouted ? UserRoutes(to: show.target.http, .http, asking: control) : nil
+        show.target.http = routes?.addresses ?? show.target.http
         viewers = try (0..<show.scenario.viewers).map { number in
             let user = show.prefix + Self.user(number)
             let phone = Phone(

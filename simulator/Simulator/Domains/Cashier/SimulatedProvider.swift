@@ -1,4 +1,5 @@
 import Cashier
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
@@ -40,8 +41,12 @@ final class SimulatedProvider {
     /// Nil unless the cluster has acknowledged a pause; then the amounts of the payouts asked for since.
     var pausedPayouts: Set<Fen>?
 
+    /// This many nodes have the rules `refundDebts` and `payoutHolds`.
+    private let strictNodes: Int
+
     init(_ clients: WalletWorkload) {
         self.clients = clients
+        strictNodes = clients.pick([0, 1, .max, .max])
         clients.wallets += [Self.external, Trade.suspenseWallet, Trade.feesWallet]
         clients.later(ms: Self.billIntervalMs) { [unowned self] in closeDay() }
     }
@@ -66,6 +71,8 @@ final class SimulatedProvider {
             }
         }
         cashier.accounts = [name: account]
+        let rule = OptionalRule(isOn: node.index < driver.provider?.strictNodes ?? 0)
+        (cashier.refundDebts, cashier.payoutHolds) = (rule, rule)
         return cashier
     }
 
@@ -113,8 +120,14 @@ final class SimulatedProvider {
         }
         switch (call, trades[trade.id]?.state) {
         case (.start, nil) where trade.kind != .payment && driver.below(5) == 0:
-            trades[trade.id] = ProviderResult(.absent, reason: "REJECTED")
-            if driver.below(3) == 0 { trades[trade.id]?.blame = .account }
+            var result = ProviderResult(.absent, reason: "REJECTED")
+            let isOfAccount = driver.below(3) == 0
+            // The account's fault passes for a refund that every node sends again.
+            if !isOfAccount || trade.kind != .refund || strictNodes != .max {
+                trades[trade.id] = result
+            }
+            if isOfAccount { result.blame = .account }
+            return result.answer
         case (.start, nil) where trade.kind == .payment && latestMs >= trade.expiresMs: break
         case (.start, nil): trades[trade.id] = ProviderResult(.pending, qr: "qr")
         case (.close, .pending): trades[trade.id] = ProviderResult(.failed)

@@ -27,13 +27,12 @@ final class SimulatedShop {
     private unowned let clients: WalletWorkload
     private unowned let provider: SimulatedProvider
     private var driver: DomainDriver { clients.driver }
-    /// By order and amount, the failed refunds that wait for their case. Each gets the fen that
-    /// staff have given the buyer.
-    private var rejected: [String: (Fen) -> Void] = [:]
+    let refunds: SimulatedRefunds
     private var repaidSurpluses: Set<String> = []
 
     init(_ clients: WalletWorkload, _ provider: SimulatedProvider) {
         (self.clients, self.provider) = (clients, provider)
+        refunds = SimulatedRefunds(clients, buyerWallet: Self.wallet)
         clients.wallets += [
             Self.wallet, Self.payee, Self.fees, Trade.clearingWallet, Trade.writeOffWallet,
             Trade.byHandWallet,
@@ -168,23 +167,25 @@ final class SimulatedShop {
         clients.repeating(["order.details", order.id], until: { $0["state"] != .text("paying") }) {
             [unowned self] details in
             guard ["paid", "completed"].contains(details["state"].text) else { return drain(order) }
-            var restFen = order.fen - refundedFen
-            let done = after(4) { [unowned self] in release(restFen, of: order) }
+            var reportedFen = refundedFen
+            let done = after(4) { [unowned self] in release(order, reportedFen: reportedFen) }
             if isAlone, details["way"] == .text("cashier"), let payment = details["payment"].text {
                 let line = provider.refund(order.fen / 5, of: payment, as: "staff-" + order.id)
-                restFen -= line.fen
+                reportedFen += line.fen
                 clients.moved(line.fen, from: order.escrow, to: Self.external)
-                clients.book(line, then: done)
+                // Beside a rejected refund it is a case, until staff say that it is another refund.
+                clients.insist(line.bookingWords, mayGiveUp: true)
+                clients.repeating(line.bookingWords, until: { $0["outcome"] != .text("case") }) {
+                    [unowned self] in
+                    clients.follow($0["id"].text ?? "") { _ in done() }
+                }
             } else {
                 done()
             }
-            for part: Fen in [3, 4] {
-                clients.later(ms: driver.below(80)) { [unowned self] in
-                    refund(order.fen / part, of: order, payment: details["payment"].text ?? "") {
-                        fen in
-                        restFen -= fen
-                        done()
-                    }
+            // Two refunds of the same amount are still two.
+            for part: Fen in [4, clients.pick([3, 4])] {
+                clients.later(ms: driver.below(clients.pick([80, 80, 3_000]))) { [unowned self] in
+                    refunds.grant(order.fen / part, of: order.id, then: done)
                 }
             }
             clients.later(ms: driver.below(80)) { [unowned self] in
@@ -193,40 +194,28 @@ final class SimulatedShop {
         }
     }
 
-    /// `then` gets the fen that have reached the payer.
-    private func refund(_ fen: Fen, of order: Order, payment: String, then: @escaping (Fen) -> Void)
-    {
-        let words = ["refund.create", order.id, "refund-\(fen)", "\(fen)"]
-        // A copy races with the first.
-        clients.insist(words, finalErrors: [.frozen, .insufficient], mayGiveUp: true)
-        clients.repeating(words, until: { $0["state"] != .text("pending") }) {
-            [unowned self] reply in
-            guard reply["state"] == .text("succeeded") else {
-                return rejected["\(order.id) \(fen)"] = then
-            }
-            if reply["way"] == .text("wallet") {
-                clients.moved(fen, from: order.escrow, to: Self.wallet)
-            } else if !provider.movements.contains(where: { ($0.payment, $0.fen) == (payment, fen) }
-            ) {
-                clients.fail(
-                    "a refund of order \(order.id) has succeeded, and its payer has nothing")
-            }
-            then(fen)
-        }
-    }
-
     /// The money of a refund that has failed is in escrow again, so the order is completed once more.
-    private func release(_ fen: Fen, of order: Order) {
-        clients.repeating(
-            ["order.complete", order.id],
-            until: { $0["refunding"].number == 0 && $0["waiting"].number == 0 }
-        ) {
+    ///
+    /// - Parameter reportedFen: what staff have refunded in the provider's console.
+    private func release(_ order: Order, reportedFen: Fen) {
+        // The details come from several shards, so only two equal replies are consistent.
+        var last = Value.null
+        func isSettled(_ details: Value) -> Bool {
+            exchange(&last, with: details) == details && details["case"] == .null
+                && details["refunding"].number == 0 && details["waiting"].number == 0
+        }
+        clients.repeating(["order.complete", order.id], until: isSettled) {
             [unowned self] details in
+            let fen = ["refunded", "recorded", "waived"].reduce(order.fen) {
+                $0 - (details[$1].number ?? 0)
+            }
             let feeFen = fen * Self.feePoints / 10_000
-            let returnedFen = (details["refunded"].number ?? 0) + (details["recorded"].number ?? 0)
-            guard returnedFen == order.fen - fen, details["fee"].number == feeFen else {
+            guard fen == details["refundable"].number, fen <= order.fen - reportedFen,
+                details["fee"].number == feeFen
+            else {
                 return clients.fail("order \(order.id) should have \(fen) fen left: \(details)")
             }
+            refunds.record(details)
             clients.moved(fen - feeFen, from: order.escrow, to: Self.payee)
             clients.moved(feeFen, from: order.escrow, to: Self.fees)
             drain(order)
@@ -254,9 +243,6 @@ final class SimulatedShop {
     }
 
     // MARK: Cases
-
-    /// A rejected refund for which staff have seen no case, as its order and its amount.
-    var refundWithoutCase: String? { rejected.keys.min() }
 
     /// The refund of a whole cart must book itself, and that of a part must hold the cart's orders.
     private func refundInConsole(cart: [Order], _ payment: String) {
@@ -296,33 +282,19 @@ final class SimulatedShop {
         }
     }
 
-    func decide(rejected item: Value) {
-        let (order, fen) = (item["orders"].text ?? "", item["fen"].number ?? 0)
-        guard let then = rejected.removeValue(forKey: "\(order) \(fen)") else { return }
-        repay(fen, of: order, case: item["id"].text ?? "", mayBeDismissed: true, then: then)
-    }
-
     /// Gives back a payment that has bought nothing, and whose refund the provider has rejected.
-    func repay(surplus: String, case id: String) {
-        guard repaidSurpluses.insert(surplus).inserted else { return }
-        clients.insist(["payment.info", surplus]) { [unowned self] in
-            repay(
-                $0["fen"].number ?? 0, of: $0["order"].text ?? "", case: id, mayBeDismissed: false
-            ) { _ in }
-        }
-    }
-
-    private func repay(
-        _ fen: Fen, of order: String, case id: String, mayBeDismissed: Bool,
-        then: @escaping (Fen) -> Void
-    ) {
+    func repay(surplus item: Value) {
+        let (id, order, fen) = (
+            item["id"].text ?? "", item["orders"].text ?? "", item["fen"].number ?? 0
+        )
+        guard repaidSurpluses.insert(id).inserted else { return }
         let (options, payee) = clients.pick([
             (["wallet", Self.wallet], Self.wallet),
             (["transaction", "bank-1"], Trade.byHandWallet),
         ])
-        decide(id, options, mayBeDismissed: mayBeDismissed) { [unowned self] isBooked in
+        decide(id, options, mayBeDismissed: false) { [unowned self] isBooked in
             if isBooked { clients.moved(fen, from: OrderAccount.escrow(of: order), to: payee) }
-            then(isBooked ? fen : 0)
+
         }
     }
 

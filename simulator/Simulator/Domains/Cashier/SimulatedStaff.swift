@@ -53,7 +53,7 @@ final class SimulatedStaff {
 
     /// What does not hold once all work has ended, or nil.
     func problem(in store: StoredWallets) -> String? {
-        shop.refundWithoutCase.map { "the rejected refund \($0) has no case" }
+        shop.refunds.oracle.problem(in: store, isFinal: true)
             ?? ProviderOracle(provider, store).finalProblem
     }
 
@@ -62,7 +62,11 @@ final class SimulatedStaff {
             if case .array(let cases) = page[1] { for one in cases { work(on: one) } }
             clients.later(ms: 1_500) { [unowned self] in
                 let store = StoredWallets(driver.world.nodes[0].store)
-                if let problem = ProviderOracle(provider, store).excess { clients.fail(problem) }
+                if let problem = ProviderOracle(provider, store).excess
+                    ?? shop.refunds.oracle.problem(in: store, isFinal: false)
+                {
+                    clients.fail(problem)
+                }
                 // This step is pending itself.
                 if !resume(with: store), clients.pending > 1 { readCases() }
             }
@@ -74,12 +78,11 @@ final class SimulatedStaff {
         switch TradeCase(rawValue: item["problem"].text ?? "") {
         case .noReply, .waiting:
             if [.refund, .payout].contains(Trade.kind(ofID: trade)) { return resolve(trade) }
-            if Trade.kind(ofID: trade) == .repayment,
-                item["reason"].text?.contains("rejected") == true
-            {
-                shop.repay(surplus: trade, case: id)
-            }
-        case .rejected: shop.decide(rejected: item)
+            if item["orders"] != .null { shop.repay(surplus: item) }
+        case .rejected: shop.refunds.decide(rejected: item)
+        // No client pays a rejected refund in the provider's console.
+        case .maybeRecorded where item["orders"] != .null:
+            driver.call(["payment.decide", id, "book", "another refund"]) { _ in }
         // The clients' history has both the transfer and the refund.
         case .maybeTwice, .account:
             driver.call(["payment.decide", id, "dismiss", "checked"]) { _ in }

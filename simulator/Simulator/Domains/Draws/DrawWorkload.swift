@@ -26,6 +26,9 @@ final class DrawWorkload: DomainWorkload {
     private static let refilled = "again"
     /// The pools whose host pauses them and moves the ends of their rounds.
     private static let hosted = ["late", "bag", "show"]
+    /// The rain whose crowd comes after its round.
+    private static let missed = "missed"
+    private static let room = "hall"
     private static let riskTag = "risk"
 
     private unowned let driver: DomainDriver
@@ -41,6 +44,9 @@ final class DrawWorkload: DomainWorkload {
             preconditionFailure("the world has no oracle of draws")
         }
         self.oracle = oracle
+        oracle.hasNewestProtocol = driver.world.nodes.allSatisfy {
+            $0.newestVersion >= ProtocolVersion.drawLots
+        }
         driver.after(ms: driver.below(500)) { [unowned self] in begin() }
     }
 
@@ -72,6 +78,10 @@ final class DrawWorkload: DomainWorkload {
                 options: "AMOUNT 900 COUNT 7 DRAW 2 ROUNDS 2 SLICES 4 CLOSES +4s"),
             Pool(family: .stock, id: "show", options: "UNITS 5 HOLD 1 DRAW 2 SLICES 3"),
             Pool(family: .stock, id: "day-3", options: "UNITS 2 HOLD 1 DRAW 1 GROUP day"),
+            Pool(family: .rain, id: Self.missed, options: "AMOUNT 900 COUNT 9 DRAW 1 SLICES 2"),
+            Pool(
+                family: .stock, id: "fans",
+                options: "UNITS 6 HOLD 1 DRAW 3 SLICES 2 ROOM \(Self.room)"),
         ]
         (openPools, hasBegun) = (pools.count, true)
         oracle.expect(group: "day", wins: 3, fen: 250, unpaid: 2)
@@ -107,9 +117,10 @@ final class DrawWorkload: DomainWorkload {
     private func open(_ pool: Pool) {
         insist("\(pool.prefix).CREATE \(pool.id) \(pool.options)") { [unowned self] _ in
             let isGrouped = pool.options.contains("GROUP")
+            let lateMs: UInt64 = pool.id == Self.missed ? 2_500 : 0
             for visit in 0..<(isGrouped ? Self.crowd : 2 * Self.crowd) {
                 let number = driver.below(isGrouped ? Self.regulars : Self.crowd)
-                driver.after(ms: driver.below(Self.visitsMs)) { [unowned self] in
+                driver.after(ms: lateMs + driver.below(Self.visitsMs - lateMs)) { [unowned self] in
                     take(from: pool, user: number, request: "r\(visit)")
                 }
             }
@@ -158,6 +169,10 @@ final class DrawWorkload: DomainWorkload {
         var call = DomainCall(words, driver.world)
         let isExcluded = pool.options.contains("EXCLUDE") && number % 9 == 0
         if isExcluded { call.profile = Eligibility(tag: Self.riskTag) }
+        if pool.options.contains("ROOM") {
+            // Viewers come and go.
+            call.profile = Eligibility(tag: "", room: driver.below(2) == 0 ? Self.room : "")
+        }
         oracle.asked(pool.family, pool.id, user: user, isExcluded: isExcluded)
         driver.send(call, watcher: nil) { [unowned self] result in
             guard let reply = result?.value else { return }
@@ -166,7 +181,7 @@ final class DrawWorkload: DomainWorkload {
             }
             let hasEntered = reply[0] == .text("entered")
             let hasLost =
-                reply[0] == .text("closed")
+                reply[0] == .text("closed") || reply[0] == .text("denied")
                 || (reply[0] == .text("soldout") && (reply[2].number ?? 0) == 0)
             if !isExcluded, hasEntered || hasLost {
                 oracle.replied(

@@ -67,6 +67,8 @@ final class DrawsOracle: Oracle {
     private var orders: [OrderID: (pool: PoolKey, user: String)] = [:]
     /// A ban of these may have come between entry and draw.
     var banned: Set<String> = []
+    /// False in a run that begins with older nodes, whose slices do not report an empty round.
+    var hasNewestProtocol = false
     /// The orders from draws, each with whether its user has seen it.
     private var offers: [OrderID: Bool] = [:]
 
@@ -185,6 +187,8 @@ final class DrawsOracle: Oracle {
             fail(
                 world, round.pool, byLimit: true,
                 "\(definition.name) passes over \(user), whom no limit stops")
+        case .shared(let round, let eligible, let units, let lot):
+            judge(round.pool, world) { $0.share(round, eligible: eligible, units: units, lot) }
         case .offerSeen(let order): offers[order] = true
         case .entries(let round, let pack):
             judge(round.pool, world) {
@@ -197,6 +201,7 @@ final class DrawsOracle: Oracle {
             }
         case .treasuryAdvanced(let key, let seat, let part, let progress):
             let group = pools[key]?.definition?.group?.name ?? ""
+            if hasNewestProtocol { judge(key, world) { $0.checkEmptyRound(part: part, progress) } }
             judge(key, world) { model in
                 model.advance(part: part, isAtHome: seat == 0, to: progress) {
                     banned.contains($0) || uses[group]?[$0] != nil
@@ -275,6 +280,7 @@ final class DrawsOracle: Oracle {
     func checkWinners(_ world: World) {
         for key in pools.keys.sorted(by: { $0.rawValue < $1.rawValue }) {
             for reply in pools[key]?.replies ?? [] { judge(key, world) { $0.check(reply) } }
+            if pools[key]?.isClosed == true { judge(key, world) { $0.checkLots() } }
             guard let pool = pools[key], pool.isClosed, pool.model == nil,
                 let definition = pool.definition,
                 let rule = definition.draw

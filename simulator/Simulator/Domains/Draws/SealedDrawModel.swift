@@ -27,6 +27,7 @@ struct SealedDrawModel {
     private var slices: [Slice]
     private var treasuries: [DrawProgress]
     private var winners: [String] = []
+    private var shares: [LotCheck.Share] = []
     /// The home's.
     var control: PoolControl
     /// The slices that were ever quarantined, which count as empty.
@@ -130,6 +131,32 @@ struct SealedDrawModel {
             return hasUnitsLeft
                 ? "round \(last.round) leaves units, and \(loser) should have won" : nil
         }
+    }
+
+    /// Keeps a share as the store does.
+    mutating func share(_ round: RoundName, eligible: Int64, units: Int64, _ lot: DrawLot?)
+        -> String?
+    {
+        let salt = parts.firstIndex { $0.contains(round.slice) }.map { treasuries[$0].salt }
+        guard
+            let share = LotCheck.Share(
+                round: round.number + 1, slice: Int64(round.slice), eligible: eligible,
+                units: units, lot: lot, salt: salt)
+        else { return "\(eligible) entrants get \(units) units" }
+        shares.removeAll { lot != nil && $0.lot == lot && $0.slice == share.slice }
+        shares.append(share)
+        return nil
+    }
+
+    /// An honest draw must pass `downpour verify`, whatever has failed during it.
+    func checkLots() -> String? {
+        LotCheck(shares, seed: definition.seed, family: definition.kind.family).problem
+    }
+
+    func checkEmptyRound(part: Int, _ next: DrawProgress) -> String? {
+        let isEmpty = parts[part].allSatisfy { slices[Int($0)].rounds[next.round] == nil }
+        return next.phase == .inOrderOfArrival && isEmpty
+            ? "a round without entries does not begin again" : nil
     }
 
     func check(_ reply: DrawsOracle.Reply) -> String? {

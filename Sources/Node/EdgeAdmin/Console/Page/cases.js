@@ -24,7 +24,7 @@ const factsOf = ({ problem, reason, fen }) => [
 
 /**
  * @param {Case} item
- * @param {"book" | "dismiss"} decision
+ * @param {"book" | "dismiss" | "retry"} decision
  * @param {{asks?: string} & Record<string, unknown>} options `asks` is the one of `OPTIONS` to show. The rest is for `action`.
  */
 const decide = (item, decision, { asks, ...options } = {}) => action("payment.decide", { id: item.id, decision }, {
@@ -45,13 +45,13 @@ const ACTIONS = {
   dismiss: (item) => decide(item, "dismiss", { note: t("No money is moved.") }),
   resume: (item) => decide(item, "dismiss", { note: t("Payouts and refunds go on at once.") }),
   writeOff: (item) => decide(item, "dismiss", { text: t("Write off"), note: t("The platform bears the refund, and the orders keep their money.") }),
-  keep: (item) => decide(item, "dismiss", { note: t("The buyer gets nothing, and the money stays with the order.") }),
+  retry: (item) => decide(item, "retry", { note: t("The provider is asked once more.") }),
+  waive: (item) => decide(item, "dismiss", { text: t("Waive"), note: t("The buyer gets nothing, and your name is recorded. If you have paid the buyer, choose “Paid by hand”.") }),
   byHand: (item) => decide(item, "book", { asks: "transaction", text: t("Paid by hand"), note: t("This only records that you have sent the buyer the money.") }),
   toWallet: (item) => decide(item, "book", {
     asks: "wallet", text: t("Refund to the wallet"), note: t("The buyer's wallet gets the money."),
     async load() {
-      const order = item.orders ?? (await get(at`search/payments?id=${item.trade}`)).trades[0].order;
-      return { defaults: { wallet: `user:${(await get(at`orders/${order}/details`)).user}` } };
+      return { defaults: { wallet: `user:${(await get(at`orders/${item.orders}/details`)).user}` } };
     },
   }),
   assign: (item) => decide(item, "book", {
@@ -69,7 +69,7 @@ const ACTIONS = {
 
 /** @type {Record<string, string[]>} */
 const BY_PROBLEM = {
-  "suspense": ["settle", "refund"], "unassigned": ["assign", "writeOff"], "rejected": ["toWallet", "byHand", "keep"],
+  "suspense": ["settle", "refund"], "unassigned": ["assign", "writeOff"], "rejected": ["retry", "toWallet", "byHand", "waive"],
   "unknown-payment": ["book", "dismiss"], "maybe-recorded": ["book", "dismiss"], "bill": ["book", "dismiss"],
   "no-wallet": ["bookFromWallet", "dismiss"], "paused": ["book", "resume"],
   "maybe-twice": ["dismiss"], "conflict": ["dismiss"], "account": ["dismiss"],
@@ -83,8 +83,8 @@ const BY_TRADE = { b: ["dismiss"], p: ["check", "close"], r: ["check", "resolve"
 
 /** @param {Case} item */
 function caseActions(item) {
-  const { problem, trade, reason } = item;
-  const isRejectedSurplus = trade?.startsWith("Y") && reason?.startsWith("the provider has rejected");
+  const { problem, trade, orders } = item;
+  const isRejectedSurplus = problem === "waiting" && orders;
   const names = BY_PROBLEM[problem] ?? BY_TRADE[trade?.[0]] ?? (isRejectedSurplus ? ["toWallet", "byHand"] : ["check"]);
   return [
     trade && !trade.startsWith("b") && h("a", { href: linkTo("payments", trade) }, t("Details")),

@@ -91,6 +91,8 @@ export function orderPage(id) {
         tiles([t("Total"), totalOf(order), makeUp(order)],
           (fen > 0 || order.priced > 0) && [label("refunded"), format.yuan(order.refunded)],
           order.refunding > 0 && [t("Being refunded"), format.yuan(order.refunding)],
+          order.owed > 0 && [t("Rejected, and still owed"), format.yuan(order.owed)],
+          order.waived > 0 && [t("Waived"), format.yuan(order.waived)],
           order.recorded > 0 && [t("Recorded as refunded"), format.yuan(order.recorded)],
           order.waiting > 0 && [t("Waiting for completion"), format.yuan(order.waiting)],
           order.fee > 0 && [t("Fee"), format.yuan(order.fee)]),

@@ -10,6 +10,7 @@ import * as format from "./format.js";
 import { t, word } from "./language.js";
 import { percentile, points, sample } from "./metrics.js";
 import { overloadCard, overloadWarnings } from "./overload.js";
+import { strictCard } from "./strict.js";
 
 const OUTCOMES = [["granted", "c2"], ["reserved", "c0"], ["paid", "c4"], ["soldout", "c1"]];
 const PERCENTILES = [[t("median"), 0.5, "c2"], ["99%", 0.99, "c1"], ["99.9%", 0.999, "c3"]];
@@ -137,6 +138,7 @@ export function overview() {
           [t("Connections"), format.count(sum(ofNodes(last, "connections"))), t("{0} WebSockets", format.count(sum(ofNodes(last, "viewers"))))]),
         overloadCard(last),
         charts(),
+        strictCard(data.status),
       ];
     },
   };

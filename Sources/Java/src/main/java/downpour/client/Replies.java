@@ -689,7 +689,7 @@ public final class Replies {
 
         /** UNRECOGNIZED is a word that is newer than this client; reply() has it. */
         public enum State {
-            PENDING, SUCCEEDED, RECORDED, FAILED, UNRECOGNIZED;
+            PENDING, SUCCEEDED, RECORDED, FAILED, WAIVED, UNRECOGNIZED;
 
             private static final Map<String, State> byWord = words(values());
         }

@@ -1,0 +1,23 @@
+/// What a pool does with the region of a request. It is fixed when the pool or its group is created.
+public enum RegionRule: UInt8, Sendable {
+    /// A request may name a region or not. If the pool has several, a user who does both can reach
+    /// two slices, and win in each.
+    case optional = 0
+    /// The user alone decides the slice.
+    case ignored = 1
+    /// A request without a region is rejected.
+    case required = 2
+
+    /// True for the value of `REGIONS` that stands for all regions of the cluster.
+    public static func isAll(_ text: String) -> Bool { text.lowercased() == "all" }
+}
+
+extension PoolDefinition {
+    /// True if only nodes with `ProtocolVersion.regionRules` can read it.
+    public var needsRegionRules: Bool { regionRule != .optional }
+
+    /// True if its creator gave `REGIONS all`.
+    public var hasAllRegions: Bool {
+        regionRule == .required && (regions.isEmpty || hasDefaultRegions)
+    }
+}

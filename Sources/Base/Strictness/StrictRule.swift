@@ -1,0 +1,294 @@
+/// A rule that a deployment should have, but that changes what an earlier release did for a
+/// legitimate call. Nodes, the shop, status, the console and the manual all read this table.
+public enum StrictRule: String, CaseIterable, Sendable {
+    case debtors, staffLimits, recordedRefunds, rejectedPayouts, roomPrivacy, callbackStatus
+    case selfPayments, staleRevocations, cleanChat, cronWeekdays, seededDraws, orderPrices
+    case redirections, poolRegions, groupLayouts, lateRounds, refundDebts, payoutHolds
+    case claimKeys, loadConsent
+
+    case verifiedEmail, verifiedShows, strictAccounts, reviewGoods, strictOrders, unpaidOrders
+    case operatorLimits, strictListings, couponCap, offerConsent, oneShare, orderSteps
+    case giftShares
+
+    public enum Part: String, CaseIterable, Sendable {
+        case node, shop
+    }
+
+    public struct Entry: Sendable {
+        public let part: Part
+        /// The first level that has the rule.
+        public let level: StrictLevel
+        /// The switch that overrides the level: a node's flag, or the end of a shop's variable.
+        public let setting: String?
+        /// The rule as the manual states it, in Markdown.
+        public let text: String
+        /// What can happen while the rule is off.
+        public let risk: String
+        /// The risk of a node's rule, for the console.
+        public let chinese: String
+
+        init(
+            _ part: Part, _ level: StrictLevel, setting: String? = nil, _ text: String,
+            risk: String, chinese: String = ""
+        ) {
+            precondition(part == .shop || !chinese.isEmpty)
+            (self.part, self.level, self.setting) = (part, level, setting)
+            (self.text, self.risk, self.chinese) = (text, risk, chinese)
+        }
+    }
+
+    public static func all(in part: Part) -> [Self] { allCases.filter { $0.entry.part == part } }
+
+    public var entry: Entry {
+        switch self {
+        case .debtors:
+            Entry(
+                .node, .first,
+                "A wallet with a [debt](Finance.md#debts) spends nothing.",
+                risk: "a wallet with a debt can go on spending",
+                chinese: "有欠款的钱包仍可继续消费")
+        case .staffLimits:
+            Entry(
+                .node, .first,
+                """
+                Staff have [daily limits](Roles.md#daily-limits), and change only [their own \
+                campaigns](Roles.md#campaign-managers).
+                """,
+                risk: "one member of staff can move any amount alone",
+                chinese: "一名员工就能动用任意金额")
+        case .recordedRefunds:
+            Entry(
+                .node, .first,
+                """
+                `ORDER.REFUND` cannot [merely record](Commands.md#orders) a refund of the \
+                cashier's money, or of a priced order.
+                """,
+                risk: "ORDER.REFUND can record a refund that the payer does not get",
+                chinese: "ORDER.REFUND 可能只记了退款，付款人却收不到钱")
+        case .rejectedPayouts:
+            Entry(
+                .node, .first,
+                """
+                A [payout](Payments.md) that its wallet cannot make is kept as `failed`, so its \
+                request id can never pay later.
+                """,
+                risk: "a rejected payout can pay when it is repeated",
+                chinese: "被拒的提现重试后仍可能出款")
+        case .roomPrivacy:
+            Entry(
+                .node, .first,
+                """
+                Only the host and moderators list a room's members, and the \
+                [deletions](ChatReview.md#deletions) of rejected chat are merged.
+                """,
+                risk: "any viewer can list a room's members",
+                chinese: "任何观众都能查看直播间成员名单")
+        case .callbackStatus:
+            Entry(
+                .node, .first, setting: "strict-payments",
+                "A signed [callback](Wallets.md) with an unknown status is ignored.",
+                risk: "a callback with an unknown status is credited",
+                chinese: "状态不明的回调也会入账")
+        case .selfPayments:
+            Entry(
+                .node, .first, setting: "strict-wallets",
+                "An order cannot be paid into its buyer's own wallet.",
+                risk: "an order can pay its own buyer",
+                chinese: "订单款项可以付给买家自己")
+        case .staleRevocations:
+            Entry(
+                .node, .first, setting: "strict-revocations",
+                """
+                Viewers spend nothing while their node cannot read the [revocations](Access.md).
+                """,
+                risk: "a revoked token can spend in an isolated region",
+                chinese: "地域断连时，已吊销的令牌仍能消费")
+        case .cleanChat:
+            Entry(
+                .node, .first, setting: "strict-rooms",
+                """
+                Blank messages are rejected, and the others are \
+                [cleaned](Community.md#moderation).
+                """,
+                risk: "chat can be blank or hold control characters",
+                chinese: "弹幕可以是空白或带控制字符")
+        case .cronWeekdays:
+            Entry(
+                .node, .first, setting: "strict-cron",
+                """
+                A new [timer](Coordination.md) must name a weekday that schedulers number \
+                differently.
+                """,
+                risk: "a timer with a numbered weekday can fire on the wrong day",
+                chinese: "用数字表示星期的定时器可能在错误的日子触发")
+        case .seededDraws:
+            Entry(
+                .node, .second,
+                "A [draw](Draws.md) takes no `SEED`.",
+                risk: "the creator of a draw can choose its seed",
+                chinese: "抽奖的创建者可以自选随机种子")
+        case .orderPrices:
+            Entry(
+                .node, .second,
+                """
+                `ORDER.PAY … WALLET` is rejected for a [priced order](Refunds.md#priced-orders). \
+                This costs each such payment one more read of a shard.
+                """,
+                risk: "a priced order can be charged its SKU's price instead",
+                chinese: "已定价的订单可能按商品原价扣款")
+        case .redirections:
+            Entry(
+                .node, .second,
+                """
+                Staff with a limit need an [approval](Roles.md#daily-limits) to change who gets \
+                money.
+                """,
+                risk: "one person can change who gets money",
+                chinese: "一个人就能更改收款方")
+        case .poolRegions:
+            Entry(
+                .node, .third,
+                "A new pool either requires a region in each request, or ignores regions.",
+                risk: "a user can win twice, with and without a region",
+                chinese: "同一用户带地域和不带地域各抢一次，可能中两次")
+        case .groupLayouts:
+            Entry(
+                .node, .third,
+                "A new group takes the cluster's [layout](LocalGrabs.md#layouts).",
+                risk: "one node can have to decide a whole rain in a group",
+                chinese: "活动组内的整场红包雨可能压在一个节点上")
+        case .lateRounds:
+            Entry(
+                .node, .third,
+                """
+                A draw's [last round](Draws.md) begins again at its first entry if it had none.
+                """,
+                risk: "a script can take all of a round that had no entries",
+                chinese: "无人报名的一轮可能被脚本全部抢走")
+        case .refundDebts:
+            Entry(
+                .node, .third,
+                """
+                A [refund](Refunds.md) that the provider rejects stays `pending` until it is \
+                paid or waived.
+                """,
+                risk: "a refund that is still owed is reported as failed",
+                chinese: "仍欠买家的退款会显示为失败")
+        case .payoutHolds:
+            Entry(
+                .node, .third,
+                """
+                A [payout](Payments.md) leaves in the wallet what open cases may take back.
+                """,
+                risk: "a seller can withdraw money that a buyer is owed",
+                chinese: "卖家可以提走应退给买家的钱")
+        case .claimKeys:
+            Entry(
+                .node, .third,
+                "Events of `rain.claimed` go to Kafka with the user as their key.",
+                risk: "all wins of a rain go to one Kafka partition",
+                chinese: "一场红包雨的中奖事件全部进入同一个 Kafka 分区")
+        case .loadConsent:
+            Entry(
+                .node, .third,
+                "`downpour load` needs `--feed-consumers` on a cluster with consumer groups, sinks or Redis.",
+                risk: "a load test's orders can reach real consumers",
+                chinese: "压测订单可能流入真实的下游服务")
+        case .verifiedEmail:
+            Entry(
+                .shop, .first, setting: "VERIFIED_EMAIL",
+                """
+                Only a [verified account](Shop/Accounts.md#verified-accounts) can buy, sell and \
+                withdraw.
+                """,
+                risk: "accounts can buy and sell with an address that is not theirs")
+        case .verifiedShows:
+            Entry(
+                .shop, .first, setting: "VERIFIED_SHOWS",
+                "Only a verified account can win in a show's rains and sales.",
+                risk: "one person's made-up accounts can take a show's rains and sales")
+        case .strictAccounts:
+            Entry(
+                .shop, .first, setting: "STRICT_ACCOUNTS",
+                """
+                A seller cannot take a removed role back. Names with a banned word, or like \
+                官方客服, are rejected. Operators cannot use their role to complete or cancel their \
+                own orders.
+                """,
+                risk: "a seller can take a removed role back, and a name can pass for the shop's")
+        case .reviewGoods:
+            Entry(
+                .shop, .first, setting: "REVIEW_GOODS",
+                "Buyers see products and their edits only after a [review](Shop/Review.md).",
+                risk: "goods can be sold before an operator has seen them")
+        case .strictOrders:
+            Entry(
+                .shop, .first, setting: "STRICT_ORDERS",
+                """
+                [Made-up tracking numbers](Shop/Orders.md#orders-that-do-not-complete) are \
+                rejected, and a buyer cannot confirm a banned seller's order.
+                """,
+                risk: "any text passes for a tracking number, and buyers can pay a banned seller")
+        case .unpaidOrders:
+            Entry(
+                .shop, .first,
+                """
+                An account can leave only five [orders unpaid](Shop/Orders.md#limits) in a day. \
+                `UNPAID_PER_DAY` sets another number.
+                """,
+                risk: "one account can hold stock with any number of unpaid orders")
+        case .operatorLimits:
+            Entry(
+                .shop, .first, setting: "OPERATOR_LIMITS",
+                """
+                A second operator must [approve large \
+                amounts](Shop/Operations.md#operators-limits).
+                """,
+                risk: "one operator can refund any amount, and appoint others")
+        case .strictListings:
+            Entry(
+                .shop, .first, setting: "STRICT_LISTINGS",
+                "[Cars are checked](Shop/Listings.md#review) against your lists and prices.",
+                risk: "sellers set their own valuations, and operators review their own cars")
+        case .couponCap:
+            Entry(
+                .shop, .first, setting: "COUPON_CAP",
+                """
+                A [coupon](Shop/Promotions.md#coupons) is worth at most the order's commission.
+                """,
+                risk: "a seller and a buyer can turn coupons into cash")
+        case .offerConsent:
+            Entry(
+                .shop, .first, setting: "OFFER_CONSENT",
+                """
+                A [weekly offer](Shop/Promotions.md#weekly-offers) needs the seller's consent.
+                """,
+                risk: "an offer can lower a price without the seller's consent")
+        case .oneShare:
+            Entry(
+                .shop, .second, setting: "ONE_SHARE",
+                """
+                With `VERIFIED_SHOWS`: a mailbox, number or WeChat account admits only [one \
+                account](Shop/Accounts.md#verified-accounts) to shows.
+                """,
+                risk: "one mailbox, number or WeChat user can win in a show with several accounts")
+        case .orderSteps:
+            Entry(
+                .shop, .second, setting: "ORDER_STEPS",
+                """
+                The API allows only the [steps](Shop/Orders.md) that the pages offer, and an \
+                upload ships to a changed address only after an export.
+                """,
+                risk: "an app can let a buyer confirm goods that are not shipped")
+        case .giftShares:
+            Entry(
+                .shop, .third, setting: "GIFT_SHARES",
+                """
+                With `OPERATOR_LIMITS`: a second operator must \
+                [approve](Shop/Operations.md#operators-limits) a larger share of gifts for \
+                hosts.
+                """,
+                risk: "one operator can give hosts the whole price of a gift")
+        }
+    }
+}

@@ -1,0 +1,52 @@
+import EdgeMachine
+import EdgeTypes
+import Wallets
+
+/// Keeps a payee from withdrawing the money of an order that an open case may take back.
+///
+/// Each check of a case renews its hold. A hold counts only while its case is open.
+extension Clerk {
+    private func holdsID(of wallet: String) -> String {
+        cashier.id(.claim, ["payout holds", wallet], payer: wallet)
+    }
+
+    func holdPayouts(of wallet: String, fen: Fen, for id: String) throws {
+        guard cashier.knowsDebts, fen > 0, !wallet.isEmpty else { return }
+        try once {
+            var known = try add(PayoutHolds(id: holdsID(of: wallet), state: .closed))
+            if known.isFull, !known.holds.contains(where: { $0.caseID == id }) {
+                known = try withoutEnded(known)
+            }
+            try change(known) { $0.hold(fen, for: id) }
+        }
+    }
+
+    /// What a new payout must leave in its wallet.
+    func heldFen(before payout: Outgoing) throws -> Fen {
+        guard cashier.knowsDebts else { return 0 }
+        return try once {
+            let found = try attempt { try heldFen(in: payout.wallet) }
+            if cashier.payoutHolds.isOn { return try found.get() }
+            if case .success(let fen) = found, fen > 0,
+                try wallet(payout.wallet).balanceFen - payout.debtFen - payout.fen < fen
+            {
+                cashier.payoutHolds.warn(
+                    "a payout takes money of wallet \(payout.wallet) that open cases may need")
+            }
+            return 0
+        }
+    }
+
+    private func heldFen(in name: String) throws -> Fen {
+        guard let known = try load(PayoutHolds.self, holdsID(of: name)) else { return 0 }
+        let open = try withoutEnded(known)
+        return open.isFull ? try max(open.heldFen, wallet(name).balanceFen) : open.heldFen
+    }
+
+    private func withoutEnded(_ known: PayoutHolds) throws -> PayoutHolds {
+        try once {
+            let ended = try known.holds.map(\.caseID).filter { try openCase($0) == nil }
+            return try change(known) { $0.endHolds(for: ended) }
+        }
+    }
+}

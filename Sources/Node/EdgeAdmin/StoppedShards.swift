@@ -1,0 +1,71 @@
+import EdgeCluster
+import EdgeServer
+import EdgeTypes
+import NodeBasics
+import NodeRuntime
+
+/// The part of the status that explains shards which do not serve.
+struct StoppedShards {
+    let view: ClusterView
+    /// Nil in a cluster without replicas.
+    let agent: ReplicaAgent?
+
+    func explain(_ shards: [Int], _ members: [ClusterReply.Member]) -> [ClusterReply.Stopped] {
+        let owners = view.plan.owners
+        let stoppages = shards.map { shard in
+            agent?.stoppage(of: ShardID(shard)) { $0 < members.count && members[$0].linked }
+                ?? ShardStoppage(.nodeDown, nodes: [Int(owners[shard])])
+        }
+        return ShardStoppage.Reason.allCases.compactMap { reason in
+            let places = shards.indices.filter { stoppages[$0].reason == reason }
+            return entry(
+                reason, places.map { shards[$0] }, Set(places.flatMap { stoppages[$0].nodes }))
+        }
+    }
+
+    /// The shards that this node's own disk or memory stops. Other nodes cannot see that.
+    static func own(_ cluster: ClusterService) async throws -> [ClusterReply.Stopped] {
+        let (own, copies) = (cluster.plan.own, cluster.view.copies)
+        let unrecorded = Set(try await cluster.replicas?.unrecordedShards() ?? [])
+        let isFull = cluster.links.verdict.unfitness?.isLackOfRoom == true
+        let full = copies.indices.filter {
+            isFull && copies[$0].first == own && !unrecorded.contains($0)
+        }
+        let findings = StoppedShards(view: cluster.view, agent: nil)
+        return [
+            findings.entry(.diskFailed, unrecorded.sorted(), [own]),
+            findings.entry(.full, full, [own]),
+        ].compactMap(\.self)
+    }
+
+    var stranded: ClusterReply.Stranded {
+        let down = downNodes
+        let holders = (agent?.rows ?? []).compactMap { $0?.members.map { Int($0.node) } }
+            .filter { down.isSuperset(of: $0) }
+        let nodes = Set(holders.joined())
+        return .init(
+            shards: holders.count, nodes: nodes.map(view.name).sorted(), mayForget: mayForget(nodes)
+        )
+    }
+
+    private var downNodes: Set<Int> {
+        Set(view.plan.nodes.indices.filter { ![.alive, .suspect].contains(view.state($0)) })
+    }
+
+    private func mayForget(_ nodes: Set<Int>) -> Bool {
+        guard let agent, !nodes.isEmpty, nodes.isSubset(of: downNodes) else { return false }
+        return agent.suggestsForgetting(
+            wereSeenToEnd: nodes.allSatisfy { view.state($0) != .unknown },
+            nowNs: SystemClock.now().monotonicNs)
+    }
+
+    private func entry(_ reason: ShardStoppage.Reason, _ shards: [Int], _ nodes: Set<Int>)
+        -> ClusterReply.Stopped?
+    {
+        guard !shards.isEmpty else { return nil }
+        let names = nodes.map(view.name).sorted()
+        let (cause, remedy) = reason.explain(nodes: names, mayForget: mayForget(nodes))
+        return .init(
+            reason: reason.rawValue, cause: cause, remedy: remedy, nodes: names, shards: shards)
+    }
+}

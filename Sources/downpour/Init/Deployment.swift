@@ -1,0 +1,129 @@
+import ArgumentParser
+import EdgeCluster
+import Foundation
+import StrictYAML
+import TopologyFiles
+
+/// A new cluster on real machines: its files, and the commands that install them.
+struct Deployment {
+    /// Where the script `install` puts a node's files.
+    private static let nodeFolder = "/etc/downpour"
+
+    private let hosts: [String]
+    /// By host.
+    private let cores: [Int]
+    private let balancers: [String]
+    private let urls: [DeployedURL]
+    private let topologyText: String
+    private let source: TopologyFile
+
+    /// - Parameter cores: one number for all hosts, or one for each.
+    init(hosts: [String], cores: [Int], _ options: DeploymentOptions) throws {
+        self.hosts = hosts
+        self.cores = hosts.indices.map { cores[$0 % cores.count] }
+        balancers = options.balancers?.items ?? []
+        guard let store = try options.store ?? Secret.read("STORE_URL") else {
+            throw ValidationError("--hosts needs --store mysql://USER:PASSWORD@HOST/DATABASE")
+        }
+        let redis = try options.redis ?? Secret.read("REDIS_URL")
+        urls =
+            try [DeployedURL(.store, store)] + (redis.map { [try DeployedURL(.redis, $0)] } ?? [])
+        for url in urls { try options.requireReachable(url.hosts, of: "--\(url.server)") }
+        topologyText = StarterFiles.topology(
+            hosts: hosts, cores: self.cores, zones: options.zones?.items ?? ["a", "b", "c"])
+        do { source = try .read(topologyText, file: "topology.yaml") } catch {
+            throw ValidationError("--hosts and --zones give no valid topology: \(error)")
+        }
+    }
+
+    /// Connects to each host, the database and Redis, and changes none of them.
+    func checkServers() throws {
+        for address in source.addresses {
+            guard let problem = HostProbe.problem(of: address.host, port: address.admin) else {
+                continue
+            }
+            Console.note("downpour init: --hosts: \(problem)")
+            throw Exit.unreachable
+        }
+        try EmptyStores.require(
+            store: urls.first { $0.server == .store }?.given,
+            redis: urls.first { $0.server == .redis }?.given, command: "init")
+    }
+
+    /// - Parameter folder: the absolute path at which they will be.
+    func files(in folder: String) throws -> [NewFile] {
+        var settings = paths(in: Self.nodeFolder)
+        if !balancers.isEmpty {
+            settings["DOWNPOUR_TRUSTED_PROXIES"] = balancers.joined(separator: ",")
+        }
+        var files = [
+            NewFile("topology.yaml", topologyText),
+            NewFile("operator.env", operatorSettings(in: folder), mode: 0o600),
+            NewFile("install", PackageResources.install_sh, mode: 0o755),
+        ]
+        files += StarterFiles.common(settings: settings, cores: cores)
+        files += urls.flatMap(\.copies).map(\.file)
+        return try files + frontFiles()
+    }
+
+    /// The settings that may name files.
+    private func paths(in folder: String) -> [String: String] {
+        var settings = ["DOWNPOUR_ADMIN_ACCOUNTS_FILE": folder + "/accounts.txt"]
+        for url in urls { settings[url.server.variable] = url.text(withFilesIn: folder) }
+        return settings
+    }
+
+    private func operatorSettings(in folder: String) -> String {
+        let onNodes = paths(in: Self.nodeFolder)
+        let own = paths(in: folder).filter { onNodes[$0.key] != $0.value }
+        return """
+            # Load this into a shell to run commands against the cluster: secrets.env, with the paths
+            # of this folder.
+            set -a
+            . \(StarterFiles.quoted(folder + "/secrets.env"))
+            \(own.map { "\($0.key)=\(StarterFiles.quoted($0.value))" }.sorted().joined(separator: "\n"))
+            set +a
+
+            """
+    }
+
+    /// The files of the balancers and of Prometheus.
+    private func frontFiles() throws -> [NewFile] {
+        let nodes = source.addresses.map(TopologyExport.Node.init)
+        let export = TopologyExport(
+            cluster: source.topology.cluster, nodes: nodes,
+            routes: try TopologyExport.Placement(new: source.topology).routes(to: nodes))
+        let lists = [
+            ("nginx/", export.nginxFiles(viewersPerNode: TopologyExport.usualViewersPerNode)),
+            ("haproxy/", export.haproxyFiles), ("prometheus/", export.prometheusFiles),
+        ]
+        let configurations = [
+            NewFile("nginx/nginx.conf", PackageResources.nginx_conf),
+            NewFile("haproxy/haproxy.cfg", PackageResources.haproxy_cfg),
+            NewFile("prometheus/prometheus.yaml", PackageResources.prometheus_yaml),
+            NewFile("prometheus/alerts.yaml", PackageResources.alerts_yaml),
+        ]
+        let exported = lists.flatMap { folder, files in
+            files.map { NewFile(folder + $0.name, $0.text) }
+        }
+        return (configurations + exported).sorted { $0.path < $1.path }
+    }
+
+    /// - Parameter directory: as the operator wrote it.
+    func nextSteps(in directory: String) -> [String] {
+        func path(_ name: String) -> String {
+            StarterFiles.quoted(directory + (directory.hasSuffix("/") ? "" : "/") + name)
+        }
+        let admin =
+            "--admin " + StarterFiles.place(source.addresses[0].host, source.addresses[0].admin)
+        let nodes: [String] = hosts.enumerated().map { " n\($0 + 1)=root@\($1)" }
+        var lines = [path("install") + nodes.joined()]
+        for balancer in balancers where !balancer.contains("/") {
+            lines.append("\(path("install")) nginx=root@\(balancer) edge.pem edge.key")
+        }
+        return lines + [
+            ". " + path("operator.env"), "until downpour cluster status \(admin); do sleep 1; done",
+            "downpour pool apply \(path("pools.yaml")) \(admin)",
+        ]
+    }
+}

@@ -1,0 +1,1 @@
+../../../../topology/deploy/monitoring/prometheus.yaml

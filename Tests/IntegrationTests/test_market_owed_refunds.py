@@ -1,0 +1,69 @@
+"""Cases of completed orders, and rejected refunds, with a node at strict level 0.5."""
+
+import pytest
+
+import providers
+import test_market_cashier
+from market import HOUR_MS, PASSWORD
+from market_fixtures import Marketplace
+from market_shopping import edge, info, key, money, path
+from node import eventually
+from test_market_cashier import PARCEL, await_refunded, book_case, pay_cart, refund_at_provider
+
+market = test_market_cashier.market
+
+
+@pytest.fixture(scope="module")
+def shop(request):
+    with providers.WeChatPay() as wechat:
+        made = Marketplace(request)
+        made.node.stop()
+        made.node.env.update(providers.settings(wechat), DOWNPOUR_STRICT="0.5")
+        made.node.start()
+        made.wechat, made.market = wechat, made.start(payment_providers="wx", settlement_days=0)
+        yield made
+        made.close()
+
+
+@pytest.mark.parametrize("fen", [10_000, pytest.param(4_000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("is_paid", [True, False])
+def test_a_rejected_refund_is_owed_until_it_is_paid_or_waived(market, fen, is_paid):
+    seller, buyer, (_, order), payment = pay_cart(market)
+    seller.put(path(order, "shipment"), PARCEL)
+    buyer.put(path(order, "dispute"), {"kind": "refund", "reason": "破损", "amount": fen})
+    market.wechat.close_payer(payment)
+    seller.post(path(order, "dispute/acceptance"))
+
+    def amounts() -> tuple[int, int, str]:
+        now = buyer.get(path(order))
+        return now["refundRejected"], now["refunded"], now["dispute"]["state"]
+
+    eventually(lambda: amounts() == (fen, 0, "refunding"), 30)
+    words = ["book", "why", "WALLET", f"user:{buyer.id}"] if is_paid else ["dismiss", "why"]
+    edge(market, "PAYMENT.DECIDE", info(market, "ORDER.DETAILS", order["id"])["case"], *words)
+    eventually(lambda: amounts() == ((0, fen, "refunded") if is_paid else (0, 0, "rejected")), 30)
+    eventually(lambda: money(market, f"user:{buyer.id}") == (fen * is_paid, 0))
+    eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == (10_000 - fen) * 9 // 10)
+    assert money(market, f"escrow:order={market.tables.edge_order(order)}") == (0, 0)
+
+
+def test_a_case_of_a_completed_order_stops_its_clock_and_its_withdrawal(market):
+    seller, buyer, (other, order), payment = pay_cart(market)
+    for one in other, order:
+        seller.put(path(one, "shipment"), PARCEL)
+        buyer.post(path(one, "completion"))
+    buyer.put(path(order, "dispute"), {"kind": "refund", "reason": "破损", "amount": 3_000})
+    refund_at_provider(market, payment, 3_000)
+    eventually(lambda: "deadline" not in buyer.get(path(order)), 30)
+    eventually(lambda: seller.get("/v1/me/earnings")["withdrawable"]["sales"] == 0)
+    body = {"provider": "wx", "account": "o1", "password": PASSWORD, "amount": 100}
+    assert seller.problem("POST", "/v1/me/withdrawals", body, key())[0] == 409
+    assert seller.problem("POST", path(order, "dispute/acceptance"))[0] == 409
+
+    book_case(market, order, "ORDERS", market.tables.edge_order(order))
+    await_refunded(buyer, order, 3_000)
+    eventually(lambda: seller.get("/v1/me/earnings")["withdrawable"]["sales"] > 0)
+    market.set_clock(eventually(lambda: buyer.get(path(order)).get("deadline"))["at"] + HOUR_MS)
+    stage = f"SELECT due_stage FROM market_disputes WHERE dispute_order = {order['id']}"
+    eventually(lambda: market.tables.value(stage) == "operator", 30)
+    assert payment.refunded == 3_000

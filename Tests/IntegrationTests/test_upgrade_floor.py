@@ -1,0 +1,86 @@
+"""A finished upgrade stays finished, and no limit on money is skipped."""
+
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from cluster import Cluster
+from node import Node, downpour, eventually
+from resp import Failure
+from test_console_approvals import person, settings, transfer
+from test_topology_document import restorable  # noqa: F401
+from test_upgrade import TODAYS, spoken
+from test_upgrade_previous import released
+
+MakeNode = Callable[..., Node]
+
+
+def await_floor(cluster: Cluster, floor: int) -> None:
+    eventually(lambda: all(cluster.seen_by(name)["protocolFloor"] == floor
+                           for name in cluster.names), 30, "the floor")
+
+
+def restart_pinned(node: Node, is_emptied: bool = False) -> None:
+    assert node.stop() == 0
+    if is_emptied:
+        shutil.rmtree(node.data)
+    node.env["DOWNPOUR_PROTOCOL"] = "19"
+    assert "--protocol 19 is ignored" in node.start().log()
+
+
+def test_a_single_node_keeps_its_limits_with_a_leftover_pin(start_node: MakeNode) -> None:
+    node = start_node(env=dict(settings()))
+    restart_pinned(node)
+    assert person(node, "wei")("transfers", transfer(50_000_000, "a")) == "over-limit"
+
+
+@pytest.mark.parametrize("replicas", [1, 2])
+def test_a_leftover_pin_lowers_nothing(directory: Path, make_node: MakeNode, replicas: int) -> None:
+    cluster = Cluster(directory, make_node, cores=1, replicas=replicas, shards=8)
+    last = cluster.nodes["n3"]
+    last.env["DOWNPOUR_PROTOCOL"] = "19"
+    await_floor(cluster.start(), 19)
+    assert set(spoken(cluster).values()) == {19}
+    assert last.stop() == 0
+    del last.env["DOWNPOUR_PROTOCOL"]
+    last.start()
+    await_floor(cluster, TODAYS)
+    restart_pinned(cluster.nodes["n2"])
+    cluster.wait_linked()
+    assert set(spoken(cluster).values()) == {TODAYS}
+
+
+def test_limits_and_payments_wait_for_the_protocol(directory: Path, make_node: MakeNode) -> None:
+    cluster = Cluster(directory, make_node, cores=1, shards=8, env=settings())
+    node = cluster.nodes["n1"].start()
+    wei = person(node, "wei")
+    assert not wei("cluster")["protocolKnown"]
+    assert wei("approvals") == wei("transfers", transfer(50_000_000, "a")) == "try-again"
+    with node.resp() as connection, pytest.raises(Failure, match="TRYAGAIN.*does not know"):
+        connection.call("PAYMENT.INFO", "p")
+    for name in ("n2", "n3"):
+        cluster.nodes[name].start()
+    eventually(lambda: wei("transfers", transfer(50_000_000, "a")) == "over-limit", 30)
+
+
+@pytest.mark.long
+def test_the_arbiter_keeps_the_floor_against_an_old_executable(restorable: Any) -> None:  # noqa: F811
+    fleet = restorable[0].start()
+    await_floor(fleet, TODAYS)
+    node = fleet.nodes["n3"]
+    assert node.stop() == 0
+    node.binary = released("DOWNPOUR_0_4_0_BINARY")
+    node.launch()
+
+    def is_named() -> bool:
+        status = downpour("cluster", "status", "--admin", fleet.admin)
+        return status.returncode == 1 and "n3 is rejected: it speaks protocol 21" in status.stdout
+    eventually(is_named, 60, "the reason")
+    assert fleet.seen_by("n1")["protocol"] == TODAYS
+    node.binary = None
+    restart_pinned(node, is_emptied=True)
+    fleet.wait_whole()
+    assert set(spoken(fleet).values()) == {TODAYS}

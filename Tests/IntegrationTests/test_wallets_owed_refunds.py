@@ -1,0 +1,119 @@
+"""Rejected refunds at the providers' stand-ins, in the audit, and across an upgrade."""
+
+import os
+
+import pytest
+
+import facts
+import providers
+from cluster import Cluster
+from coordination import insist
+from node import Node, downpour, eventually
+from provider_keys import Key
+from resp import Failure
+from rooms import command
+from wallets import await_balances
+
+STRICT = {"DOWNPOUR_STRICT": "0.5"}
+
+
+def buy(node: Node, provider: providers.Provider, buyer: str) -> tuple[str, providers.Trade]:
+    """A priced order of ¥100, and its payment."""
+    insist([node], f"STOCK.CREATE {buyer} UNITS 9 PRICE 10000 SLICES 1 DURABILITY journal")
+    order = insist([node], f"STOCK.RESERVE {buyer} {buyer} 1 r")[1]
+    insist([node], f"ORDER.PRICE {order} TO merchant:tea")
+    paid = provider.pay(insist([node], f"PAYMENT.CREATE wx {buyer} 10000 ORDER {order}")["id"])
+    assert insist([node], f"PAYMENT.CHECK {paid.id}")["state"] == "paid"
+    return order, paid
+
+
+def reject(node: Node, provider: providers.Provider, buyer: str) -> tuple[str, str]:
+    """An order whose whole refund is rejected, and its case."""
+    order, paid = buy(node, provider, buyer)
+    provider.close_payer(paid)
+    insist([node], f"REFUND.CREATE {order} r")
+    return order, eventually(lambda: insist([node], f"ORDER.DETAILS {order}").get("case"))
+
+
+def audit(node: Node) -> tuple[int, str]:
+    result = downpour("audit", "--admin", node.ready["admin"], env=node.env)
+    return result.returncode, result.stdout
+
+
+def test_the_audit_reports_money_that_a_dismissal_has_left_in_escrow(start_node):
+    with providers.WeChatPay() as wechat:
+        node = start_node(env=providers.settings(wechat))
+        going_on, _ = buy(node, wechat, "ann")
+        owed, _ = reject(node, wechat, "bob")
+        order, case = reject(node, wechat, "cai")
+        command(node, f"PAYMENT.DECIDE {case} dismiss why")
+        code, text = eventually(lambda: order in (found := audit(node))[1] and found)
+        assert code == 1 and going_on not in text and owed not in text
+        command(node, f"ORDER.COMPLETE {order}")
+        eventually(lambda: audit(node)[0] == 0)
+
+
+def test_a_refund_that_went_to_the_merchants_bank_is_still_owed(start_node):
+    with providers.WeChatPay() as wechat:
+        node = start_node(env={**providers.settings(wechat), **STRICT})
+        order, _ = buy(node, wechat, "ann")
+        wechat.refund_account = "商户结算银行账户"
+        command(node, f"REFUND.CREATE {order} r")
+        (sent,) = eventually(lambda: [one for one in wechat.trades.values() if one.payment])
+        assert wechat.notify(node, sent).status == 200
+        assert command(node, f"REFUND.CREATE {order} r")["state"] == "pending"
+        (case,) = eventually(lambda: facts.cases(node))
+        assert (case["problem"], case["provider"], case["fen"]) == ("rejected", "wx", 10000)
+        facts.decide(node, case, "book", "sent from our bank", "--transaction", "bank-1")
+        assert command(node, f"REFUND.CREATE {order} r")["state"] == "succeeded"
+
+
+@pytest.mark.parametrize("kind", [providers.WeChatPay, providers.Alipay])
+def test_rejected_keys_open_one_case(start_node, kind):
+    with kind() as provider:
+        node = start_node(env=providers.settings(provider))
+        provider.merchant_key = Key()
+        for number in range(25):
+            with pytest.raises(Failure, match="UNKNOWN"):
+                command(node, f"PAYMENT.CREATE {provider.name} r{number} 100 WALLET user:ann")
+        (case,) = eventually(lambda: facts.cases(node))
+        assert case["problem"] == "account" and "sign" in case["reason"].lower()
+
+
+@pytest.mark.long
+def test_refunds_that_an_earlier_release_has_rejected_are_paid_once(directory, make_node):
+    with providers.WeChatPay() as wechat:
+        cluster = Cluster(directory, make_node, replicas=2, env=providers.settings(wechat))
+        new, old, last = nodes = list(cluster.nodes.values())
+        for node in nodes:
+            node.binary = os.environ["DOWNPOUR_0_4_0_BINARY"]
+        cluster.start().wait_settled()
+        refunds = {buyer: reject(old, wechat, buyer) for buyer in ("ann", "bob", "cai", "dan")}
+
+        def upgrade(node: Node) -> None:
+            assert node.stop() == 0
+            node.binary, node.env = None, {**node.env, **STRICT}
+            node.start()
+            cluster.wait_settled()
+
+        def pay(buyer: str, *deciders: Node) -> None:
+            order, case = refunds[buyer]
+            for node in deciders:
+                insist([node], f"PAYMENT.DECIDE {case} book why WALLET user:{buyer}")
+            eventually(lambda: insist([new], f"REFUND.CREATE {order} r")["state"] == "succeeded")
+
+        upgrade(new)
+        refunds["eve"] = reject(new, wechat, "eve")
+        pay("ann", new, old)
+        pay("bob", old, new)
+        pay("eve", old)
+        upgrade(old)
+        upgrade(last)
+        eventually(lambda: all(cluster.status(name)["protocol"] >= 22 for name in cluster.names))
+        pay("cai", last)
+        insist(nodes, f"PAYMENT.DECIDE {refunds['dan'][1]} dismiss why")
+        await_balances(new, {
+            "external:write-offs": 10000,
+            **{f"user:{buyer}": 0 if buyer == "dan" else 10000 for buyer in refunds},
+            **{f"escrow:order={order}": 0 for order, _ in refunds.values()}})
+        eventually(lambda: facts.cases(new) == [])

@@ -1,0 +1,77 @@
+import EdgeTypes
+import Wallets
+
+/// Back ends that ask for buyers' refunds and retry them, and staff who decide the rejected ones.
+/// Neither waits for the other.
+final class SimulatedRefunds {
+    private unowned let clients: WalletWorkload
+    private let buyerWallet: String
+    private var driver: DomainDriver { clients.driver }
+    private(set) var oracle = RefundOracle()
+
+    init(_ clients: WalletWorkload, buyerWallet: String) {
+        (self.clients, self.buyerWallet) = (clients, buyerWallet)
+    }
+
+    /// Calls `then` once the back end has stopped asking.
+    func grant(_ fen: Fen, of order: String, then: @escaping () -> Void) {
+        oracle.grant(fen, of: order)
+        ask(fen, of: order, request: "refund-\(clients.nextSerial())", then: then)
+    }
+
+    private func ask(_ fen: Fen, of order: String, request: String, then: @escaping () -> Void) {
+        let words = ["refund.create", order, request, "\(fen)"]
+        // The buyer's second tap races with the first.
+        clients.insist(words, finalErrors: [.frozen, .insufficient, .badArgument], mayGiveUp: true)
+        clients.repeating(
+            words, until: { [unowned self] in shown($0)["state"] != .text("pending") }
+        ) { [unowned self] in
+            let reply = shown($0)
+            guard reply["state"] == .text("failed"), driver.below(3) != 0 else { return then() }
+            clients.later(ms: driver.below(4_000)) { [unowned self] in
+                ask(fen, of: order, request: reply["id"].text ?? "", then: then)
+            }
+        }
+    }
+
+    /// One or two people decide at once.
+    func decide(rejected item: Value) {
+        let id = item["id"].text ?? ""
+        let dismissal = ["dismiss", "waived"]
+        for _ in 0...driver.below(2) {
+            let words = clients.pick([
+                ["book", "wallet", "wallet", buyerWallet],
+                ["book", "bank", "transaction", "bank-1"], ["retry", "again"], dismissal,
+            ])
+            if words == dismissal {
+                oracle.dismiss(id, item["fen"].number ?? 0, of: item["orders"].text ?? "")
+            }
+            let isDropped = driver.world.walletDefect == .owedRefundDropped
+            driver.call(["payment.decide", id] + (isDropped ? dismissal : words)) { _ in }
+        }
+    }
+
+    /// Adds what an order's refunds have moved without the provider to the clients' history.
+    func record(_ details: Value) {
+        guard case .array(let refunds) = details["refunds"] else { return }
+        for refund in refunds
+        where refund["state"] != .text("failed") && refund["way"] != .text("cashier") {
+            let outside =
+                refund["state"] == .text("waived") ? Trade.writeOffWallet : Trade.byHandWallet
+            clients.moved(
+                refund["fen"].number ?? 0,
+                from: OrderAccount.escrow(of: details["order"].text ?? ""),
+                to: refund["way"] == .text("wallet") ? buyerWallet : outside)
+        }
+    }
+
+    /// The reply as a cashier with the defect `owedRefundFails` gives it.
+    private func shown(_ reply: Value) -> Value {
+        guard driver.world.walletDefect == .owedRefundFails, reply["state"] == .text("pending"),
+            reply["reason"] != .null
+        else { return reply }
+        return .map([
+            .init("state", .text("failed")), .init("id", .text("failed-\(reply["id"].text ?? "")")),
+        ])
+    }
+}

@@ -1,0 +1,121 @@
+#!/bin/sh
+# Installs the files that `downpour init` wrote to this folder, over SSH.
+#
+#   install NODE=USER@HOST...                    nodes of topology.yaml, such as n1=root@10.0.0.11
+#   install nginx=USER@HOST [CERTIFICATE KEY]    nginx; it keeps its PEM files if none are given
+#
+# The user is root, or may use sudo without a password. A replaced file stays as NAME~.
+# Nodes are started, but never restarted. nginx is reloaded if it accepts the new files.
+set -eu
+umask 077
+folder=$(dirname "$0")
+
+# fail STATUS MESSAGE
+fail() {
+    echo "install: $2" >&2
+    exit "$1"
+}
+
+put() { install --compare --backup=simple "$@"; }
+
+# The next three functions run as root on the other machine, in a copy of the files.
+install_node() {
+    getent group downpour >/dev/null || fail 69 "install Downpour's package on that machine first"
+    install -d -m 755 /etc/downpour
+    put -m 644 topology.yaml /etc/downpour
+    # systemd reads the settings as root. The node itself reads the other files.
+    put -m 600 ./*.env /etc/downpour
+    put -m 640 -g downpour accounts.txt /etc/downpour
+    if [ -d tls ]; then
+        install -d -m 750 -g downpour /etc/downpour/tls
+        put -m 640 -g downpour tls/* /etc/downpour/tls
+    fi
+}
+
+start_node() {
+    if systemctl is-active --quiet "downpour@$1"; then
+        echo "$1 has the files, and keeps its settings until you run: systemctl restart downpour@$1"
+        return
+    fi
+    systemctl enable --now "downpour@$1" || fail 1 "$1 did not start; see: journalctl -u downpour@$1"
+    echo "$1 is running"
+}
+
+install_nginx() {
+    command -v nginx >/dev/null || fail 69 "install nginx on that machine first"
+    tls=/etc/nginx/tls
+    [ ! -e downpour.pem ] || tls=$PWD
+    [ -e "$tls/downpour.pem" ] || fail 64 "nginx has no certificate yet; name one and its key"
+    sed "s|/etc/nginx/tls/downpour\.|$tls/downpour.|" nginx.conf >trial.conf
+    nginx -q -t -c "$PWD/trial.conf" || fail 78 "nginx rejects the new files, and keeps its old ones"
+    if [ -e downpour.pem ]; then
+        mkdir -p /etc/nginx/tls
+        put -m 600 downpour.pem downpour.key /etc/nginx/tls
+    fi
+    put -m 644 nginx.conf nginx-nodes.conf /etc/nginx
+    systemctl reload-or-restart nginx
+    echo "nginx is running"
+}
+
+# on NAME=USER@HOST FUNCTION [FILE...]: runs one of those, with this script and files of the folder.
+on() (
+    name=${1%%=*} login=${1#*=} step=$2
+    shift 2
+    # shellcheck disable=SC2029
+    tar -C "$folder" -chf - install "$@" |
+        ssh -- "$login" "copy=\$(mktemp -d) && trap 'rm -rf \"\$copy\"' EXIT &&
+            tar -C \"\$copy\" --no-same-owner -xmf - && sh \"\$copy/install\" --here $step $name"
+)
+
+usage() { fail 64 "usage: install NODE=USER@HOST..., or install nginx=USER@HOST [CERTIFICATE KEY]"; }
+
+deploy_nginx() {
+    [ $# = 1 ] || [ $# = 3 ] || usage
+    copy=$(mktemp -d)
+    trap 'rm -rf "$copy"' EXIT
+    trap 'exit 1' HUP INT TERM
+    cp -- "$folder/install" "$folder/nginx/nginx.conf" "$folder/nginx/nginx-nodes.conf" "$copy"
+    folder=$copy
+    if [ $# = 3 ]; then
+        cp -- "$2" "$copy/downpour.pem"
+        cp -- "$3" "$copy/downpour.key"
+    fi
+    on "$1" install_nginx nginx.conf nginx-nodes.conf ${2:+downpour.pem downpour.key}
+}
+
+deploy_nodes() {
+    report=$(downpour topology check "$folder/topology.yaml" --json 2>&1) || fail 65 "$report"
+    for file in secrets.env accounts.txt; do
+        [ -r "$folder/$file" ] || fail 78 "cannot read $folder/$file"
+    done
+    for node; do
+        case $node in *[!A-Za-z0-9._-]*=*) usage ;; ?*=?*) ;; *) usage ;; esac
+        printf '%s' "$report" | grep -qF "\"${node%%=*}\"" ||
+            fail 65 "$folder/topology.yaml has no node ${node%%=*}"
+    done
+    for node; do
+        files="topology.yaml secrets.env accounts.txt"
+        for file in "${node%%=*}.env" tls; do [ ! -e "$folder/$file" ] || files="$files $file"; done
+        # shellcheck disable=SC2086
+        on "$node" install_node $files
+    done
+    # They start together, or the first would create all shards and have to hand most of them on.
+    starts='' status=0
+    for node; do
+        on "$node" start_node &
+        starts="$starts $!"
+    done
+    for start in $starts; do wait "$start" || status=$?; done
+    return "$status"
+}
+
+case ${1:-} in
+--here)
+    [ "$(id -u)" = 0 ] || exec sudo -n sh "$0" "$@"
+    cd "$folder"
+    "$2" "$3"
+    ;;
+nginx=?*) deploy_nginx "$@" ;;
+*=*) deploy_nodes "$@" ;;
+*) usage ;;
+esac
