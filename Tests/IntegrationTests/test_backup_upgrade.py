@@ -12,11 +12,11 @@ import backups
 from backups import back_up, succeeds
 from node import clean_environment, eventually
 from operators import admin_url
+from releases import released
 from rooms import command
 from servers import wait_for_lag
 from test_backup_cluster import ENV, maria  # noqa: F401
 from test_store_schema import load_sqlite
-from test_upgrade_previous import RELEASES, released
 
 
 def versions(node, path):
@@ -59,8 +59,8 @@ def test_the_store_shows_its_new_schema_only_with_the_new_protocol(directory, st
 @pytest.mark.long
 @pytest.mark.parametrize("engine", ["sqlite", "mariadb"])
 @pytest.mark.parametrize("release, protocol, formats",
-                         [(RELEASES[0], 16, (1, 14)), (RELEASES[1], 19, (2, 16)),
-                          (RELEASES[2], 20, (2, 17))])
+                         [("0.1.0-wallets", 16, (1, 14)), ("0.2.0", 19, (2, 16)),
+                          ("0.3.0", 20, (2, 17))])
 def test_each_release_reads_the_others_backup_around_a_rollback(
         request, directory, make_node, engine, release, protocol, formats):
     def previous(*words):

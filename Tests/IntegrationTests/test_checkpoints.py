@@ -1,6 +1,5 @@
 """The store's log is cut at checkpoints, and lost shards are rebuilt from them."""
 
-import os
 import shutil
 import sqlite3
 from contextlib import closing
@@ -12,6 +11,7 @@ from backups import back_up, succeeds
 from cluster import Cluster, free_ports
 from lost_books import PAYMENTS, LostBooks
 from node import eventually
+from releases import released
 from rooms import command
 from servers import MariaDB, wait_for_lag
 from test_short_logs import (
@@ -192,15 +192,15 @@ def test_a_request_renews_the_checkpoints_before_their_time(make_node, store):
 
 
 @pytest.mark.parametrize("release", [
-    None, *(pytest.param(name, marks=pytest.mark.long) for name in ("PREVIOUS", "FORMER"))])
+    None, *(pytest.param(name, marks=pytest.mark.long) for name in ("0.1.0-wallets", "0.1.0"))])
 def test_an_earlier_log_is_converted_with_the_new_protocol(make_node, store, release):
     node = single(make_node, store)
     usual = node.env
     if release:
-        node.binary = os.environ[f"DOWNPOUR_{release}_BINARY"]
+        node.binary = released(release)
     else:
         node.env = usual | OFTEN | {"DOWNPOUR_PROTOCOL": "16"}
-    shop = Shop(node.start(), has_wallets=release != "FORMER")
+    shop = Shop(node.start(), has_wallets=release != "0.1.0")
     # Earlier releases are ready before their store has its tables.
     wait_for_lag([node])
     shop.serve(store)

@@ -1,7 +1,6 @@
 """Wrong wall clocks, with real nodes: what they must not decide, and how an operator sees them."""
 
 import json
-import os
 import time
 
 import pytest
@@ -13,12 +12,12 @@ from coordination import admin, api, now_ms, restart, start_together, store_rows
 from node import eventually
 from operators import audit, operate, operate_json
 from raw_websocket import PATIENCE_SECONDS
+from releases import released
 from rooms import command, metric, wait_for
 from servers import wait_for_lag
 from shifted_clock import HOUR_MS, MINUTE_MS, YEAR_MS, ShiftedClock
 from wallets import retried
 
-PREVIOUS = os.environ.get("DOWNPOUR_PREVIOUS_BINARY")
 AHEAD_MS = 8 * HOUR_MS
 # Enough users, timers and slices to reach shards of every node.
 SPREAD = 48
@@ -263,13 +262,13 @@ def test_a_step_backwards_stalls_nothing_and_shortens_no_hold(make_node):
     assert_clean_books(node)
 
 
-@pytest.mark.parametrize("release", ["protocol", pytest.param("previous", marks=pytest.mark.long)])
+@pytest.mark.parametrize("release", [
+    "protocol", pytest.param("0.1.0-wallets", marks=pytest.mark.long)])
 def test_accept_repairs_shards_that_protocol_16_left_in_the_future(make_node, release):
     node = make_node()
     clock, options = ShiftedClock.of(node, AHEAD_MS), node.options
-    if release == "previous":
-        assert PREVIOUS, "set DOWNPOUR_PREVIOUS_BINARY, or use ./Tests/run --long"
-        node.binary = PREVIOUS
+    if release == "0.1.0-wallets":
+        node.binary = released("0.1.0-wallets")
     else:
         node.options = [*options, "--protocol", "16"]
     stamp_shards(node.start())
@@ -293,12 +292,11 @@ def test_accept_repairs_shards_that_protocol_16_left_in_the_future(make_node, re
 
 @pytest.mark.long
 def test_an_upgrade_repairs_a_cluster_that_one_clock_had_spoiled(directory, make_node):
-    assert PREVIOUS, "set DOWNPOUR_PREVIOUS_BINARY, or use ./Tests/run --long"
     cluster = Cluster(directory, make_node, cores=1, replicas=2)
     nodes = list(cluster.nodes.values())
     clock = ShiftedClock.of(nodes[0])
     for node in nodes:
-        node.binary = PREVIOUS
+        node.binary = released("0.1.0-wallets")
     cluster.start()
     clock.shift(AHEAD_MS)
     stamp_shards(nodes[0])

@@ -1,7 +1,6 @@
 """Clusters whose arbiter is an etcd of three real members."""
 
 import json
-import os
 import shutil
 import signal
 import time
@@ -14,6 +13,7 @@ from etcd_servers import Etcd
 from failover import status, wait_suspended, wait_works
 from node import downpour, eventually, never
 from operators import admin_url
+from releases import find_release
 from resp import Closed, Failure
 from servers import MariaDB, wait_for_lag
 from store_fixtures import make_certificates
@@ -364,7 +364,7 @@ def test_a_running_cluster_moves_its_arbiter_to_etcd(make_etcd, maria, directory
     maria.start()
     shop.file.write_text(old_topology)
     assert stale.launch().wait() != 0 and "arbiter is in etcd" in stale.log()
-    if previous := os.environ.get("DOWNPOUR_PREVIOUS_BINARY"):
+    if previous := find_release("0.1.0-wallets"):
         shutil.rmtree(stale.data)
         stale.binary = previous
         assert stale.launch().wait() != 0 and "schema 1000001" in stale.log()

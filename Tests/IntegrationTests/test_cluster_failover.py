@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import sqlite3
 import subprocess
 import time
@@ -14,6 +13,7 @@ from backups import succeeds
 from cluster import Cluster, free_ports
 from failover import reading, status, suspended_in_metrics, wait_suspended, wait_works
 from node import eventually, never
+from releases import released
 from resp import Closed, Connection, Failure
 from servers import MariaDB, wait_for_lag
 
@@ -177,8 +177,7 @@ def test_a_stalled_shard_is_not_blamed_on_a_restored_store(make_maria, directory
 @pytest.mark.long
 def test_probes_and_an_override_do_not_disturb_a_node_of_an_earlier_release(
         make_maria, directory, make_node):
-    previous = os.environ.get("DOWNPOUR_PREVIOUS_BINARY")
-    assert previous, "set DOWNPOUR_PREVIOUS_BINARY, or use ./Tests/run --long"
+    previous = released("0.1.0-wallets")
     maria = make_maria()
     cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8, store=maria.url)
     old, new, third = cluster.nodes.values()

@@ -4,7 +4,6 @@
 """
 
 import json
-import os
 import re
 import shutil
 import signal
@@ -21,13 +20,14 @@ import wallets
 from cluster import KEY, Cluster, free_ports
 from failover import status, wait_suspended, wait_works
 from node import ROOT, clean_environment, downpour, eventually
+from releases import find_release
 from resp import Failure
 from servers import ORACLE, MariaDB, program
 from store_fixtures import ReadSplitter, Relay, make_certificates
 from test_wallets_closings import await_closings
 
-FORMER = os.environ.get("DOWNPOUR_FORMER_BINARY")
-RELEASE_0_4_0 = os.environ.get("DOWNPOUR_0_4_0_BINARY")
+RELEASE_0_1_0 = find_release("0.1.0")
+RELEASE_0_4_0 = find_release("0.4.0")
 WAITS = "waits for the arbiter"
 
 
@@ -293,12 +293,13 @@ def test_a_cluster_fails_over_after_its_database_has_moved(make_database, direct
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not FORMER, reason="DOWNPOUR_FORMER_BINARY is not set")
+@pytest.mark.skipif(not RELEASE_0_1_0, reason="needs release 0.1.0")
 def test_an_identity_pinned_by_the_release_still_matches(make_database):
     def former(*words):
         return subprocess.run(
-            [FORMER, "cluster", "arbiter", *words], capture_output=True, text=True, timeout=60,
-            check=False, env=clean_environment({"DOWNPOUR_STORE_URL": url_of(server.port)}))
+            [RELEASE_0_1_0, "cluster", "arbiter", *words], capture_output=True, text=True,
+            timeout=60, check=False,
+            env=clean_environment({"DOWNPOUR_STORE_URL": url_of(server.port)}))
 
     server = make_database(1).start()
     name = json.loads(former("status", "--json").stdout)["accepted"]
@@ -316,7 +317,7 @@ def test_an_identity_pinned_by_the_release_still_matches(make_database):
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not RELEASE_0_4_0, reason="DOWNPOUR_0_4_0_BINARY is not set")
+@pytest.mark.skipif(not RELEASE_0_4_0, reason="needs release 0.4.0")
 def test_nodes_of_two_releases_fail_over_at_one_arbiter(database, directory, make_node):
     cluster = Cluster(directory, make_node, replicas=2, shards=16, store=database.url)
     cluster.nodes["n2"].binary = RELEASE_0_4_0

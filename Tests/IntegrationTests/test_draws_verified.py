@@ -11,10 +11,10 @@ import pytest
 import wallets
 from cluster import Cluster, free_ports
 from node import ROOT, downpour, eventually
+from releases import released
 from rooms import command, wait_for
 from servers import MariaDB, wait_for_lag
 from test_draws import cli, draw_now, entries_of
-from test_upgrade_previous import released
 
 ODD_USERS = ["a,b", "100%", "%2C", "张三", "two\nlines", "Ann", "ann ", str(2**64 - 1), str(2**64)]
 USERS = ODD_USERS + [str(number) for number in range(300)]
@@ -209,11 +209,11 @@ def test_the_newest_strict_level_rejects_a_draw_with_a_seed(start_node, level):
 
 
 @pytest.mark.long
-def test_draws_of_the_last_release_finish_and_verify_after_an_upgrade(directory, make_node):
+def test_draws_of_0_3_0_finish_and_verify_after_an_upgrade(directory, make_node):
     cluster = Cluster(directory, make_node, replicas=2)
     nodes = list(cluster.nodes.values())
     for node in nodes:
-        node.binary = released("DOWNPOUR_FOURTH_BINARY")
+        node.binary = released("0.3.0")
     cluster.start()
     cluster.wait_settled()
     first = nodes[0]

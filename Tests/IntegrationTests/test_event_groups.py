@@ -8,11 +8,11 @@ import pytest
 from cluster import Cluster, free_ports
 from node import downpour, eventually
 from operators import operate, operate_json
+from releases import released
 from resp import Failure, encode
 from servers import MariaDB
 from sinks import Receiver, dead_letters, metric
 from test_replicas import insist
-from test_upgrade_previous import RELEASES, released
 
 PAST_MS = 1_700_000_000_000
 
@@ -166,7 +166,7 @@ def test_groups_and_sinks_keep_their_places_through_an_upgrade(directory, make_n
                           env={**shop.env, "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms"})
         nodes = list(cluster.nodes.values())
         for node in nodes:
-            node.binary = released(RELEASES[2])
+            node.binary = released("0.3.0")
         cluster.start().wait_settled()
         names, leased = [], {}
         for upgraded in [None, *nodes]:

@@ -1,6 +1,5 @@
 """HTTP as RFC 9110 and 9112 have it, on the client and the admin listener; request ids; CORS."""
 
-import os
 import shutil
 import socket
 import tempfile
@@ -9,6 +8,7 @@ import pytest
 
 from node import Node
 from raw_http import Client, request
+from releases import find_release, released
 from resp import Failure
 
 USER = "X-User: 7"
@@ -84,10 +84,10 @@ def test_long_request_ids_at_every_entrance(node, client, sku):
         assert again.json()["outcome"] == "repeat"
 
 
-@pytest.mark.skipif("DOWNPOUR_FORMER_BINARY" not in os.environ, reason="needs a former release")
+@pytest.mark.skipif(not find_release("0.1.0"), reason="needs release 0.1.0")
 def test_keys_that_a_former_release_stored_still_match(make_node):
     node, keys = make_node(), ["k", "eight-by", "x" * 63, "y" * 64]
-    node.binary = os.environ["DOWNPOUR_FORMER_BINARY"]
+    node.binary = released("0.1.0")
     with node.start().resp() as resp:
         resp.call("STOCK.CREATE s UNITS 100 LIMIT 50")
         orders = [resp.call("STOCK.RESERVE", "s", 7, 1, key)[1] for key in keys]

@@ -3,7 +3,6 @@
 import csv
 import io
 import json
-import os
 
 import pytest
 from playwright.sync_api import expect, sync_playwright
@@ -13,6 +12,7 @@ from market import DAY_MS, Market
 from market_pictures import png
 from market_shopping import DEPOSIT, check_out, edge, key, money, path, shopper, wait_for
 from node import eventually
+from releases import released
 
 PLACE = {"name": "=安安", "phone": "13800000000", "region": "杭州", "street": '文一路1号,"甲"座'}
 PARCEL = {"state": "shipped", "carrier": "顺丰", "tracking": "SF1380042917365"}
@@ -74,17 +74,16 @@ def test_the_exported_sheet_ships_as_spreadsheets_save_it(market):
         assert [shipment["carrier"], shipment["tracking"]] == first[1:3]
 
 
-def start_release(marketplace, variable):
-    assert os.environ.get(variable), "use ./Tests/run --long"
+def start_release(marketplace, version):
     old = Market(marketplace.directory, marketplace.node, "old", **marketplace.settings)
-    old.program = [os.environ[variable], "market"]
+    old.program = [released(version), "market"]
     marketplace.copies.append(old.start())
     return old
 
 
 @pytest.mark.long
-def test_the_last_releases_orders_get_their_whole_periods_from_the_upgrade(marketplace):
-    old = start_release(marketplace, "DOWNPOUR_LATEST_BINARY")
+def test_the_orders_of_0_2_0_get_their_whole_periods_from_the_upgrade(marketplace):
+    old = start_release(marketplace, "0.2.0")
     seller, buyer, (unshipped, asked, made_up, received) = sell_tea(old, 4)
     seller.put(path(asked, "shipment"), PARCEL)
     buyer.put(path(asked, "dispute"), {"kind": "refund", "reason": "不想要了"})
@@ -114,8 +113,8 @@ def test_the_last_releases_orders_get_their_whole_periods_from_the_upgrade(marke
 
 
 @pytest.mark.long
-def test_a_seller_refunds_an_order_of_the_last_release_only_in_full(marketplace):
-    old = start_release(marketplace, "DOWNPOUR_LATEST_BINARY")
+def test_a_seller_refunds_an_order_of_0_2_0_only_in_full(marketplace):
+    old = start_release(marketplace, "0.2.0")
     seller, buyer, (order,) = sell_tea(old, 1)
     buyer.post(path(order, "completion"))
     eventually(lambda: money(old, f"merchant:{seller.id}")[0] > 0)
@@ -129,7 +128,7 @@ def test_a_seller_refunds_an_order_of_the_last_release_only_in_full(marketplace)
 
 @pytest.mark.long
 def test_a_car_of_the_first_shop_keeps_its_term_and_gets_the_clock_of_a_request(marketplace):
-    old = start_release(marketplace, "DOWNPOUR_PREVIOUS_BINARY")
+    old = start_release(marketplace, "0.1.0-wallets")
     buyer = shopper(old, old.publish(old.user(seller=True)), fen=DEPOSIT)
     (order,) = check_out(buyer)
     buyer.post(path(order, "payment"))

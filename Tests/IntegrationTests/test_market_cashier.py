@@ -1,7 +1,6 @@
 """The shop's orders at the stand-in of WeChat Pay, with buyers who never come back to the page."""
 
 import json
-import os
 
 import pytest
 
@@ -25,6 +24,7 @@ from market_shopping import (
     wait_for,
 )
 from node import downpour, eventually
+from releases import released
 
 EARNED = DEPOSIT * 9 // 10
 PARCEL = {"state": "shipped", "carrier": "SF", "tracking": "SF1380042917365"}
@@ -202,10 +202,9 @@ def test_an_earlier_refund_does_not_stand_in_for_a_disputes_rejected_one(market)
     eventually(lambda: not market.operator.get("/v1/jobs")["items"], 90)
 
 
-def start_last_release(marketplace):
-    assert os.environ.get("DOWNPOUR_LATEST_BINARY"), "use ./Tests/run --long"
+def start_release_0_2_0(marketplace):
     old = Market(marketplace.directory, marketplace.node, "old", **marketplace.settings)
-    old.program = [os.environ["DOWNPOUR_LATEST_BINARY"], "market"]
+    old.program = [released("0.2.0"), "market"]
     marketplace.copies.append(old.start())
     return old
 
@@ -338,7 +337,7 @@ def test_a_rejected_refund_shows_as_owed_until_it_is_in_the_buyers_wallet(market
 
 @pytest.mark.long
 def test_goods_are_sold_beside_the_last_release(marketplace):
-    old = start_last_release(marketplace)
+    old = start_release_0_2_0(marketplace)
     seller, buyer = old.user(seller=True), old.user()
     tea = seller.post("/v1/products", {"title": "Tee", "price": 5_000, "stock": 5})
     tea_sale = start_sale(seller, product=tea["id"], units=3, limit=2)
@@ -371,7 +370,7 @@ def test_goods_are_sold_beside_the_last_release(marketplace):
 @pytest.mark.long
 def test_a_payment_that_only_the_last_release_has_heard_of_goes_back(marketplace):
     confirm = use_play_money(marketplace)
-    old, new = start_last_release(marketplace), marketplace.start()
+    old, new = start_release_0_2_0(marketplace), marketplace.start()
     buyer = shopper(new, new.publish())
     (order,) = check_out(buyer)
     body = {"provider": "demo", "orders": [order["id"]]}
@@ -389,7 +388,7 @@ def test_a_payment_that_only_the_last_release_has_heard_of_goes_back(marketplace
 @pytest.mark.long
 def test_the_refund_of_a_hold_goes_back_to_its_top_up(marketplace):
     confirm = use_play_money(marketplace)
-    old = start_last_release(marketplace)
+    old = start_release_0_2_0(marketplace)
     buyer = shopper(old, old.publish())
     (order,) = check_out(buyer)
     body = {"provider": "demo", "amount": DEPOSIT, "order": order["id"]}
@@ -413,7 +412,7 @@ def test_the_refund_of_a_hold_goes_back_to_its_top_up(marketplace):
 
 @pytest.mark.long
 def test_orders_that_the_last_release_has_begun_finish(marketplace):
-    old = start_last_release(marketplace)
+    old = start_release_0_2_0(marketplace)
     seller = old.user(seller=True)
     buyer = shopper(old, *[old.publish(seller) for _ in range(4)], fen=2 * DEPOSIT)
     completed, cancelled, rejected, unpaid = check_out(buyer)

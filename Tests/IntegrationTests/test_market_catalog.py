@@ -1,6 +1,5 @@
 """Lists, the platform's valuations, reviews and their notices, with the strict rules on."""
 
-import os
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
@@ -11,6 +10,7 @@ from market import CAR, HOUR_MS, TAGS
 from market_fixtures import Marketplace
 from market_search import found, offer_now
 from node import eventually
+from releases import released
 
 
 @pytest.fixture(scope="module")
@@ -142,8 +142,7 @@ def test_concurrent_prices_do_not_deadlock_on_mysql(marketplace, market_mariadb)
 
 @pytest.mark.long
 def test_the_previous_releases_database_and_index_serve_both_releases(marketplace, monkeypatch):
-    previous = os.environ.get("DOWNPOUR_PREVIOUS_BINARY")
-    assert previous, "set DOWNPOUR_PREVIOUS_BINARY, or use ./Tests/run --long"
+    previous = released("0.1.0-wallets")
     with monkeypatch.context() as patch:
         patch.setattr(harness, "COMMAND", [previous, "market"])
         old = marketplace.start()

@@ -1,6 +1,5 @@
 """Finding goods, hosts and shows, on FTS5 and, among the long tests, on OpenSearch and MySQL."""
 
-import os
 from contextlib import closing
 
 import pytest
@@ -10,6 +9,7 @@ from market_fixtures import Marketplace
 from market_search import opensearch as opensearch
 from market_search import settled, sql
 from node import eventually
+from releases import released
 
 GOODS = {
     "tea": ("西湖龙井 明前绿茶 100g", "豆香浓郁", 19_900),
@@ -151,10 +151,9 @@ def test_a_rebuild_reads_all_kinds_and_follows_an_upgrade(place):
 
 
 @pytest.mark.long
-def test_the_last_release_shares_its_index_and_its_goods_are_found(place):
-    assert os.environ.get("DOWNPOUR_LATEST_BINARY"), "use ./Tests/run --long"
+def test_release_0_2_0_shares_its_index_and_its_goods_are_found(place):
     old = Market(place.directory, place.node, "old", **place.settings)
-    old.program = [os.environ["DOWNPOUR_LATEST_BINARY"], "market"]
+    old.program = [released("0.2.0"), "market"]
     place.copies.append(old.start())
     host = new_host(old, "小林")
     tea, show = add(host, "龙井"), host.post("/v1/shows", {"title": "新茶专场"})["id"]

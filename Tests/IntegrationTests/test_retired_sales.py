@@ -1,17 +1,17 @@
 """Closed SKUs and rains of several slices leave memory, and keep their replies and refunds."""
 
-import os
 import shutil
 
 import pytest
 
 from cluster import Cluster, free_ports
 from node import downpour, eventually
+from releases import find_release
 from servers import MariaDB
 from test_retired import USERS, metric, pipe
 
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "200ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "200ms"}
-PREVIOUS = os.environ.get("DOWNPOUR_PREVIOUS_BINARY")
+RELEASE_0_1_0_WALLETS = find_release("0.1.0-wallets")
 SLICES = {"one": 1, "three": 3}
 RAIN = ("RAIN.CREATE", "rain", "AMOUNT", 9_000, "COUNT", 90, "SLICES", 4)
 
@@ -98,14 +98,15 @@ def stop_and_audit(nodes, store):
     assert audit.returncode == 0, audit.stdout + audit.stderr
 
 
-@pytest.mark.parametrize("closed_by", ["this", pytest.param("previous", marks=[
-    pytest.mark.long, pytest.mark.skipif(not PREVIOUS, reason="needs DOWNPOUR_PREVIOUS_BINARY")])])
+@pytest.mark.parametrize("closed_by", ["this", pytest.param("0.1.0-wallets", marks=[
+    pytest.mark.long,
+    pytest.mark.skipif(not RELEASE_0_1_0_WALLETS, reason="needs release 0.1.0 with wallets")])])
 def test_retired_pools_keep_their_replies_and_take_refunds(make_node, closed_by):
     node = make_node("--cores", "2", "--shards", "8")
-    if closed_by == "previous":
-        node.binary, node.env = PREVIOUS, ARCHIVE
+    if closed_by == "0.1.0-wallets":
+        node.binary, node.env = RELEASE_0_1_0_WALLETS, ARCHIVE
     orders = sell_and_close(node.start())
-    if closed_by == "previous":
+    if closed_by == "0.1.0-wallets":
         eventually(lambda: metric([node], "downpour_archived_orders_total") == 6, 60)
     before = replies(node, orders)
     assert node.stop() == 0

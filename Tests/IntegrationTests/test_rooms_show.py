@@ -1,7 +1,6 @@
 """Names, pins, a room's state, the host's own rooms, and the lists for operators."""
 
 import json
-import os
 
 import pytest
 
@@ -9,6 +8,7 @@ import rooms
 import tokens
 from coordination import store_rows
 from node import downpour, eventually
+from releases import released
 from room_fixtures import start_cluster
 from rooms import command, wait_for
 from viewer import insisting, refusal
@@ -185,7 +185,7 @@ def test_chat_goes_on_beside_an_earlier_release(directory, make_node, join):
     def make(*options, **rest):
         made.append(make_node(*options, **rest))
         if len(made) == 1:
-            made[0].binary = os.environ["DOWNPOUR_PREVIOUS_BINARY"]
+            made[0].binary = released("0.1.0-wallets")
         return made[-1]
     made = []
     cluster = start_cluster(directory, make)

@@ -1,13 +1,13 @@
 """A rolling upgrade from a version without durable rooms: they wait for the last node."""
 
 import json
-import os
 
 import pytest
 
 import rooms
 from cluster import NAMES, Cluster, Crowd
 from node import downpour, eventually
+from releases import released
 from resp import Failure
 from rooms import command, error_code
 
@@ -22,8 +22,7 @@ def test_rooms_begin_once_all_nodes_are_upgraded(directory, make_node, make_app,
     cluster = Cluster(directory, make_node, replicas=2, env=rooms.SIGNED)
     for node in cluster.nodes.values():
         if former == "release":
-            node.binary = os.environ.get("DOWNPOUR_FORMER_BINARY")
-            assert node.binary, "set DOWNPOUR_FORMER_BINARY, or use ./Tests/run --long"
+            node.binary = released("0.1.0")
         else:
             node.env["DOWNPOUR_PROTOCOL"] = former
     cluster.start().wait_settled()

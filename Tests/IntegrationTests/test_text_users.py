@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import sqlite3
 from urllib.parse import quote
 
@@ -11,6 +10,7 @@ import pytest
 import tokens
 from cluster import NAMES, Cluster, free_ports
 from node import downpour, eventually
+from releases import find_release
 from resp import Failure
 from servers import MariaDB, Redis
 
@@ -22,7 +22,7 @@ USERS = [
     "18446744073709551616", "o'; DROP TABLE claims; --", 'q"\\\r\n/%41&user=+']
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "200ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "200ms"}
 # An executable that speaks protocol 11 and writes schema 6.
-FORMER = os.environ.get("DOWNPOUR_FORMER_BINARY")
+RELEASE_0_1_0 = find_release("0.1.0")
 
 
 class Store:
@@ -282,7 +282,7 @@ def test_text_users_survive_a_failover(directory, make_node, store):
 
 def hold_back(node):
     """Makes a node one of the release before: its executable if there is one, else its protocol."""
-    node.binary = FORMER
+    node.binary = RELEASE_0_1_0
     node.env = {**node.env, "DOWNPOUR_PROTOCOL": "11"}
 
 
@@ -299,7 +299,7 @@ def test_a_lone_node_of_protocol_11_is_upgraded_with_its_pools(make_node, store)
     with node.start().resp() as connection:
         create(connection, 3 + len(USERS))
         won = take(connection, ["1", "2", "18446744073709551615"])
-        with pytest.raises(Failure, match="BADARG" if FORMER else "TRYAGAIN.*protocol 12"):
+        with pytest.raises(Failure, match="BADARG" if RELEASE_0_1_0 else "TRYAGAIN.*protocol 12"):
             connection.call("RAIN.GRAB", "rain", OPENID)
     upgrade(node)
     won |= take(node.resp(), USERS)

@@ -16,9 +16,9 @@ import pytest
 from cluster import NAMES, Cluster, free_ports
 from etcd_servers import Etcd
 from node import BINARY, clean_environment, downpour, eventually
+from releases import released
 from servers import MariaDB, wait_for_lag
 from test_replicas import insist
-from test_upgrade_previous import released
 
 # `store feed` reads every journal file to its end.
 SMALL_SEGMENTS = {"DOWNPOUR_SEGMENT_BYTES": "262144"}
@@ -266,7 +266,7 @@ def test_an_earlier_release_shares_the_arbiter_with_the_document(restorable):
     fleet, _, _ = restorable
     for name in ("n1", "n2"):
         fleet.nodes[name].env["DOWNPOUR_PROTOCOL"] = "20"
-    fleet.nodes["n3"].binary = released("DOWNPOUR_FOURTH_BINARY")
+    fleet.nodes["n3"].binary = released("0.3.0")
     fleet.start()
     fleet.topology("apply", fleet.file)
     assert fleet.document()["isRecorded"]

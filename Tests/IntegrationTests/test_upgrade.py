@@ -1,22 +1,22 @@
 """Nodes of two versions in one cluster: a rolling upgrade, and the way back while it is possible."""
 
 import collections
-import os
 
 import pytest
 
 import coordination
 from cluster import NAMES, Cluster, Crowd, assert_few_rejections
 from node import downpour, eventually
+from releases import find_release
 from resp import Failure
 
 # An executable of a version before; without it today's is held back to former protocols.
-FORMER = os.environ.get("DOWNPOUR_FORMER_BINARY")
+RELEASE_0_1_0 = find_release("0.1.0")
 TODAYS = 22
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "500ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"}
 
 
-@pytest.fixture(params=["executable"] if FORMER else [
+@pytest.fixture(params=["executable"] if RELEASE_0_1_0 else [
     "1", *(pytest.param(one, marks=pytest.mark.long) for one in ("3", "7", "13"))])
 def former(request):
     return request.param
@@ -31,8 +31,8 @@ def cluster(directory, make_node, former):
 
 
 def make_former(node, former):
-    if FORMER:
-        node.binary = FORMER
+    if RELEASE_0_1_0:
+        node.binary = RELEASE_0_1_0
         node.env = {name: text for name, text in node.env.items() if name not in ARCHIVE}
     else:
         node.env = {**node.env, **ARCHIVE, "DOWNPOUR_PROTOCOL": former}

@@ -9,11 +9,11 @@ import pytest
 
 from cluster import Cluster
 from node import Node, downpour, eventually
+from releases import released
 from resp import Failure
 from test_console_approvals import person, settings, transfer
 from test_topology_document import restorable  # noqa: F401
 from test_upgrade import TODAYS, spoken
-from test_upgrade_previous import released
 
 MakeNode = Callable[..., Node]
 
@@ -72,7 +72,7 @@ def test_the_arbiter_keeps_the_floor_against_an_old_executable(restorable: Any) 
     await_floor(fleet, TODAYS)
     node = fleet.nodes["n3"]
     assert node.stop() == 0
-    node.binary = released("DOWNPOUR_0_4_0_BINARY")
+    node.binary = released("0.4.0")
     node.launch()
 
     def is_named() -> bool:

@@ -1,23 +1,16 @@
-"""A rolling upgrade from each release since 79132b5: every domain keeps working."""
-
-import os
+"""A rolling upgrade from each release that has wallets: every domain keeps working."""
 
 import pytest
 
 import wallets
 from cluster import NAMES, Cluster, Crowd
 from coordination import insist
+from releases import released
 from servers import wait_for_lag
 from wallets import await_balances, fund
 
-RELEASES = ["DOWNPOUR_PREVIOUS_BINARY", "DOWNPOUR_LATEST_BINARY", "DOWNPOUR_FOURTH_BINARY",
-            "DOWNPOUR_0_4_0_BINARY"]
+RELEASES = ["0.1.0-wallets", "0.2.0", "0.3.0", "0.4.0"]
 USERS = [f"用户{number}" for number in range(8)]
-
-
-def released(variable):
-    assert os.environ.get(variable), f"set {variable}, or use ./Tests/run --long"
-    return os.environ[variable]
 
 
 def spend(nodes, turn):

@@ -1,7 +1,5 @@
 """Rejected refunds at the providers' stand-ins, in the audit, and across an upgrade."""
 
-import os
-
 import pytest
 
 import facts
@@ -10,6 +8,7 @@ from cluster import Cluster
 from coordination import insist
 from node import Node, downpour, eventually
 from provider_keys import Key
+from releases import released
 from resp import Failure
 from rooms import command
 from wallets import await_balances
@@ -86,7 +85,7 @@ def test_refunds_that_an_earlier_release_has_rejected_are_paid_once(directory, m
         cluster = Cluster(directory, make_node, replicas=2, env=providers.settings(wechat))
         new, old, last = nodes = list(cluster.nodes.values())
         for node in nodes:
-            node.binary = os.environ["DOWNPOUR_0_4_0_BINARY"]
+            node.binary = released("0.4.0")
         cluster.start().wait_settled()
         refunds = {buyer: reject(old, wechat, buyer) for buyer in ("ann", "bob", "cai", "dan")}
 
