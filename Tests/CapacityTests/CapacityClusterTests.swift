@@ -71,6 +71,16 @@ struct CapacityClusterTests {
         #expect(first[3].contains("built-in"))
     }
 
+    @Test("a run with other cores than the topology's gets a warning")
+    func cores() throws {
+        let topology = "cores: 4\n" + Self.topology([("east", 1, 3)])
+        #expect(try read("cores: 4", topology: topology).differences == [])
+        #expect(
+            try read(topology: topology).differences == [
+                "This run has `cores: 1`, but t.yaml gives east0 4."
+            ])
+    }
+
     @Test("a funded rain makes more rows and more work")
     func funded() throws {
         let (plain, funded) = (run(try read()), run(try read(pool: "name: eve, funded: true")))

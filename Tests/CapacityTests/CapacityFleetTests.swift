@@ -191,6 +191,24 @@ struct CapacityFleetTests {
         #expect(impact.nodes == 5 && impact.atSeconds < 2 && impact.waitingUsers > 500)
     }
 
+    @Test("a report with a plan has one verdict: the nodes to deploy", arguments: [64, 4])
+    func advice(shards: Int) throws {
+        let scenario = try scenario(
+            "slo: {p99: 500ms}", nodes: 3, shards: shards, pool: "packets: 1000, slices: 4")
+        let plan = CapacityPlan(scenario, calibration: .constant(), seed: 1).needs(losses: [
+            0, 1, 2,
+        ])
+        let report = CapacityReport(
+            scenario, file: "a.yaml", calibration: .constant(), results: [run(scenario)], plan: plan
+        )
+        #expect(report.text.hasPrefix("Deploy 6 nodes: 2 for the load, 2 as a reserve, and 2 to "))
+        let next = shards == 4 ? "Raise `shards` first" : "With 1 of 6 nodes lost at "
+        #expect(report.afterLead[0].hasPrefix(next))
+        for page in [report.text, report.html] {
+            #expect(!page.lowercased().contains("no number is enough"))
+        }
+    }
+
     @Test(
         "mistakes are named",
         arguments: [

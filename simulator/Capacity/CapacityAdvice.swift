@@ -20,7 +20,7 @@ public struct CapacityAdvice: Codable, Sendable, Hashable {
 
     var sentence: String {
         "Deploy \(Text.count(nodes, "node")): \(forLoad) for the load, \(reserve) as a reserve"
-            + (forLosses > 0 ? ", and \(forLosses) that may die." : ".")
+            + (forLosses > 0 ? ", and \(forLosses) to take the load of lost nodes." : ".")
     }
 }
 
@@ -30,9 +30,15 @@ extension CapacityReport {
 
     /// What follows the advice: what users feel when nodes die, and how the scenario's own size does.
     var afterLead: [String] {
-        guard advice != nil else { return [] }
-        return needs.compactMap { $0.impact.map { "At the worst moment: " + $0.sentence } }
-            + ["The scenario as written has \(Text.count(nodes, "node")). \(verdict)"]
+        guard let advice else { return [] }
+        let impacts = needs.compactMap(\.impact)
+        var lines = impacts.map(\.sentence)
+        // The plan loses nodes from a smaller cluster only if the shards allow no larger one.
+        if let most = impacts.first?.nodes, most < advice.nodes {
+            lines.insert(
+                "Raise `shards` first: they allow only \(Text.count(most, "node")).", at: 0)
+        }
+        return lines + ["The scenario as written has \(Text.count(nodes, "node")). \(verdict)"]
     }
 
     /// Stands for the count of a need that has none.

@@ -91,7 +91,7 @@ public struct CapacityPlan: Sendable {
         var needs: [Need] = []
         for count in Set(losses).sorted() {
             if let last = needs.last, last.nodes == nil {
-                let cause = "No number is enough with fewer nodes lost either."
+                let cause = "Every count already misses the SLO with fewer nodes lost."
                 needs.append(Need(losses: count, causes: [cause]))
             } else {
                 needs.append(

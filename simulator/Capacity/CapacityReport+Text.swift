@@ -1,5 +1,5 @@
 extension CapacityReport {
-    /// The report for a terminal. Its first line is the verdict, and the warnings follow.
+    /// The report for a terminal. It begins with the advice or the verdict, and the warnings follow.
     public var text: String {
         var sections: [[String]] = [
             [lead] + afterLead.flatMap { Text.wrapped($0) }

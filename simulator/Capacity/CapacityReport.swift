@@ -37,6 +37,7 @@ public struct CapacityReport: Codable, Sendable {
     public var replay: String
     /// Nodes needed, where that was asked for.
     public var plan: [CapacityPlan.Need]?
+    /// Nil without a plan, or if no number of nodes bears the load.
     public var advice: CapacityAdvice?
     /// Nil without an SLO, or if it was not asked for.
     public var range: CapacityRange?

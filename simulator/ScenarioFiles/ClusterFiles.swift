@@ -92,6 +92,14 @@ struct ClusterFiles {
                     "This run has `nodes: \(scenario.nodes)`, but \(topologyPath) has "
                         + "\(topology.nodeCount).")
             }
+            let nodes = topology.regions.flatMap(\.nodes)
+            if let node = nodes.first(where: { ($0.cores ?? scenario.cores) != scenario.cores }),
+                let cores = node.cores
+            {
+                found.append(
+                    "This run has `cores: \(scenario.cores)`, but \(topologyPath) gives "
+                        + "\(node.name) \(cores).")
+            }
         } else if scenario.replicas == 1, scenario.nodes > 1 {
             found.append(
                 "This run has 1 copy of each shard, and names no `topology` to compare that with. "
