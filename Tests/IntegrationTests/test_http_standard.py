@@ -85,7 +85,7 @@ def test_long_request_ids_at_every_entrance(node, client, sku):
 
 
 @pytest.mark.skipif(not find_release("0.1.0"), reason="needs release 0.1.0")
-def test_keys_that_a_former_release_stored_still_match(make_node):
+def test_keys_that_release_0_1_0_stored_still_match(make_node):
     node, keys = make_node(), ["k", "eight-by", "x" * 63, "y" * 64]
     node.binary = released("0.1.0")
     with node.start().resp() as resp:

@@ -164,14 +164,31 @@ def test_every_link_leads_to_a_file_and_heading():
     assert not broken, "\n".join(broken)
 
 
-def test_the_readme_lists_every_page_of_the_manual():
-    readme = (ROOT / "README.md").read_text()
-    assert [page.name for page in MANUAL.glob("*.md") if name_of(page) not in readme] == []
-
-
-def test_the_readme_leads_to_the_shop_whose_index_lists_its_pages():
-    index = MANUAL / "Shop/README.md"
+def test_the_readme_leads_to_the_index_which_lists_every_page_of_the_manual():
+    index = MANUAL / "README.md"
     assert f"({name_of(index)})" in (ROOT / "README.md").read_text()
+    listed = set(re.findall(r"\]\((\w+\.md)[)#]", index.read_text()))
+    assert listed == {page.name for page in MANUAL.glob("*.md")} - {index.name}
+
+
+@pytest.mark.long
+@pytest.mark.load
+def test_the_demo_prints_the_lines_that_the_readme_shows():
+    def without_figures(text):
+        return re.sub(r"\d[\d,.]*", "0", text).splitlines()
+
+    [shown] = [block for _, block in FENCE.findall((ROOT / "README.md").read_text())
+               if block.startswith("Red packet rain")]
+    result = downpour("demo", "--users", 2000, "--packets", 1000, "--viewers", 0, "--rate", 1000,
+                      timeout=300)
+    assert result.returncode == 0, result.stdout + result.stderr
+    printed = iter(without_figures(result.stdout))
+    assert all(line in printed for line in without_figures(shown)), result.stdout
+
+
+def test_the_index_leads_to_the_shop_whose_index_lists_its_pages():
+    index = MANUAL / "Shop/README.md"
+    assert "(Shop/README.md)" in (MANUAL / "README.md").read_text()
     pages = {page.name for page in index.parent.glob("*.md")} - {index.name}
     assert pages == set(re.findall(r"\]\((\w+\.md)\)", index.read_text()))
 

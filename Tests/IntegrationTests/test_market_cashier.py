@@ -336,7 +336,7 @@ def test_a_rejected_refund_shows_as_owed_until_it_is_in_the_buyers_wallet(market
 
 
 @pytest.mark.long
-def test_goods_are_sold_beside_the_last_release(marketplace):
+def test_goods_are_sold_beside_release_0_2_0(marketplace):
     old = start_release_0_2_0(marketplace)
     seller, buyer = old.user(seller=True), old.user()
     tea = seller.post("/v1/products", {"title": "Tee", "price": 5_000, "stock": 5})
@@ -368,7 +368,7 @@ def test_goods_are_sold_beside_the_last_release(marketplace):
 
 
 @pytest.mark.long
-def test_a_payment_that_only_the_last_release_has_heard_of_goes_back(marketplace):
+def test_a_payment_that_only_release_0_2_0_has_heard_of_goes_back(marketplace):
     confirm = use_play_money(marketplace)
     old, new = start_release_0_2_0(marketplace), marketplace.start()
     buyer = shopper(new, new.publish())
@@ -411,7 +411,7 @@ def test_the_refund_of_a_hold_goes_back_to_its_top_up(marketplace):
 
 
 @pytest.mark.long
-def test_orders_that_the_last_release_has_begun_finish(marketplace):
+def test_orders_that_release_0_2_0_has_begun_finish(marketplace):
     old = start_release_0_2_0(marketplace)
     seller = old.user(seller=True)
     buyer = shopper(old, *[old.publish(seller) for _ in range(4)], fen=2 * DEPOSIT)

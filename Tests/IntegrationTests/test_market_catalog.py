@@ -141,7 +141,7 @@ def test_concurrent_prices_do_not_deadlock_on_mysql(marketplace, market_mariadb)
 
 
 @pytest.mark.long
-def test_the_previous_releases_database_and_index_serve_both_releases(marketplace, monkeypatch):
+def test_the_database_and_index_of_0_1_0_serve_both_releases(marketplace, monkeypatch):
     previous = released("0.1.0-wallets")
     with monkeypatch.context() as patch:
         patch.setattr(harness, "COMMAND", [previous, "market"])
