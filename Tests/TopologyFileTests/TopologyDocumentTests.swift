@@ -68,6 +68,29 @@ struct TopologyDocumentTests {
         #expect(try TopologyOutline(read(outline.text)) == outline)
     }
 
+    @Test("a restart ends its follow-up, also if the node's CPUs or settings override the file")
+    func overridden() throws {
+        var applied = document()
+        applied.nodes[1].running.merge(["cores": "2", "host": "10.0.0.7"]) { $1 }
+        let file = try read(text.replacing("host: b", with: "host: b, cores: 4"))
+        applied.nodes[1].overridden = ["host": "b"]
+        #expect(applied.followUps(for: file) == ["restart b with this file (cores: 2 → 4)"])
+        applied.nodes[1].overridden = ["host": "b", "cores": "4"]
+        let steps = applied.followUps(for: file)
+        #expect(steps.count == 1 && steps[0].hasPrefix("b runs with cores: 2, although"))
+        #expect(
+            applied.followUps(for: try read(text.replacing("host: b", with: "host: e")))
+                == ["restart b with this file (host: 10.0.0.7 → e)"])
+    }
+
+    @Test("a node that got shards without a file is shown with its loops' ports")
+    func loopPortsWithoutFile() throws {
+        var applied = document(placed: [0, 1, 2, 3])
+        applied.nodes[3].running.merge(["cores": "2", "loop-ports": "7610"]) { $1 }
+        let shown = try read(applied.text())
+        #expect(shown.addresses.first { $0.node == "d" }?.loopPorts == 7_610..<7_612)
+    }
+
     @Test("the text keeps its comments until nodes change without a file")
     func shown() throws {
         #expect(try document().text() == text)

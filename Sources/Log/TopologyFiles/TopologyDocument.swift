@@ -75,8 +75,13 @@ public struct TopologyDocument: Sendable, Codable {
         for node in nodes where node.standing != .removed {
             outline.nodes[node.name] = listed[node.name]
             guard listed[node.name] == nil, node.standing == .placed else { continue }
-            outline.nodes[node.name] = node.running.filter { $0.key != "cores" && $0.value != "" }
-            outline.nodes[node.name]?["weight"] = "1"
+            var fields = node.running.filter { $0.value != "" }
+            // A node may choose its own number of loops, but a file with their ports must name it.
+            if fields["cores"] == nil || fields["loop-ports"] == nil {
+                fields = fields.filter { $0.key != "cores" && $0.key != "loop-ports" }
+            }
+            fields["weight"] = "1"
+            outline.nodes[node.name] = fields
         }
         let regions = Set(outline.nodes.values.compactMap { $0["region"] })
         for region in regions where outline.regions[region] == nil {
