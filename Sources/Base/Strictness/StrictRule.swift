@@ -148,7 +148,10 @@ public enum StrictRule: String, CaseIterable, Sendable {
         case .poolRegions:
             Entry(
                 .node, .third,
-                "A new pool either requires a region in each request, or ignores regions.",
+                """
+                A new pool either [requires a region](Regions.md#large-pools) in each request, or \
+                ignores regions.
+                """,
                 risk: "a user can win twice, with and without a region",
                 chinese: "同一用户带地域和不带地域各抢一次，可能中两次")
         case .groupLayouts:
@@ -185,13 +188,16 @@ public enum StrictRule: String, CaseIterable, Sendable {
         case .claimKeys:
             Entry(
                 .node, .third,
-                "Events of `rain.claimed` go to Kafka with the user as their key.",
+                "The key of a `rain.claimed` event in [Kafka](EventSinks.md#kafka) is its user.",
                 risk: "all wins of a rain go to one Kafka partition",
                 chinese: "一场红包雨的中奖事件全部进入同一个 Kafka 分区")
         case .loadConsent:
             Entry(
                 .node, .third,
-                "`downpour load` needs `--feed-consumers` on a cluster with consumer groups, sinks or Redis.",
+                """
+                `downpour load` needs `--feed-consumers` on a cluster with consumer groups, sinks \
+                or Redis.
+                """,
                 risk: "a load test's orders can reach real consumers",
                 chinese: "压测订单可能流入真实的下游服务")
         case .verifiedEmail:
