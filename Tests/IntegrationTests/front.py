@@ -2,20 +2,25 @@
 
 Nodes get loopback addresses of their own, 127.X.Y.11 to .13 for 10.0.0.11 to .13, so that ports
 stay what the files say. Those that join have .14 and .15.
+
+The nodes run one event loop each, so the topology and its lists of nodes are made smaller.
+test_front_loops.py has several loops, and test_deploy_guide.py runs the files as they are.
 """
 
 import collections
+import functools
 import http.client
 import os
 import random
 import re
-import shutil
 import signal
 import socket
 import ssl
 import subprocess
+import tempfile
 import threading
 import time
+from pathlib import Path
 
 import tokens
 from node import ROOT, Response, downpour, eventually
@@ -42,9 +47,22 @@ def own_network():
             continue
 
 
+@functools.cache
+def small_cluster_files():
+    """By name: the example topology with 64 shards and no loops, and the balancers' lists for it."""
+    text = re.sub(r"(?m)^(#|cores:|loop-ports:).*\n", "", (DEPLOY / "topology.yaml").read_text())
+    with tempfile.TemporaryDirectory() as folder:
+        topology = Path(folder, "topology.yaml")
+        topology.write_text(re.sub(r"shards: \d+", "shards: 64", text))
+        for program in ("nginx", "haproxy"):
+            result = downpour("topology", "export", program, topology, "--to", folder)
+            assert result.returncode == 0, result.stderr
+        return {path.name: path.read_text() for path in Path(folder).iterdir()}
+
+
 def substituted(name, network, replacements):
     """A file of topology/deploy with other addresses; every replacement has to find something."""
-    text = (DEPLOY / name).read_text()
+    text = small_cluster_files().get(name) or (DEPLOY / name).read_text()
     addresses = {"10.0.0.1": f"{network}.1"} if network else {}
     for old, new in {**replacements, **addresses}.items():
         assert old in text, f"{name} does not say {old!r}"
@@ -262,7 +280,7 @@ class HAProxy(Proxy):
         self.both.write_text(self.cert.read_text() + key.read_text())
         self.nodes = directory / "haproxy-nodes.cfg"
         self.nodes.write_text(substituted(self.nodes.name, network, {}))
-        shutil.copy(DEPLOY / "haproxy-nodes.map", directory)
+        (directory / "haproxy-nodes.map").write_text(substituted("haproxy-nodes.map", None, {}))
         self.configuration = directory / "haproxy.cfg"
         self.configuration.write_text(self.text())
 

@@ -1,11 +1,20 @@
-# The cluster that the examples in this folder stand in front of: /etc/downpour/topology.yaml.
-# Its arbiter is in the database that DOWNPOUR_STORE_URL names in secrets.env.
+# Written by `downpour init`. Each node has it as /etc/downpour/topology.yaml.
 version: 1
 cluster: live
-shards: 64
+# The number of shards can never change, and each event loop needs shards of its own.
+# This is enough for ten times the loops below. If you plan for more, raise it before
+# the first start: a power of two, about four for each loop, up to 16384.
+shards: 512
+# The event loops of each node, at most one for each CPU. A node may have its own `cores`.
+cores: 4
+# Each loop has an HTTP port of its own, from this one up, to which balancers send its users.
+loop-ports: 7610
 replicas: 2
+# With a managed database, write `arbiter: etcd` and set DOWNPOUR_ETCD_URLS. Otherwise
+# each switchover of the database suspends failover until an operator accepts it.
 arbiter: store
-# Where the database's primary server is. Shard 0 stays there when you add regions.
+# The region with the database's primary server, or with most of etcd's members. It gets
+# shard 0, whose revocations all regions need, and keeps it when you add regions.
 arbiter-region: here
 regions:
   - name: here
