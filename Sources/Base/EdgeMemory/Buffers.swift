@@ -29,6 +29,8 @@ public struct RequestBatch: ~Copyable {
     public var replicas: [ReplicaInput] = []
     /// Where the core's lane ends before this step.
     public var laneEnd: UInt64 = 0
+    /// How much of the lane is on the disk before this step.
+    public var laneSynced: UInt64 = 0
     /// Whether the journal has no room for new grants (pays, expiries and transfers still fit).
     public var storageIsFull = false
     /// True if `storageIsFull` is set because of the node's memory, while the disk has room.

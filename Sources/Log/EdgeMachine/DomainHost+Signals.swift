@@ -6,6 +6,8 @@ import EdgeWire
 struct UndeliveredSignal {
     /// The last record that was on its way to each peer.
     var marks: [DomainRecord.Origin]
+    /// Where the core's lane ended after the signal's cause.
+    var position: UInt64
     var deadlineMs: Int64
     var body: any Sendable
 }
@@ -53,7 +55,7 @@ extension DomainHost {
                 }
                 undelivered[local].append(
                     UndeliveredSignal(
-                        marks: marks,
+                        marks: marks, position: log.position(after: effects),
                         deadlineMs: step.monotonicMs + Self.deliveryMs, body: body))
                 if sending.last != local { sending.append(local) }
             } else {
@@ -73,7 +75,9 @@ extension DomainHost {
         {
             undelivered[local].removeFirst()
             if undelivered[local].isEmpty { undelivered[local] = [] }
-            pass(first.body, .pending, local, log, into: &effects)
+            // The record of the acknowledgement may be lost, so nothing waits for its sync.
+            let isSynced = first.position <= log.laneSynced
+            pass(first.body, .pending, isSynced: isSynced, local, log, into: &effects)
         }
     }
 
@@ -87,14 +91,15 @@ extension DomainHost {
     }
 
     private func pass(
-        _ body: any Sendable, _ state: Signal.State, _ local: Int, _ log: borrowing ShardLog,
-        into effects: inout EffectBuffer
+        _ body: any Sendable, _ state: Signal.State, isSynced: Bool = false, _ local: Int,
+        _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
-        let stream = log.shards[local].stream | CommitStream.andDisk
+        var stream = log.shards[local].stream | CommitStream.andDisk
         guard type(of: body) == DeliveredReply.self, var held = body as? DeliveredReply else {
             return effects.signals.append(
                 Signal(shard: log.shards[local].id, state: state, stream: stream, body: body))
         }
+        if isSynced { stream = log.shards[local].stream }
         if state == .lost {
             effects.fail(held.reply.ticket, .unknown, ErrorCode.unknown.detail, waits: false)
         } else if let value = held.body {

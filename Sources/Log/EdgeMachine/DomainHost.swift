@@ -358,7 +358,7 @@ public struct DomainHost: ~Copyable {
         counters[place].records &+= UInt64(step.records.count)
         if place == moneyPlace { log.hasWallets = true }
         if !step.records.isEmpty { step.records.removeAll(keepingCapacity: true) }
-        let stream = log.shards[local].stream | CommitStream.andDisk
+        let stream = log.durableStream(local)
         if step.replies.count > 1 { step.replies.reverse() }
         while let answer = step.replies.popLast() {
             if let error = answer.error, case .text(let text) = answer.body {

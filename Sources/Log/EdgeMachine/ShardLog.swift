@@ -45,6 +45,9 @@ public struct ShardLog: ~Copyable {
     public private(set) var epochs: [UInt32]
     /// The local shards that have new entries in this step. Empty without replicas.
     public var touched: [Int] = []
+    /// As in `RequestBatch`.
+    public var laneEnd: UInt64 = 0
+    public var laneSynced: UInt64 = 0
     /// True while some shard's `givenFlag` is set.
     public private(set) var awaitsDurability = false
     /// Requests for shards that no node serves at the moment, oldest first.
@@ -110,6 +113,27 @@ public struct ShardLog: ~Copyable {
     public mutating func touch(_ local: Int) {
         shards[local].isTouched = true
         if isReplicated { touched.append(local) }
+    }
+
+    /// Ends the step for a shard of `touched`.
+    public mutating func untouch(_ local: Int, _ effects: borrowing EffectBuffer) {
+        shards[local].isTouched = false
+        shards[local].stepStart = shards[local].sequence
+        shards[local].laneEnd = position(after: effects)
+    }
+
+    /// Where the core's lane ends with the entries that this step has appended so far.
+    func position(after effects: borrowing EffectBuffer) -> UInt64 {
+        laneEnd + UInt64(effects.journal.count)
+    }
+
+    /// The stream for a reply that may reveal only what the shard's replicas and this disk hold.
+    ///
+    /// A lane nearly always has unsynced entries of the shards that this core follows. So a reply
+    /// asks for a sync only if its own shard has some.
+    public func durableStream(_ local: Int) -> UInt8 {
+        let isSynced = !shards[local].isTouched && shards[local].laneEnd <= laneSynced
+        return shards[local].stream | (isSynced ? 0 : CommitStream.andDisk)
     }
 
     /// Makes every reply about the shard wait for the disk, until its present entries are there.

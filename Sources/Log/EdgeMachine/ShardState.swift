@@ -33,6 +33,8 @@ public struct ShardState: BitwiseCopyable, Sendable {
     public var incarnation: UInt32 = 0
     /// The sequence before the current step.
     public var stepStart: UInt64 = 0
+    /// The position in the core's lane before which all of its entries of earlier steps lie.
+    var laneEnd: UInt64 = 0
 
     init(id: ShardID, isReplicated: Bool) {
         self.id = id

@@ -452,8 +452,7 @@ extension EdgeNode {
         log.touched.removeAll(keepingCapacity: true)
         replicas = consume known
         for local in dirty {
-            log.shards[local].isTouched = false
-            log.shards[local].stepStart = log.shards[local].sequence
+            log.untouch(local, effects)
             // `run` tells the replica how far its log reaches now.
             run(local, now: now, into: &effects) { _, _ in }
             queue(local, position)

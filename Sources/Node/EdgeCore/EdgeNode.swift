@@ -61,6 +61,7 @@ public struct EdgeNode: ~Copyable {
         log.now = now
         log.isStorageFull = batch.storageIsFull
         log.lacksOnlyMemory = batch.lacksOnlyMemory
+        (log.laneEnd, log.laneSynced) = (batch.laneEnd, batch.laneSynced)
         pools.beginStep(log)
         if let version = batch.spoken {
             log.spoken = version

@@ -135,7 +135,7 @@ extension SimulatedNode {
         shell.batch.lacksOnlyMemory = isMemoryFull && !shell.batch.storageIsFull
         if isMemoryFull { shell.batch.storageIsFull = true }
         shell.batch.isCaughtUp = shell.gate.isCaughtUp
-        shell.batch.laneEnd = shell.submitted
+        (shell.batch.laneEnd, shell.batch.laneSynced) = (shell.submitted, shell.gate.committed)
         prepareTime(shell)
         shell.access?.denyBanned(in: &shell.batch, nowMs: now.wallMs)
         if let access = shell.access { shell.node.setBans(access) }

@@ -51,8 +51,11 @@ extension PoolMachine {
                 } ?? pools.find(request.pool).map {
                     pools[$0].definition.durability == .journal
                 } ?? books[local].retired.hasDropped
-            return log.shards[local].stream | log.shards[local].givenFlag
-                | (isJournaled ? CommitStream.andDisk : 0)
+            let stream = log.shards[local].stream | log.shards[local].givenFlag
+            guard isJournaled else { return stream }
+            return stream
+                | (request.operation == .orderInfo
+                    ? log.durableStream(local) : CommitStream.andDisk)
         case .poolCreate, .poolInfo, .poolWarm, .poolAlter, .poolPause, .poolResume, .poolClose,
             .poolRefill, .poolWithdraw, .poolResolve, .poolList, .domain:
             return commands.stream

@@ -297,7 +297,7 @@ public class ServerLoop: @unchecked Sendable {
         batch.lacksOnlyMemory = !isDiskFull && shared.isMemoryFull.load(ordering: .relaxed)
         batch.storageIsFull = isDiskFull || batch.lacksOnlyMemory
         batch.isCaughtUp = journal == nil || gate.isCaughtUp
-        batch.laneEnd = gate.submitted
+        (batch.laneEnd, batch.laneSynced) = (gate.submitted, gate.committed)
         access.denyBanned(in: &batch, nowMs: now.wallMs)
         statistics.steps &+= 1
         statistics.requests &+= UInt64(batch.requests.count)
