@@ -18,61 +18,44 @@ extension ArbiterFailure {
         case .locked: .locked
         case .denied: .denied
         case .otherIdentity: .otherServer
-        case .notForThis(let text):
-            Phrase.allCases.first { text.contains($0.rawValue) }?.reason ?? .other
+        case .arbiter(let reason, _): reason
         case .corrupt, .cannotOpen, .io, .newerSchema, .olderSchema, .foreign, .refused, .history,
-            .badRow, .badURL, .behind, .engine:
+            .badRow, .badURL, .notForThis, .behind, .engine:
             .other
-        }
-    }
-}
-
-/// The arbiters' own errors share the case `notForThis`. These words of their texts tell them apart.
-private enum Phrase: String, CaseIterable {
-    case notDurable = "could lose the arbiter's decisions in a crash"
-    case unidentified = "cannot be told from a copy"
-    case awaitsReports = "waits for these nodes to report"
-    case missing = "etcd has no arbiter"
-    case olderThanDisk = "is older than this disk"
-
-    var reason: ArbiterFailure.Reason {
-        switch self {
-        case .notDurable: .notDurable
-        case .unidentified: .unidentified
-        case .awaitsReports: .awaitsReports
-        case .missing: .missing
-        case .olderThanDisk: .otherServer
         }
     }
 }
 
 extension StoreError {
     static func arbiterNotDurable(_ address: MySQLAddress, flush: String) -> StoreError {
-        .notForThis(
+        .arbiter(
+            .notDurable,
             "\(address) has innodb_flush_log_at_trx_commit = \(flush) and "
-                + "\(Phrase.notDurable.rawValue); set it to 1")
+                + "could lose the arbiter's decisions in a crash; set it to 1")
     }
 
     static func arbiterUnidentified(_ address: MySQLAddress) -> StoreError {
-        .notForThis(
+        .arbiter(
+            .unidentified,
             "\(address) reports neither a name of its own nor the creation time of its tables, so "
-                + "it \(Phrase.unidentified.rawValue); use another server, or `arbiter: etcd`")
+                + "it cannot be told from a copy; use another server, or `arbiter: etcd`")
     }
 
     /// Any error of an arbiter's engine or rules.
     static func ofArbiter(_ error: any Error) -> StoreError {
-        (error as? ArbiterRejection).map { .notForThis($0.text) } ?? .of(error)
+        (error as? ArbiterRejection).map { .arbiter($0.reason, $0.text) } ?? .of(error)
     }
 
     /// True if an acceptance and the nodes' reports will end the error.
     public var endsWithAcceptance: Bool {
-        guard case .notForThis(let text) = self else { return false }
-        return [Phrase.awaitsReports, .olderThanDisk].contains { text.contains($0.rawValue) }
+        guard case .arbiter(let reason, _) = self else { return false }
+        return reason == .awaitsReports || reason == .otherServer
     }
 
     static func arbiterMissing(_ address: EtcdAddress) -> StoreError {
-        .notForThis(
-            "\(Phrase.missing.rawValue) under \(address); correct DOWNPOUR_ETCD_URLS, restore "
+        .arbiter(
+            .missing,
+            "etcd has no arbiter under \(address); correct DOWNPOUR_ETCD_URLS, restore "
                 + "etcd's snapshot, or run: downpour cluster arbiter load BACKUP")
     }
 
@@ -84,17 +67,25 @@ extension StoreError {
 }
 
 extension ArbiterRejection {
+    fileprivate var reason: ArbiterFailure.Reason {
+        switch self {
+        case .awaitsReports: .awaitsReports
+        case .olderThanDisk: .otherServer
+        case .unknownNode, .tooManyNodes, .renumbered: .other
+        }
+    }
+
     fileprivate var text: String {
         switch self {
         case .awaitsReports(let nodes):
-            "the arbiter was accepted and \(Phrase.awaitsReports.rawValue); start them, or accept "
+            "the arbiter was accepted and waits for these nodes to report; start them, or accept "
                 + "again with --without: " + nodes.joined(separator: ", ")
         case .unknownNode(let name):
             "--without \(name): the cluster has no node of that name. If it joined after this copy "
                 + "was made, first accept without naming it"
         case .tooManyNodes: "the cluster already has \(Limits.nodes) nodes, which is the limit"
         case .olderThanDisk:
-            "the arbiter \(Phrase.olderThanDisk.rawValue): it lacks a change of the topology. After "
+            "the arbiter is older than this disk: it lacks a change of the topology. After "
                 + "`downpour restore`, start this node with an empty data directory. If only the "
                 + "database or etcd was restored, run: downpour cluster arbiter accept"
         case .renumbered(let name, let number):

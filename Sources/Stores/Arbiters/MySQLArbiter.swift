@@ -43,7 +43,7 @@ public final class MySQLArbiter: Arbiter, Sendable {
 
     /// Connects, and makes the tables where there are none.
     ///
-    /// - Throws: `.notForThis` where the server may forget what it has committed; see
+    /// - Throws: `.arbiter` where the server may forget what it has committed; see
     ///   `MySQLSchema.prepare` and `identity` for the rest.
     public convenience init(_ address: MySQLAddress) throws(StoreError) {
         try self.init(address, mustBeAccepted: true)

@@ -1,4 +1,5 @@
 public import EdgeLedger
+public import EdgeTypes
 
 /// Why a store did not do what it was asked. Whatever was being written has been rolled back.
 public enum StoreError: Error, Sendable, Equatable {
@@ -31,6 +32,8 @@ public enum StoreError: Error, Sendable, Equatable {
     case badURL(String)
     /// Another cluster's, or no room for another node.
     case notForThis(String)
+    /// The arbiter must not decide, until an operator has acted.
+    case arbiter(ArbiterFailure.Reason, String)
     /// The server cannot be reached, or the connection broke before a commit was asked for.
     case unreachable(String)
     /// The connection broke while a transaction was committed: only reading tells what happened.
@@ -89,7 +92,7 @@ extension StoreError: CustomStringConvertible {
         case .refused(let refusal): "batch refused: \(refusal)"
         case .history(let fault): "the journal has an inconsistent entry: \(fault)"
         case .badRow(let text): "the store has an invalid row: \(text)"
-        case .badURL(let text), .notForThis(let text): text
+        case .badURL(let text), .notForThis(let text), .arbiter(_, let text): text
         case .engine(let code, let text): "database error \(code): \(text)"
         case .unreachable(let text): "the store cannot be reached: \(text)"
         case .unknownOutcome(let text): "the outcome of a commit to the store is unknown: \(text)"

@@ -14,7 +14,8 @@ extension StoreError {
         case .unreachable, .unknownOutcome, .io: Exit.unreachable
         case .denied, .otherIdentity: Exit.refused
         case .corrupt, .badRow, .history: Exit.badInput
-        case .readOnly, .cannotOpen, .newerSchema, .olderSchema, .foreign, .badURL, .notForThis:
+        case .readOnly, .cannotOpen, .newerSchema, .olderSchema, .foreign, .badURL, .notForThis,
+            .arbiter:
             Exit.configuration
         case .engine: Exit.failed
         }

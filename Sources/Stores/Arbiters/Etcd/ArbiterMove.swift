@@ -41,8 +41,10 @@ public struct ArbiterMove: Sendable {
         do {
             if try hand({ _, _ in nil }) { return }
         } catch {
-            guard case StoreError.notForThis = error else { return }
-            throw error
+            switch error as? StoreError {
+            case .notForThis?, .arbiter?: throw error
+            default: return
+            }
         }
         throw StoreError.notForThis(
             "the arbiter in etcd belongs to another store; correct DOWNPOUR_STORE_URL, or give each "
