@@ -14,11 +14,13 @@ public enum RoomCommand: CaseIterable, Sendable {
 
     public var spec: CommandSpec {
         var spec = declaration
+        spec.mayLackRequestID = true
         spec.isSafeToRepeat = ![.attach, .kick, .userDisconnect].contains(self)
         switch self {
         case .mute, .ban, .unban, .kick, .delete, .shield, .userDisconnect:
             spec.staff = [.moderator]
-        case .open, .attach, .detach, .publish: spec.staff = [.campaigns]
+        case .open: (spec.staff, spec.redirection) = ([.campaigns], .roomHost)
+        case .attach, .detach, .publish: spec.staff = [.campaigns]
         case .pin, .unpin, .set, .close: spec.staff = [.moderator, .campaigns]
         case .info, .members, .list, .messages, .mutes, .bans, .userSend, .userInfo, .userFollow,
             .userUnfollow:

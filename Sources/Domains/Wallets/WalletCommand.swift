@@ -36,7 +36,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         case .capture: (spec.staff, spec.spending, spec.failures) = ([.finance], .hold, ["voided"])
         case .void: (spec.staff, spec.failures) = ([.finance], ["captured"])
         case .reverse: (spec.staff, spec.spending) = ([.finance], .transfer)
-        case .giftSet: spec.staff = [.campaigns]
+        case .giftSet: (spec.staff, spec.redirection) = ([.campaigns], .giftShare)
         case .giftSend: spec.spending = .gift
         default: break
         }

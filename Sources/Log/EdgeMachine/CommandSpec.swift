@@ -157,6 +157,13 @@ public struct CommandSpec: Sendable {
         case orderRefund, orderCharge, orderRelease
     }
 
+    /// How a command that moves no money can change who gets later money.
+    public enum Redirection: Sendable {
+        case giftShare, roomHost
+        /// Its argument `to` names the payee of an order that someone else pays.
+        case orderPayee
+    }
+
     public typealias Locator =
         @Sendable (CommandArguments, _ shards: Int) throws(ArgumentError) -> ShardID
 
@@ -192,6 +199,9 @@ public struct CommandSpec: Sendable {
     /// The roles beside `operator` that may make this change through the admin API.
     public var staff: Set<StaffRole> = []
     public var spending = Spending.stated
+    public var redirection: Redirection?
+    /// True if it moves no money, so that its request id may be `-`, or left out of JSON.
+    public var mayLackRequestID = false
     /// The kind of pool that its argument `id` names, if it needs the rights to alter that pool.
     public var alteredPool: PoolFamily?
     /// False if a second attempt has a further effect or another reply, whatever its request id.

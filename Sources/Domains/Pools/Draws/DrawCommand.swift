@@ -44,7 +44,7 @@ struct DrawCommand {
             replyHelp: "`OK`, once every slice has the new time.")
         (spec.spending, spec.staff, spec.recordsActor) = (.nothing, [.campaigns], true)
         spec.protocolVersion = ProtocolVersion.sealedDraws
-        spec.alteredPool = family
+        (spec.alteredPool, spec.mayLackRequestID) = (family, true)
         spec.locate = { [family] given, shards in
             Placement(shards: shards, cores: 1).home(of: PoolKey.of(family, given.name("id")))
         }

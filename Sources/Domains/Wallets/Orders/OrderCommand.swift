@@ -62,7 +62,8 @@ public enum OrderCommand: CaseIterable, Sendable {
         case .charge: (spec.spending, spec.failures) = (.orderCharge, ["returned"])
         case .complete: (spec.staff, spec.spending) = ([.finance], .orderRelease)
         case .refund: (spec.staff, spec.spending) = ([.finance, .campaigns], .orderRefund)
-        case .price, .details: break
+        case .price: spec.redirection = .orderPayee
+        case .details: break
         }
         spec.recordsActor = self != .details
         spec.protocolVersion = ProtocolVersion.pricedOrders

@@ -54,7 +54,8 @@ public enum TradeCommand: CaseIterable, Sendable {
         spec.inListener = .cashier
         switch self {
         // A payment brings money in.
-        case .create: (spec.staff, spec.spending) = ([.finance], .nothing)
+        case .create:
+            (spec.staff, spec.spending, spec.redirection) = ([.finance], .nothing, .orderPayee)
         case .check, .close, .payout: spec.staff = [.finance]
         case .refund: (spec.staff, spec.spending) = ([.finance, .campaigns], .paymentRefund)
         case .settle: (spec.staff, spec.spending) = ([.finance], .receipt)

@@ -9,7 +9,6 @@ import NodeRuntime
 import Rooms
 import StoreQueries
 import Strictness
-import Wallets
 
 /// Finds the commands that move no money, but change who gets later money. Nothing bounds that
 /// amount, so a daily limit cannot cover it.
@@ -37,15 +36,13 @@ struct AdminRedirections {
     }
 
     private func redirects(_ spec: CommandSpec, _ given: CommandArguments) async throws -> Bool {
-        switch spec.name {
-        case WalletCommand.giftSet.spec.name: return try await changesShare(given)
-        case RoomCommand.open.spec.name:
+        switch spec.redirection {
+        case .giftShare: return try await changesShare(given)
+        case .roomHost:
             guard let host = try await lastHost(of: given.text("room") ?? "") else { return false }
             return UserName(host) != UserName(given.text("host") ?? "")
-        // Both name the payee of an order that someone else pays.
-        case OrderCommand.price.declared.spec.name, TradeCommand.create.declared.spec.name:
-            return given["to"] != nil
-        default: return false
+        case .orderPayee: return given["to"] != nil
+        case nil: return false
         }
     }
 

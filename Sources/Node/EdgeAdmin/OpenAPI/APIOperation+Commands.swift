@@ -9,8 +9,7 @@ extension APIOperation {
 
     private init(_ spec: CommandSpec) {
         self.init(replyOf: spec)
-        // These groups move no money, so their request id may be `-`, or left out of JSON.
-        let needsRequestID = !["rain", "stock", "room", "user"].contains(spec.group)
+        let needsRequestID = !spec.mayLackRequestID
         for argument in spec.arguments {
             let isAmount = argument.kind == .text && argument.placeholder == "fen"
             let field = Schema.Field(
