@@ -5,7 +5,7 @@ import Testing
 struct DomainWorldTests {
     private func run(
         _ domains: [String], faulty: String?, defect: WalletDefect? = nil, seed: UInt64 = 1,
-        poolDefect: PoolDefect? = nil, hasCashier: Bool = false
+        poolDefect: PoolDefect? = nil, cashier mutant: Mutant = .none
     ) -> Failure? {
         var scenario = Scenario()
         scenario.isCluster = true
@@ -19,8 +19,8 @@ struct DomainWorldTests {
         scenario.mostFaultsPerKind = 1
         scenario.faults = [.crash]
         scenario.domains = domains
-        if hasCashier { scenario.hasCashier = true }
-        let world = World(scenario, seed: seed)
+        if mutant != .none { scenario.hasCashier = true }
+        let world = World(scenario, seed: seed, mutant: mutant)
         world.faultyDomain = faulty
         world.walletDefect = defect
         world.poolDefect = poolDefect
@@ -68,13 +68,13 @@ struct DomainWorldTests {
     @Test(
         "the oracle of refunds finds one that is paid twice or never",
         arguments: [
-            (WalletDefect.owedRefundFails, "was paid twice"),
+            (Mutant.owedRefundFails, "was paid twice"),
             (.owedRefundDropped, "neither paid nor waived"),
         ])
-    func findsRefund(defect: WalletDefect, detail: String) {
+    func findsRefund(mutant: Mutant, detail: String) {
         // The seed decides the strict level, and whether the provider rejects a refund.
         let isFound = (1...UInt64(24)).contains {
-            run(["wallets"], faulty: nil, defect: defect, seed: $0, hasCashier: true)?.detail
+            run(["wallets"], faulty: nil, seed: $0, cashier: mutant)?.detail
                 .contains(detail) == true
         }
         #expect(isFound)

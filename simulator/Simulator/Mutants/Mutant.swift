@@ -179,6 +179,9 @@ public enum Mutant: String, Sendable, CaseIterable {
     case mirrorNotRebuilt
     case outboxNotFed
     case groupsForgotten
+    // The cashier.
+    case owedRefundFails
+    case owedRefundDropped
 
     /// What the bug is, in a sentence.
     public var summary: String {
@@ -340,6 +343,10 @@ public enum Mutant: String, Sendable, CaseIterable {
         case .groupsForgotten:
             "the first group that comes back to a Redis which lost its data is taken for the only one"
         case .outboxNotFed: "events that Redis has lost are not read from the outbox again"
+        case .owedRefundFails:
+            "a refund that is still owed is shown as failed, so its back end makes another"
+        case .owedRefundDropped:
+            "a decision to pay a rejected refund closes its case, and the buyer gets nothing"
         }
     }
 }

@@ -46,7 +46,7 @@ final class SimulatedRefunds {
             if words == dismissal {
                 oracle.dismiss(id, item["fen"].number ?? 0, of: item["orders"].text ?? "")
             }
-            let isDropped = driver.world.walletDefect == .owedRefundDropped
+            let isDropped = driver.world.mutant == .owedRefundDropped
             driver.call(["payment.decide", id] + (isDropped ? dismissal : words)) { _ in }
         }
     }
@@ -65,9 +65,9 @@ final class SimulatedRefunds {
         }
     }
 
-    /// The reply as a cashier with the defect `owedRefundFails` gives it.
+    /// The reply as a cashier with the mutant `owedRefundFails` gives it.
     private func shown(_ reply: Value) -> Value {
-        guard driver.world.walletDefect == .owedRefundFails, reply["state"] == .text("pending"),
+        guard driver.world.mutant == .owedRefundFails, reply["state"] == .text("pending"),
             reply["reason"] != .null
         else { return reply }
         return .map([

@@ -294,7 +294,6 @@ final class SimulatedShop {
         ])
         decide(id, options, mayBeDismissed: false) { [unowned self] isBooked in
             if isBooked { clients.moved(fen, from: OrderAccount.escrow(of: order), to: payee) }
-
         }
     }
 

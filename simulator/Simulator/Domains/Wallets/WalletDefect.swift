@@ -19,10 +19,6 @@ public enum WalletDefect: CaseIterable, Sendable {
     case redPacketPaidTwice
     /// A repair is acknowledged, and corrects nothing.
     case ignoredRepair
-    /// A refund that is still owed is shown as failed, so its back end makes another.
-    case owedRefundFails
-    /// A decision to pay a rejected refund closes its case, and the buyer gets nothing.
-    case owedRefundDropped
 
     /// The type of the record that carries credits to another shard.
     private static let credits: UInt8 = 3
@@ -53,7 +49,7 @@ public enum WalletDefect: CaseIterable, Sendable {
         case .unpaidOrder: wallets(.missedOrders)
         case .ignoredRepair: wallets(.ignoredCommand(verb: WalletCommand.repair.rawValue))
         case .forgottenRequest: forgetful()
-        case .redPacketPaidTwice, .owedRefundFails, .owedRefundDropped: domain
+        case .redPacketPaidTwice: domain
         }
     }
 }
