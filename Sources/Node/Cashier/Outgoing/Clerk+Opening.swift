@@ -74,9 +74,11 @@ extension Clerk {
         let debtFen = try max(0, -wallet(debts).balanceFen)
         let mayRepay = new.kind == .payout && cashier.knowsDebts
         if debtFen > 0, try !mayRepay || wallet(new.wallet).balanceFen < debtFen + new.fen {
+            let other = mayRepay ? ", or pay out so little that the balance covers both" : ""
             return try known(
                 or: .frozen,
-                "wallet \(payer) owes \(debtFen) fen from a reversal; repay that to \(debts) first")
+                "wallet \(payer) owes \(debtFen) fen from a reversal; repay that to \(debts) first"
+                    + other)
         }
         if new.kind == .payout {
             var payout = new
