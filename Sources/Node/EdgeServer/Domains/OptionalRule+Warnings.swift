@@ -20,8 +20,7 @@ extension OptionalRule {
             }
             guard isDue else { return }
             logger.warning(
-                "accepted a command that --\(setting) would reject",
-                metadata: ["problem": "\(problem)"])
+                "--\(setting) would reject or change this", metadata: ["problem": "\(problem)"])
         }
     }
 }
