@@ -131,14 +131,14 @@ public final class Commands {
      */
     public static EventsReadCall eventsRead(String group) {
         return new EventsReadCall(new String[] {Check.id("EVENTS.READ", "group", group), null, null,
-                null, null, null});
+                null, null, null, null, null, null});
     }
 
     /** A call of EVENTS.READ. */
     public static final class EventsReadCall extends Call<List<Delivery>> {
         private static final Signature<List<Delivery>> SIGNATURE = new Signature<>("EVENTS.READ",
-                Retry.SAFE, new String[] {null, "COUNT", "WAIT", "LEASE", "START", "COUNTED"}, -1,
-                2, reply -> reply.list(r0 -> Delivery.of(r0)));
+                Retry.SAFE, new String[] {null, "COUNT", "WAIT", "LEASE", "START", "COUNTED",
+                "TYPES", "ATTEMPTS", "SINCE"}, -1, 2, reply -> reply.list(r0 -> Delivery.of(r0)));
 
         private EventsReadCall(String[] values) {
             super(SIGNATURE, values);
@@ -176,6 +176,23 @@ public final class Commands {
         /** Whether each event says in `deliveries` how often it was delivered (no). */
         public EventsReadCall counted(EventsReadCall.Counted counted) {
             return new EventsReadCall(with(5, Check.choice("EVENTS.READ", "counted", counted)));
+        }
+
+        /** The types that this reader takes. They are added to the group's. */
+        public EventsReadCall types(String types) {
+            return new EventsReadCall(with(6, Check.text("EVENTS.READ", "types", types)));
+        }
+
+        /** The group's ATTEMPTS, if this read creates it or adds a type. */
+        public EventsReadCall attempts(long attempts) {
+            return new EventsReadCall(with(7, Check.number("EVENTS.READ", "attempts", attempts, 0,
+                    1000000L)));
+        }
+
+        /** In place of START: a new group starts with the events of this Unix time. */
+        public EventsReadCall since(long since) {
+            return new EventsReadCall(with(8, Check.number("EVENTS.READ", "since", since, 0,
+                    Long.MAX_VALUE)));
         }
     }
 
@@ -449,12 +466,12 @@ public final class Commands {
             return new GroupSetCall(with(5, Check.label("GROUP.SET", "zone", zone)));
         }
 
-        /** The slices of each of its pools (1, or one for each region). */
+        /** The slices of each of its pools (1 a region; at strict level 0.5, a layout). */
         public GroupSetCall slices(long slices) {
             return new GroupSetCall(with(6, Check.number("GROUP.SET", "slices", slices, 1, 256L)));
         }
 
-        /** Each region's share of its pools. */
+        /** Each region's share of its pools, or all. */
         public GroupSetCall regions(String regions) {
             return new GroupSetCall(with(7, Check.text("GROUP.SET", "regions", regions)));
         }
@@ -1087,7 +1104,8 @@ public final class Commands {
      * PAYMENT.DECIDE: Books or dismisses a case. It needs the role operator.
      *
      * @param id The id of a case.
-     * @param decision Book the money, or close the case without that; see the case's `action`.
+     * @param decision Book the money, close the case without that, or send a rejected refund
+     * again.
      * @param reason Why, in up to 200 bytes. It is kept with the case.
      */
     public static PaymentDecideCall paymentDecide(String id, PaymentDecideCall.Decision decision,
@@ -1108,7 +1126,7 @@ public final class Commands {
         }
 
         /** The values of DECISION. */
-        public enum Decision { BOOK, DISMISS }
+        public enum Decision { BOOK, DISMISS, RETRY }
 
         /** The wallet that made a payout, or the buyer's for a rejected refund. */
         public PaymentDecideCall wallet(String wallet) {
@@ -1524,7 +1542,7 @@ public final class Commands {
                     durability)));
         }
 
-        /** Each region's share. */
+        /** Each region's share, or `all`. */
         public RainCreateCall regions(String regions) {
             return new RainCreateCall(with(14, Check.text("RAIN.CREATE", "regions", regions)));
         }
@@ -1795,6 +1813,38 @@ public final class Commands {
 
         private RainResumeCall(String[] values) {
             super(SIGNATURE, values);
+        }
+    }
+
+    /**
+     * RAIN.SHARES: Lists a page of the shares of a rain's draw, from the store. It needs the
+     * role operator.
+     *
+     * @param id The rain's id.
+     */
+    public static RainSharesCall rainShares(String id) {
+        return new RainSharesCall(new String[] {Check.id("RAIN.SHARES", "id", id), null, null});
+    }
+
+    /** A call of RAIN.SHARES. */
+    public static final class RainSharesCall extends Call<RainSharesReply> {
+        private static final Signature<RainSharesReply> SIGNATURE = new Signature<>("RAIN.SHARES",
+                Retry.READ, new String[] {null, "CURSOR", "COUNT"}, -1, -1, reply ->
+                RainSharesReply.of(reply));
+
+        private RainSharesCall(String[] values) {
+            super(SIGNATURE, values);
+        }
+
+        /** The cursor of the last page; 0 begins and ends. */
+        public RainSharesCall cursor(String cursor) {
+            return new RainSharesCall(with(1, Check.text("RAIN.SHARES", "cursor", cursor)));
+        }
+
+        /** The size of the page (100). */
+        public RainSharesCall count(long count) {
+            return new RainSharesCall(with(2, Check.number("RAIN.SHARES", "count", count, 1,
+                    1000L)));
         }
     }
 
@@ -2637,7 +2687,7 @@ public final class Commands {
                     durability)));
         }
 
-        /** Each region's share. */
+        /** Each region's share, or `all`. */
         public StockCreateCall regions(String regions) {
             return new StockCreateCall(with(9, Check.text("STOCK.CREATE", "regions", regions)));
         }
@@ -2956,6 +3006,38 @@ public final class Commands {
 
         private StockResumeCall(String[] values) {
             super(SIGNATURE, values);
+        }
+    }
+
+    /**
+     * STOCK.SHARES: Lists a page of the shares of a SKU's draw, from the store. It needs the
+     * role operator.
+     *
+     * @param id The SKU's id.
+     */
+    public static StockSharesCall stockShares(String id) {
+        return new StockSharesCall(new String[] {Check.id("STOCK.SHARES", "id", id), null, null});
+    }
+
+    /** A call of STOCK.SHARES. */
+    public static final class StockSharesCall extends Call<StockSharesReply> {
+        private static final Signature<StockSharesReply> SIGNATURE = new Signature<>("STOCK.SHARES",
+                Retry.READ, new String[] {null, "CURSOR", "COUNT"}, -1, -1, reply ->
+                StockSharesReply.of(reply));
+
+        private StockSharesCall(String[] values) {
+            super(SIGNATURE, values);
+        }
+
+        /** The cursor of the last page; 0 begins and ends. */
+        public StockSharesCall cursor(String cursor) {
+            return new StockSharesCall(with(1, Check.text("STOCK.SHARES", "cursor", cursor)));
+        }
+
+        /** The size of the page (100). */
+        public StockSharesCall count(long count) {
+            return new StockSharesCall(with(2, Check.number("STOCK.SHARES", "count", count, 1,
+                    1000L)));
         }
     }
 

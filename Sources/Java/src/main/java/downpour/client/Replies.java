@@ -110,6 +110,22 @@ public final class Replies {
         public String salt() { return reply.get("salt").orNull(r0 -> r0.text()); }
     }
 
+    /** Null where they do not apply: part, lot, salt. reply() has all that the node has sent. */
+    public record DrawShare(long round, long slice, long eligible, long units, Long part, Long lot,
+            String salt, Reply reply) {
+        static DrawShare of(Reply reply) {
+            return new DrawShare(
+                    reply.get("round").integer(),
+                    reply.get("slice").integer(),
+                    reply.get("eligible").integer(),
+                    reply.get("units").integer(),
+                    reply.get("part").orNull(r0 -> r0.integer()),
+                    reply.get("lot").orNull(r0 -> r0.integer()),
+                    reply.get("salt").orNull(r0 -> r0.text()),
+                    reply);
+        }
+    }
+
     /** reply() has all that the node has sent. */
     public record DuePayment(String payment, long fen, Reply reply) {
         static DuePayment of(Reply reply) {
@@ -390,8 +406,8 @@ public final class Replies {
 
     /**
      * Null where they do not apply: reference, sku, user, expires, way, provider, payment,
-     * receipt, payee, created, paid, completed, caseId, problem. refunds lacks the items of
-     * another form than Refund. reply() has all that the node has sent.
+     * receipt, payee, created, paid, completed, caseId, problem, owed, waived. refunds lacks
+     * the items of another form than Refund. reply() has all that the node has sent.
      */
     public record OrderDetails(String order, String reference, State state, String sku, String user,
             long qty, long restocked, Long expires, boolean priced, long fen, long goods, long
@@ -450,6 +466,10 @@ public final class Replies {
         public String caseId() { return reply.get("case").orNull(r0 -> r0.text()); }
 
         public String problem() { return reply.get("problem").orNull(r0 -> r0.text()); }
+
+        public Long owed() { return reply.get("owed").orNull(r0 -> r0.integer()); }
+
+        public Long waived() { return reply.get("waived").orNull(r0 -> r0.integer()); }
     }
 
     /** reply() has all that the node has sent. */
@@ -569,8 +589,8 @@ public final class Replies {
 
     /**
      * Null where they do not apply: commitment, seed, draw, rounds, drawsAt, round, roundState,
-     * entrants, salted, require, room, exclude, group, exportedBefore, layout, from, tiers.
-     * reply() has all that the node has sent.
+     * entrants, salted, require, room, exclude, group, exportedBefore, layout, regionRule,
+     * from, tiers. reply() has all that the node has sent.
      */
     public record Rain(String id, String kind, State state, long pending, long leased, long
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
@@ -635,6 +655,8 @@ public final class Replies {
         public Long salted() { return reply.get("salted").orNull(r0 -> r0.integer()); }
 
         public String layout() { return reply.get("layout").orNull(r0 -> r0.text()); }
+
+        public String regionRule() { return reply.get("region_rule").orNull(r0 -> r0.text()); }
     }
 
     /** reply() has all that the node has sent. */
@@ -643,6 +665,16 @@ public final class Replies {
             return new RainEntriesReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> DrawEntry.of(r0)),
+                    reply);
+        }
+    }
+
+    /** reply() has all that the node has sent. */
+    public record RainSharesReply(String cursor, List<DrawShare> shares, Reply reply) {
+        static RainSharesReply of(Reply reply) {
+            return new RainSharesReply(
+                    reply.get(0).text(),
+                    reply.get(1).list(r0 -> DrawShare.of(r0)),
                     reply);
         }
     }
@@ -863,8 +895,8 @@ public final class Replies {
 
     /**
      * Null where they do not apply: commitment, seed, draw, rounds, drawsAt, round, roundState,
-     * entrants, salted, require, room, exclude, group, exportedBefore, layout. reply() has all
-     * that the node has sent.
+     * entrants, salted, require, room, exclude, group, exportedBefore, layout, regionRule.
+     * reply() has all that the node has sent.
      */
     public record Stock(String id, String kind, State state, long pending, long leased, long
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
@@ -923,6 +955,8 @@ public final class Replies {
         public Long salted() { return reply.get("salted").orNull(r0 -> r0.integer()); }
 
         public String layout() { return reply.get("layout").orNull(r0 -> r0.text()); }
+
+        public String regionRule() { return reply.get("region_rule").orNull(r0 -> r0.text()); }
     }
 
     /** reply() has all that the node has sent. */
@@ -931,6 +965,16 @@ public final class Replies {
             return new StockEntriesReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> DrawEntry.of(r0)),
+                    reply);
+        }
+    }
+
+    /** reply() has all that the node has sent. */
+    public record StockSharesReply(String cursor, List<DrawShare> shares, Reply reply) {
+        static StockSharesReply of(Reply reply) {
+            return new StockSharesReply(
+                    reply.get(0).text(),
+                    reply.get(1).list(r0 -> DrawShare.of(r0)),
                     reply);
         }
     }
