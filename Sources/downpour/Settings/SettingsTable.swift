@@ -209,8 +209,8 @@ enum ClusterSection: SettingSection {
         .value(
             "protocol", "version", default: "the newest",
             """
-            The highest cluster protocol to use. See \
-            [upgrades](Upgrading.md).
+            The highest cluster protocol to use during an [upgrade](Upgrading.md#the-way-back). \
+            It cannot undo a finished one.
             """),
         .toggle(
             "accept-loss",
