@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.logging.Logger;
 import java.util.stream.IntStream;
 
 /** Consumers with the role `events`, on 50 paid orders of a real node. */
@@ -23,6 +24,9 @@ public final class Consumers {
             oneIsSlow(edge, orders);
             oneStops(edge, orders);
             keepsWhatIsNotItsOwn();
+            readsFromOlderNodes();
+            isRolledBack(shop, edge);
+            losesItsGroup(shop, edge);
             Expect.failure("BADARG", () -> edge.consumer("g").types("order.payed").start(e -> { }));
             Expect.thrown(IllegalArgumentException.class, () -> edge.consumer("g").types("a, b"));
             Expect.thrown(IllegalArgumentException.class, () -> edge.consumer("g").attempts(-1));
@@ -93,6 +97,72 @@ public final class Consumers {
                 Expect.equal(node.commands.get(2).get(0), isLate ? "EVENTS.READ" : "EVENTS.NACK");
             }
         }
+    }
+
+    private static void readsFromOlderNodes() throws Exception {
+        try (var node = new ScriptedNode(":1|", "-ERR syntax error|", "-BADARG no such option|");
+                Downpour edge = Downpour.builder(node.address()).build()) {
+            edge.consumer("g").types("order.*").start(event -> { });
+            Expect.eventually("three reads", () -> node.commands.size() >= 4);
+            Expect.equal(
+                    node.commands.stream().skip(1).limit(3).map(read -> read.get(read.size() - 2))
+                            .toList(),
+                    List.of("TYPES", "COUNTED", "LEASE"));
+        }
+    }
+
+    /** Sets a timer, and returns once the store has its event. */
+    private static void fire(Downpour shop, String timer) throws Exception {
+        CountDownLatch stored = new CountDownLatch(1);
+        shop.call(timerSet(timer).at("+1s"));
+        try (var probe = shop.consumer("probe").types("timer.fired").start(event -> {
+            if (event.subject().equals(timer)) {
+                stored.countDown();
+            }
+        })) {
+            stored.await();
+        }
+    }
+
+    private static void isRolledBack(Downpour shop, Downpour edge) throws Exception {
+        fire(shop, "added");
+        edge.call(eventsSet("versions").types("order.paid,timer.fired"));
+        List<String> warnings = new CopyOnWriteArrayList<>();
+        Logger log = Logger.getLogger("downpour.client");
+        log.setFilter(line -> warnings.add(line.getMessage()));
+        List<Event> seen = new CopyOnWriteArrayList<>();
+        var builder = edge.consumer("versions").attempts(1);
+        try (var older = builder.types("order.paid").start(seen::add)) {
+            Expect.eventually("the orders", () -> seen.size() >= 50);
+        }
+        log.setFilter(null);
+        Expect.that(warnings.size() == 1 && warnings.get(0).contains("timer.fired"), warnings);
+        seen.clear();
+        try (var newer = builder.types("order.paid", "timer.*").start(seen::add)) {
+            Expect.eventually("the added type", () -> !seen.isEmpty());
+        }
+        expectEachOnce(seen, List.of("added"));
+    }
+
+    /** A restore loses a group that is younger than its dump. */
+    private static void losesItsGroup(Downpour shop, Downpour edge) throws Exception {
+        List<String> seen = new CopyOnWriteArrayList<>();
+        CountDownLatch restored = new CountDownLatch(1);
+        var builder = edge.consumer("young").types("timer.fired").startAtNext();
+        try (var consumer = builder.start(event -> {
+            seen.add(event.subject());
+            restored.await();
+        })) {
+            fire(shop, "before");
+            Expect.eventually("the first event", () -> !seen.isEmpty());
+            shop.call(eventsDrop("young"));
+            fire(shop, "meanwhile");
+            restored.countDown();
+            Expect.eventually("the event of the outage", () -> seen.contains("meanwhile"));
+        }
+        Expect.that(!seen.contains("added"), seen);
+        // A group with all types would reject this.
+        Expect.equal(edge.call(eventsSet("young").types("timer.fired")), false);
     }
 
     private static void oneStops(Downpour edge, List<String> orders) throws Exception {

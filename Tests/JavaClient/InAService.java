@@ -2,6 +2,7 @@ import static downpour.client.Commands.*;
 
 import com.sun.net.httpserver.HttpServer;
 import downpour.client.*;
+import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
 import java.net.InetAddress;
@@ -11,6 +12,7 @@ import java.net.Socket;
 import java.net.URI;
 import java.security.SignatureException;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -20,6 +22,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.UnaryOperator;
 import java.util.logging.Logger;
+import java.util.stream.IntStream;
 
 /** What a service with many threads needs of the client. Each public method is a test. */
 public final class InAService {
@@ -28,6 +31,7 @@ public final class InAService {
     private static final Call<Reply> ECHO = Call.raw(Call.Retry.UNSAFE, "ECHO");
     private static final Duration SHORT = Duration.ofMillis(50);
     private static final Duration SECOND = Duration.ofSeconds(1);
+    private static final Duration HOUR = Duration.ofHours(1);
 
     public static void main(String[] arguments) throws Exception {
         WithScripts.run(new InAService());
@@ -61,6 +65,44 @@ public final class InAService {
         }
     }
 
+    /** A node finishes one kind before it starts another, which costs a sync of its disk. */
+    public void callsOfDifferentKindsShareNoConnection() throws Exception {
+        List<Call<?>> calls = List.of(rainGrab("r", "1"), stockReserve("s", "1", 1),
+                walletInfo("user:1"), walletTransfer("user:1", "user:2", 1), roomPublish("r", "1"));
+        try (var node = new ScriptedNode()) {
+            var edge = client(node.address()).build();
+            calls.forEach(edge::send);
+            Expect.eventually("the calls", () -> node.commands.size() == 5);
+            Expect.equal(node.sockets.size(), 4);
+            edge.batch(calls.stream().map(one -> Call.raw(Call.Retry.SAFE, one + "")).toList());
+            Expect.eventually("the batch", () -> node.commands.size() == 10);
+            Expect.equal(node.sockets.size(), 5);
+            edge.close(Duration.ZERO);
+        }
+    }
+
+    public void idleConsumersTakeNoConnectionFromALock() throws Exception {
+        try (var node = new ScriptedNode(); var edge = client(node.address()).build()) {
+            for (int i = 0; i < 20; i++) {
+                edge.consumer("g").start(event -> { });
+            }
+            Expect.eventually("the reads", () -> node.commands.size() == 20);
+            edge.send(lockAcquire("l", "o", 1).waitMs(1_000));
+            Expect.eventually("the lock", () -> node.commands.toString().contains("LOCK.ACQUIRE"));
+            Expect.equal(node.sockets.size(), 21);
+        }
+    }
+
+    /** The node asks for a wait as long as the default timeout, so that the grab is not retried. */
+    public void aGrabThatNeedsASilentStoreFailsAtOnce() throws Exception {
+        try (var node = new ScriptedNode("-TRYAGAIN no store; wait 10000 ms|", GRANTED);
+                var edge = Downpour.builder(node.address()).build()) {
+            Expect.failure("TRYAGAIN", () -> edge.call(rainGrab("old", "1")));
+            Expect.equal(edge.call(rainGrab("live", "1")).fen(), 500L);
+            Expect.equal(edge.healthyNodes(), List.of(node.address()));
+        }
+    }
+
     public void aSilentStoreDoesNotCountAgainstItsNode() throws Exception {
         String[] script = Collections.nCopies(100, "-NOORDER no|").toArray(String[]::new);
         script[0] = SILENCE;
@@ -91,7 +133,8 @@ public final class InAService {
             node.isDown = true;
             var mayEnd = new CompletableFuture<Void>();
             var waiting = new AtomicInteger();
-            for (int i = 0; i < 20; i++) {
+            // More than the limit of threads, and their replies queue up behind them.
+            for (int i = 0; i < 200; i++) {
                 edge.send(ECHO).thenRun(() -> {
                     edge.send(ECHO).join();
                     waiting.incrementAndGet();
@@ -99,9 +142,49 @@ public final class InAService {
                 });
             }
             node.isDown = false;
-            Expect.eventually("all callbacks", () -> waiting.get() == 20);
+            Expect.eventually("all callbacks", () -> waiting.get() == 200);
             Expect.equal(edge.send(rainGrab("r", "1")).join().fen(), 500L);
             mayEnd.complete(null);
+        }
+    }
+
+    public void slowCallbacksTakeFewThreadsAndTheirQueueHasALimit() throws Exception {
+        try (var node = granting();
+                var edge = client(node.address()).maxPendingCalls(50_000).build()) {
+            edge.call(ECHO);
+            // From now on, only the connection for grabs works, and other calls time out.
+            node.isGreeting = false;
+            Thread test = Thread.currentThread();
+            var mayEnd = new CompletableFuture<Void>();
+            var running = new AtomicInteger();
+            var isBehind = new CompletableFuture<Void>();
+            while (!isBehind.isDone()) {
+                var call = edge.send(walletInfo("user:1"), Duration.ofMillis(1));
+                call.whenComplete((info, error) -> {
+                    if (Thread.currentThread() != test) {
+                        running.incrementAndGet();
+                        sleepUntil(mayEnd);
+                    } else if (error.getMessage().contains("your own Executor")) {
+                        isBehind.complete(null);
+                    }
+                });
+            }
+            Expect.eventually("the threads", () -> running.get() >= 128);
+            Expect.failure("overloaded", () -> edge.batch(List.of(ECHO)).get(0).join());
+            Expect.equal(edge.call(rainGrab("r", "1")).fen(), 500L);
+            Expect.equal(running.get(), 128);
+            mayEnd.complete(null);
+            Expect.eventually("a call", () -> !edge.send(ECHO).isCompletedExceptionally());
+        }
+    }
+
+    private static void sleepUntil(CompletableFuture<Void> end) {
+        try {
+            while (!end.isDone()) {
+                Thread.sleep(30);
+            }
+        } catch (InterruptedException interrupted) {
+            throw new AssertionError(interrupted);
         }
     }
 
@@ -223,11 +306,7 @@ public final class InAService {
             for (String key : List.of(text, text + "\n", "a:" + text, binary, "b:" + binary, "x")) {
                 String token = new Tokens(key)
                         .sign(user, Duration.ofHours(1), Map.of("tags", List.of("vip")));
-                var grab = (HttpURLConnection)
-                        URI.create(node.url() + "/v1/rains/r/grab").toURL().openConnection();
-                grab.setRequestMethod("POST");
-                grab.setRequestProperty("Authorization", "Bearer " + token);
-                Expect.equal(grab.getResponseCode(), key.equals("x") ? 401 : 200);
+                Expect.equal(statusOfGrab(node, token), key.equals("x") ? 401 : 200);
             }
             Expect.equal(edge.call(rainClaims("r", user)).size(), 1);
             Expect.thrown(IllegalArgumentException.class, () -> new Tokens(node.tokenKey()));
@@ -238,6 +317,47 @@ public final class InAService {
         var error = Expect.thrown(
                 UncheckedIOException.class, () -> TestNode.start(Map.of("DOWNPOUR_SHARDS", "x")));
         Expect.that(error.getMessage().toLowerCase().contains("shards"), error);
+    }
+
+    private static int statusOfGrab(TestNode node, String token) {
+        try {
+            var grab = (HttpURLConnection)
+                    URI.create(node.url() + "/v1/rains/r/grab").toURL().openConnection();
+            grab.setRequestMethod("POST");
+            grab.setRequestProperty("Authorization", "Bearer " + token);
+            return grab.getResponseCode();
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+    }
+
+    public void aTokenThatIsSignedAfterARevocationWorks() throws Exception {
+        try (var node = TestNode.start(); var edge = client(node.address()).build()) {
+            edge.call(rainCreate("r", 1000, 100));
+            var tokens = new Tokens(node.tokenKey());
+            List<String> users = IntStream.range(0, 20).mapToObj(number -> "u" + number).toList();
+            var before = users.stream().map(user -> tokens.sign(user, HOUR)).toList();
+            before.forEach(token -> Expect.equal(statusOfGrab(node, token), 200));
+            var after = users.stream().map(user -> {
+                edge.call(userRevoke(user));
+                return tokens.sign(user, HOUR);
+            }).toList();
+            Expect.eventually("the revocations",
+                    () -> before.stream().allMatch(token -> statusOfGrab(node, token) == 401));
+            after.forEach(token -> Expect.equal(statusOfGrab(node, token), 200));
+        }
+    }
+
+    public void aTokenAllowsForANodeWhoseClockIsAhead() throws Exception {
+        try (var node = new ScriptedNode(":9000000000123|");
+                var edge = client(node.address()).build()) {
+            edge.call(userRevoke("ann"));
+            for (String user : List.of("ann", "bob")) {
+                String token = new Tokens("key").sign(user, SECOND);
+                String claims = new String(Base64.getUrlDecoder().decode(token.split("[.]")[1]));
+                Expect.equal(claims.contains("\"iat\":9000000000.123,"), user.equals("ann"));
+            }
+        }
     }
 
     private record Request(UnaryOperator<String> headers, byte[] body) {

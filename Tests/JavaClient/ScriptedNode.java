@@ -21,6 +21,8 @@ final class ScriptedNode implements AutoCloseable {
     final List<Long> arrivals = new CopyOnWriteArrayList<>();
     /** While true, it hangs up at the handshake. */
     volatile boolean isDown;
+    /** While false, a handshake gets no reply. */
+    volatile boolean isGreeting = true;
     /** If it is set, a handshake needs it. */
     volatile String password;
     volatile String rejection = "-WRONGPASS no|";
@@ -59,7 +61,7 @@ final class ScriptedNode implements AutoCloseable {
                     words.add(lines.readLine());
                 }
                 String reply = isDown ? HANG_UP : "%0|";
-                if (forgotten.contains(socket)) {
+                if (forgotten.contains(socket) || (!isGreeting && words.get(0).equals("HELLO"))) {
                     reply = SILENCE;
                 } else if (words.get(0).equals("HELLO")) {
                     reply = password == null || words.contains(password) ? reply : rejection;

@@ -106,6 +106,11 @@ public class Call<T> {
         return isRouted && values[0].indexOf('@') < 0 ? values[1] : null;
     }
 
+    /** The user whose tokens it revokes, or null. */
+    final String revokedUser() {
+        return signature.name.equalsIgnoreCase("USER.REVOKE") ? values[0] : null;
+    }
+
     final String region() {
         int place = Arrays.asList(signature.keywords).indexOf("REGION");
         return place < 0 ? null : values[place];

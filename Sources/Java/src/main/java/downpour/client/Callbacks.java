@@ -2,6 +2,8 @@ package downpour.client;
 
 import java.lang.System.Logger.Level;
 import java.util.ArrayDeque;
+import java.util.LinkedHashSet;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -12,13 +14,16 @@ import java.util.concurrent.locks.LockSupport;
  * Runs the application's code: the callbacks of futures, the listener and the logger.
  *
  * <p>One worker does it all while that is quick, because waking a thread costs more than a grab.
- * Each millisecond in which the queue hardly moves adds a worker. Their number has no limit, since
- * a callback may wait for a future that is behind it in the queue.
+ * Each millisecond in which the queue hardly moves adds a worker, up to a limit. A callback may
+ * wait for a future that is behind it in the queue, so the limit yields to a possible deadlock.
  */
 final class Callbacks {
     private static final long WATCH_NANOS = 1_000_000;
     /** Fewer tasks than this between two looks count as a stall. */
     private static final int LEAST_PROGRESS = 8;
+    private static final int MOST_WORKERS = 128;
+    /** The looks for which a task must have run before it counts as part of a deadlock. */
+    private static final int DEADLOCK_LOOKS = 200;
     private static final int TASKS_PER_WRITE = 512;
     private static final int MOST_REPORTS = 100_000;
 
@@ -31,11 +36,31 @@ final class Callbacks {
     // Guarded by this.
     private final ArrayDeque<Runnable> queue = new ArrayDeque<>();
     private final ArrayDeque<Runnable> reports = new ArrayDeque<>();
+    private final Set<Worker> workers = new LinkedHashSet<>();
     private boolean isReporting;
     private long droppedReports;
-    private int workers;
+    private long looks;
     private int progress;
     private boolean isWatched;
+
+    /** The length of the queue, for callers that do not take the lock. */
+    private volatile int backlog;
+
+    /** Its fields are guarded by the Callbacks. */
+    private static final class Worker {
+        /** Null until it takes its first task. */
+        Thread thread;
+        long taskBeganAtLook;
+
+        /** True if it waits for a future or a lock, and false if it sleeps or reads a socket. */
+        boolean waitsForOtherThread() {
+            return thread != null && switch (thread.getState()) {
+                case BLOCKED, WAITING -> true;
+                case TIMED_WAITING -> LockSupport.getBlocker(thread) != null;
+                case NEW, RUNNABLE, TERMINATED -> false;
+            };
+        }
+    }
 
     /** @param wakeWriters sends the calls that a stalled callback has made */
     Callbacks(Runnable wakeWriters) {
@@ -45,6 +70,7 @@ final class Callbacks {
     void add(Runnable task) {
         synchronized (this) {
             queue.add(task);
+            backlog = queue.size();
         }
         ClientThread.wake(wakeUp);
     }
@@ -78,17 +104,34 @@ final class Callbacks {
         return reports.poll();
     }
 
+    int backlog() {
+        return backlog;
+    }
+
     synchronized boolean isIdle() {
-        return workers == 0 && queue.isEmpty();
+        return workers.isEmpty() && queue.isEmpty();
     }
 
     synchronized void start() {
         if (!queue.isEmpty()) {
-            if (workers == 0 && spawn(this::work)) {
-                workers++;
+            if (workers.isEmpty()) {
+                addWorker();
             }
             isWatched = isWatched || spawn(this::watch);
         }
+    }
+
+    private void addWorker() {
+        Worker worker = new Worker();
+        if (spawn(() -> work(worker))) {
+            workers.add(worker);
+        }
+    }
+
+    private boolean mayAddWorker() {
+        return workers.size() < MOST_WORKERS
+                || (workers.stream().allMatch(Worker::waitsForOtherThread) && workers.stream()
+                        .anyMatch(worker -> looks - worker.taskBeganAtLook >= DEADLOCK_LOOKS));
     }
 
     private boolean spawn(Runnable body) {
@@ -101,10 +144,10 @@ final class Callbacks {
         }
     }
 
-    private void work() {
+    private void work(Worker worker) {
         ClientThread.gather();
         int count = 0;
-        for (Runnable task = next(); task != null; task = next()) {
+        for (Runnable task = next(worker); task != null; task = next(worker)) {
             run(task);
             if (++count % TASKS_PER_WRITE == 0) {
                 ClientThread.wakeOthers();
@@ -123,10 +166,16 @@ final class Callbacks {
         Thread.interrupted();
     }
 
-    private synchronized Runnable next() {
+    private synchronized Runnable next(Worker worker) {
         progress++;
-        workers -= queue.isEmpty() ? 1 : 0;
-        return queue.poll();
+        worker.thread = Thread.currentThread();
+        worker.taskBeganAtLook = looks;
+        Runnable task = queue.poll();
+        backlog = queue.size();
+        if (task == null) {
+            workers.remove(worker);
+        }
+        return task;
     }
 
     private void watch() {
@@ -140,8 +189,9 @@ final class Callbacks {
                 }
                 isStalled = progress < LEAST_PROGRESS;
                 progress = 0;
-                if (isStalled && !queue.isEmpty() && spawn(this::work)) {
-                    workers++;
+                looks++;
+                if (isStalled && !queue.isEmpty() && mayAddWorker()) {
+                    addWorker();
                 }
             }
             if (isStalled) {

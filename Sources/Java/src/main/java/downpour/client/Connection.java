@@ -131,7 +131,7 @@ final class Connection {
         boolean isFinal = FINAL_REJECTIONS.contains(rejection.code());
         boolean stillServes = node.servesDespite(rejection, remote);
         List<Job<?>> moved = new ArrayList<>();
-        if (stillServes && lane != Lane.WAITING) {
+        if (stillServes && !lane.waits()) {
             synchronized (this) {
                 moved.addAll(unsent);
                 unsent.clear();
@@ -245,10 +245,10 @@ final class Connection {
         if (isSilent) {
             node.closeIdle();
         }
-        // Outside the shared lane, silence may be the fault of the store or a provider. If the node
-        // itself is silent, its next new connection shows that.
+        // Outside the pipelined lanes, silence may be the fault of the store or a provider. If the
+        // node itself is silent, its next new connection shows that.
         var failure = new Failure(DownpourException.CONNECTION_LOST, node.address + ": " + error);
-        close(failure, !isSilent || lane == Lane.SHARED);
+        close(failure, !isSilent || lane.isPipelined());
     }
 
     /** Ends the attempts of all its jobs. Only the first call has an effect. */

@@ -1,6 +1,7 @@
 package downpour.client;
 
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The checked settings of a {@link GroupConsumer}.
@@ -26,20 +27,31 @@ record ConsumerSettings(
                 : event.type().equals(type));
     }
 
-    /** Null if there is nothing to set. */
-    Call<Boolean> set() {
-        if (types == null && attempts == null) {
-            return null;
-        }
+    boolean hasOptions() {
+        return types != null || attempts != null;
+    }
+
+    Call<Boolean> set(boolean withTypes) {
         var call = Commands.eventsSet(group);
-        call = types == null ? call : call.types(String.join(",", types));
+        call = types != null && withTypes ? call.types(String.join(",", types)) : call;
         call = attempts == null ? call : call.attempts(attempts);
         return startsAtNext ? call.start(Commands.EventsSetCall.Start.NEXT) : call;
     }
 
-    /** A consumer that stops waits for its read, so the wait is short. */
-    Commands.EventsReadCall read(long size) {
-        var call = Commands.eventsRead(group).count(size).waitMs(1_000).lease(leaseMs);
-        return startsAtNext ? call.start(Commands.EventsReadCall.Start.NEXT) : call;
+    /**
+     * A read for the nodes of this release, and then those for earlier ones, which know fewer
+     * options. The first carries the group's options, because a restored store may have lost them.
+     *
+     * @param sinceMs where the group begins if the read has to create it again, or null
+     */
+    List<Commands.EventsReadCall> reads(long size, Long sinceMs) {
+        // A consumer that stops waits for its read, so the wait is short.
+        var plain = Commands.eventsRead(group).count(size).waitMs(1_000).lease(leaseMs);
+        plain = startsAtNext ? plain.start(Commands.EventsReadCall.Start.NEXT) : plain;
+        var counted = plain.counted(Commands.EventsReadCall.Counted.YES);
+        var complete = types == null ? counted : counted.types(String.join(",", types));
+        complete = attempts == null ? complete : complete.attempts(attempts);
+        complete = sinceMs == null ? complete : complete.since(sinceMs);
+        return Stream.of(complete, counted, plain).distinct().toList();
     }
 }

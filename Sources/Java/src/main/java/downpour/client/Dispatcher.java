@@ -23,6 +23,8 @@ final class Dispatcher {
 
     /** How often deadlines and breakers are looked at. */
     private static final long SWEEP_MS = 50;
+    /** A small {@code maxPendingCalls} must not reject calls for a short queue of callbacks. */
+    private static final long LEAST_CALLBACK_LIMIT = 100_000;
 
     final Settings settings;
     final List<Node> nodes = new CopyOnWriteArrayList<>();
@@ -82,16 +84,24 @@ final class Dispatcher {
         } else if (isFull) {
             String detail = "the calls in progress exceed maxPendingCalls or maxPendingBytes";
             jobs.forEach(job -> fail(job, new Failure(DownpourException.OVERLOADED, detail)));
+        } else if (jobs.get(0).caller == Job.Caller.FUTURE && areCallbacksBehind()) {
+            String detail = "too many callbacks are queued; run slow ones on your own Executor";
+            jobs.forEach(job -> fail(job, new Failure(DownpourException.OVERLOADED, detail)));
         } else {
             begin(jobs);
         }
     }
 
+    private boolean areCallbacksBehind() {
+        long limit = Math.max(LEAST_CALLBACK_LIMIT, 2L * settings.maxPendingCalls());
+        return callbacks.backlog() >= limit;
+    }
+
     /** Starts the first attempt of the jobs, in their order and on one connection. */
     void begin(List<? extends Job<?>> jobs) {
-        Lane lane = Lane.SHARED;
+        Lane lane = jobs.get(0).lane();
         for (Job<?> job : jobs) {
-            lane = job.lane().compareTo(lane) > 0 ? job.lane() : lane;
+            lane = lane.joinedWith(job.lane());
         }
         Node node = choose(jobs.get(0), lane);
         if (node == null) {
@@ -149,6 +159,9 @@ final class Dispatcher {
             String detail = job.call + ": " + error.getMessage();
             fail(job, new Failure(DownpourException.UNEXPECTED_REPLY, detail));
             return;
+        }
+        if (reply instanceof Long earliestMs && job.call.revokedUser() != null) {
+            Revocations.note(job.call.revokedUser(), earliestMs);
         }
         release(job);
         settle(job, value, null);

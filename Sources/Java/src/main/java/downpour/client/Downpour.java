@@ -68,11 +68,29 @@ public final class Downpour implements AutoCloseable {
         }
     }
 
+    /** Returns false if the call fails. Neither an interrupt nor slow callbacks affect it. */
+    boolean attempt(Call<?> call, Duration timeout) {
+        Job<?> job = new Job<>(call, timeout.toNanos(), Job.Caller.THREAD);
+        dispatcher.submit(List.of(job));
+        ClientThread.wakeOthers();
+        try {
+            job.result.join();
+            return true;
+        } catch (CompletionException failed) {
+            return false;
+        }
+    }
+
+    /** As {@link #attempt(Call, Duration)}, with the client's {@code timeout}. */
+    boolean attempt(Call<?> call) {
+        return attempt(call, timeout);
+    }
+
     /**
      * Sends a call without waiting. The future fails with a {@link DownpourException}.
      *
-     * <p>Its callbacks run on threads of the client, and one that waits takes a thread for that
-     * time. Cancelling it ends the retries, but takes back no attempt.
+     * <p>Its callbacks share 128 threads of the client, so give slow work your own executor.
+     * Cancelling it ends the retries, but takes back no attempt.
      */
     public <T> CompletableFuture<T> send(Call<T> call) {
         return send(call, timeout);
@@ -280,7 +298,7 @@ public final class Downpour implements AutoCloseable {
             return this;
         }
 
-        /** The connections to each node that grabs and other quick calls share (2). */
+        /** The connections to each node for each kind of quick call, such as grabs (2). */
         public Builder connectionsPerNode(int count) {
             requirePositive("connectionsPerNode", count);
             connectionsPerNode = count;
@@ -294,7 +312,7 @@ public final class Downpour implements AutoCloseable {
             return this;
         }
 
-        /** The most calls that wait at one node, each on a connection of its own (16). */
+        /** The most calls that wait for locks at one node, each on its own connection (16). */
         public Builder waitingConnectionsPerNode(int count) {
             requirePositive("waitingConnectionsPerNode", count);
             waitingConnectionsPerNode = count;

@@ -46,11 +46,7 @@ final class EventReader {
     /** For a reader that ends. If it fails, the events are delivered again. */
     private void acknowledgeOnce(List<String> ids) {
         if (!ids.isEmpty()) {
-            boolean wasInterrupted = Thread.interrupted();
-            client.send(Commands.eventsAck(group, ids)).exceptionally(error -> 0L).join();
-            if (wasInterrupted) {
-                Thread.currentThread().interrupt();
-            }
+            client.attempt(Commands.eventsAck(group, ids));
         }
     }
 

@@ -28,9 +28,12 @@ public final class GroupConsumer implements AutoCloseable {
         void handle(Event event) throws Exception;
     }
 
+    private static final Duration SET_TIMEOUT = Duration.ofSeconds(5);
+
     private final Downpour client;
     private final ConsumerSettings settings;
     private final Handler handler;
+    private final long startedMs = System.currentTimeMillis();
     private final boolean isGroupSet;
     private final Thread worker;
     private final ScheduledExecutorService keeper;
@@ -41,7 +44,7 @@ public final class GroupConsumer implements AutoCloseable {
         this.client = client;
         this.settings = settings;
         this.handler = handler;
-        isGroupSet = settings.set() == null || trySet();
+        isGroupSet = !settings.hasOptions() || trySet();
         worker = new Thread(this::run, "downpour consumer " + settings.group());
         keeper = Executors.newSingleThreadScheduledExecutor(
                 body -> new Thread(body, "downpour leases " + settings.group()));
@@ -73,7 +76,7 @@ public final class GroupConsumer implements AutoCloseable {
     /** Throws for a mistake that waiting cannot cure, such as a misspelt type. */
     private boolean trySet() {
         try {
-            client.call(settings.set(), Duration.ofSeconds(5));
+            setOptions();
             return true;
         } catch (DownpourException error) {
             // ERR comes from a node that has yet to be upgraded.
@@ -84,17 +87,35 @@ public final class GroupConsumer implements AutoCloseable {
         }
     }
 
+    /** Returns true if the group is new. */
+    private boolean setOptions() {
+        try {
+            return client.call(settings.set(true), SET_TIMEOUT);
+        } catch (DownpourException error) {
+            // A newer version of the service has added a type, which this one must leave to it.
+            if (!error.code().equals("BADARG") || !error.detail().contains(" NARROW ")) {
+                throw error;
+            }
+            Downpour.LOG.log(Level.WARNING, "group " + settings.group() + " keeps the events that "
+                    + "this consumer does not take, for one that does: " + error.detail());
+            return settings.attempts() != null && client.call(settings.set(false), SET_TIMEOUT);
+        }
+    }
+
     private void run() {
         try {
             if (!isGroupSet) {
-                persist(() -> client.call(settings.set()));
+                persist(this::setOptions);
             }
+            Long sinceMs = null;
             // A small first page keeps an event that crashes the process from using up the
             // attempts of others.
             long size = 1;
             while (!isStopping) {
-                var call = settings.read(size);
-                List<Delivery> deliveries = persist(() -> read(call));
+                var calls = settings.reads(size, sinceMs);
+                List<Delivery> deliveries = persist(() -> read(calls));
+                // If a restore loses the group, it must not skip what has happened meanwhile.
+                sinceMs = settings.startsAtNext() ? startedMs : null;
                 if (deliveries != null && !deliveries.isEmpty()) {
                     long most = Math.min(settings.count(), size * 10);
                     size = Math.max(1, Math.min(most, handle(deliveries)));
@@ -105,13 +126,13 @@ public final class GroupConsumer implements AutoCloseable {
         }
     }
 
-    private List<Delivery> read(Commands.EventsReadCall call) {
+    /** Sends the first of the calls whose options the node knows. */
+    private List<Delivery> read(List<Commands.EventsReadCall> calls) {
         try {
-            return client.call(call.counted(Commands.EventsReadCall.Counted.YES));
+            return client.call(calls.get(0));
         } catch (DownpourException error) {
-            // Nodes of earlier releases do not count deliveries.
-            if (error.code().equals("ERR") || error.code().equals("BADARG")) {
-                return client.call(call);
+            if (calls.size() > 1 && (error.code().equals("ERR") || error.code().equals("BADARG"))) {
+                return read(calls.subList(1, calls.size()));
             }
             throw error;
         }
@@ -183,7 +204,10 @@ public final class GroupConsumer implements AutoCloseable {
             this.group = Check.id("a consumer", "group", group);
         }
 
-        /** Only these types, such as {@code order.paid} or {@code refund.*}, for the group. */
+        /**
+         * The types that it takes, such as {@code order.paid} or {@code refund.*}. They are added
+         * to the group's. Events of the group's other types wait for a consumer that takes them.
+         */
         public Builder types(String... types) {
             Check.list("a consumer", "types", List.of(types));
             for (String type : types) {

@@ -46,7 +46,10 @@ final class Job<T> {
     }
 
     Lane lane() {
-        return waitNanos > 0 ? Lane.WAITING : call.signature.declaration().lane();
+        if (waitNanos == 0) {
+            return call.signature.declaration().lane();
+        }
+        return call.signature.name().equals("EVENTS.READ") ? Lane.EVENTS : Lane.WAITING;
     }
 
     /** True if a client that is closing waits for it. */

@@ -123,7 +123,7 @@ final class LeasedPage {
 
     /** If it fails, the events come again when their lease ends. */
     private boolean attempt(Call<Long> call) {
-        return client.send(call, TIMEOUT).handle((reply, error) -> error == null).join();
+        return client.attempt(call, TIMEOUT);
     }
 
     private static <T> List<T> drain(BlockingQueue<T> queue) {

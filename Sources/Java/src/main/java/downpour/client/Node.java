@@ -127,7 +127,7 @@ final class Node {
 
     /** The ready connection with the least load, of this lane if it has one; or null. */
     private Connection fallback(Lane lane) {
-        return connections.stream().filter(one -> one.isServing() && one.lane != Lane.WAITING)
+        return connections.stream().filter(one -> one.isServing() && !one.lane.waits())
                 .min(Comparator.comparing((Connection one) -> one.lane != lane)
                         .thenComparingInt(Connection::load))
                 .orElse(null);
@@ -199,7 +199,7 @@ final class Node {
 
     /** Puts the jobs on one connection. Returns false if none can take them now. */
     synchronized boolean add(List<? extends Job<?>> jobs, Lane lane) {
-        Connection best = isRejecting && lane != Lane.WAITING ? fallback(lane) : null;
+        Connection best = isRejecting && !lane.waits() ? fallback(lane) : null;
         if (best != null) {
             return best.add(jobs);
         }
@@ -210,7 +210,7 @@ final class Node {
                 best = best == null || one.load() < best.load() ? one : best;
             }
         }
-        boolean fits = best != null && (lane != Lane.WAITING || best.load() == 0);
+        boolean fits = best != null && (!lane.waits() || best.load() == 0);
         boolean wantsMore = !fits || (best.load() > 0 && !rejectsAccount());
         if (wantsMore && count < lane.mostConnections(dispatcher.settings)) {
             return open(lane, jobs);

@@ -1,8 +1,8 @@
 package downpour.client;
 
+import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -38,7 +38,10 @@ public final class Tokens {
         header = encode(fields);
     }
 
-    /** A token with which its holder acts as this user. */
+    /**
+     * A token with which its holder acts as this user. A {@code userRevoke} that has returned in
+     * this process does not end it.
+     */
     public String sign(String user, Duration lifetime) {
         return sign(user, lifetime, Map.of());
     }
@@ -48,11 +51,11 @@ public final class Tokens {
         if (lifetime == null || lifetime.toSeconds() < 1 || lifetime.toDays() > 3650) {
             throw new IllegalArgumentException("lifetime must be 1 s to 10 years, not " + lifetime);
         }
-        long now = Instant.now().getEpochSecond();
         Map<String, Object> all = new LinkedHashMap<>();
         all.put("sub", Check.user("a token", "user", user));
-        all.put("iat", now);
-        all.put("exp", now + lifetime.toSeconds());
+        // In whole seconds, it would fall under a revocation of the same second.
+        all.put("iat", BigDecimal.valueOf(Revocations.issuedMs(user), 3));
+        all.put("exp", System.currentTimeMillis() / 1_000 + lifetime.toSeconds());
         claims.forEach((name, value) -> {
             if (all.put(name, value) != null) {
                 throw new IllegalArgumentException("claims must not have " + name);
