@@ -118,7 +118,9 @@ def test_the_manual_and_verify_give_every_rank(trio, room, manual, seeded):
 @pytest.mark.parametrize("slices", [1, 4])
 def test_verify_explains_the_lot_and_finds_a_prize_that_was_moved(start_node, slices):
     node = start_node()
-    command(node, "STOCK.CREATE", "s", "UNITS", 1, "DRAW", 600, "SLICES", slices)
+    command(node, "STOCK.CREATE", "s", "UNITS", 4, "DRAW", 600, "SLICES", slices)
+    # `SLICES` must not exceed the units. In a cluster, a draw of one prize has several by itself.
+    command(node, "STOCK.WITHDRAW", "s", 3, "one-prize")
     requests = [["STOCK.RESERVE", "s", user, 1, "k"] for user in range(1, 77)]
     wallets.retried(node, requests)
     draw_now(node, "STOCK", "s")
