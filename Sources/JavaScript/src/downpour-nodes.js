@@ -61,8 +61,9 @@ export class Nodes {
 
   /** @type {(token: string, failures: number) => Promise<void>} */
   async choose(token, failures) {
-    const asked = anyOf(this.usable(this.reachesListed() ? [...this.seeds, ...this.listed] : this.seeds))
-      || this.current;
+    // An address of the app that is also listed must not get twice its share of the phones.
+    const others = this.listed.filter((node) => !this.isSeed(node));
+    const asked = anyOf(this.usable(this.seeds.concat(this.reachesListed() ? others : []))) || this.current;
     const timeoutMs = this.listed.length > 1 ? RELIST_TIMEOUT_MS : LIST_TIMEOUT_MS;
     const listing = this.list(asked, token, timeoutMs).then(ignore, (error) => error);
     // A route stays valid, so a reconnect through a balancer does not wait for it.
@@ -77,10 +78,15 @@ export class Nodes {
     return nodes.filter((node) => this.ending === "broken" || !isSame(node, this.current));
   }
 
+  /** @param {Types.Node} node */
+  isSeed(node) {
+    return this.seeds.some((seed) => isSame(seed, node));
+  }
+
   // A mini program's legal domains, or a firewall, may allow only the app's own addresses.
   reachesListed() {
-    const isSeed = (/** @type {Types.Node} */ node) => this.seeds.some((seed) => isSame(seed, node));
-    return this.ending !== "unreachable" || isSeed(this.current) || Boolean(this.served && !isSeed(this.served));
+    return this.ending !== "unreachable" || this.isSeed(this.current)
+      || Boolean(this.served && !this.isSeed(this.served));
   }
 
   preferred() {
