@@ -35,8 +35,6 @@ public final class JournalWriter: @unchecked Sendable {
     private var firstPendingNs: UInt64 = 0
     /// Somebody waits for all that has been submitted up to here.
     private var wantedPosition: UInt64 = 0
-    /// The least time from the last sync to the one that is wanted.
-    private var syncPauseNs: UInt64 = 0
     private var isSleeping = false
     private var isStopping = false
     private var hasFailed = false
@@ -108,10 +106,8 @@ public final class JournalWriter: @unchecked Sendable {
             enqueue(&sink)
             if wasEmpty { firstPendingNs = Clock.nowNs() }
         }
-        // A writer that sleeps although a sync is wanted wakes up when its pause ends.
-        let isPausing = syncPauseNs > 0 && wantedPosition > committed.load(ordering: .relaxed)
         if needsSync { wantedPosition = position }
-        let isDue = (needsSync && !isPausing) || pendingBytes >= configuration.writeAtBytes
+        let isDue = needsSync || pendingBytes >= configuration.writeAtBytes
         let wakes = isSleeping && (isDue || wasEmpty)
         if wakes { isSleeping = false }
         monitor.unlock()
@@ -119,9 +115,6 @@ public final class JournalWriter: @unchecked Sendable {
         if wakes { monitor.signal() }
         return position
     }
-
-    /// Sets the least time between two syncs, so that each carries more entries.
-    public func pace(syncsByNs pauseNs: UInt64) { monitor.withLock { syncPauseNs = pauseNs } }
 
     private func enqueue(_ sink: inout ByteSink) {
         if let last = pending.last,
@@ -223,16 +216,12 @@ public final class JournalWriter: @unchecked Sendable {
         while true {
             let nowNs = Clock.nowNs()
             var deadlineNs = UInt64.max
-            func hasCome(_ atNs: UInt64) -> Bool {
+            func isDue(_ sinceNs: UInt64, _ delayMs: Int64) -> Bool {
+                let atNs = sinceNs + UInt64(delayMs) * 1_000_000
                 if atNs > nowNs { deadlineNs = min(deadlineNs, atNs) }
                 return atNs <= nowNs
             }
-            func isDue(_ sinceNs: UInt64, _ delayMs: Int64) -> Bool {
-                hasCome(sinceNs + UInt64(delayMs) * 1_000_000)
-            }
-            let isAwaited =
-                wantedPosition > committed.load(ordering: .relaxed)
-                && hasCome(lastSyncNs + syncPauseNs)
+            let isAwaited = wantedPosition > committed.load(ordering: .relaxed)
             if !pending.isEmpty {
                 if isAwaited || isStopping || pendingBytes >= configuration.writeAtBytes
                     || isDue(firstPendingNs, configuration.writeDelayMs)

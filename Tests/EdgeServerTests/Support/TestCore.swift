@@ -181,8 +181,6 @@ final class TestJournal: LoopJournal {
 
     func attach(_ loop: ServerLoop) { state.withLock { $0.loop = loop } }
 
-    func pace(syncsByNs pauseNs: UInt64) {}
-
     func submit(_ entries: inout ByteSink, needsSync: Bool) -> UInt64 {
         entries.removeAll()
         let position = state.withLock {

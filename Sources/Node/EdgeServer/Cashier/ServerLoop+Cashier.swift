@@ -51,10 +51,6 @@ struct CashierWork {
     /// so one payment in 10 s after the first 10.
     private lazy var payers = UserBuckets(RateLimit(perSecond: 1, burst: 10), users: 65_536)
 
-    /// The procedures that are under way, and do not wait for a provider.
-    var running = 0
-    var tickPauseNs: UInt64 = 0
-
     private var lanes: [String: Lane] = [:]
     /// The trades whose bills are being reconciled.
     var bills: Set<String> = []
@@ -143,7 +139,6 @@ extension ServerLoop {
             return then(.error(.tryAgain, "the bill is being reconciled"))
         }
         cashierWork[lane].calls += 1
-        countProcedures(-1)
         let (nowMs, store) = (shared.settings.clock().wallMs, shared.settings.payments.store)
         eventLoop.makeFutureWithTask { [self] () -> ProviderResult in
             guard isBill else { return try await provider.perform(call, trade, nowMs: nowMs) }
@@ -155,7 +150,6 @@ extension ServerLoop {
         }
         .assumeIsolated().whenComplete { [self] result in
             cashierWork[lane].calls -= 1
-            countProcedures(1)
             cashierWork.bills.remove(trade.id)
             switch result {
             case .success(let result): then(result.answer)

@@ -11,8 +11,6 @@ package final class LoopWriter: LoopJournal {
 
     package init(_ writer: JournalWriter) { self.writer = writer }
 
-    package func pace(syncsByNs pauseNs: UInt64) { writer.pace(syncsByNs: pauseNs) }
-
     package func submit(_ entries: inout ByteSink, needsSync: Bool) -> UInt64 {
         writer.submit(&entries, needsSync: needsSync)
     }

@@ -30,9 +30,6 @@ public protocol LoopJournal: AnyObject, Sendable {
     ///   it may become durable lazily. `entries` may be empty to say so later.
     /// - Returns: the position that is committed once these are: it only grows, and is above 0.
     func submit(_ entries: inout ByteSink, needsSync: Bool) -> UInt64
-
-    /// Sets the least time between two syncs.
-    func pace(syncsByNs pauseNs: UInt64)
     /// Whether so much waits to be written that clients should not be read from. It must fall
     /// by commits alone: each commit looks again.
     var isOverBacklog: Bool { get }

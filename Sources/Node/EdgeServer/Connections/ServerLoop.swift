@@ -218,7 +218,6 @@ public class ServerLoop: @unchecked Sendable {
         if isTickScheduled { return }
         isTickScheduled = true
         sharedReadNs = 0
-        if cashierWork.tickPauseNs > 0 { return schedulePaced(tickTask) }
         eventLoop.execute(tickTask)
     }
 

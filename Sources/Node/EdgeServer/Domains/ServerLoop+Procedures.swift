@@ -78,23 +78,11 @@ extension ServerLoop {
     }
 
     package final func run(_ procedure: some Procedure, then: @escaping (CoreAnswer) -> Void) {
-        begin(procedure, then: then)
-    }
-
-    private final func begin(_ procedure: some Procedure, then: @escaping (CoreAnswer) -> Void) {
         // The cashier's procedures take their rules from the protocol at their start.
         guard knowsProtocol else {
             return then(.error(.tryAgain, "this node does not know the cluster's protocol yet"))
         }
         perform(procedure.start(), of: procedure, then: then)
-    }
-
-    package final func run(_ procedure: CashierProcedure, then: @escaping (CoreAnswer) -> Void) {
-        countProcedures(1)
-        begin(procedure) { [self] answer in
-            countProcedures(-1)
-            then(answer)
-        }
     }
 
     private final func perform(
