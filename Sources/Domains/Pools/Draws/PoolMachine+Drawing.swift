@@ -105,7 +105,7 @@ extension PoolMachine {
             switch step {
             case .list(let units): listSome(index, round, units: units, &log, into: &effects)
             case .giveBack(let transfer):
-                giveBack(transfer, from: place, &log, into: &effects)
+                place.giveBack(transfer, &slices, &books, &log, into: &effects)
                 messenger.sendReturn(transfer, pools, log, into: &effects)
             case .countEligible: countSome(index, place, &log, into: &effects)
             case .sendTally: sendTally(index, place, rule, log, into: &effects)

@@ -52,7 +52,8 @@ extension PoolMachine {
         if !awards {
             // A share may arrive before the salt, so a sealed slice keeps what it has.
             if !units.holdsLaterRounds, progress.phase != .sealed,
-                progress.phase < .inOrderOfArrival, let transfer = partialReturn(of: place)
+                progress.phase < .inOrderOfArrival,
+                let transfer = place.partialReturn(slices, books)
             {
                 return .giveBack(transfer)
             }

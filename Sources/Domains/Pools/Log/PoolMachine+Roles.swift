@@ -133,7 +133,9 @@ extension PoolMachine {
     ) {
         var taken: [(pool: Int, slice: UInt32)] = []
         eachSlot(local) { _, pool, slice, _ in taken.append((pool, slice)) }
-        for (pool, slice) in taken { deny(pool, slice, log, into: &effects) }
+        for (pool, slice) in taken {
+            queues.deny(pool, slice, slices, books, pools, &messenger, log, into: &effects)
+        }
     }
 
     /// Quarantines the slices whose grants may have been acknowledged to users and then lost.

@@ -175,9 +175,7 @@ extension PoolMachine {
     ) {
         guard let place = place(key, slice, log) else { return }
         let shard = placement.shard(of: key, slice: slice, pools)
-        let known =
-            place.isStock
-            ? books[place.local].control(slot: place.slot) : slices[place.slot].control
+        let known = place.control(slices, books)
         let control = control.following(known)
         if control.version > known.version {
             let entry = Entry.sliceControlled(key, slice: slice, control)
@@ -251,7 +249,8 @@ extension PoolMachine {
             .allotmentTaken(transfer.pool, slice: transfer.slice, number: transfer.number), pools,
             log, into: &effects)
         serve(SliceName(pool: transfer.pool, slice: transfer.slice), &log, into: &effects)
-        deny(place.pool, transfer.slice, log, into: &effects)
+        queues.deny(
+            place.pool, transfer.slice, slices, books, pools, &messenger, log, into: &effects)
     }
 
     /// Holds back the shard's replies until the units that it was credited are on disk, whatever
@@ -395,10 +394,7 @@ extension PoolMachine {
         if !transfer.final, !treasuries[treasury].control.closing {
             serveReturned(transfer, isNew: isNew, treasury, &log, into: &effects)
         }
-        guard !treasuries[treasury].isBranch, treasuries[treasury].canClose else { return }
-        log.append(
-            .poolClosed(transfer.pool), to: placement.home(of: transfer.pool), into: &effects)
-        treasuries[treasury].applyClosed()
+        guard treasuries.closeIfAllReturned(treasury, &log, into: &effects) else { return }
         announce(treasury, log, into: &effects)
     }
 
@@ -409,14 +405,7 @@ extension PoolMachine {
         let part = treasuries[treasury].part(of: transfer.slice)
         withdraw(treasury, &log, into: &effects)
         commands.advanceWithdrawal(treasury, &treasuries, pools, &messenger, &log, into: &effects)
-        // A crash may have separated the return of a pool's only slice from its withdrawal.
-        // A group's only slice, however, also returns units that are too few for a reservation. They
-        // stay here until it asks for fewer, or no round could ever certify how many are left.
-        let definition = treasuries[treasury].definition
-        let goBack = definition.liesAtHome || definition.draw != nil
-        for rest in goBack ? treasuries[treasury].dueAllotments() : [] {
-            treasuries.allotment(rest, treasury, pools, &messenger, &log, into: &effects)
-        }
+        treasuries.allotAfterReturn(treasury, pools, &messenger, &log, into: &effects)
         if isNew, Holder.isBranch(transfer.slice) {
             let units = min(transfer.units, treasuries[treasury].parts[part].unallotted.count)
             spare(units, of: part, treasury, &log, into: &effects)

@@ -5,7 +5,7 @@ import EdgeTypes
 
 /// The steps of a treasury that can issue or withdraw a sold-out certificate. This core applies a
 /// certificate at once, which retries its waiting requests, so these steps coordinate `Treasuries`
-/// with the wait queues and the slices.
+/// with the wait queues and the slices. The rules are in `Treasuries+Certificates.swift`.
 extension PoolMachine {
     mutating func asked(
         _ asked: UnitsAsked, _ treasury: Int, _ log: inout ShardLog,
@@ -102,34 +102,16 @@ extension PoolMachine {
         serveAsks(treasury, part, &log, into: &effects)
     }
 
-    /// Looks for units in other regions for a part that was found empty. The pool is sold out only
-    /// if no part has units.
+    /// Finds units for a part that was found empty, or certifies that the pool is sold out.
     private mutating func relieve(
         _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if treasuries[treasury].keepsUnitsForDraws, treasuries[treasury].parts.count > 1 { return }
-        while true {
-            switch treasuries[treasury].relief(of: part) {
-            case .none(let left):
-                for part in treasuries[treasury].parts.indices {
-                    let mayBeFinal = log.spoken >= ProtocolVersion.finalSoldOut
-                    guard treasuries[treasury].isNews(part, left: left, mayBeFinal: mayBeFinal)
-                    else { continue }
-                    certify(treasury, part, left: left, &log, into: &effects)
-                }
-                return
-            case .move(let move):
-                treasuries.record(move, treasury, &log, into: &effects)
-                treasuries.serveAllotments(treasury, part, pools, &messenger, &log, into: &effects)
-                guard treasuries[treasury].isAsked(part) else { return }
-            case .seek:
-                for sought in treasuries[treasury].parts.indices where sought != part {
-                    treasuries.seekRound(
-                        DryPart(treasury: treasury, part: sought), pools, &messenger, &log,
-                        into: &effects)
-                }
-                return
-            }
+        guard let left = treasuries.relieve(treasury, part, pools, &messenger, &log, into: &effects)
+        else { return }
+        let mayBeFinal = log.spoken >= ProtocolVersion.finalSoldOut
+        for part in treasuries[treasury].parts.indices
+        where treasuries[treasury].isNews(part, left: left, mayBeFinal: mayBeFinal) {
+            certify(treasury, part, left: left, &log, into: &effects)
         }
     }
 
@@ -139,9 +121,7 @@ extension PoolMachine {
         _ treasury: Int, _ part: Int, left: Int64, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        let soldOut = treasuries[treasury].nextSoldOut(
-            part, epoch: treasuries.epoch(ofHome: treasury, log), left: left,
-            mayBeFinal: log.spoken >= ProtocolVersion.finalSoldOut)
+        let soldOut = treasuries.nextCertificate(treasury, part, left: left, log)
         issue(soldOut, treasury, &log, into: &effects)
     }
 
@@ -157,35 +137,27 @@ extension PoolMachine {
         }
     }
 
-    /// Reissues the certificates when a home is taken over after a crash.
-    ///
-    /// A withdrawal does not wait for the disk, so other nodes may have seen one that this home has
-    /// lost. A certificate of the current epoch supersedes whatever they have seen. If the
-    /// treasury's state shows that a withdrawal is missing, the certificates are withdrawn instead.
+    /// Reissues or withdraws the certificates when a home is taken over after a crash.
     mutating func certifyAnew(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        guard !treasuries[treasury].isClosed else { return }
-        let parts = treasuries[treasury].parts
-        guard let left = parts.map(\.soldOut).filter(\.stands).map(\.left).min() else { return }
-        guard parts.allSatisfy(\.soldOut.stands), treasuries[treasury].unallotted <= left else {
-            return withdraw(treasury, &log, into: &effects)
-        }
-        let epoch = treasuries.epoch(ofHome: treasury, log)
-        for part in parts.indices {
-            let soldOut = treasuries[treasury].soldOutAnew(part, epoch: epoch)
-            issue(soldOut, treasury, &log, into: &effects)
+        switch treasuries.certificatesAfterCrash(treasury) {
+        case .noneStands: break
+        case .withdraw: withdraw(treasury, &log, into: &effects)
+        case .reissue:
+            let epoch = treasuries.epoch(ofHome: treasury, log)
+            for part in treasuries[treasury].parts.indices {
+                let soldOut = treasuries[treasury].soldOutAnew(part, epoch: epoch)
+                issue(soldOut, treasury, &log, into: &effects)
+            }
         }
     }
 
     private mutating func issue(
         _ soldOut: SoldOut, _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        let pool = treasuries[treasury].pool
-        log.append(
-            .poolSoldOut(pool, soldOut), to: placement.home(of: pool), into: &effects)
         let wasShared = isShared(treasury)
-        treasuries[treasury].apply(soldOut)
+        treasuries.record(soldOut, treasury, &log, into: &effects)
         if !wasShared { announce(treasury, log, into: &effects) }
         tellSoldOut(treasury, Int(soldOut.part), &log, into: &effects)
     }
@@ -194,12 +166,9 @@ extension PoolMachine {
     private mutating func tellSoldOut(
         _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        let pool = treasuries[treasury].pool
-        let soldOut = treasuries[treasury].parts[part].soldOut
-        treasuries[treasury].tell(part, nowNs: log.now.monotonicNs)
-        messenger.tellEveryone(
-            .soldOut(pool, soldOut), from: placement.home(of: pool), pools, log, into: &effects)
-        learn(pool, soldOut, &log, into: &effects)
+        let soldOut = treasuries.broadcastCertificate(
+            treasury, part, pools, messenger, log, into: &effects)
+        learn(treasuries[treasury].pool, soldOut, &log, into: &effects)
     }
 
     /// Withdraws the pool's certificates because units have come back.
@@ -214,26 +183,17 @@ extension PoolMachine {
         }
     }
 
+    /// Handles a slice's report that it holds units although a certificate stands.
     mutating func denied(
         _ slice: UInt32, _ generation: UInt32, _ treasury: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        let part = treasuries[treasury].part(of: slice)
-        guard !treasuries[treasury].isClosed else { return }
-        let soldOut = treasuries[treasury].parts[part].soldOut
-        if soldOut.stands, soldOut.generation == generation {
-            withdraw(treasury, &log, into: &effects)
-        } else if !soldOut.stands, soldOut.epoch < treasuries.epoch(ofHome: treasury, log) {
-            // All replicas of the home may have lost the denied certificate. Cores that received it
-            // ignore anything older, so the withdrawal needs the current epoch.
-            certify(treasury, part, left: -1, &log, into: &effects)
-        } else {
-            // The slice has missed the current certificate or withdrawal.
-            let pool = treasuries[treasury].pool
-            messenger.send(
-                .soldOut(pool, soldOut), to: placement.shard(of: pool, slice: slice, pools), pools,
-                log,
-                into: &effects)
+        switch treasuries.denied(
+            slice, generation, treasury, pools, &messenger, log, into: &effects)
+        {
+        case .handled: break
+        case .withdrawAll: withdraw(treasury, &log, into: &effects)
+        case .withdrawAgain(let part): certify(treasury, part, left: -1, &log, into: &effects)
         }
     }
 
@@ -241,13 +201,7 @@ extension PoolMachine {
     mutating func repeatSoldOut(
         _ key: PoolKey, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        let home = placement.home(of: key)
-        // Without the lease, another node may serve the home, so the state here may be stale.
-        guard let pool = pools.home(key), part < pools[pool].parts.count, log.isLocal(home),
-            log.isLeased(home)
-        else { return }
-        let treasury = pools[pool].treasury
-        guard treasuries[treasury].mayTell(part, nowNs: log.now.monotonicNs) else { return }
+        guard let treasury = treasuries.homeThatMayRepeat(key, part, pools, log) else { return }
         tellSoldOut(treasury, part, &log, into: &effects)
     }
 }

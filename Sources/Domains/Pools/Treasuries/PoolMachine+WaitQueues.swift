@@ -73,47 +73,12 @@ extension PoolMachine {
             return effects.fail(
                 request.ticket, .tryAgain, "too many wait for what is left", waits: waits)
         }
-        ask(tail, &log, into: &effects)
+        queues.ask(tail, slices, books, pools, &messenger, &log, into: &effects)
         // Deliver local messages now, so that results do not depend on where a batch ends.
         if messenger.hasLocalFrames, !queues.isServing { settle(&log, into: &effects) }
     }
 
-    // MARK: Asking
-
-    private func held(_ tail: Int) -> Int64 {
-        queues[tail].isStock
-            ? books[queues[tail].local].holdings(slot: queues[tail].slot)
-            : slices[queues[tail].slot].books.held
-    }
-
-    private func credited(_ tail: Int) -> UInt32 {
-        queues[tail].isStock
-            ? books[queues[tail].local].creditNumber(slot: queues[tail].slot)
-            : slices[queues[tail].slot].creditedNumber
-    }
-
-    /// Asks the treasury for the units that the waiting requests want, unless an ask is
-    /// outstanding.
-    private mutating func ask(_ tail: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
-    {
-        guard queues[tail].count > 0 else { return }
-        let (held, after) = (held(tail), credited(tail))
-        guard let asked = queues.nextAsk(tail, held: held, after: after, nowNs: log.now.monotonicNs)
-        else { return }
-        log.counters.asks &+= 1
-        messenger.tellTreasury(.ask(asked), pools, log, into: &effects)
-    }
-
-    /// Asks again after a slice has returned units that were too few for its waiting requests,
-    /// which now lack more. The ask must precede the return, or the treasury would send the same
-    /// units straight back.
-    private mutating func askAnew(
-        _ name: SliceName, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        guard let tail = queues.find(name) else { return }
-        queues.forgetAsk(tail)
-        ask(tail, &log, into: &effects)
-    }
+    // MARK: Asking ahead
 
     /// Asks for more packets if few are left. It is called when a rain slice has used up a range.
     @inline(never)
@@ -167,12 +132,12 @@ extension PoolMachine {
     ) {
         if queues.isHeld(tail, nowNs: log.now.monotonicNs) { return }
         while let next = queues[tail].next {
-            let held = held(tail)
+            let held = queues[tail].place.held(slices, books)
             guard held >= next.units else { break }
             let ready = queues.takeReady(tail, held: held)
             again(ready, &log, into: &effects)
         }
-        ask(tail, &log, into: &effects)
+        queues.ask(tail, slices, books, pools, &messenger, &log, into: &effects)
     }
 
     /// Retries requests that have waited. The slice's current state decides their replies.
@@ -242,10 +207,10 @@ extension PoolMachine {
         where queues[tail].pool == pool && pools[pool].parts[part].contains(queues[tail].slice) {
             let hopeless = queues.take(tail, beyond: soldOut.left)
             again(hopeless, &log, into: &effects)
-            ask(tail, &log, into: &effects)
+            queues.ask(tail, slices, books, pools, &messenger, &log, into: &effects)
         }
         for slice in pools[pool].localSlices where pools[pool].parts[part].contains(slice) {
-            deny(pool, slice, log, into: &effects)
+            queues.deny(pool, slice, slices, books, pools, &messenger, log, into: &effects)
         }
     }
 
@@ -257,7 +222,7 @@ extension PoolMachine {
         let slice = books[local].sliceNumber(slot: slot)
         guard let pool = pools.find(stock: slot, local, books) else { return }
         serve(SliceName(pool: key, slice: slice), &log, into: &effects)
-        deny(pool, slice, log, into: &effects)
+        queues.deny(pool, slice, slices, books, pools, &messenger, log, into: &effects)
     }
 
     /// Serves waiting requests and denies any certificate after quarantined units may have been
@@ -267,31 +232,7 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) {
         serve(SliceName(pool: pools[place.pool].key, slice: slice), &log, into: &effects)
-        deny(place.pool, slice, log, into: &effects)
-    }
-
-    /// Reports to the home that the standing certificate is wrong, if the slice holds units.
-    mutating func deny(
-        _ pool: Int, _ slice: UInt32, _ log: borrowing ShardLog, into effects: inout EffectBuffer
-    ) {
-        let soldOut = pools[pool].soldOut[pools[pool].part(of: slice)]
-        guard soldOut.stands else { return }
-        let slot = Int(pools[pool].slots[Int(slice)])
-        let shard = placement.shard(of: pools[pool].key, slice: slice, pools)
-        guard slot >= 0, log.isLocal(shard) else { return }
-        let local = placement.localIndex(of: shard)
-        let isStock = pools[pool].definition.kind == .stock
-        let held = isStock ? books[local].holdings(slot: slot) : slices[slot].books.held
-        guard held > 0 else { return }
-        let tail = queues.tail(
-            SliceName(pool: pools[pool].key, slice: slice),
-            SlicePlace(pool: pool, local: local, slot: slot, isStock: isStock))
-        guard queues.deny(tail, generation: soldOut.generation, nowNs: log.now.monotonicNs) else {
-            return
-        }
-        messenger.send(
-            .freed(pools[pool].key, slice: slice, generation: soldOut.generation),
-            to: placement.home(of: pools[pool].key), pools, log, into: &effects)
+        queues.deny(place.pool, slice, slices, books, pools, &messenger, log, into: &effects)
     }
 
     // MARK: Recalls
@@ -314,18 +255,18 @@ extension PoolMachine {
             // So does a slice that has yet to draw them.
             let keeps = pools[pool].definition.liesAtHome || hasDrawsLeft(pool, slice, local, log)
             let place = SlicePlace(pool: pool, local: local, slot: slot, isStock: isStock)
-            let transfer = keeps ? nil : partialReturn(of: place)
+            let transfer = keeps ? nil : place.partialReturn(slices, books)
             if let transfer {
-                giveBack(transfer, from: place, &log, into: &effects)
-                askAnew(SliceName(pool: recall.pool, slice: slice), &log, into: &effects)
+                place.giveBack(transfer, &slices, &books, &log, into: &effects)
+                queues.askAnew(
+                    SliceName(pool: recall.pool, slice: slice), slices, books, pools, &messenger,
+                    &log, into: &effects)
                 messenger.sendReturn(transfer, pools, log, into: &effects)
             }
             answers.append(
                 SweptSlice(
-                    slice: slice,
-                    returnNumber: isStock
-                        ? books[local].returnNumber(slot: slot) : slices[slot].returnedNumber,
-                    isQuiet: isQuiet(slot, local, isStock, recall),
+                    slice: slice, returnNumber: place.returnNumber(slices, books),
+                    isQuiet: place.sweep(recall, &slices, &books),
                     isFinal: !isStock && slices[slot].books.quarantined == 0
                         && log.spoken >= ProtocolVersion.finalSoldOut))
         }
@@ -336,36 +277,6 @@ extension PoolMachine {
                 Sweep(
                     pool: recall.pool, part: recall.part, round: recall.round, slices: answers)),
             pools, log, into: &effects)
-    }
-
-    /// The return of all that a slice holds; nil if it holds nothing, or its last return is in flight.
-    func partialReturn(of place: SlicePlace) -> UnitTransfer? {
-        place.isStock
-            ? books[place.local].returning(slot: place.slot) : slices[place.slot].partialReturn
-    }
-
-    /// Journals and applies a return, which the caller sends.
-    mutating func giveBack(
-        _ transfer: UnitTransfer, from place: SlicePlace, _ log: inout ShardLog,
-        into effects: inout EffectBuffer
-    ) {
-        let entry = Entry.sliceReturned(transfer)
-        let header = log.append(entry, to: log.shards[place.local].id, into: &effects)
-        if place.isStock {
-            let applied = books[place.local].apply(entry, header)
-            precondition(applied)
-        } else {
-            slices[place.slot].giveBack(transfer, header)
-        }
-        log.counters.returns &+= 1
-    }
-
-    private mutating func isQuiet(
-        _ slot: Int, _ local: Int, _ isStock: Bool, _ recall: Recall
-    ) -> Bool {
-        isStock
-            ? books[local].sweep(slot: slot, recall.round, after: recall.after)
-            : slices[slot].sweep(recall.round, after: recall.after)
     }
 
     // MARK: Time
@@ -379,7 +290,10 @@ extension PoolMachine {
         if nowNs >= waitsDueNs {
             queues.dueNs = .max
             treasuries.roundsDueNs = .max
-            for tail in queues.active { tend(tail, &log, into: &effects) }
+            for tail in queues.active {
+                if queues.endHold(tail, nowNs: nowNs) { serve(tail, &log, into: &effects) }
+                queues.tend(tail, slices, books, pools, &messenger, &log, into: &effects)
+            }
             queues.deactivateIdle()
             treasuries.passRounds(pools, &messenger, &log, into: &effects)
             settle(&log, into: &effects)
@@ -392,27 +306,5 @@ extension PoolMachine {
         // The wall clock may jump. The resend timer triggers another check in that case.
         effects.nextDeadlineMs = min(
             effects.nextDeadlineMs, log.now.wallMs + Int64(leftNs / 1_000_000) + 1)
-    }
-
-    private mutating func tend(_ tail: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
-    {
-        let nowNs = log.now.monotonicNs
-        if queues.endHold(tail, nowNs: nowNs) { serve(tail, &log, into: &effects) }
-        // After a timeout, the next request may need fewer units.
-        if queues.failOverdue(tail, pools, &log, into: &effects) {
-            queues.forgetAsk(tail)
-            ask(tail, &log, into: &effects)
-        }
-        if queues[tail].count > 0, nowNs >= queues[tail].askedNs &+ Unconfirmed.resendNs {
-            queues.forgetAsk(tail)
-            ask(tail, &log, into: &effects)
-        }
-        if queues[tail].deniedGeneration != nil,
-            nowNs >= queues[tail].deniedNs &+ Unconfirmed.resendNs
-        {
-            queues.forgetDenial(tail)
-            deny(queues[tail].pool, queues[tail].slice, log, into: &effects)
-        }
-        queues.schedule(tail)
     }
 }

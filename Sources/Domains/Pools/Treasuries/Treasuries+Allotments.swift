@@ -157,6 +157,34 @@ extension Treasuries {
         return taken != nil
     }
 
+    /// Allots returned units again at once, if the pool has a draw or its only slice lies at its home.
+    mutating func allotAfterReturn(
+        _ treasury: Int, _ pools: borrowing PoolTable, _ messenger: inout PoolMessenger,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        // A crash may have separated the return of a pool's only slice from its withdrawal.
+        // A group's only slice, however, also returns units that are too few for a reservation. They
+        // stay here until it asks for fewer, or no round could ever certify how many are left.
+        let definition = list[treasury].definition
+        let goBack = definition.liesAtHome || definition.draw != nil
+        for rest in goBack ? list[treasury].dueAllotments() : [] {
+            allotment(rest, treasury, pools, &messenger, &log, into: &effects)
+        }
+    }
+
+    /// Journals that a pool is closed, once its home has every final return.
+    ///
+    /// - Returns: true if the pool has just closed.
+    mutating func closeIfAllReturned(
+        _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> Bool {
+        guard !list[treasury].isBranch, list[treasury].canClose else { return false }
+        let pool = list[treasury].pool
+        log.append(.poolClosed(pool), to: placement.home(of: pool), into: &effects)
+        list[treasury].applyClosed()
+        return true
+    }
+
     /// Records that a holder has received an allotment, and sends it a control that waited for that.
     mutating func confirm(
         allotment number: UInt32, from holder: UInt32, _ treasury: Int,

@@ -52,6 +52,7 @@ struct Tail: Sendable {
     }
 
     var name: SliceName { SliceName(pool: key, slice: slice) }
+    var place: SlicePlace { SlicePlace(pool: pool, local: local, slot: slot, isStock: isStock) }
     var count: Int { waiters.count - first }
     var next: Waiter? { first < waiters.count ? waiters[first] : nil }
     var tickets: [Ticket] { waiters[first...].map(\.request.ticket) }
@@ -93,16 +94,8 @@ struct SliceName: Hashable, Sendable {
     var slice: UInt32
 }
 
-/// The location of a slice on this core.
-struct SlicePlace {
-    let pool: Int
-    let local: Int
-    let slot: Int
-    let isStock: Bool
-}
-
 /// The wait queues of one core's slices, with their limits and deadlines. A queue's index is called
-/// `tail`. `PoolMachine+WaitQueues.swift` retries the requests and sends the asks.
+/// `tail`. `PoolMachine+WaitQueues.swift` retries the requests.
 struct WaitQueues: ~Copyable {
     /// The next deadline of any queue, by the monotonic clock.
     var dueNs = UInt64.max
