@@ -53,6 +53,7 @@ public struct PoolMachine: ~Copyable {
     var winners: WinnersFilters
     var archive: Archive
     var retired: RetiredPools
+    var retirement: SliceRetirement
     var small: SmallRains
     var draws = Draws()
     /// By local shard.
@@ -88,6 +89,7 @@ public struct PoolMachine: ~Copyable {
         winners = WinnersFilters(settings, log.placement)
         archive = Archive(settings, shards: count)
         retired = RetiredPools(shards: count)
+        retirement = SliceRetirement(settings, log.placement)
         groups = Array(repeating: ShardGroups(), count: count)
         releases = Array(repeating: [], count: count)
         unclaimedPrizes = Array(repeating: nil, count: count)

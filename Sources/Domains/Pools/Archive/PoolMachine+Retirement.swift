@@ -12,7 +12,7 @@ import EdgeTypes
 /// the store as a `RetiredQuestion`.
 ///
 /// A rain of one slice is due when it could be archived. For all other pools, see
-/// `PoolMachine+SliceRetirement.swift`.
+/// `SliceRetirement`.
 extension PoolMachine {
     /// Retires some of the pools that are due.
     ///
@@ -82,12 +82,7 @@ extension PoolMachine {
         guard rain.recordedAt == 0 else {
             return drop(rain.key, rain.recordedAt, local, &log, into: &effects)
         }
-        let treasury = rain.treasury()
-        var slice = RainSlice(
-            definition: treasury.definition, pool: rain.key, slice: 0, shard: log.shards[local].id,
-            poolIndex: -1, localShard: -1, control: rain.control, openedAt: 0)
-        rain.restore(&slice, units: treasury.definition.units)
-        let sequence = RetiredPools.record(treasury, &slice, local, &log, into: &effects)
+        let sequence = RetiredPools.record(rain, local, &log, into: &effects)
         small.packed.noteRecorded(index, at: sequence)
     }
 
@@ -115,8 +110,11 @@ extension PoolMachine {
     private mutating func applyDrop(
         _ key: PoolKey, _ recordedAt: UInt64, _ header: EntryHeader, _ log: inout ShardLog
     ) -> Bool {
-        if let pool = archivedPool(key, on: header.shard) {
-            applyDrop(pool: pool, recordedAt, header, &log)
+        if let pool = retirement.archivedPool(
+            key, on: header.shard, pools, treasuries, slices, books)
+        {
+            retired.add(pools[pool], recordedAt: recordedAt, droppedBy: header, &log)
+            removeParts(pool, on: header.shard)
             return true
         }
         guard placement.home(of: key) == header.shard else { return false }
@@ -136,10 +134,8 @@ extension PoolMachine {
             (claims, wasArchived) = (slices[slot].claimCount, slices[slot].isArchived)
             removeParts(pool, on: header.shard)
         }
-        retired.shards[local].rains.insert(key, recordedAt: recordedAt)
-        log.counters.retiredRains &+= 1
-        log.counters.archivedClaims &+= UInt64(claims)
-        if !wasArchived { log.counters.archivedSlices &+= 1 }
+        retired.addRain(
+            key, local, recordedAt: recordedAt, claims: claims, wasArchived: wasArchived, &log)
         return true
     }
 

@@ -75,9 +75,7 @@ struct RetiredShard: Sendable {
 /// describes how a pool retires.
 struct RetiredPools: ~Copyable {
     /// By local shard.
-    var shards: [RetiredShard]
-    /// The slices and branches that may open only once their home has replied to `verify`.
-    var verifications: [SliceName: (nonce: UInt64, isLive: Bool)] = [:]
+    private(set) var shards: [RetiredShard]
     /// The next slice to look at; past the slices come the packed rains, and then all pools.
     private var cursor = 0
 
@@ -85,6 +83,44 @@ struct RetiredPools: ~Copyable {
     static let entriesPerStep = 64
 
     init(shards: Int) { self.shards = Array(repeating: RetiredShard(), count: shards) }
+
+    /// True if a local shard lacks a slice, and may have dropped it.
+    func isDropped(_ key: PoolKey, slice: UInt32, _ local: Int, _ pools: borrowing PoolTable)
+        -> Bool
+    {
+        pools.find(key, slice: slice) == nil && shards[local].others.mayContain(key)
+    }
+
+    /// Replaces a shard's filters, when its snapshot is installed or its state is discarded.
+    mutating func replace(_ local: Int, with shard: RetiredShard) { shards[local] = shard }
+
+    /// Remembers and counts a dropped rain of one slice.
+    mutating func addRain(
+        _ key: PoolKey, _ local: Int, recordedAt: UInt64, claims: Int, wasArchived: Bool,
+        _ log: inout ShardLog
+    ) {
+        shards[local].rains.insert(key, recordedAt: recordedAt)
+        log.counters.retiredRains &+= 1
+        log.counters.archivedClaims &+= UInt64(claims)
+        if !wasArchived { log.counters.archivedSlices &+= 1 }
+    }
+
+    /// Remembers that a shard has dropped its parts of any other pool. Only the home counts it.
+    mutating func add(
+        _ pool: borrowing KnownPool, recordedAt: UInt64, droppedBy header: EntryHeader,
+        _ log: inout ShardLog
+    ) {
+        let local = log.placement.localIndex(of: header.shard)
+        if log.placement.home(of: pool.key) == header.shard {
+            if pool.definition.slices > 1 { shards[local].droppedAt = header.sequence }
+            if pool.definition.kind == .stock {
+                log.counters.retiredSales &+= 1
+            } else {
+                log.counters.retiredRains &+= 1
+            }
+        }
+        shards[local].others.insert(pool.key, recordedAt: recordedAt)
+    }
 
     /// True if the scan has places left below `end`. Otherwise the next scan starts over.
     mutating func continuesScan(below end: Int) -> Bool {
@@ -108,6 +144,18 @@ struct RetiredPools: ~Copyable {
     ) -> UInt64 {
         let entry = Entry.retirement(treasury.pool, .recorded(summary(treasury, &slice)))
         return log.append(entry, to: log.shards[local].id, into: &effects).sequence
+    }
+
+    /// Does the same for a packed rain, which stays packed.
+    static func record(
+        _ rain: PackedRain, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> UInt64 {
+        let treasury = rain.treasury()
+        var slice = RainSlice(
+            definition: treasury.definition, pool: rain.key, slice: 0, shard: log.shards[local].id,
+            poolIndex: -1, localShard: -1, control: rain.control, openedAt: 0)
+        rain.restore(&slice, units: treasury.definition.units)
+        return record(treasury, &slice, local, &log, into: &effects)
     }
 
     private static func summary(_ treasury: Treasury, _ slice: inout RainSlice) -> RetiredPool {

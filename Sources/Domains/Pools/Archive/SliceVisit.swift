@@ -59,6 +59,59 @@ struct SliceVisit: Sendable {
     }
 }
 
+extension SliceVisit {
+    /// True if the visit journals a step of a RESOLVE.
+    fileprivate var writes: Bool { purpose != .look && purpose != .mark }
+
+    /// The home drops a SKU before its other shards do, so the slice may still be in the book.
+    private func lastChange(_ key: PoolKey, _ book: borrowing StockBook) -> UInt64 {
+        guard let slot = book.slot(of: key, slice: slice) else { return book.lastArchivedChange }
+        return book.touchedAt(slot: slot)
+    }
+
+    /// True if the step follows from the store's current rows, and the shard's state allows it.
+    fileprivate func mayWrite(_ request: Request, _ book: borrowing StockBook, isDropped: Bool)
+        -> Bool
+    {
+        guard request.user >= lastChange(request.pool, book) else { return false }
+        guard let slot = book.slot(of: request.pool, slice: slice) else {
+            return book.retired.hasDropped && isDropped
+        }
+        return purpose == .resolve && book.canResolve(slot: slot, .retire)
+    }
+
+    /// Journals at the home that a RESOLVE has begun or is done.
+    ///
+    /// - Returns: false if the book does not accept the entry.
+    fileprivate func record(
+        _ decision: Decision, _ key: PoolKey, on home: ShardID, _ book: inout StockBook,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> Bool {
+        let isDone = purpose == .finish
+        log.append(
+            .poolResolved(
+                key, .retire, isDone: isDone, requestHash: decision.requestHash,
+                actor: decision.actor), to: home, into: &effects)
+        let request = RetiredPool.OperatorRequest(
+            hash: decision.requestHash, value: decision.value(isDone: isDone))
+        let header = log.append(.retirement(key, .decided(request)), to: home, into: &effects)
+        return book.applyRetiredChange(header)
+    }
+
+    /// Replies with the entry that the store must reach.
+    fileprivate func reply(
+        to request: Request, _ payload: Payload?, on shard: ShardID, _ book: borrowing StockBook,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        log.counters.archivedQuestions &+= 1
+        let last = EntryID.of(shard: shard, sequence: lastChange(request.pool, book))
+        if purpose == .mark { return effects.answer(request.ticket, .integer(last), waits: false) }
+        let question = RetiredQuestion(
+            request, payload, last: last, shards: log.placement.shards, isFromHome: false)
+        effects.passToShell(request.ticket, question.value)
+    }
+}
+
 extension PoolMachine {
     @inline(never)
     mutating func serve(
@@ -71,71 +124,35 @@ extension PoolMachine {
         }
         guard log.isLeased(shard) else { return log.refuseUnleased(request.ticket, into: &effects) }
         let local = placement.localIndex(of: shard)
-        if visit.purpose != .look, visit.purpose != .mark {
-            var actor = Text64()
-            if case .actor(let name) = payload { actor = name }
-            let decision = Decision(
-                resolution: .retire, requestHash: request.requestHash, actor: actor)
-            guard request.user >= lastChange(request.pool, visit.slice, local),
-                write(decision, visit, request.pool, local, &log, into: &effects)
-            else {
-                return effects.fail(
-                    request.ticket, visit.purpose == .begin ? .tryAgain : .unknown,
-                    "an order has just changed; retry with the same request id")
-            }
+        if visit.writes, !write(visit, request, payload, local, &log, into: &effects) {
+            return effects.fail(
+                request.ticket, visit.purpose == .begin ? .tryAgain : .unknown,
+                "an order has just changed; retry with the same request id")
         }
         if visit.purpose == .finish {
             return effects.replies.append(
                 Reply(ticket: request.ticket, shape: .ok, stream: commands.stream))
         }
-        log.counters.archivedQuestions &+= 1
-        let last = EntryID.of(shard: shard, sequence: lastChange(request.pool, visit.slice, local))
-        if visit.purpose == .mark {
-            return effects.answer(request.ticket, .integer(last), waits: false)
-        }
-        let question = RetiredQuestion(
-            request, payload, last: last, shards: placement.shards, isFromHome: false)
-        effects.passToShell(request.ticket, question.value)
+        visit.reply(to: request, payload, on: shard, books[local], &log, into: &effects)
     }
 
-    /// The home drops a SKU before its other shards do, so the slice may still be here.
-    private func lastChange(_ key: PoolKey, _ slice: UInt32, _ local: Int) -> UInt64 {
-        guard let slot = books[local].slot(of: key, slice: slice) else {
-            return books[local].lastArchivedChange
-        }
-        return books[local].touchedAt(slot: slot)
-    }
-
-    /// - Returns: false if the shard's state does not allow the step; nothing is journaled then.
+    /// - Returns: false if the shard's state does not allow the step.
     private mutating func write(
-        _ decision: Decision, _ visit: SliceVisit, _ key: PoolKey, _ local: Int,
-        _ log: inout ShardLog,
-        into effects: inout EffectBuffer
+        _ visit: SliceVisit, _ request: Request, _ payload: Payload?, _ local: Int,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> Bool {
-        if let slot = books[local].slot(of: key, slice: visit.slice) {
-            guard visit.purpose == .resolve, books[local].canResolve(slot: slot, .retire) else {
-                return false
-            }
-        } else {
-            guard books[local].retired.hasDropped, isDropped(key, slice: visit.slice, local) else {
-                return false
-            }
-        }
+        let isDropped = retired.isDropped(request.pool, slice: visit.slice, local, pools)
+        guard visit.mayWrite(request, books[local], isDropped: isDropped) else { return false }
+        var actor = Text64()
+        if case .actor(let name) = payload { actor = name }
         if visit.purpose == .resolve {
             apply(
-                .sliceResolved(key, slice: visit.slice, .retire, actor: decision.actor), local,
+                .sliceResolved(request.pool, slice: visit.slice, .retire, actor: actor), local,
                 &log, into: &effects)
             return true
         }
-        let (home, isDone) = (log.shards[local].id, visit.purpose == .finish)
-        log.append(
-            .poolResolved(
-                key, .retire, isDone: isDone, requestHash: decision.requestHash,
-                actor: decision.actor),
-            to: home, into: &effects)
-        let request = RetiredPool.OperatorRequest(
-            hash: decision.requestHash, value: decision.value(isDone: isDone))
-        let header = log.append(.retirement(key, .decided(request)), to: home, into: &effects)
-        return books[local].applyRetiredChange(header)
+        let decision = Decision(resolution: .retire, requestHash: request.requestHash, actor: actor)
+        let home = log.shards[local].id
+        return visit.record(decision, request.pool, on: home, &books[local], &log, into: &effects)
     }
 }

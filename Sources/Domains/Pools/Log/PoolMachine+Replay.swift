@@ -70,8 +70,10 @@ extension PoolMachine {
             }
             _ = addTreasury(definition, key: key, createdMs: header.timeMs, log)
             notifyCreated(definition, key, &log)
-        case .poolResolved(let key, _, _, _, _) where isDropped(key, slice: 0, local): break
-        case .sliceResolved(let key, let slice, _, _) where isDropped(key, slice: slice, local):
+        case .poolResolved(let key, _, _, _, _) where retired.isDropped(key, slice: 0, local, pools):
+            break
+        case .sliceResolved(let key, let slice, _, _)
+        where retired.isDropped(key, slice: slice, local, pools):
             guard books[local].apply(entry, header) else {
                 throw ReplayError(header: header, reason: "a decision about an unknown SKU")
             }

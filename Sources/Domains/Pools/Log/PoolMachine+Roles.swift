@@ -26,7 +26,7 @@ extension PoolMachine {
         let shard = log.shards[local].id
         winners.forget(local)
         hide(local)
-        retired.verifications = [:]
+        retirement.forgetVerifications()
         let resting = treasuries.indices.filter { treasuries.lies($0, on: shard, pools) }
         for treasury in resting {
             commands.failAll(of: treasury, &treasuries, into: &effects)

@@ -200,7 +200,7 @@ extension PoolMachine {
     ) throws(SnapshotError) {
         let shard = header.shard
         let local = placement.localIndex(of: shard)
-        retired.shards[local] = image.retired
+        retired.replace(local, with: image.retired)
         for treasury in image.treasuries {
             unpack(treasury.pool, log)
             if let problem = treasuryProblem(

@@ -19,8 +19,9 @@ extension PoolMachine {
         if let shard = messenger.shard(of: frame, pools), !log.isLocal(shard) { return }
         if small.packed.count > 0 { unpack(frame.poolKey, log) }
         if case .open(let definition, let holder, _) = frame, definition.group == nil,
-            !mayOpen(
-                frame.poolKey, SliceAddress(holder, layout: definition.layout), log, into: &effects)
+            !retirement.mayOpen(
+                frame.poolKey, SliceAddress(holder, layout: definition.layout), retired, pools,
+                &messenger, log, into: &effects)
         {
             return
         }

@@ -149,7 +149,7 @@ extension PoolMachine {
             guard names.count <= listing.count else { break }
             let pool = Int(place)
             guard placement.home(of: pools[pool].key) == shard, !isOnlyKnown(pool),
-                !isDropped(pools[pool].key, slice: 0, local)
+                !retired.isDropped(pools[pool].key, slice: 0, local, pools)
             else { continue }
             let state =
                 pools[pool].isClosed ? .closed : pools[pool].control.state(nowMs: log.now.wallMs)

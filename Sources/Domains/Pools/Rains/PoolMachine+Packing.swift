@@ -184,7 +184,7 @@ extension PoolMachine {
     /// Drops the packed and retired rains of a shard that this core no longer holds.
     mutating func discardSmallRains(_ local: Int, _ log: borrowing ShardLog) {
         small.packed.removeAll(local)
-        retired.shards[local] = RetiredShard()
+        retired.replace(local, with: RetiredShard())
         scheduleSweep(log)
     }
 }
