@@ -8,6 +8,7 @@ extension PoolMachine {
     /// Starts a step. The caller must call this before any other entry point.
     package mutating func beginStep(_ log: borrowing ShardLog) {
         draws.beginStep(nowMs: log.now.wallMs)
+        drawLeader.beginStep(nowMs: log.now.wallMs)
         if winners.startedNs == 0 { winners.startedNs = max(1, log.now.monotonicNs) }
     }
 
@@ -34,7 +35,7 @@ extension PoolMachine {
                 if !log.clearances.isEmpty { break }
             }
         }
-        if draws.hasUnjournaled { journalEntries(&log, into: &effects) }
+        if draws.hasUnjournaled { draws.journalEntries(&log, into: &effects) }
         return index
     }
 
@@ -109,7 +110,7 @@ extension PoolMachine {
         effects.nextDeadlineMs = min(effects.nextDeadlineMs, deadlineMs)
         if archive.dueNs != .max { tendArchive(isFull: log.isDiskFull, &log, into: &effects) }
         if messenger.unconfirmed.isPending { resend(&log, into: &effects) }
-        if draws.hasUnjournaled { journalEntries(&log, into: &effects) }
+        if draws.hasUnjournaled { draws.journalEntries(&log, into: &effects) }
         effects.nextDeadlineMs = min(effects.nextDeadlineMs, max(log.now.wallMs, rulesDueMs))
         if small.excess > 0 { packIdle(atMost: Self.packsPerStep) }
         if log.now.monotonicNs >= small.sweepNs { sweepSome() }

@@ -56,6 +56,7 @@ public struct PoolMachine: ~Copyable {
     var retirement: SliceRetirement
     var small: SmallRains
     var draws = Draws()
+    var drawLeader: DrawLeader
     /// By local shard.
     var groups: [ShardGroups]
     /// No group's period ends before this time.
@@ -90,6 +91,7 @@ public struct PoolMachine: ~Copyable {
         archive = Archive(settings, shards: count)
         retired = RetiredPools(shards: count)
         retirement = SliceRetirement(settings, log.placement)
+        drawLeader = DrawLeader(settings)
         groups = Array(repeating: ShardGroups(), count: count)
         releases = Array(repeating: [], count: count)
         unclaimedPrizes = Array(repeating: nil, count: count)

@@ -2,18 +2,22 @@ import EdgeMemory
 import EdgeTypes
 
 /// The draws of one core's slices, and when each needs the primary.
+///
+/// Its extensions have the rules for entrants, tallies and records. `PoolMachine+Drawing.swift` grants
+/// the winners' units, and `DrawLeader` is the treasuries' side.
 struct Draws: ~Copyable {
     /// The most entrants that one step draws or passes over.
     static let workPerStep = 32
+    /// How soon a draw tries again while its shard has no lease, its disk is full, or the bans are
+    /// not known.
+    static let retryMs: Int64 = 50
     private static let pagesFreedPerStep = 16
 
     private(set) var items: [SliceDraw] = []
     private var byName = KeyTable()
     private var free: [Int] = []
-    /// By index in `items`, and by number of a treasury.
+    /// By index in `items`.
     var sliceTimes = WakeSchedule()
-    var treasuryTimes = WakeSchedule()
-    private var lastStepMs: UnixMs = 0
     /// The draws that have a `firstUnjournaled`.
     private var unjournaled: [Int] = []
     /// The entrants of ended rounds. Freeing them at once would stall the core.
@@ -21,12 +25,11 @@ struct Draws: ~Copyable {
     private var endedTables: [EntryTable] = []
     private(set) var entryCount = 0
     var workLeft = Draws.workPerStep
-    /// How many salts and ids of polls this core has made.
-    var randomUses: UInt64 = 0
+    private let passing = PassedByAddress()
 
     /// When there is next something to do.
     var dueMs: UnixMs {
-        remains.isEmpty && endedTables.isEmpty ? min(sliceTimes.dueMs, treasuryTimes.dueMs) : 0
+        remains.isEmpty && endedTables.isEmpty ? sliceTimes.dueMs : 0
     }
 
     var hasUnjournaled: Bool { !unjournaled.isEmpty }
@@ -59,6 +62,19 @@ struct Draws: ~Copyable {
         items[index].local = -1
         sliceTimes.cancel(index)
         free.append(index)
+    }
+
+    /// Drops the draws of a shard whose state is discarded.
+    mutating func removeAll(_ local: Int) {
+        for index in items.indices where items[index].local == local { remove(index) }
+    }
+
+    /// Starts the work anew for the draws of a shard that this core has begun to serve.
+    mutating func resume(_ local: Int) {
+        for index in items.indices where items[index].local == local {
+            items[index].work = SliceDraw.Work()
+            sliceTimes.wake(index)
+        }
     }
 
     // MARK: Changes
@@ -215,11 +231,6 @@ struct Draws: ~Copyable {
     @inline(__always)
     mutating func beginStep(nowMs: UnixMs) {
         workLeft = Self.workPerStep
-        // A resend must not wait for a clock that was set back.
-        if nowMs < lastStepMs {
-            sliceTimes.wakeAll()
-            treasuryTimes.wakeAll()
-        }
-        lastStepMs = nowMs
+        sliceTimes.beginStep(nowMs: nowMs)
     }
 }

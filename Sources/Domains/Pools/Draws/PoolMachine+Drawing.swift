@@ -14,72 +14,11 @@ package struct WinnerNotice: Sendable {
 
 /// The primary's side of a draw: when a round has ended, its best entrants get their units.
 extension PoolMachine {
-    /// What a draw needs to know of a slice of either kind.
-    struct DrawUnits {
-        let control: PoolControl
-        let held: Int64
-        /// The slice's share of the pool.
-        let total: Int64
-        let wasCredited: Bool
-        /// False if the treasury keeps the units of later rounds.
-        let holdsLaterRounds: Bool
-
-        /// What is left of the shares of this round and the earlier ones. It may be negative.
-        func drawable(in round: Int64, _ rule: DrawRule) -> Int64 {
-            holdsLaterRounds ? held - rule.kept(of: total, after: round) : held
-        }
-    }
-
-    enum DrawStep {
-        /// Scan some entries for the shortlist of so many units.
-        case list(units: Int64)
-        case drawBest
-        /// Give the treasury the units that the slice cannot place.
-        case giveBack(UnitTransfer)
-        case countEligible
-        case sendTally
-        case askForPoll
-        case endRound
-        case close
-        /// Until this time, or until the slice changes.
-        case wait(untilMs: UnixMs)
-    }
-
-    /// How soon a draw tries again while its shard has no lease, its disk is full, or the
-    /// bans are not known.
-    static let drawRetryMs: Int64 = 50
-
-    func drawUnits(of place: SlicePlace) -> DrawUnits {
-        let (local, slot) = (place.local, place.slot)
-        let totals = place.isStock ? books[local].totals(slot: slot) : slices[slot].books
-        return DrawUnits(
-            control: place.isStock ? books[local].control(slot: slot) : slices[slot].control,
-            held: totals.held, total: totals.credited - totals.returned,
-            wasCredited: totals.credited > 0,
-            holdsLaterRounds: !pools[place.pool].keepsEveryEntry
-                || pools[place.pool].slots.count == 1)
-    }
-
-    /// True if a closing slice must not seal yet. Its draw seals it when it has finished.
-    mutating func awaitsDraw(_ pool: PoolKey, _ slice: UInt32) -> Bool {
-        guard let index = draws.find(SliceName(pool: pool, slice: slice)) else { return false }
-        draws.sliceTimes.wake(index)
-        return true
-    }
-
-    /// True while a served slice has a round to come, or entrants who wait.
-    func hasDrawsLeft(_ pool: Int, _ slice: UInt32, _ local: Int, _ log: borrowing ShardLog) -> Bool
-    {
-        guard let rule = pools[pool].draw, let place = place(pools[pool].key, slice, log) else {
-            return false
-        }
-        let index = draws.find(SliceName(pool: pools[pool].key, slice: slice))
-        if rule.keepsEveryEntry { return drawProgress(index).phase < .drawn }
-        if let index, !draws.items[index].rounds.isEmpty { return true }
-        let startMs =
-            index.map { draws.items[$0].startMs }
-            ?? rule.startMs(drawUnits(of: place).control.terms)
-        return max(log.now.wallMs, log.shards[local].timeMs) < rule.lastDrawMs(startMs: startMs)
+    /// Nil unless the slice's pool has a draw.
+    @inline(__always)
+    func drawSlice(_ name: SliceName, _ place: SlicePlace) -> DrawSlice? {
+        guard let rule = pools[place.pool].draw else { return nil }
+        return DrawSlice(name, place, rule, pools[place.pool], slices, books)
     }
 
     /// Does what is due, as far as the step's budget goes, and schedules the rest.
@@ -87,29 +26,32 @@ extension PoolMachine {
     mutating func advanceDraw(_ index: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
     {
         draws.sliceTimes.cancel(index)
-        journalEntries(&log, into: &effects)
+        draws.journalEntries(&log, into: &effects)
         let (name, local) = (draws.items[index].name, draws.items[index].local)
         guard log.isLocal(log.shards[local].id) else { return }
         guard log.isLeased(log.shards[local].id), !log.isDiskFull, bans != nil,
             let place = place(name.pool, name.slice, log), let rule = pools[place.pool].draw
-        else { return draws.sliceTimes.wake(index, atMs: log.now.wallMs + Self.drawRetryMs) }
+        else { return draws.sliceTimes.wake(index, atMs: log.now.wallMs + Draws.retryMs) }
         while draws.workLeft > 0 {
             draws.workLeft -= 1
             let number = draws.items[index].rounds.first?.number ?? 0
             let round = RoundName(pool: name.pool, slice: name.slice, number: number)
             let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
+            let slice = DrawSlice(name, place, rule, pools[place.pool], slices, books)
             let step =
                 rule.keepsEveryEntry
-                ? nextSealedStep(index, place, rule, log)
-                : nextBoundedStep(index, place, rule, nowMs: nowMs)
+                ? draws.nextSealedStep(index, slice, slices, books, log)
+                : draws.nextBoundedStep(index, slice, slices, books, nowMs: nowMs)
             switch step {
-            case .list(let units): listSome(index, round, units: units, &log, into: &effects)
+            case .list(let units):
+                draws.listSome(index, round, units: units, pools, &log, into: &effects)
             case .giveBack(let transfer):
                 place.giveBack(transfer, &slices, &books, &log, into: &effects)
                 messenger.sendReturn(transfer, pools, log, into: &effects)
             case .countEligible: countSome(index, place, &log, into: &effects)
-            case .sendTally: sendTally(index, place, rule, log, into: &effects)
-            case .askForPoll: askForPoll(index, log, into: &effects)
+            case .sendTally:
+                draws.sendTally(index, slice, slices, books, pools, &messenger, log, into: &effects)
+            case .askForPoll: draws.askForPoll(index, pools, &messenger, log, into: &effects)
             case .drawBest: drawBest(index, round, place, &log, into: &effects)
             case .endRound: commit(.roundEnded(round), local, &log, into: &effects)
             case .close:
@@ -122,8 +64,31 @@ extension PoolMachine {
         draws.sliceTimes.wake(index)
     }
 
+    /// Continues the count of the entrants who may win.
+    private mutating func countSome(
+        _ index: Int, _ place: SlicePlace, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let hasWinners =
+            place.isStock
+            ? books[place.local].slices[place.slot].orders > 0 : slices[place.slot].claimCount > 0
+        guard
+            hasWinners || bans?.isEmpty != true || pools[place.pool].groupGeneration != 0
+                || !draws.items[index].rounds[0].entries.bannedUntilMs.isEmpty
+        else { return draws.countAll(index) }
+        for page in draws.uncountedPages(index) {
+            var eligible = 0
+            for row in 0..<page.count
+            where page.rows[row].state.mayStillWin
+                && mayWin(page.entrant(row), index, place, &log, into: &effects)
+            {
+                eligible += 1
+            }
+            draws.countPage(index, eligible: eligible)
+        }
+    }
+
     /// False if a ban or a limit keeps an entrant of the first round from winning now.
-    mutating func mayWin(
+    private mutating func mayWin(
         _ entrant: Entrant, _ index: Int, _ place: SlicePlace, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) -> Bool {

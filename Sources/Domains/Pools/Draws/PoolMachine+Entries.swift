@@ -7,18 +7,6 @@ import EdgeTypes
 ///
 /// Each entry point either replies and returns true, or leaves the request to the plain path.
 extension PoolMachine {
-    /// What a pool's rules make of a request that its own terms allow.
-    enum Ruling {
-        /// It is served in order of arrival.
-        case proceed
-        case reply(Outcome, timeMs: UnixMs)
-        case fail(ErrorCode, String)
-        /// The user has won the last round under another request id, and gets that win.
-        case repeatWin
-
-        static var underWay: Ruling { .fail(.tryAgain, "the draw is under way; retry the same") }
-    }
-
     @inline(never)
     mutating func grabUnderRules(
         _ batch: borrowing RequestBatch, _ index: Int, _ plan: GrabPlan, requestHash: UInt64,
@@ -42,9 +30,10 @@ extension PoolMachine {
         switch decision {
         case .grant where isBarred(request, pool), .refuse where isBarred(request, pool):
             let entrant = Self.entrant(batch, request, plan, requestHash)
-            guard let found = rulingOnEarlierEntry(request, entrant, name, place, log) else {
-                return false
-            }
+            guard let slice = drawSlice(name, place),
+                let found = draws.rulingOnEarlierEntry(
+                    request, entrant, slice, pools[pool], slices, books, nowMs: log.now.wallMs)
+            else { return false }
             ruling = found
         case .repeat(let position):
             repeatClaim(position, reply, place, &log, into: &effects)
@@ -53,8 +42,10 @@ extension PoolMachine {
             let entrant = Self.entrant(batch, request, plan, requestHash)
             ruling = judge(request, entrant, name, place, &log, into: &effects)
         case .refuse(let outcome, let timeMs):
-            guard
-                let found = overrule(outcome, timeMs: timeMs, request, plan.user, name, place, log)
+            guard let slice = drawSlice(name, place),
+                let found = draws.overrule(
+                    outcome, timeMs: timeMs, request, plan.user, slice, slices, books,
+                    nowMs: log.now.wallMs)
             else { return false }
             ruling = found
         case .needsRequest where hidesExclusion(request, pool):
@@ -76,7 +67,9 @@ extension PoolMachine {
             repeatClaim(position, reply, place, &log, into: &effects)
         case .reply(let outcome, let timeMs):
             (reply.outcome, reply.timeMs) = (outcome, timeMs)
-            if outcome == .entered { reply.spreadMs = spreadMs(name, place, log) }
+            if outcome == .entered {
+                reply.spreadMs = draws.spreadMs(name, place, pools[pool], books, log)
+            }
             log.counters.grabs[Int(outcome.rawValue)] &+= 1
             effects.replies.append(reply)
         case .fail(let code, let text):
@@ -131,17 +124,19 @@ extension PoolMachine {
             noteSeen(order, local, &log, into: &effects)
             return false
         case .reserve where isBarred(request, pool), .answer where isBarred(request, pool):
-            guard let found = rulingOnEarlierEntry(request, entrant, name, place, log) else {
-                return false
-            }
+            guard let slice = drawSlice(name, place),
+                let found = draws.rulingOnEarlierEntry(
+                    request, entrant, slice, pools[pool], slices, books, nowMs: log.now.wallMs)
+            else { return false }
             ruling = found
         case .reserve, .answer(.soldOut, _, _):
             ruling = judge(request, entrant, name, place, &log, into: &effects)
         case .answer(let outcome, let order, let timeMs):
             noteSeen(order, local, &log, into: &effects)
-            guard
-                let found = overrule(
-                    outcome, timeMs: timeMs, request, request.user, name, place, log)
+            guard let slice = drawSlice(name, place),
+                let found = draws.overrule(
+                    outcome, timeMs: timeMs, request, request.user, slice, slices, books,
+                    nowMs: log.now.wallMs)
             else { return false }
             ruling = found
         case .archived, .error: return false
@@ -164,7 +159,9 @@ extension PoolMachine {
             log.counters.orders[Int(outcome.rawValue)] &+= 1
             var reply = Reply(
                 ticket: request.ticket, shape: .reserve, outcome: outcome, timeMs: timeMs)
-            if outcome == .entered { reply.spreadMs = spreadMs(name, place, log) }
+            if outcome == .entered {
+                reply.spreadMs = draws.spreadMs(name, place, pools[pool], books, log)
+            }
             effects.replies.append(reply)
         case .fail(let code, let text):
             log.counters.errors &+= 1
@@ -185,36 +182,6 @@ extension PoolMachine {
         request.mayWin == false && !hidesExclusion(request, pool)
     }
 
-    /// The ruling on a request that the pool's terms reject; nil if the plain path replies.
-    private func overrule(
-        _ outcome: Outcome, timeMs: UnixMs, _ request: Request, _ user: UserID, _ name: SliceName,
-        _ place: SlicePlace, _ log: borrowing ShardLog
-    ) -> Ruling? {
-        let isHidden = hidesExclusion(request, place.pool)
-        if outcome == .closed || outcome == .paused,
-            pools[place.pool].keepsEveryEntry
-        {
-            if let drawMs = awaitedDrawMs(request, user, name, place, log) {
-                return .reply(.entered, timeMs: drawMs)
-            }
-            if control(of: place).suspendsClosing { return .reply(.paused, timeMs: 0) }
-            if outcome == .closed, mayHaveMissedWin(user, place) { return .repeatWin }
-        }
-        if outcome == .closed, isDrawingBounded(name, place) { return .underWay }
-        return isHidden ? .reply(outcome, timeMs: timeMs) : nil
-    }
-
-    /// True if a user has an unpaid order, or a packet of the only round. A closing slice has dropped its
-    /// entries, so it cannot tell under which request ids the user has entered.
-    func mayHaveMissedWin(_ user: UserID, _ place: SlicePlace) -> Bool {
-        if place.isStock {
-            return books[place.local].orders(slot: place.slot, user: user).max {
-                $0.order.number < $1.order.number
-            }?.state == .reserved
-        }
-        return pools[place.pool].draw?.rounds == 1 && !slices[place.slot].claims(of: user).isEmpty
-    }
-
     /// Draws what is due before a request sees the slice.
     @inline(__always)
     private mutating func catchUpDraw(
@@ -231,11 +198,29 @@ extension PoolMachine {
         _ request: Request, _ entrant: Entrant, _ name: SliceName, _ place: SlicePlace,
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> Ruling {
-        if pools[place.pool].keepsEveryEntry, !place.isStock || request.quantity == 1,
-            let drawMs = awaitedDrawMs(request, entrant.user, name, place, log)
+        guard let rule = pools[place.pool].draw else {
+            return objection(to: request, entrant, place, &log, into: &effects) ?? .proceed
+        }
+        let slice = DrawSlice(name, place, rule, pools[place.pool], slices, books)
+        if rule.keepsEveryEntry, !place.isStock || request.quantity == 1,
+            let drawMs = draws.awaitedDrawMs(request, entrant.user, slice, nowMs: log.now.wallMs)
         {
             return .reply(.entered, timeMs: drawMs)
         }
+        if let ruling = objection(to: request, entrant, place, &log, into: &effects) {
+            return ruling
+        }
+        return rule.keepsEveryEntry
+            ? draws.enter(request, entrant, slice, pools, log)
+            : draws.enterBounded(request, entrant, slice, pools, &log, into: &effects)
+    }
+
+    /// Why the pool's group or the user's wallet rules out a win; nil if neither does.
+    @inline(__always)
+    private mutating func objection(
+        to request: Request, _ entrant: Entrant, _ place: SlicePlace, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) -> Ruling? {
         let use: GroupUse.Wish = place.isStock ? .reserve(request.quantity) : .grab
         switch groupVerdict(use, entrant.user, place.pool, place.local, &log, into: &effects) {
         case .allowed: break
@@ -249,27 +234,6 @@ extension PoolMachine {
                 _ = try log.knownRegions.wallet(of: entrant.name, regionKey: entrant.walletRegion)
             } catch { return .fail(error.code, error.text) }
         }
-        guard let rule = pools[place.pool].draw else { return .proceed }
-        return rule.keepsEveryEntry
-            ? enter(request, entrant, name, place, rule, log)
-            : enterBounded(request, entrant, name, place, rule, &log, into: &effects)
+        return nil
     }
-
-    /// Why a round cannot take a new entrant's request; nil if it can.
-    func entryProblem(_ request: Request, _ place: SlicePlace, _ log: borrowing ShardLog) -> Ruling?
-    {
-        if place.isStock, request.quantity != 1 {
-            return .fail(.badArgument, "a draw gives each winner one unit; qty must be 1")
-        }
-        if log.isStorageFull {
-            let text = "no room for new entries; nothing was applied"
-            return .fail(.full, log.lacksOnlyMemory ? ShardLog.memoryFull : text)
-        }
-        guard draws.entryCount >= Limits.drawEntries else { return nil }
-        return .fail(
-            .full,
-            "the draw is full: this event loop keeps \(Limits.drawEntries) entries; earlier entries still count"
-        )
-    }
-
 }

@@ -101,7 +101,9 @@ extension PoolMachine {
                     })
             }
         }
-        sections += sealedDrawsSections(own.filter { $0.progress != nil }, local, homes: homes)
+        sections += SealedDrawsImage.sections(
+            own.filter { $0.progress != nil }, offers: groups[local].offers, homes: homes,
+            treasuries, pools)
         let length = sections.reduce(0) { $0 + $1.totalBytes }
         return JoinedSections([Self.section(Int64(length))] + sections)
     }
@@ -117,7 +119,9 @@ extension PoolMachine {
         (groups[local], unclaimedPrizes[local]) = (image.groups, image.prize)
         releases[local] = image.releases
         for part in image.sealed.parts
-        where !advanceTreasury(part.pool, seat: part.seat, part: part.number, to: part.progress) {
+        where !treasuries.advanceDraw(
+            part.pool, seat: part.seat, part: part.number, to: part.progress, pools)
+        {
             throw SnapshotError(shard: shard, reason: "a draw of an unknown treasury")
         }
         for var draw in image.draws {

@@ -61,17 +61,18 @@ extension FieldReader {
     }
 }
 
-extension PoolMachine {
+extension SealedDrawsImage {
     /// The sections that `SealedDrawsImage` reads; none if it would be empty. Entries are copied later.
-    func sealedDrawsSections(_ own: [SliceDraw], _ local: Int, homes: [Int])
-        -> [any SnapshotSection]
-    {
+    static func sections(
+        _ own: [SliceDraw], offers unseen: Set<OrderID>, homes: [Int],
+        _ treasuries: borrowing Treasuries, _ pools: borrowing PoolTable
+    ) -> [any SnapshotSection] {
         let parts = homes.flatMap { home in
             treasuries[home].draws.indices.filter {
                 treasuries[home].draws[$0].progress != DrawProgress()
             }.map { (home, $0) }
         }
-        let offers = groups[local].offers.map(\.rawValue).sorted()
+        let offers = unseen.map(\.rawValue).sorted()
         guard !own.isEmpty || !parts.isEmpty || !offers.isEmpty else { return [] }
         var fields = FieldWriter()
         for bits in [UInt64(offers.count)] + offers { fields.put(bits: bits) }

@@ -4,7 +4,7 @@ import EdgeTypes
 /// One round of a slice's draw. It exists from its first entry until its entrants can win no more.
 ///
 /// Winners are always taken from `shortlist`. It is filled from `entries` once the ranks are known.
-/// A bounded draw (see `PoolMachine+BoundedDraws.swift`) fills it while users enter.
+/// A bounded draw (see `Draws+Bounded.swift`) fills it while users enter.
 struct DrawRound: Sendable {
     let number: Int64
     var entries = EntryTable(salt: 0)

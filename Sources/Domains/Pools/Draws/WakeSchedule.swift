@@ -5,6 +5,7 @@ struct WakeSchedule {
     private var timesMs: [UnixMs] = []
     /// The latest first. An element is stale if its item has another time.
     private var queue: [(dueMs: UnixMs, item: Int)] = []
+    private var lastStepMs: UnixMs = 0
 
     var dueMs: UnixMs { queue.last?.dueMs ?? .max }
 
@@ -24,8 +25,14 @@ struct WakeSchedule {
         if queue.count > 2 * timesMs.count + 64 { dropStale() }
     }
 
-    /// Makes every scheduled item due.
-    mutating func wakeAll() {
+    /// Makes every scheduled item due if the clock was set back, so that no resend waits for it.
+    @inline(__always)
+    mutating func beginStep(nowMs: UnixMs) {
+        if nowMs < lastStepMs { wakeAll() }
+        lastStepMs = nowMs
+    }
+
+    private mutating func wakeAll() {
         for item in timesMs.indices where timesMs[item] != .max { wake(item) }
     }
 

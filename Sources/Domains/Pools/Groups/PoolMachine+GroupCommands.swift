@@ -109,7 +109,7 @@ extension PoolMachine {
         for pool in 0..<pools.places
         where pools[pool].groupGeneration == group.generation && pools[pool].placementKey == key {
             guard let place = place(pools[pool].key, 0, log), place.pool == pool,
-                !drawUnits(of: place).control.closing
+                !place.control(slices, books).closing
             else { continue }
             throw GroupError(
                 text: "\(place.isStock ? "SKU" : "rain") '\(pools[pool].definition.name)' of group "

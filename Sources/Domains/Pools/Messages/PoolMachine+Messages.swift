@@ -32,7 +32,7 @@ extension PoolMachine {
                 return log.rejectFrame()
             }
             if let (_, treasury) = pools.treasury(frame.poolKey, seat: branch) {
-                wakeDraws(of: treasury)
+                drawLeader.wake(treasury, treasuries)
             }
             return treasuries.receive(
                 frame, atBranch: branch, pools, &messenger, &log, into: &effects)
@@ -64,7 +64,10 @@ extension PoolMachine {
         case .retirement(let key, let holder, let message):
             receive(message, key, holder, &log, into: &effects)
         case .drawPoll(let key, let slice, let poll):
-            polled(SliceName(pool: key, slice: slice), poll, &log, into: &effects)
+            guard let place = place(key, slice, log), pools[place.pool].keepsEveryEntry,
+                let polled = drawSlice(SliceName(pool: key, slice: slice), place)
+            else { return }
+            draws.polled(polled, poll, slices, books, pools, &messenger, &log, into: &effects)
         case .recall(let recall): sweep(recall, &log, into: &effects)
         case .recallBranch, .outbox: log.rejectFrame()
         case .soldOut(let key, let soldOut): learn(key, soldOut, &log, into: &effects)
@@ -267,7 +270,7 @@ extension PoolMachine {
     mutating func sealRain(
         _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if slices[slot].canSeal, !awaitsDraw(slices[slot].pool, slices[slot].slice) {
+        if slices[slot].canSeal, !draws.delaysSeal(slices[slot].pool, slices[slot].slice) {
             let transfer = slices[slot].finalReturn
             let header = log.append(
                 .sliceReturned(transfer), to: slices[slot].shard, into: &effects)
@@ -282,7 +285,7 @@ extension PoolMachine {
         _ local: Int, _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         if let transfer = books[local].sealing(slot: slot),
-            !awaitsDraw(transfer.pool, transfer.slice)
+            !draws.delaysSeal(transfer.pool, transfer.slice)
         {
             let entry = Entry.sliceReturned(transfer)
             let header = log.append(entry, to: log.shards[local].id, into: &effects)
@@ -340,7 +343,7 @@ extension PoolMachine {
         guard let (_, treasury) = pools.treasury(key, seat: pools.seat(key, for: holder)),
             treasuries[treasury].has(holder)
         else { return }
-        wakeDraws(of: treasury)
+        drawLeader.wake(treasury, treasuries)
         switch frame {
         case .opened: treasuries[treasury].confirmOpened(holder)
         case .controlled(_, _, let version): treasuries[treasury].confirm(holder, version: version)
@@ -348,7 +351,9 @@ extension PoolMachine {
             treasuries.confirm(
                 allotment: number, from: holder, treasury, pools, &messenger, log, into: &effects)
         case .returned(let transfer): takeBack(transfer, treasury, &log, into: &effects)
-        case .drawTally(_, _, let tally): tallied(tally, by: holder, treasury, log, into: &effects)
+        case .drawTally(_, _, let tally):
+            drawLeader.tallied(
+                tally, by: holder, treasury, &treasuries, pools, &messenger, log, into: &effects)
         case .ask(let wish): asked(wish, treasury, &log, into: &effects)
         case .swept(let sweep): swept(sweep, treasury, &log, into: &effects)
         case .open, .control, .allotment, .returnTaken, .recall, .recallBranch, .inquire, .resolve,

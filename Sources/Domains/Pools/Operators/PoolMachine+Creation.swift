@@ -69,7 +69,7 @@ extension PoolMachine {
         let allotments = treasuries[treasury].firstAllotments()
         treasuries.record(allotments, treasury, &log, into: &effects)
         treasuries[treasury].awaitAllotments()
-        wakeDraws(of: treasury)
+        drawLeader.wake(treasury, treasuries)
         announce(treasury, log, into: &effects)
         treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
         commands.awaitSettled(request.ticket, treasury, &messenger, log)

@@ -55,15 +55,11 @@ extension PoolMachine {
         guard log.isLeased(placement.shard(of: key, slice: slice, pools)),
             let place = place(key, slice, log)
         else { return nil }
-        let totals =
-            place.isStock
-            ? books[place.local].totals(slot: place.slot) : slices[place.slot].books
-        var standing =
-            place.isStock
-            ? books[place.local].standing(slot: place.slot) : slices[place.slot].standing
+        var standing = place.standing(slices, books)
         if log.spoken < ProtocolVersion.archiveOrders { standing.isArchived = false }
-        standing.draw = drawStanding(
-            SliceName(pool: key, slice: slice), place, nowMs: log.now.wallMs)
-        return (totals, standing)
+        standing.draw = drawSlice(SliceName(pool: key, slice: slice), place).flatMap {
+            draws.standing(of: $0, nowMs: log.now.wallMs)
+        }
+        return (place.totals(slices, books), standing)
     }
 }

@@ -149,7 +149,7 @@ extension PoolMachine {
             commands.advanceWithdrawal(
                 treasury, &treasuries, pools, &messenger, &log, into: &effects)
         }
-        wakeDraws(of: treasury)
+        drawLeader.wake(treasury, treasuries)
         announce(treasury, log, into: &effects)
         treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
     }
@@ -223,7 +223,7 @@ extension PoolMachine {
         let allotments = treasuries[treasury].dueAllotments()
         treasuries.record(allotments, treasury, &log, into: &effects)
         treasuries[treasury].awaitAllotments()
-        wakeDraws(of: treasury)
+        drawLeader.wake(treasury, treasuries)
         serveAll(treasury, &log, into: &effects)
         treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
         treasuries.allotToBranches(treasury, pools, &messenger, &log, into: &effects)

@@ -32,7 +32,7 @@ extension PoolMachine {
     {
         guard let pool = pools.find(stock: slot, local, books),
             books[local].holdings(slot: slot) < units,
-            !awaitsShares(pool, books[local].sliceNumber(slot: slot))
+            !draws.awaitsShares(pools[pool], books[local].sliceNumber(slot: slot))
         else { return false }
         return pools[pool].mayGetMore(
             books[local].sliceNumber(slot: slot),
@@ -251,16 +251,18 @@ extension PoolMachine {
             let slot = Int(pools[pool].slots[Int(slice)])
             guard slot >= 0, log.isLocal(shard), log.isLeased(shard) else { continue }
             let local = placement.localIndex(of: shard)
+            let name = SliceName(pool: recall.pool, slice: slice)
+            let place = SlicePlace(pool: pool, local: local, slot: slot, isStock: isStock)
             // A pool's only slice keeps its units, since the treasury would just send them back.
             // So does a slice that has yet to draw them.
-            let keeps = pools[pool].definition.liesAtHome || hasDrawsLeft(pool, slice, local, log)
-            let place = SlicePlace(pool: pool, local: local, slot: slot, isStock: isStock)
+            var keeps = pools[pool].definition.liesAtHome
+            if !keeps, let drawn = drawSlice(name, place) {
+                keeps = draws.hasRoundsLeft(drawn, log)
+            }
             let transfer = keeps ? nil : place.partialReturn(slices, books)
             if let transfer {
                 place.giveBack(transfer, &slices, &books, &log, into: &effects)
-                queues.askAnew(
-                    SliceName(pool: recall.pool, slice: slice), slices, books, pools, &messenger,
-                    &log, into: &effects)
+                queues.askAnew(name, slices, books, pools, &messenger, &log, into: &effects)
                 messenger.sendReturn(transfer, pools, log, into: &effects)
             }
             answers.append(

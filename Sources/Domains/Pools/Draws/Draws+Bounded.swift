@@ -7,16 +7,17 @@ import EdgeTypes
 ///
 /// They have no salt, so an entry goes straight to a shortlist of bounded length. Each slice ends its
 /// rounds by its own clock. Winners are taken from the shortlist as in every draw.
-extension PoolMachine {
-    func nextBoundedStep(_ index: Int, _ place: SlicePlace, _ rule: DrawRule, nowMs: UnixMs)
-        -> DrawStep
-    {
-        let (units, startMs) = (drawUnits(of: place), draws.items[index].startMs)
-        let (control, count) = (units.control, draws.items[index].rounds.count)
+extension Draws {
+    func nextBoundedStep(
+        _ index: Int, _ slice: DrawSlice, _ slices: borrowing SlotArray<RainSlice>,
+        _ books: borrowing SlotArray<StockBook>, nowMs: UnixMs
+    ) -> DrawStep {
+        let (place, rule, startMs) = (slice.place, slice.rule, items[index].startMs)
+        let (control, count) = (slice.control, items[index].rounds.count)
         guard count > 0 else { return control.closing ? .close : .wait(untilMs: .max) }
-        let round = draws.items[index].rounds[0].number
-        let drawMs = draws.items[index].rounds[0].drawMs
-        let hasBegun = round < draws.items[index].firstOpenRound
+        let round = items[index].rounds[0].number
+        let drawMs = items[index].rounds[0].drawMs
+        let hasBegun = round < items[index].firstOpenRound
         if control.closing {
             // A round that ended before the pool closed is still drawn, however late that is.
             if control.paused || (drawMs > control.terms.closesMs && !hasBegun) { return .endRound }
@@ -25,73 +26,74 @@ extension PoolMachine {
         } else if nowMs < drawMs, !hasBegun {
             return .wait(untilMs: drawMs)
         }
-        guard draws.items[index].rounds[0].shortlist.count > 0 else { return .endRound }
+        guard items[index].rounds[0].shortlist.count > 0 else { return .endRound }
         let isFull = !place.isStock && slices[place.slot].claimCount >= Limits.claimsPerSlice
-        if units.drawable(in: round, rule) > 0, !isFull { return .drawBest }
+        if slice.drawable(in: round) > 0, !isFull { return .drawBest }
         // An unpaid order may give its unit back, so a sale's spare entrants stay until the next
         // round with entrants is drawn.
         guard place.isStock, !control.closing, books[place.local].openOrders(slot: place.slot) > 0
         else { return .endRound }
         let nextMs =
-            count > 1 ? draws.items[index].rounds[1].drawMs : rule.lastDrawMs(startMs: startMs)
+            count > 1 ? items[index].rounds[1].drawMs : rule.lastDrawMs(startMs: startMs)
         if nowMs < nextMs { return .wait(untilMs: nextMs) }
         if count > 1 { return .endRound }
-        return units.held > 0 ? .drawBest : .wait(untilMs: .max)
+        return slice.held > 0 ? .drawBest : .wait(untilMs: .max)
     }
 
     mutating func enterBounded(
-        _ request: Request, _ entrant: Entrant, _ name: SliceName, _ place: SlicePlace,
-        _ rule: DrawRule, _ log: inout ShardLog, into effects: inout EffectBuffer
+        _ request: Request, _ entrant: Entrant, _ slice: DrawSlice, _ pools: borrowing PoolTable,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> Ruling {
-        let (index, units) = (draws.find(name), drawUnits(of: place))
+        let (name, place, rule) = (slice.name, slice.place, slice.rule)
+        let index = find(name)
         let nowMs = max(log.now.wallMs, log.shards[place.local].timeMs)
-        let startMs = index.map { draws.items[$0].startMs } ?? rule.startMs(units.control.terms)
+        let startMs = index.map { items[$0].startMs } ?? rule.startMs(slice.control.terms)
         let round =
-            index.map { draws.items[$0].openRound(rule, nowMs: nowMs) }
+            index.map { items[$0].openRound(rule, nowMs: nowMs) }
             ?? rule.round(atMs: nowMs, startMs: startMs)
         let drawMs: UnixMs
         if round < rule.rounds {
             drawMs = rule.drawMs(of: round, startMs: startMs)
-        } else if let index, let last = draws.items[index].rounds.last, last.number == round,
+        } else if let index, let last = items[index].rounds.last, last.number == round,
             nowMs < last.drawMs
         {
             drawMs = last.drawMs
-        } else if let index, units.held > 0, draws.items[index].needsExtraRound(rule) {
-            drawMs = rule.extraDrawMs(from: nowMs, units.control)
-        } else if let index, units.held > 0, !draws.items[index].rounds.isEmpty {
+        } else if let index, slice.held > 0, items[index].needsExtraRound(rule) {
+            drawMs = rule.extraDrawMs(from: nowMs, slice.control)
+        } else if let index, slice.held > 0, !items[index].rounds.isEmpty {
             return .underWay
         } else {
             return request.isExcluded ? .reply(.soldOut, timeMs: 0) : .proceed
         }
         if let problem = entryProblem(request, place, log) { return problem }
-        guard units.wasCredited || !expectsUnits(place.pool, name.slice) else {
+        guard slice.wasCredited || !expectsUnits(pools[place.pool], name.slice) else {
             return .fail(.tryAgain, "the draw is being set up")
         }
         let entered = Ruling.reply(.entered, timeMs: drawMs)
         if request.isExcluded { return entered }
-        var capacity = DrawRound.shortlistSize(units: max(0, units.drawable(in: round, rule)))
-        if let index, let last = draws.items[index].rounds.indices.last,
-            draws.items[index].rounds[last].number == round
+        var capacity = DrawRound.shortlistSize(units: max(0, slice.drawable(in: round)))
+        if let index, let last = items[index].rounds.indices.last,
+            items[index].rounds[last].number == round
         {
             let order =
                 DrawOrder(seed: pools[place.pool].definition.seed, round: round)
             let rank = order.rank(of: entrant.name)
-            guard draws.items[index].rounds[last].admits(rank),
-                !draws.items[index].rounds[last].shortlist.contains(rank: rank, user: entrant.user)
+            guard items[index].rounds[last].admits(rank),
+                !items[index].rounds[last].shortlist.contains(rank: rank, user: entrant.user)
             else { return entered }
-            capacity = draws.items[index].rounds[last].capacity
+            capacity = items[index].rounds[last].capacity
         }
         let named = RoundName(pool: name.pool, slice: name.slice, number: round)
         commit(
             .entered(named, startMs: startMs, drawMs: drawMs, capacity: capacity, entrant),
-            place.local, &log, into: &effects)
-        if let index = draws.find(name) { draws.sliceTimes.wake(index, atMs: drawMs) }
+            place.local, pools, &log, into: &effects)
+        if let index = find(name) { sliceTimes.wake(index, atMs: drawMs) }
         return entered
     }
 
     /// The end of the round that keeps a user's entry and is not drawn yet; nil if there is none.
     func awaitedBoundedMs(_ entrant: Entrant, _ index: Int, seed: Bits256) -> UnixMs? {
-        let draw = draws.items[index]
+        let draw = items[index]
         return draw.rounds.first { round in
             let rank = DrawOrder(seed: seed, round: round.number).rank(of: entrant.name)
             return round.number >= draw.firstOpenRound
@@ -100,23 +102,21 @@ extension PoolMachine {
     }
 
     /// True if a slice past its closing time has yet to draw a round, so that `closed` may be wrong.
-    func isDrawingBounded(_ name: SliceName, _ place: SlicePlace) -> Bool {
-        guard let index = draws.find(name), draws.items[index].progress == nil,
-            let drawMs = draws.items[index].rounds.first?.drawMs
+    func isDrawingBounded(_ slice: DrawSlice) -> Bool {
+        guard let index = find(slice.name), items[index].progress == nil,
+            let drawMs = items[index].rounds.first?.drawMs
         else { return false }
-        let units = drawUnits(of: place)
-        return units.held > 0 && drawMs <= units.control.terms.closesMs
+        return slice.held > 0 && drawMs <= slice.control.terms.closesMs
     }
 
     /// True if the treasury's first allotments give the slice units. O(slices).
-    private func expectsUnits(_ pool: Int, _ slice: UInt32) -> Bool {
-        let part = pools[pool].part(of: slice)
-        let share = pools[pool].map.shares(of: pools[pool].definition.units)[part]
-        let holders = pools[pool].parts[part]
-        let shares = pools[pool].map.split(share, among: holders)
+    private func expectsUnits(_ pool: borrowing KnownPool, _ slice: UInt32) -> Bool {
+        let part = pool.part(of: slice)
+        let share = pool.map.shares(of: pool.definition.units)[part]
+        let holders = pool.parts[part]
+        let shares = pool.map.split(share, among: holders)
         return holders.firstIndex(of: slice).map { shares[$0].count > 0 } ?? false
     }
-
 }
 
 extension SliceDraw {
