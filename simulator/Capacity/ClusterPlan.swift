@@ -55,7 +55,7 @@ struct ClusterPlan {
     /// The loop that leads a shard, by its planned number.
     func loop(ofShard shard: Int) -> Int { Int(members[shard][0]) * cores + shard % cores }
 
-    /// The layout of a pool that is large enough for it, as in `PoolMachine.withLayoutIfLarge`.
+    /// The layout of a pool that is large enough for it, as in `SlicePlanner.withLayoutIfLarge`.
     func layout(of pool: CapacityScenario.Pool) -> ClusterLayout? {
         let slices = Int64(layout?.slices.shards.count ?? 0)
         guard pool.hasAutomaticSlices, pool.region == nil, slices > 1,

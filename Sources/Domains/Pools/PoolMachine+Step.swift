@@ -59,14 +59,18 @@ extension PoolMachine {
             return
         }
         if log.spoken < ProtocolVersion.liveShop,
-            rejectsShopOptions(request, payload, into: &effects)
+            UpgradeChecks.rejectsShopOptions(request, payload, into: &effects)
         {
             return
         }
-        if log.spoken < ProtocolVersion.draws, rejectsRules(request, payload, into: &effects) {
+        if log.spoken < ProtocolVersion.draws,
+            UpgradeChecks.rejectsRules(request, payload, into: &effects)
+        {
             return
         }
-        if log.spoken < ProtocolVersion.wallets, rejectsCorrection(request, into: &effects) {
+        if log.spoken < ProtocolVersion.wallets,
+            UpgradeChecks.rejectsCorrection(request, into: &effects)
+        {
             return
         }
         let first = effects.replies.count
@@ -124,9 +128,7 @@ extension PoolMachine {
             expireOrders(local, &log, into: &effects)
         }
         let closeMs = log.now.wallMs
-        let due = Array(closings.prefix(Self.expiriesPerStep).prefix { $0.timeMs <= closeMs })
-        closings.removeFirst(due.count)
-        for closing in due {
+        for closing in closings.takeDue(nowMs: closeMs, atMost: Self.expiriesPerStep) {
             closeByItself(closing.pool, at: closing.timeMs, &log, into: &effects)
         }
         settle(&log, into: &effects)
@@ -135,7 +137,7 @@ extension PoolMachine {
     /// The next time at which a hold expires or a pool closes. 0 means now; `UnixMs.max`, never.
     mutating func earliestDeadlineMs(_ log: borrowing ShardLog) -> UnixMs {
         holdsChanged = false
-        var deadline = closings.first?.timeMs ?? .max
+        var deadline = closings.nextMs
         for local in stockShards where log.shards[local].isServing {
             deadline = min(deadline, books[local].nextDeadlineMs)
         }

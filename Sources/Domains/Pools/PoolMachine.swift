@@ -35,8 +35,7 @@ public struct PoolMachine: ~Copyable {
     package var books = SlotArray<StockBook>(capacity: 64)
     /// The local shards that have had a slice of a SKU, in ascending order. Only they have holds.
     var stockShards: [Int] = []
-    /// The pools that close by themselves, soonest first.
-    var closings: [(timeMs: UnixMs, pool: PoolKey)] = []
+    var closings = ClosingTimes()
     /// The shards whose holds are being shortened, each with the next order to look at.
     var holdScans: [(local: Int, position: Int)] = []
     /// Unused places in `slices`.
@@ -49,6 +48,7 @@ public struct PoolMachine: ~Copyable {
     var treasuries: Treasuries
     var queues = WaitQueues()
     var commands: PendingCommands
+    let planner: SlicePlanner
     var rejections: RejectionFilters
     var winners: WinnersFilters
     var archive: Archive
@@ -86,6 +86,7 @@ public struct PoolMachine: ~Copyable {
         messenger = PoolMessenger(settings, log.placement)
         treasuries = Treasuries(settings, log.placement)
         commands = PendingCommands(settings)
+        planner = SlicePlanner(settings)
         rejections = RejectionFilters(settings, log.placement)
         winners = WinnersFilters(settings, log.placement)
         archive = Archive(settings, shards: count)

@@ -236,6 +236,11 @@ struct PoolTable: ~Copyable {
         change(pool) { $0.isExempt = isExempt }
     }
 
+    /// Has a pool recorded again before it is dropped, because its treasury has changed.
+    mutating func outdateRecord(_ key: PoolKey) {
+        if let pool = home(key) { pools[pool].recordedAt = 0 }
+    }
+
     private mutating func change(_ pool: Int, _ body: (inout KnownPool) -> Void) {
         let wasLive = pools[pool].isLive
         body(&pools[pool])

@@ -43,32 +43,4 @@ extension PoolMachine {
             return true
         }
     }
-
-    /// Rejects a creation that nodes before `ProtocolVersion.draws` could not read.
-    func rejectsRules(_ request: Request, _ payload: Payload?, into effects: inout EffectBuffer)
-        -> Bool
-    {
-        guard case .definition(let definition, _) = payload, definition.needsDraws else {
-            return false
-        }
-        effects.fail(
-            request.ticket, .tryAgain,
-            "DRAW, GROUP, EXCLUDE and named prizes need protocol \(ProtocolVersion.draws) on every "
-                + "node; finish the upgrade", waits: false)
-        return true
-    }
-
-    /// Rejects a creation that nodes before `ProtocolVersion.liveShop` could not read.
-    func rejectsShopOptions(
-        _ request: Request, _ payload: Payload?, into effects: inout EffectBuffer
-    ) -> Bool {
-        guard case .definition(let definition, _) = payload, definition.needsLiveShop else {
-            return false
-        }
-        effects.fail(
-            request.ticket, .tryAgain,
-            "TIERS, REQUIRE and ROOM need protocol \(ProtocolVersion.liveShop) on every node; "
-                + "finish the upgrade", waits: false)
-        return true
-    }
 }

@@ -157,11 +157,6 @@ extension PoolMachine {
         }
     }
 
-    /// Has a pool recorded again before it is dropped, because its treasury has changed.
-    mutating func outdateRecord(_ key: PoolKey) {
-        if let pool = pools.home(key) { pools[pool].recordedAt = 0 }
-    }
-
     // MARK: Freeing memory
 
     /// Removes a shard's slices and treasuries of a pool from all tables, and the pool itself if

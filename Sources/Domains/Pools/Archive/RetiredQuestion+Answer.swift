@@ -70,7 +70,7 @@ extension RetiredQuestion {
         wanted.initial = wanted.initial.resolved(from: record.createdMs)
         // The number of shards matters only to pools of several slices.
         if record.definition.matches(wanted, shards: shards ?? 1) { return ok(ticket) }
-        return error(ticket, .exists, PoolMachine.existsDetail(wanted, record.definition))
+        return error(ticket, .exists, PoolTexts.exists(wanted, record.definition))
     }
 
     // MARK: Users

@@ -44,9 +44,9 @@ public struct RetiredQuestion: Sendable {
         user = payload?.userText.map(UserName.text) ?? .number(request.user)
         requestHash = request.requestHash
         if case .alteration(let opens, let closes, let limit, _) = payload {
-            let terms = PoolMachine.fingerprint(opens, closes, limit)
+            let terms = TermsRules.fingerprint(opens, closes, limit)
             argument =
-                request.altersOffer ? PoolMachine.fingerprint(terms, offerOf: request) : terms
+                request.altersOffer ? TermsRules.fingerprint(terms, offerOf: request) : terms
         } else {
             argument = request.quantity
         }

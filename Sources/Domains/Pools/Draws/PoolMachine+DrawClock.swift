@@ -14,7 +14,7 @@ extension PoolMachine {
         let (name, round) = (given.name("id"), given.number("round").map { Int64($0) - 1 })
         let addedMs = kind.extends ? given.number("seconds").map { Int64($0) * 1_000 } : nil
         let requestHash = given["request"]?.withUnsafeBytes { RequestID.hash($0) } ?? 0
-        let fingerprint = Self.fingerprint(addedMs, round, 0)
+        let fingerprint = TermsRules.fingerprint(addedMs, round, 0)
         do throws(RoundError) {
             unpack(.of(kind.family, name), log)
             guard let pool = pools.home(.of(kind.family, name)) else {

@@ -51,7 +51,7 @@ public struct GroupDefinition: Hashable, Sendable {
         if all, !template.hasAllRegions { return false }
         if regionRule == .ignored, !wanted.isEmpty { return false }
         let isSame =
-            slices == self.slices || PoolMachine.isSame(template, slices: slices, shards: shards)
+            slices == self.slices || SlicePlanner.isSame(template, slices: slices, shards: shards)
         return (slices == 0 || isSame) && (wanted.isEmpty || Set(wanted) == Set(regions))
     }
 

@@ -147,7 +147,7 @@ extension PoolMachine {
         (group.slices, group.regions) = (draft.slices, draft.regions)
         if draft.hasAllRegions { group.regionRule = .required }
         let placed = try placeSlices(of: group.template, wantsLayout: wantsLayout, &log)
-        do { group.regionRule = try regionRule(of: placed, log) } catch {
+        do { group.regionRule = try planner.regionRule(of: placed, log) } catch {
             throw GroupError(code: .tryAgain, text: error.text)
         }
         (group.slices, group.sliceRegions, group.layout) = (
@@ -166,13 +166,13 @@ extension PoolMachine {
     private func placeSlices(of asked: PoolDefinition, wantsLayout: Bool, _ log: inout ShardLog)
         throws(GroupError) -> PoolDefinition
     {
-        if let text = unknownRegion(asked, log) { throw GroupError(text: text) }
+        if let text = planner.unknownRegion(asked, log) { throw GroupError(text: text) }
         let mayTakeLayout = asked.slices == 0 && log.spoken >= ProtocolVersion.layouts
         if log.layout == nil, wantsLayout || (mayTakeLayout && configuration.groupLayouts.isOn) {
             throw GroupError(code: .tryAgain, text: "the node is starting")
         }
         if wantsLayout {
-            guard let placed = withLayout(asked, log) else {
+            guard let placed = planner.withLayout(asked, log) else {
                 throw GroupError(
                     text:
                         "LAYOUT needs a name without @, and only REGIONS that have shards in the topology"
@@ -180,7 +180,8 @@ extension PoolMachine {
             }
             return placed
         }
-        if mayTakeLayout, let placed = withLayout(asked, log), placed.servingSlices.count > 1,
+        if mayTakeLayout, let placed = planner.withLayout(asked, log),
+            placed.servingSlices.count > 1,
             configuration.groupLayouts.rejects(
                 "group '\(asked.name)' has no layout, so few event loops serve all its pools; "
                     + "give LAYOUT current or SLICES")
@@ -189,10 +190,10 @@ extension PoolMachine {
         }
         var placed: PoolDefinition
         do {
-            placed = try withAllRegions(asked, &log)
+            placed = try planner.withAllRegions(asked, &log)
             placed.slices = max(1, placed.slices, UInt32(placed.regions.count))
             if placed.regions.count <= Limits.regions {
-                return try shareAmongRegions(placed, GroupLink.key(of: asked.name), &log)
+                return try planner.shareAmongRegions(placed, GroupLink.key(of: asked.name), &log)
             }
         } catch { throw GroupError(code: .tryAgain, text: error.text) }
         throw GroupError(text: "a group has at most \(Limits.regions) regions; name them")

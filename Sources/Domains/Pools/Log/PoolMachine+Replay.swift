@@ -80,7 +80,7 @@ extension PoolMachine {
         case .poolControlled, .poolFunded, .stockWithdrawn, .poolLeased, .poolTookBack,
             .poolSoldOut, .poolClosed,
             .poolResolved, .poolMoved:
-            if case .poolResolved(let key, _, _, _, _) = entry { outdateRecord(key) }
+            if case .poolResolved(let key, _, _, _, _) = entry { pools.outdateRecord(key) }
             if let treasury = try treasuries.replay(entry, header, &pools) {
                 watchClosing(treasury, log)
             }

@@ -33,7 +33,7 @@ extension PoolMachine {
             treasuries[treasury].rest()
         }
         let placement = placement
-        closings.removeAll { placement.home(of: $0.pool) == shard }
+        closings.removeAll(homedOn: shard, placement)
         let returning = Set(
             messenger.unconfirmed.returning().map { SliceName(pool: $0.pool, slice: $0.slice) }
                 .filter { placement.shard(of: $0.pool, slice: $0.slice, pools) == shard })
@@ -114,7 +114,7 @@ extension PoolMachine {
             }
             watchClosing(treasury, log)
         }
-        watchPackedClosings(local)
+        closings.insertAll(of: small.packed, local)
         for pool in remade {
             let key = PoolKey.of(pool.kind.family, pool.name)
             closeByItself(key, at: pool.initial.closesMs, &log, into: &effects)

@@ -380,10 +380,12 @@ extension PoolMachine {
             treasuries.allotToBranches(
                 pools[pool].treasury, pools, &messenger, &log, into: &effects)
         case .resolved(let key, let slice, let id):
-            resolved(key, slice, id, &log, into: &effects)
+            commands.resolved(key, slice, id, &treasuries, &pools, &log, into: &effects)
         case .report(let key, let slice, let id, let totals, let standing):
             let inquiry = commands.note(key, id, treasuries) { $0.note(slice, totals, standing) }
-            if let inquiry { answer(inquiry, &log, into: &effects) }
+            if let inquiry {
+                commands.complete(inquiry, &treasuries, &pools, &messenger, &log, into: &effects)
+            }
         case .open, .control, .allotment, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
             .askWinners, .winners, .renew, .opened, .controlled, .allotmentTaken, .returned, .ask,
             .swept, .announce, .soldOut, .outbox, .retirement, .drawPoll, .drawTally, .subtotal:

@@ -111,6 +111,24 @@ public struct PoolListing: Sendable {
         return Self.reply(names.map(Value.text), last: hasMore ? names.last : nil)
     }
 
+    /// The reply to the client from a core that knows every pool.
+    func page(of pools: borrowing PoolTable, nowMs: UnixMs) -> Value {
+        let order = pools.sorted[Int(family.rawValue)]
+        var place = after.isEmpty ? 0 : pools.position(after: after, family: family)
+        var names: [Value] = []
+        var last = Text64()
+        while place < order.count && names.count < count {
+            let pool = Int(order[place])
+            place += 1
+            let actual =
+                pools[pool].isClosed ? .closed : pools[pool].control.state(nowMs: nowMs)
+            last = pools[pool].definition.name
+            if let state, state != actual { continue }
+            names.append(.text(last.description))
+        }
+        return Self.reply(names, last: place < order.count ? last.description : nil)
+    }
+
     /// - Parameter last: the name after which the listing goes on; nil at its end.
     static func reply(_ names: [Value], last: String?) -> Value {
         // The cursor "0" ends a listing, so a pool named "0" gets the cursor "0+". Names cannot

@@ -17,8 +17,9 @@ extension PoolMachine {
             guard
                 pools[known].definition.matches(definition, shards: placement.shards)
             else {
-                return rejectCreation(
-                    request, of: definition, pools[known].definition, &log, into: &effects)
+                log.counters.errors &+= 1
+                return effects.fail(
+                    request.ticket, .exists, PoolTexts.exists(definition, pools[known].definition))
             }
             return commands.awaitSettled(request.ticket, pools[known].treasury, &messenger, log)
         }
@@ -32,36 +33,22 @@ extension PoolMachine {
                     + "on other shards; use another id")
         }
         if isFull { return refuseFull(request.ticket, true, &log, into: &effects) }
-        if let problem = capacityProblem(wanted, home: placement.home(of: request.pool)) {
+        let home = placement.home(of: request.pool)
+        if let problem = capacityProblem(wanted, home: home) {
             return effects.fail(request.ticket, .full, problem)
         }
-        let createdMs = nextEntryTimeMs(placement.home(of: request.pool), log)
+        // This is the time that the shard's next entry gets.
+        let createdMs = max(log.now.wallMs, log.shards[placement.localIndex(of: home)].timeMs)
         definition.initial = wanted.initial.resolved(from: createdMs)
         definition.draw?.createdMs = createdMs
         definition.draw?.keepsEveryEntry = log.spoken >= ProtocolVersion.sealedDraws
-        do {
-            definition = try withAllRegions(definition, &log)
-            if definition.slices == 0 { definition.slices = automaticSlices(definition, log) }
-            if let problem = problem(definition, log) {
-                return effects.fail(request.ticket, .badArgument, problem)
-            }
-            if wanted.slices == 0,
-                let placed = withLayoutForCrowd(definition, log)
-                    ?? withLayoutIfLarge(definition, log)
-            {
-                definition = placed
-            } else if definition.group == nil {
-                definition = try shareAmongRegions(definition, request.pool, &log)
-            }
-            if definition.group == nil {
-                definition.regionRule = try regionRule(of: definition, log)
-            }
-        } catch { return effects.fail(request.ticket, .tryAgain, error.text) }
+        do { definition = try planner.plan(definition, request.pool, &log) } catch {
+            return error.reply(to: request.ticket, &log, into: &effects)
+        }
         definition.hasLocalWins =
             definition.funder != nil && !definition.liesAtHome
             && log.spoken >= ProtocolVersion.localWins
         guard isFunded(wanted, actor, request, &log, into: &effects) else { return }
-        let home = placement.home(of: request.pool)
         let header = log.append(
             .poolCreated(definition, actor: actor), to: home, into: &effects)
         let treasury = addTreasury(definition, key: request.pool, createdMs: header.timeMs, log)
@@ -73,21 +60,6 @@ extension PoolMachine {
         announce(treasury, log, into: &effects)
         treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
         commands.awaitSettled(request.ticket, treasury, &messenger, log)
-    }
-
-    /// The reason why a definition is invalid; nil if it is valid.
-    private func problem(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> String? {
-        PoolRules.problem(definition, hasReplicas: configuration.isReplicated)
-            ?? unknownRegion(definition, log) ?? PoolRules.drawSlicesProblem(definition)
-    }
-
-    private func automaticSlices(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> UInt32
-    {
-        // Only the first slice lies on the home shard, and so in the name's region.
-        if definition.homeRegion != nil { return 1 }
-        return PoolDefinition.automaticSlices(
-            units: definition.units, draw: definition.draw, nodes: log.nodes,
-            regions: definition.regions.count)
     }
 
     /// Adds a treasury to this core and watches its closing time.
@@ -139,25 +111,10 @@ extension PoolMachine {
         else {
             return
         }
-        var (low, high) = (0, closings.count)
-        while low < high {
-            let middle = (low + high) >> 1
-            if closings[middle].timeMs > closesMs { high = middle } else { low = middle + 1 }
-        }
-        closings.insert((timeMs: closesMs, pool: treasuries[treasury].pool), at: low)
+        closings.insert(treasuries[treasury].pool, atMs: closesMs)
         holdsChanged = true
-        if closings.count > 2 * heldPools + 4_096 { dropStaleClosings() }
-    }
-
-    /// Drops the closing times of pools that were closed early or altered. O(closings).
-    private mutating func dropStaleClosings() {
-        var seen: Set<PoolKey> = []
-        closings = closings.filter { closing in
-            let control =
-                pools.home(closing.pool).map { treasuries[pools[$0].treasury].control }
-                ?? small.packed.find(closing.pool).map { small.packed.items[$0].control }
-            guard let control, !control.closing else { return false }
-            return control.terms.closesMs == closing.timeMs && seen.insert(closing.pool).inserted
+        if closings.count > 2 * heldPools + 4_096 {
+            closings.dropStale(pools, treasuries, small.packed)
         }
     }
 }
@@ -172,7 +129,7 @@ extension PoolDefinition {
             wanted.regions = regions
             wanted.hasDefaultRegions = true
         }
-        if wanted.slices == 0 || PoolMachine.isSame(self, slices: wanted.slices, shards: shards) {
+        if wanted.slices == 0 || SlicePlanner.isSame(self, slices: wanted.slices, shards: shards) {
             wanted.slices = slices
             wanted.sliceRegions = sliceRegions
             wanted.hasBranches = hasBranches

@@ -13,7 +13,7 @@ extension PoolMachine {
         _ request: Request, _ payload: Payload?, _ batch: borrowing RequestBatch,
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if rejectsRelativeTime(request, payload, log, into: &effects) { return }
+        if UpgradeChecks.rejectsRelativeTime(request, payload, log, into: &effects) { return }
         if let visit = SliceVisit(request) {
             return serve(visit, request, payload, &log, into: &effects)
         }
@@ -45,14 +45,42 @@ extension PoolMachine {
         }
         let treasury = pools[index].treasury
         switch request.operation {
-        case .poolInfo: look(request, treasury, log, into: &effects)
+        case .poolInfo:
+            commands.look(request, treasury, treasuries, pools, &messenger, log, into: &effects)
         case .poolWarm: commands.awaitSettled(request.ticket, treasury, &messenger, log)
         case .poolRefill:
             refill(request, payload, treasury, &log, into: &effects)
         case .poolWithdraw: beginWithdrawal(request, payload, treasury, &log, into: &effects)
-        case .poolResolve: decide(request, payload, treasury, &log, into: &effects)
+        case .poolResolve:
+            commands.beginResolve(
+                request, payload, treasury, treasuries, pools, &messenger, &log, into: &effects)
         default: alter(request, payload, treasury, &log, into: &effects)
         }
+    }
+
+    private mutating func beginWithdrawal(
+        _ request: Request, _ payload: Payload?, _ treasury: Int, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        guard
+            let units = commands.acceptWithdrawal(
+                request, payload, treasury, &treasuries, &log, into: &effects)
+        else { return }
+        if treasuries[treasury].definition.liesAtHome {
+            recallFromOnlySlice(units, request.pool, &log, into: &effects)
+        }
+        commands.advanceWithdrawal(treasury, &treasuries, pools, &messenger, &log, into: &effects)
+    }
+
+    /// A SKU's only slice ignores recalls. It lies on the home shard, so it returns units at once.
+    private mutating func recallFromOnlySlice(
+        _ units: Int64, _ key: PoolKey, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        guard let place = place(key, 0, log),
+            let transfer = books[place.local].returning(slot: place.slot, units: units)
+        else { return }
+        apply(.sliceReturned(transfer), place.local, &log, into: &effects)
+        receive(.returned(transfer), &log, into: &effects)
     }
 
     // MARK: Waiting for slices

@@ -23,7 +23,9 @@ extension PoolMachine {
         let key = given.pool
         guard !given.unvisited.isEmpty else {
             let inquiry = commands.note(key, given.inquiry, treasuries) { $0.note(given) }
-            if let inquiry { answer(inquiry, &log, into: &effects) }
+            if let inquiry {
+                commands.complete(inquiry, &treasuries, &pools, &messenger, &log, into: &effects)
+            }
             return
         }
         var subtotal = given

@@ -170,17 +170,6 @@ extension PoolMachine {
         small.packed.sorted[local].contains { small.packed.items[Int($0)].durability == .memory }
     }
 
-    /// Watches the closing times of a shard's packed rains when this core starts to serve it.
-    mutating func watchPackedClosings(_ local: Int) {
-        let before = closings.count
-        for index in small.packed.sorted[local] {
-            let control = small.packed.items[Int(index)].control
-            guard control.terms.closesMs != 0, !control.closing else { continue }
-            closings.append((control.terms.closesMs, small.packed.items[Int(index)].key))
-        }
-        if closings.count > before { closings.sort { $0.timeMs < $1.timeMs } }
-    }
-
     /// Drops the packed and retired rains of a shard that this core no longer holds.
     mutating func discardSmallRains(_ local: Int, _ log: borrowing ShardLog) {
         small.packed.removeAll(local)

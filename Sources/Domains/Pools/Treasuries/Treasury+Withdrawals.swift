@@ -25,7 +25,7 @@ struct WithdrawalProgress: Sendable {
     }
 }
 
-/// Takes unsold units out of a SKU. `PoolMachine+Withdrawals.swift` describes the protocol.
+/// Takes unsold units out of a SKU. `PendingCommands+Withdrawals.swift` describes the protocol.
 extension Treasury {
     /// The progress of a request; nil if its id was used with other values.
     func progress(ofWithdrawal requestHash: UInt64, wanted: Int64) -> WithdrawalProgress? {

@@ -1,20 +1,8 @@
-import EdgeCluster
-import EdgeMachine
-import EdgeMemory
 import EdgeTypes
 
-extension PoolMachine {
-    /// Rejects the creation of a pool that exists with other values. The error names the first
-    /// value that differs.
-    mutating func rejectCreation(
-        _ request: Request, of wanted: PoolDefinition, _ existing: PoolDefinition,
-        _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        log.counters.errors &+= 1
-        effects.fail(request.ticket, .exists, Self.existsDetail(wanted, existing))
-    }
-
-    static func existsDetail(_ wanted: PoolDefinition, _ existing: PoolDefinition) -> String {
+extension PoolTexts {
+    /// For the creation of a pool that exists with other values. It names the first value that differs.
+    static func exists(_ wanted: PoolDefinition, _ existing: PoolDefinition) -> String {
         let difference = zip(options(of: existing), options(of: wanted)).first { $0.0 != $0.1 }?.0
         let noun = existing.kind == .stock ? "SKU" : "rain"
         return "\(noun) '\(existing.name)' already exists with "

@@ -12,66 +12,53 @@ import EdgeTypes
 ///
 /// Each step is journaled with the request id. If the home fails in between, the units taken so far
 /// stay out, and a retry continues from there.
-extension PoolMachine {
-    /// Rejects a request that only `ProtocolVersion.wallets` has. Call it while some node runs an
-    /// earlier protocol.
+extension PendingCommands {
+    /// Makes a WITHDRAW wait for its units, or replies at once. `advanceWithdrawal` must follow.
     ///
-    /// - Returns: true if the request was rejected.
-    func rejectsCorrection(_ request: Request, into effects: inout EffectBuffer) -> Bool {
-        let command: String
-        switch request.operation {
-        case .poolWithdraw: command = "STOCK.WITHDRAW"
-        case .orderExtend: command = "ORDER.EXTEND"
-        case .poolAlter where request.altersOffer: command = "STOCK.ALTER with PRICE or HOLD"
-        default: return false
-        }
-        effects.fail(
-            request.ticket, .tryAgain,
-            "\(command) needs protocol \(ProtocolVersion.wallets) on every node; "
-                + "finish the upgrade", waits: false)
-        return true
-    }
-
-    mutating func beginWithdrawal(
-        _ request: Request, _ payload: Payload?, _ treasury: Int, _ log: inout ShardLog,
-        into effects: inout EffectBuffer
-    ) {
+    /// - Returns: the units that it still lacks; nil if it has its reply.
+    mutating func acceptWithdrawal(
+        _ request: Request, _ payload: Payload?, _ treasury: Int, _ treasuries: inout Treasuries,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> Int64? {
         guard treasuries[treasury].definition.kind == .stock, request.requestHash != 0,
             (1...Limits.unitsPerPool).contains(request.quantity)
         else {
-            return effects.fail(
+            effects.fail(
                 request.ticket, .badArgument,
                 "WITHDRAW needs a SKU, a request id and 1 to \(Limits.unitsPerPool) units")
+            return nil
         }
         guard
             let progress = treasuries[treasury].progress(
                 ofWithdrawal: request.requestHash, wanted: request.quantity)
-        else { return fail(request, .mismatch, &log, into: &effects) }
+        else {
+            CommandError.mismatch.reply(to: request.ticket, &log, into: &effects)
+            return nil
+        }
         let isKnown = treasuries[treasury].request(request.requestHash) != nil
         if progress.isDone || (isKnown && treasuries[treasury].control.closing) {
-            return effects.answer(request.ticket, .integer(progress.taken), stream: commands.stream)
+            effects.answer(request.ticket, .integer(progress.taken), stream: stream)
+            return nil
         }
-        if let (code, detail) = withdrawalProblem(treasury, isKnown: isKnown, log) {
-            return effects.fail(request.ticket, code, detail)
+        if let (code, detail) = withdrawalProblem(treasury, isKnown: isKnown, treasuries, log) {
+            effects.fail(request.ticket, code, detail)
+            return nil
         }
         var actor = Text64()
         if case .actor(let name) = payload { actor = name }
-        commands.add(
+        add(
             PendingWithdrawal(
                 ticket: request.ticket, treasury: treasury, sinceNs: log.now.monotonicNs,
                 requestHash: request.requestHash, actor: actor, progress: progress))
         // Only rounds that begin after the request can show that no units are left.
         for part in treasuries[treasury].parts.indices { treasuries[treasury].stir(part) }
-        if treasuries[treasury].definition.liesAtHome {
-            recallFromOnlySlice(
-                progress.wanted - progress.taken, request.pool, &log, into: &effects)
-        }
-        commands.advanceWithdrawal(treasury, &treasuries, pools, &messenger, &log, into: &effects)
+        return progress.wanted - progress.taken
     }
 
-    private func withdrawalProblem(_ treasury: Int, isKnown: Bool, _ log: borrowing ShardLog) -> (
-        ErrorCode, String
-    )? {
+    private func withdrawalProblem(
+        _ treasury: Int, isKnown: Bool, _ treasuries: borrowing Treasuries,
+        _ log: borrowing ShardLog
+    ) -> (ErrorCode, String)? {
         let name = treasuries.name(of: treasury)
         if treasuries[treasury].control.closing { return (.badArgument, PoolTexts.closed(name)) }
         if keepsUnitsUntilDraw(treasuries[treasury], nowMs: log.now.wallMs) {
@@ -79,7 +66,7 @@ extension PoolMachine {
                 .badArgument, "the slices of SKU '\(name)' keep their units until its last draw"
             )
         }
-        if commands.isWithdrawing(from: treasury) {
+        if isWithdrawing(from: treasury) {
             return (.tryAgain, "a WITHDRAW from SKU '\(name)' is under way; try again")
         }
         let isFull = treasuries[treasury].operatorRequests.count >= Limits.operatorRequestsPerPool
@@ -95,16 +82,5 @@ extension PoolMachine {
         }
         return (definition.hasBranches || definition.slices == 1)
             && home.draws[home.ownPart].progress.phase < .drawn
-    }
-
-    /// A SKU's only slice ignores recalls. It lies on the home shard, so it returns units at once.
-    private mutating func recallFromOnlySlice(
-        _ units: Int64, _ key: PoolKey, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        guard let place = place(key, 0, log),
-            let transfer = books[place.local].returning(slot: place.slot, units: units)
-        else { return }
-        apply(.sliceReturned(transfer), place.local, &log, into: &effects)
-        receive(.returned(transfer), &log, into: &effects)
     }
 }

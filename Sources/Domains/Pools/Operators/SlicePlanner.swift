@@ -3,26 +3,84 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// A pool of several slices that is not closed.
-public struct SpreadPool: Sendable {
-    public let name: Text64
-    public let family: PoolFamily
-    /// The shards of the slices that serve users.
-    public let shards: [ShardID]
-}
+/// Decides the slices of a new pool or group: how many there are, on which shards they lie, and
+/// which regions they serve. It reads only the definition and the cluster's topology.
+struct SlicePlanner {
+    private let isReplicated: Bool
+    private let takesLayoutAtAnySize: Bool
+    private let poolRegions: OptionalRule
 
-/// Which new pools take the cluster's layout.
-extension PoolMachine {
     /// A smaller pool has one slice, or one for each region.
     private static let leastLayoutUnits: Int64 = 20_000
     /// With fewer, most grabs would wait for the treasury.
     private static let leastUnitsPerSlice: Int64 = 50
 
+    init(_ settings: PoolSettings) {
+        isReplicated = settings.isReplicated
+        takesLayoutAtAnySize = settings.takesLayoutAtAnySize
+        poolRegions = settings.poolRegions
+    }
+
+    /// Validates a new pool's definition, and fills in its slices, layout and regions.
+    func plan(_ wanted: PoolDefinition, _ key: PoolKey, _ log: inout ShardLog) throws(CommandError)
+        -> PoolDefinition
+    {
+        var definition = try withAllRegions(wanted, &log)
+        if definition.slices == 0 { definition.slices = automaticSlices(definition, log) }
+        if let problem = problem(definition, log) { throw CommandError(text: problem) }
+        if wanted.slices == 0,
+            let placed = withLayoutForCrowd(definition, log) ?? withLayoutIfLarge(definition, log)
+        {
+            definition = placed
+        } else if definition.group == nil {
+            definition = try shareAmongRegions(definition, key, &log)
+        }
+        if definition.group == nil { definition.regionRule = try regionRule(of: definition, log) }
+        return definition
+    }
+
+    /// The reason why a definition is invalid; nil if it is valid.
+    private func problem(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> String? {
+        PoolRules.problem(definition, hasReplicas: isReplicated)
+            ?? unknownRegion(definition, log) ?? PoolRules.drawSlicesProblem(definition)
+    }
+
+    private func automaticSlices(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> UInt32
+    {
+        // Only the first slice lies on the home shard, and so in the name's region.
+        if definition.homeRegion != nil { return 1 }
+        return PoolDefinition.automaticSlices(
+            units: definition.units, draw: definition.draw, nodes: log.nodes,
+            regions: definition.regions.count)
+    }
+
+    /// The rule of a new pool or group whose slices have been placed.
+    func regionRule(of placed: PoolDefinition, _ log: borrowing ShardLog) throws(CommandError)
+        -> RegionRule
+    {
+        var rule = placed.regionRule
+        if rule == .optional, !placed.regions.isEmpty,
+            poolRegions.rejects(
+                "'\(placed.name)' has regions, and takes requests both with and without one, "
+                    + "so a user may win twice")
+        {
+            rule = placed.hasDefaultRegions ? .ignored : .required
+        }
+        guard rule == .optional || log.spoken >= ProtocolVersion.regionRules else {
+            throw CommandError(code: .tryAgain, text: PoolTexts.regionsTooEarly)
+        }
+        return rule
+    }
+
+    // MARK: Layouts
+
     /// The definition with the current layout, if the pool is large enough for it.
     ///
     /// - Parameter hashed: the pool with the number of slices that it gets without a layout.
-    func withLayoutIfLarge(_ hashed: PoolDefinition, _ log: borrowing ShardLog) -> PoolDefinition? {
-        let anySize = configuration.takesLayoutAtAnySize
+    private func withLayoutIfLarge(_ hashed: PoolDefinition, _ log: borrowing ShardLog)
+        -> PoolDefinition?
+    {
+        let anySize = takesLayoutAtAnySize
         guard log.spoken >= ProtocolVersion.layouts,
             anySize || hashed.units >= Self.leastLayoutUnits,
             let placed = withLayout(hashed, log), PoolRules.drawSlicesProblem(placed) == nil
@@ -40,14 +98,16 @@ extension PoolMachine {
     /// would have a single slice stays in its home's region, where one treasury keeps chances equal.
     ///
     /// - Returns: nil for any other pool, and if the creator chose the seed: that alone decides the winners.
-    func withLayoutForCrowd(_ hashed: PoolDefinition, _ log: borrowing ShardLog) -> PoolDefinition?
+    private func withLayoutForCrowd(_ hashed: PoolDefinition, _ log: borrowing ShardLog)
+        -> PoolDefinition?
     {
         guard hashed.keepsEveryEntry, !hashed.seedWasGiven, hashed.homeRegion == nil,
             hashed.slices <= max(1, hashed.regions.count), let current = log.layout
         else { return nil }
         var placed = hashed
         if hashed.regions.isEmpty {
-            let home = UInt32(current.slices.table[Int(placement.home(of: hashed.placementKey))])
+            let home = UInt32(
+                current.slices.table[Int(log.placement.home(of: hashed.placementKey))])
             let region = current.regions.first { $0.slices.contains(home) }
             let layout = region.map { current.slices.narrowed(to: $0.slices) } ?? current.slices
             (placed.layout, placed.slices) = (layout, layout.sliceCount)
@@ -85,23 +145,8 @@ extension PoolMachine {
                 numbers[Int(slice)] = UInt8(number ?? definition.regions.count)
             }
         }
-        numbers[0] = numbers[Int(layout.table[Int(placement.home(of: wanted.placementKey))])]
+        numbers[0] = numbers[Int(layout.table[Int(log.placement.home(of: wanted.placementKey))])]
         (definition.sliceRegions, definition.hasBranches) = (numbers, shares.count > 1)
         return definition
-    }
-
-    /// The hundred largest that this core knows. O(pools).
-    public func spreadPools() -> [SpreadPool] {
-        (0..<pools.places)
-            .filter { !pools[$0].isFree && !pools[$0].isClosed && pools[$0].slots.count > 1 }
-            .sorted { pools[$0].definition.units > pools[$1].definition.units }
-            .prefix(100).map { pool in
-                let definition = pools[pool].definition
-                return SpreadPool(
-                    name: definition.name, family: definition.kind.family,
-                    shards: definition.servingSlices.map {
-                        pools[pool].shard(ofSlice: $0, placement)
-                    })
-            }
     }
 }

@@ -9,13 +9,7 @@ import EdgeTypes
 /// Slices are spread over all shards. If a pool covers only some of the cluster's regions, its
 /// slices in the other regions serve no users. The assignment is fixed at creation, although shards
 /// may change regions later.
-extension PoolMachine {
-    /// The error for a pool that cannot be created now, because a shard has no known region, or
-    /// the cluster is being upgraded.
-    struct RegionUnserved: Error {
-        var text: String
-    }
-
+extension SlicePlanner {
     /// Returns an error text if a pool mixes the cluster's region names with others. The other name
     /// is probably misspelt, and no slice would serve the intended users.
     func unknownRegion(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> String? {
@@ -28,7 +22,7 @@ extension PoolMachine {
     }
 
     /// Replaces `REGIONS all` by the regions that have shards, if there are several.
-    func withAllRegions(_ wanted: PoolDefinition, _ log: inout ShardLog) throws(RegionUnserved)
+    func withAllRegions(_ wanted: PoolDefinition, _ log: inout ShardLog) throws(CommandError)
         -> PoolDefinition
     {
         guard wanted.hasAllRegions, wanted.group == nil, let regions = log.regions,
@@ -40,29 +34,11 @@ extension PoolMachine {
         return definition
     }
 
-    /// The rule of a new pool or group whose slices have been placed.
-    func regionRule(of placed: PoolDefinition, _ log: borrowing ShardLog) throws(RegionUnserved)
-        -> RegionRule
-    {
-        var rule = placed.regionRule
-        if rule == .optional, !placed.regions.isEmpty,
-            configuration.poolRegions.rejects(
-                "'\(placed.name)' has regions, and takes requests both with and without one, "
-                    + "so a user may win twice")
-        {
-            rule = placed.hasDefaultRegions ? .ignored : .required
-        }
-        guard rule == .optional || log.spoken >= ProtocolVersion.regionRules else {
-            throw RegionUnserved(text: PoolTexts.regionsTooEarly)
-        }
-        return rule
-    }
-
     /// Assigns each of a pool's regions the slices on its shards, and adds slices until every
     /// region has one. A pool that names no regions gets the cluster's.
     func shareAmongRegions(
         _ wanted: PoolDefinition, _ pool: PoolKey, _ log: inout ShardLog
-    ) throws(RegionUnserved) -> PoolDefinition {
+    ) throws(CommandError) -> PoolDefinition {
         guard let regions = log.regions, log.spoken >= ProtocolVersion.sliceRegions else {
             return wanted
         }
@@ -87,10 +63,10 @@ extension PoolMachine {
             UInt8(definition.regions.firstIndex { $0.name == name } ?? definition.regions.count)
         }
         var coverage = Self.coverage(
-            definition.regions, wanted: wanted.slices, shards: placement.shards)
+            definition.regions, wanted: wanted.slices, shards: log.placement.shards)
         while !coverage.isWhole {
             let slice = UInt32(definition.sliceRegions.count)
-            let owner = log.owners[Int(placement.shard(of: pool, slice: slice))]
+            let owner = log.owners[Int(log.placement.shard(of: pool, slice: slice))]
             let region = numbers[Int(regions.ofNode[Int(owner)])]
             definition.sliceRegions.append(region)
             coverage.add(region)
@@ -101,14 +77,15 @@ extension PoolMachine {
     }
 
     /// The regions that have shards, weighted by their number of shards.
-    private func shares(of regions: ClusterRegions, _ log: inout ShardLog) throws(RegionUnserved)
+    private func shares(of regions: ClusterRegions, _ log: inout ShardLog) throws(CommandError)
         -> [RegionShare]
     {
         var counts = [UInt32](repeating: 0, count: regions.names.count)
-        for shard in 0..<placement.shards {
+        for shard in 0..<log.placement.shards {
             // The assignment is permanent, so it must not be made while an owner is unknown.
             guard Int(log.owners[shard]) < regions.ofNode.count else {
-                throw RegionUnserved(text: "not every shard of the cluster is served now")
+                throw CommandError(
+                    code: .tryAgain, text: "not every shard of the cluster is served now")
             }
             counts[Int(regions.ofNode[Int(log.owners[shard])])] += 1
         }

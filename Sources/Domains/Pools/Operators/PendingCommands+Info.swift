@@ -1,0 +1,52 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+
+/// `INFO`, at the pool's home.
+extension PendingCommands {
+    /// Takes an INFO. Those of phones are paced if the pool has several slices to query.
+    mutating func look(
+        _ request: Request, _ treasury: Int, _ treasuries: borrowing Treasuries,
+        _ pools: borrowing PoolTable, _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let look = Look(
+            ticket: request.ticket, sinceNs: log.now.monotonicNs,
+            isPaced: request.ownOnly && treasuries[treasury].definition.slices > 1)
+        add(look, to: treasury, &messenger)
+        beginLook(treasury, treasuries, pools, &messenger, log, into: &effects)
+    }
+
+    /// Continues the INFOs or the RESOLVE of a query, once all of its reports have arrived.
+    mutating func complete(
+        _ inquiry: Inquiry, _ treasuries: inout Treasuries, _ pools: inout PoolTable,
+        _ messenger: inout PoolMessenger, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        if let (ticket, decision) = inquiry.resolve {
+            return decide(
+                inquiry, ticket, decision, &treasuries, &pools, &messenger, &log, into: &effects)
+        }
+        let treasury = treasuries[inquiry.treasury]
+        // The pool may have closed while its slices reported one by one, so units may have moved
+        // between reports. The reports of a second query are final, and are shown even if they do
+        // not balance.
+        let ended =
+            inquiry.totals.granted + inquiry.totals.quarantined + inquiry.totals.retired
+        let isWhole =
+            inquiry.totals.held == 0 && inquiry.totals.pending == 0
+            && ended + treasury.returned + treasury.unallotted == treasury.funded
+        if treasury.isClosed, !inquiry.isAgain, !isWhole {
+            return inquire(
+                inquiry.treasury, isAgain: true, treasuries, pools, &messenger, log, into: &effects)
+        }
+        let totals = inquiry.totals
+        let fields = PoolInfo.fields(
+            PoolInfo.Home(treasury, nowMs: log.now.wallMs, draw: inquiry.draw), totals,
+            inBranches: inquiry.inBranches(of: treasury), lost: inquiry.lost.count,
+            archived: inquiry.archived)
+        finishLook(inquiry.treasury, .map(fields), into: &effects)
+        beginLook(inquiry.treasury, treasuries, pools, &messenger, log, into: &effects)
+    }
+}

@@ -1,0 +1,29 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// A pool of several slices that is not closed.
+public struct SpreadPool: Sendable {
+    public let name: Text64
+    public let family: PoolFamily
+    /// The shards of the slices that serve users.
+    public let shards: [ShardID]
+}
+
+extension PoolMachine {
+    /// The hundred largest that this core knows. O(pools).
+    public func spreadPools() -> [SpreadPool] {
+        (0..<pools.places)
+            .filter { !pools[$0].isFree && !pools[$0].isClosed && pools[$0].slots.count > 1 }
+            .sorted { pools[$0].definition.units > pools[$1].definition.units }
+            .prefix(100).map { pool in
+                let definition = pools[pool].definition
+                return SpreadPool(
+                    name: definition.name, family: definition.kind.family,
+                    shards: definition.servingSlices.map {
+                        pools[pool].shard(ofSlice: $0, placement)
+                    })
+            }
+    }
+}

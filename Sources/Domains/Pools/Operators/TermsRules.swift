@@ -1,0 +1,181 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+
+/// Decides the commands that change a pool's terms or refill it. The rules read only the pool's
+/// home treasury, and change nothing.
+enum TermsRules {
+    struct Change {
+        var control: PoolControl
+        /// The value that the pool stores under the request id, to recognise a retry.
+        var fingerprint: Int64 = 0
+        var actor = Text64()
+    }
+
+    /// Decides an ALTER, PAUSE, RESUME or CLOSE.
+    ///
+    /// - Returns: nil if the command is a retry, or changes nothing.
+    static func change(for request: Request, _ payload: Payload?, _ home: Treasury, nowMs: UnixMs)
+        throws(CommandError) -> Change?
+    {
+        var next = Change(control: home.control)
+        if case .actor(let name) = payload { next.actor = name }
+        switch request.operation {
+        case .poolAlter:
+            guard let altered = try alteration(request, payload, home, nowMs: nowMs) else {
+                return nil
+            }
+            next = altered
+        case .poolPause, .poolResume:
+            next.control = home.pausing(request.operation == .poolPause, nowMs: nowMs)
+        default: next.control = closing(home, nowMs: nowMs)
+        }
+        if home.control.closing {
+            if request.operation == .poolClose { return nil }
+            throw CommandError(text: PoolTexts.closed(home.definition.name))
+        }
+        // A command without a request id stores nothing, so a pool can always be closed.
+        if request.requestHash != 0 { try checkRoomForRequest(home) }
+        return next.control != home.control || request.operation == .poolAlter ? next : nil
+    }
+
+    /// - Returns: nil if the ALTER is a retry.
+    private static func alteration(
+        _ request: Request, _ payload: Payload?, _ home: Treasury, nowMs: UnixMs
+    ) throws(CommandError) -> Change? {
+        guard case .alteration(let opens, let closes, let limit, let actor) = payload else {
+            preconditionFailure("an alteration without values")
+        }
+        var value = fingerprint(opens, closes, limit)
+        if request.altersOffer { value = fingerprint(value, offerOf: request) }
+        if let seen = home.request(request.requestHash) {
+            guard seen.value == value else { throw .mismatch }
+            return nil
+        }
+        var control = home.control
+        control.terms.opensMs = opens ?? control.terms.opensMs
+        control.terms.closesMs = closes ?? control.terms.closesMs
+        control.terms.limit = limit ?? control.terms.limit
+        control.terms = control.terms.resolved(from: nowMs)
+        if let problem = PoolRules.problem(control.terms, home.definition.kind) {
+            throw CommandError(text: problem)
+        }
+        if let problem = alterDraw(&control.terms, home, nowMs: nowMs) {
+            throw CommandError(text: problem)
+        }
+        if request.altersOffer {
+            guard let offer = offer(after: request, home) else {
+                throw CommandError(text: PoolTexts.badOffer)
+            }
+            control.offer = offer
+        }
+        return Change(control: control, fingerprint: value, actor: actor)
+    }
+
+    /// The control after a CLOSE.
+    private static func closing(_ home: Treasury, nowMs: UnixMs) -> PoolControl {
+        var control = home.control
+        control.closing = true
+        if home.definition.draw != nil {
+            // Every slice then cancels the same rounds, whatever its own clock says.
+            let endMs = max(nowMs, control.terms.opensMs + 1)
+            let closesMs = control.terms.closesMs
+            control.terms.closesMs = closesMs == 0 ? endMs : min(closesMs, endMs)
+        }
+        return control
+    }
+
+    /// Fits altered terms to the pool's draw, if it has one.
+    ///
+    /// - Returns: why the draw does not allow them; nil if it does.
+    private static func alterDraw(_ terms: inout PoolTerms, _ home: Treasury, nowMs: UnixMs)
+        -> String?
+    {
+        let control = home.control
+        guard let draw = home.definition.draw, !control.closing else { return nil }
+        if terms.opensMs != control.terms.opensMs {
+            guard nowMs < draw.startMs(control.terms) else {
+                return "the draw of '\(home.definition.name)' has begun, so OPENS cannot "
+                    + "change; "
+                    + (draw.keepsEveryEntry
+                        ? "use PAUSE, RESUME or EXTEND" : "close the pool and create another")
+            }
+            terms.opensMs = max(terms.opensMs, nowMs)
+        }
+        guard draw.keepsEveryEntry, terms.opensMs <= EntryHeader.latestMs else {
+            return PoolRules.problem(terms, draw: draw)
+        }
+        var altered = control
+        altered.terms = terms
+        return home.lastDrawMs(under: altered, nowMs: nowMs).flatMap {
+            PoolRules.problem(terms, lastDrawMs: $0)
+        }
+    }
+
+    /// A SKU's price and hold after an ALTER; nil if they are invalid or the pool is a rain.
+    private static func offer(after request: Request, _ home: Treasury) -> Offer? {
+        let definition = home.definition
+        var offer = home.control.offer ?? Offer(definition)
+        if request.amountFen != -1 { offer.priceFen = request.amountFen }
+        if request.quantity != 0 { offer.holdMs = request.quantity }
+        return definition.kind == .stock && offer.isValid ? offer : nil
+    }
+
+    /// Decides a REFILL.
+    ///
+    /// - Returns: false if it is a retry.
+    static func isNewRefill(_ request: Request, _ home: Treasury, nowMs: UnixMs)
+        throws(CommandError) -> Bool
+    {
+        let name = home.definition.name
+        guard home.definition.kind == .stock else {
+            throw CommandError(text: "rain '\(name)' cannot be refilled; create another")
+        }
+        if let seen = home.request(request.requestHash) {
+            guard seen.value == request.quantity else { throw .mismatch }
+            return false
+        }
+        guard !home.control.closing else { throw CommandError(text: PoolTexts.closed(name)) }
+        if let draw = home.definition.draw, !draw.keepsEveryEntry {
+            // An open round keeps too few entrants for more units, which would go to the fastest.
+            let startMs = draw.startMs(home.control.terms)
+            guard !(startMs..<draw.lastDrawMs(startMs: startMs)).contains(nowMs) else {
+                throw CommandError(
+                    text: "SKU '\(name)' cannot be refilled until its last draw; "
+                        + "create another with a draw of its own")
+            }
+        }
+        guard request.quantity >= 1, request.quantity <= Limits.unitsPerPool - home.funded else {
+            throw CommandError(
+                text: "SKU '\(name)' cannot take \(request.quantity) more units; a refill adds at "
+                    + "least 1, up to \(Limits.unitsPerPool) in all")
+        }
+        try checkRoomForRequest(home)
+        return true
+    }
+
+    private static func checkRoomForRequest(_ home: Treasury) throws(CommandError) {
+        guard home.operatorRequests.count < Limits.operatorRequestsPerPool else {
+            throw CommandError(code: .full, text: PoolTexts.tooManyChanges(home.definition.name))
+        }
+    }
+
+    static func fingerprint(_ opens: UnixMs?, _ closes: UnixMs?, _ limit: UInt32?) -> Int64 {
+        var hash = Hash64.mix(UInt64(bitPattern: opens ?? -1), UInt64(bitPattern: closes ?? -1))
+        hash = Hash64.mix(hash, limit.map(UInt64.init) ?? .max)
+        return Int64(bitPattern: hash)
+    }
+
+    static func fingerprint(_ terms: Int64, offerOf request: Request) -> Int64 {
+        let hash = Hash64.keyed(
+            UInt64(bitPattern: request.amountFen), salt: UInt64(bitPattern: terms))
+        return Int64(bitPattern: Hash64.keyed(UInt64(bitPattern: request.quantity), salt: hash))
+    }
+}
+
+extension Request {
+    /// True if an ALTER names a price or a hold.
+    var altersOffer: Bool { amountFen != -1 || quantity != 0 }
+}

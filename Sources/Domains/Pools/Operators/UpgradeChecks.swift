@@ -1,0 +1,78 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+
+/// Rejects commands that some node could not read yet, during a rolling upgrade.
+enum UpgradeChecks {
+    /// Rejects a creation that nodes before `ProtocolVersion.liveShop` could not read.
+    static func rejectsShopOptions(
+        _ request: Request, _ payload: Payload?, into effects: inout EffectBuffer
+    ) -> Bool {
+        guard case .definition(let definition, _) = payload, definition.needsLiveShop else {
+            return false
+        }
+        effects.fail(
+            request.ticket, .tryAgain,
+            "TIERS, REQUIRE and ROOM need protocol \(ProtocolVersion.liveShop) on every node; "
+                + "finish the upgrade", waits: false)
+        return true
+    }
+
+    /// Rejects a creation that nodes before `ProtocolVersion.draws` could not read.
+    static func rejectsRules(
+        _ request: Request, _ payload: Payload?, into effects: inout EffectBuffer
+    )
+        -> Bool
+    {
+        guard case .definition(let definition, _) = payload, definition.needsDraws else {
+            return false
+        }
+        effects.fail(
+            request.ticket, .tryAgain,
+            "DRAW, GROUP, EXCLUDE and named prizes need protocol \(ProtocolVersion.draws) on every "
+                + "node; finish the upgrade", waits: false)
+        return true
+    }
+
+    /// Rejects a request that only `ProtocolVersion.wallets` has. Call it while some node runs an
+    /// earlier protocol.
+    ///
+    /// - Returns: true if the request was rejected.
+    static func rejectsCorrection(_ request: Request, into effects: inout EffectBuffer) -> Bool {
+        let command: String
+        switch request.operation {
+        case .poolWithdraw: command = "STOCK.WITHDRAW"
+        case .orderExtend: command = "ORDER.EXTEND"
+        case .poolAlter where request.altersOffer: command = "STOCK.ALTER with PRICE or HOLD"
+        default: return false
+        }
+        effects.fail(
+            request.ticket, .tryAgain,
+            "\(command) needs protocol \(ProtocolVersion.wallets) on every node; "
+                + "finish the upgrade", waits: false)
+        return true
+    }
+
+    /// Rejects a command with a time such as `+5m` while some node could not read it.
+    ///
+    /// - Returns: true if the command was rejected.
+    static func rejectsRelativeTime(
+        _ request: Request, _ payload: Payload?, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) -> Bool {
+        guard log.spoken < ProtocolVersion.relativeTimes else { return false }
+        var terms = PoolTerms()
+        if case .definition(let definition, _) = payload { terms = definition.initial }
+        if case .alteration(let opensMs, let closesMs, _, _) = payload {
+            terms = PoolTerms(opensMs: opensMs ?? 0, closesMs: closesMs ?? 0)
+        }
+        guard terms.hasRelativeTime else { return false }
+        effects.fail(
+            request.ticket, .tryAgain,
+            "a time such as +5m needs protocol \(ProtocolVersion.relativeTimes) on every node; "
+                + "finish the upgrade, or give a date and time")
+        return true
+    }
+}
