@@ -134,8 +134,7 @@ var targets: [Target] = [
         dependencies: [
             "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMemory", "EdgeTypes",
             "Quantities", "JSON",
-        ],
-        exclude: ["EdgeLedger"], swiftSettings: strict),
+        ], exclude: ["EdgeLedger", "README.md"], swiftSettings: strict),
     // What every domain builds on: the log, commands, state machines and the commit rule.
     .target(
         name: "EdgeMachine", dependencies: ["EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes"],

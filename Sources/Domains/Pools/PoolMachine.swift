@@ -9,10 +9,9 @@ import EdgeTypes
 /// Users take units from the slices. Each command decides, appends an entry to the `ShardLog`,
 /// applies it and replies.
 ///
-/// A grab is in `Rains/PoolMachine+Grab.swift`, a reservation in `Stock/PoolMachine+Orders.swift`,
-/// and operators' commands are in `Operators/`. `Draws/` and `Groups/` have the rules that some
-/// pools add to both. Treasuries, wait queues, local rejection and the
-/// archive are structs of their own, which never call the machine; it coordinates them.
+/// A grab is in `Rains/PoolMachine+Grab.swift`, and a reservation in `Stock/PoolMachine+Orders.swift`.
+/// Treasuries, draws, operators' commands and retirement have types of their own, which never call
+/// the machine; it coordinates them. The folder's `README.md` shows the parts.
 public struct PoolMachine: ~Copyable {
     // The fields that every grab reads come first.
     let placement: Placement
