@@ -152,6 +152,22 @@ def test_verify_explains_the_lot_and_finds_a_prize_that_was_moved(start_node, sl
         assert "who did not win" in problem_after("DELETE FROM draw_shares; DELETE FROM draw_salts")
 
 
+@pytest.mark.parametrize("slices", [1, 4])
+def test_verify_finds_a_packet_that_was_given_to_an_outsider(start_node, slices):
+    node = start_node()
+    command(node, "RAIN.CREATE", "r", "AMOUNT", 400, "COUNT", 4, "DRAW", 600, "SLICES", slices)
+    grab(node, "r", range(1, 41))
+    draw_now(node, "RAIN", "r")
+    reveal(node, "r")
+    wait_for_lag([node])
+    assert verdict(node, "rain", "verify", "r")["winners"] == 4
+    with contextlib.closing(sqlite3.connect(node.data / "store.sqlite", timeout=20)) as store:
+        store.executescript(
+            "UPDATE claims SET user = 999 WHERE packet = 0; DELETE FROM draw_entries")
+    result = downpour("rain", "verify", "r", "--admin", node.ready["admin"])
+    assert result.returncode == 1 and "should have won" in result.stdout, result.stdout
+
+
 @pytest.mark.parametrize("level", ["0.4", "0.5"])
 def test_an_empty_round_begins_again_and_its_crowd_gets_a_spread(start_node, level):
     node = start_node(env={"DOWNPOUR_STRICT": level})
