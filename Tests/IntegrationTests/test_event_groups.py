@@ -1,7 +1,9 @@
 """The EVENTS commands: consumer groups on the store's outbox."""
 
 import json
+import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
 
 import pytest
 
@@ -99,10 +101,35 @@ def test_an_operator_sees_and_replays_the_event_that_a_group_gave_up_on(start_no
         assert read(connection, "g") == {key: "bad"}
 
 
+def test_a_read_brings_back_a_lost_group_and_leaves_other_types_waiting(start_node):
+    with start_node().resp() as connection:
+        fire(connection, "before")
+        [[_, text]] = insist(connection, "EVENTS.READ", "all", "WAIT", 9000)
+        since_ms = round(datetime.fromisoformat(json.loads(text)["time"]).timestamp() * 1000) + 1
+        eventually(lambda: time.time() * 1000 > since_ms)
+        connection.call("STOCK.CREATE sku UNITS 1")
+        order = connection.call("STOCK.RESERVE sku 1 1 r")[1]
+        connection.call("ORDER.PAY", order, "p")
+        fire(connection, "after")
+        read_all(connection, "all", 3)
+
+        # A restore has lost the group, which its consumer had created with START next.
+        options = ["START", "next", "SINCE", since_ms, "ATTEMPTS", 1]
+        events = read_all(connection, "g", 2, "TYPES", "order.paid,timer.fired", *options)
+        assert set(events.values()) == {order, "after"}
+
+        # The service is rolled back to a version that takes no timers.
+        fire(connection, "kept")
+        read_all(connection, "all", 1)
+        assert read(connection, "g", "TYPES", "order.paid", *options) == {}
+        assert list(read_all(connection, "g", 1, "TYPES", "timer.fired").values()) == ["kept"]
+
+
 def test_invalid_arguments_are_rejected(resp):
     for words in (
         ["EVENTS.READ", "a b"],
         ["EVENTS.SET", "g", "TYPES", "order.payed"],
+        ["EVENTS.READ", "g", "TYPES", "order.payed"],
         ["EVENTS.NACK", "g", "1-1", "DELAY", 3_600_001],
         ["EVENTS.EXTEND", "g", "1-1-1"],
         ["EVENTS.READ", "g", "COUNT", 0],

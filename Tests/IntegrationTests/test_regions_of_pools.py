@@ -72,7 +72,7 @@ def test_a_back_end_that_repeats_a_grab_wins_no_second_packet(directory, make_no
     with pytest.raises(centrifuge.ReplyError, match="claim reg"):
         make_app(node, token=tokens.user_token(1)).connect().rpc("rain.grab", id="all")
     app = make_app(node, token=tokens.user_token(1, reg="east")).connect()
-    assert app.rpc("rain.grab", id="all")["outcome"] == "repeat"
+    assert app.rpc("rain.grab", id="all")["replayed"] is True
     back_end.call("STOCK.CREATE sale UNITS 10 REGIONS all")
     assert app.rpc("stock.reserve", sku="sale", qty=1, key="k")["outcome"] == "reserved"
     for line in "STOCK.RESERVE sale 1 1 k", "STOCK.ORDERS sale 1", "SHARDS sale 1":
