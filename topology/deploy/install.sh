@@ -16,19 +16,29 @@ fail() {
     exit "$1"
 }
 
-put() { install --compare --backup=simple "$@"; }
+# put MODE GROUP DIRECTORY FILE...
+# With coreutils 9.1, `install --backup=simple` would leave the old file in the working directory.
+put() {
+    mode=$1 group=$2 directory=$3
+    shift 3
+    for file; do
+        target=$directory/${file##*/}
+        [ ! -e "$target" ] || cmp -s "$file" "$target" || cp -p "$target" "$target~"
+        install -m "$mode" -g "$group" "$file" "$target"
+    done
+}
 
 # The next three functions run as root on the other machine, in a copy of the files.
 install_node() {
     getent group downpour >/dev/null || fail 69 "install Downpour's package on that machine first"
     install -d -m 755 /etc/downpour
-    put -m 644 topology.yaml /etc/downpour
+    put 644 root /etc/downpour topology.yaml
     # systemd reads the settings as root. The node itself reads the other files.
-    put -m 600 ./*.env /etc/downpour
-    put -m 640 -g downpour accounts.txt /etc/downpour
+    put 600 root /etc/downpour ./*.env
+    put 640 downpour /etc/downpour accounts.txt
     if [ -d tls ]; then
         install -d -m 750 -g downpour /etc/downpour/tls
-        put -m 640 -g downpour tls/* /etc/downpour/tls
+        put 640 downpour /etc/downpour/tls tls/*
     fi
 }
 
@@ -50,9 +60,9 @@ install_nginx() {
     nginx -q -t -c "$PWD/trial.conf" || fail 78 "nginx rejects the new files, and keeps its old ones"
     if [ -e downpour.pem ]; then
         mkdir -p /etc/nginx/tls
-        put -m 600 downpour.pem downpour.key /etc/nginx/tls
+        put 600 root /etc/nginx/tls downpour.pem downpour.key
     fi
-    put -m 644 nginx.conf nginx-nodes.conf /etc/nginx
+    put 644 root /etc/nginx nginx.conf nginx-nodes.conf
     systemctl reload-or-restart nginx
     echo "nginx is running"
 }
