@@ -177,6 +177,16 @@ def test_a_small_gala_loses_a_zone_and_pays_every_winner(directory):
     assert run["lossImpact"]["lostNodes"] == 4 and run["lossImpact"]["waitingUsers"] > 1000
 
 
+@pytest.mark.long
+@pytest.mark.load
+def test_the_gala_keeps_its_slo_with_the_figures_of_the_manual():
+    gala = ROOT / "simulator/scenarios/capacity/gala.yaml"
+    result = downpour("simulate", "capacity", gala, "--no-range", timeout=1800)
+    assert result.returncode == 0, result.stdout + result.stderr
+    section = (ROOT / "simulator/Capacity.md").read_text().split("## The gala")[1]
+    assert section.split("```text\n")[1].split("```")[0] in result.stdout
+
+
 def test_the_page_does_not_overwrite_its_scenario(simulate, directory):
     simulate("")
     path = directory / "s.yaml"
