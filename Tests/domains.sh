@@ -87,7 +87,9 @@ select_domain() {
             ;;
         operations)
             domain_units=()
-            domain_files=('front*' 'packages*' build_progress container_health manual without_checkout)
+            domain_files=(
+                'front*' 'packages*' 'deploy*' build_progress container_health manual without_checkout
+            )
             ;;
         *) return 1 ;;
     esac

@@ -31,6 +31,8 @@ PAGES = sorted(
         for page in (ROOT / folder).rglob("*.md")
     ]
 )
+# Its examples need several machines, which test_deploy_guide.py has.
+DEPLOY_GUIDE = ROOT / "topology/deploy/README.md"
 FENCE = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 PORT = re.compile(r"\b76[0-4][0-3]\b")
 PATIENCE_SECONDS = 60
@@ -122,7 +124,9 @@ def name_of(page):
     return str(page.relative_to(ROOT))
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if steps_of(page)], ids=name_of)
+@pytest.mark.parametrize(
+    "page", [page for page in PAGES if steps_of(page) and page != DEPLOY_GUIDE], ids=name_of
+)
 def test_the_examples_print_what_the_page_shows(page, directory):
     with contextlib.closing(Shell(directory)) as shell:
         for step in steps_of(page):

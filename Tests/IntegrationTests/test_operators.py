@@ -2,6 +2,9 @@
 
 import contextlib
 import json
+import os
+import select
+import shutil
 import signal
 import socket
 import sqlite3
@@ -452,6 +455,23 @@ def test_a_demo_that_is_asked_to_end_leaves_nothing_behind(number, options, stag
         assert not place.exists()
     finally:
         process.kill()
+
+
+def test_the_nodes_of_a_killed_demo_end():
+    process = subprocess.Popen(
+        [BINARY, "demo", "--users", "100000", "--rate", "100"], stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, env=clean_environment())
+    with process:
+        try:
+            assert any("users are coming" in line for line in process.stderr)
+            begun = [os.pidfd_open(pid) for pid in children(process.pid)]
+        finally:
+            process.kill()
+    assert len(begun) >= 3
+    for child in begun:
+        assert select.select([child], [], [], 60)[0], "a child outlives the demo"
+        os.close(child)
+    shutil.rmtree(Path(tempfile.gettempdir()) / f"downpour-demo-{process.pid}")
 
 
 def test_a_demo_that_is_ended_while_it_starts_reports_no_failure():

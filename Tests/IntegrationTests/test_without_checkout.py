@@ -75,7 +75,7 @@ def test_init_changes_no_file_and_draws_new_secrets(directory):
     assert {path: path.read_bytes() for path in one.iterdir()} == before
     assert downpour("init", other, "--nodes", 1).returncode == 0
     settings = [
-        {line for line in (home / "secrets.env").read_text().splitlines() if line[0] != "#"}
+        {line for line in (home / "secrets.env").read_text().splitlines() if line[:1] == "D"}
         for home in (one, other)
     ]
     assert len(settings[0] - settings[1]) == 9

@@ -1,0 +1,124 @@
+"""Machines with Downpour's package, each made of namespaces, and a shell that has SSH to them.
+
+A machine has its own network, processes, /etc, /run, /var/lib and /var/log. `ssh` and `systemctl`
+are stand-ins: the first enters the namespaces, and the second runs the shipped unit's commands
+with its settings and as its user.
+"""
+
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+from node import BINARY, DEFAULTS, ROOT, clean_environment
+from sandbox import Sandbox
+from test_manual import Shell
+from test_namespaces import inside, ip
+
+PATH = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+# The arguments are the machine's folder, the executable and the repository.
+BOOT = """
+mount -t tmpfs tmpfs /run
+cp -a /etc /run/etc
+mount --bind /run/etc /etc
+mkdir -p "$1/lib/nginx" "$1/log/nginx"
+touch "$1/bin/downpour"
+mount --bind "$2" "$1/bin/downpour"
+cp "$3/topology/deploy/downpour@.service" /run/downpour.service
+mount --bind "$1/lib" /var/lib
+mount --bind "$1/log" /var/log
+mount --rbind "$1/bin" /usr/local/bin
+sh "$3/topology/packaging/debian/postinst" configure
+"""
+
+SYSTEMCTL = r"""#!/bin/bash
+set -eu
+unit=${*: -1}
+name=${unit#downpour@}
+values() {
+    sed -n "s/^$1=//p" /run/downpour.service |
+        sed "s|%i|$name|g; s|%S|/var/lib|g; s|%t|/run|g; s|\\$\\$|$|g"
+}
+case $* in
+"is-active --quiet downpour@"*) [[ -e /run/$unit.pid ]] && kill -0 "$(</run/"$unit".pid)" ;;
+"enable --now downpour@"*)
+    user=$(values User) group=$(values Group)
+    install -d -o "$user" -g "$group" "/var/lib/$(values StateDirectory)" \
+        "/run/$(values RuntimeDirectory)"
+    set -a
+    eval "$(values Environment)"
+    for file in $(values EnvironmentFile); do
+        if [[ $file != -* || -e ${file#-} ]]; then source "${file#-}"; fi
+    done
+    cd /
+    setsid setpriv --reuid "$user" --regid "$group" --clear-groups $(values ExecStart) \
+        </dev/null &>>/var/log/node.log &
+    MAINPID=$!
+    echo "$MAINPID" >"/run/$unit.pid"
+    eval "$(values ExecStartPost)"
+    ;;
+"reload-or-restart nginx")
+    if [[ -s /run/nginx.pid ]]; then nginx -s reload; else nginx; fi </dev/null &>>/var/log/node.log
+    ;;
+*) echo "systemctl: no stand-in for: $*" >&2; exit 1 ;;
+esac
+"""
+
+
+def write_script(path, text):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text)
+    path.chmod(0o755)
+
+
+class Machine(Sandbox):
+    def __init__(self, directory, network, name, address):
+        if name not in network.space:
+            network.add(name, int(address.rpartition(".")[2]))
+        ip("-n", network.space[name], "addr", "add", f"{address}/24", "dev", "eth0")
+        with inside(network.space[name]):
+            super().__init__(own_network=False)
+        self.directory, self.address = directory / name, address
+
+    def boot(self):
+        write_script(self.directory / "bin/systemctl", SYSTEMCTL)
+        self.run("sh", "-ec", BOOT, "boot", self.directory, BINARY, ROOT, env={"PATH": PATH})
+        return self
+
+    def log(self):
+        files = [*self.directory.glob("log/node.log"), *self.directory.glob("log/nginx/error.log")]
+        lines = [line for file in files for line in file.read_text().splitlines(keepends=True)]
+        notable = [line for line in lines if '"level":"info"' not in line]
+        return f"\n{self.directory.name}:\n" + "".join(notable[-10:])
+
+
+class OperatorShell(Shell):
+    """A bash in the network's hub. Commands run as they are written."""
+
+    def __init__(self, directory, network, machines):
+        self.directory, self.machines = directory, machines
+        settings = shlex.join(f"{name}={value}" for name, value in DEFAULTS.items())
+        logins = "".join(
+            f'root@{one.address}) exec {shlex.join(one.enter)} env -i PATH={PATH} {settings}'
+            ' sh -c "$3" ;;\n'
+            for one in machines
+        )
+        write_script(directory / "bin/ssh", f"#!/bin/sh\ncase $2 in\n{logins}esac\nexit 255\n")
+        (directory / "bin/downpour").symlink_to(BINARY)
+        path = f"{directory}/bin:{Path(sys.executable).parent}:{PATH}"
+        with inside(network.hub):
+            self.process = subprocess.Popen(
+                ["bash", "--norc"],
+                stdin=subprocess.PIPE,
+                text=True,
+                cwd=directory,
+                env=clean_environment({"PATH": path, "no_proxy": "*", "CURL_HOME": str(directory)}),
+                start_new_session=True,
+            )
+
+    def local(self, text):
+        return text
+
+    def logs(self):
+        return "".join(machine.log() for machine in self.machines)

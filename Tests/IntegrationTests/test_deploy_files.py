@@ -1,0 +1,186 @@
+"""`downpour init --hosts`, and the example files in topology/deploy that are its output."""
+
+import json
+import re
+import shutil
+import socket
+import stat
+import subprocess
+
+import pytest
+import yaml
+
+from cluster import free_ports
+from front import DEPLOY, own_network
+from node import BINARY, clean_environment, downpour
+from servers import MariaDB, Redis
+
+HOSTS = "10.0.0.11,10.0.0.12,10.0.0.13"
+STORE = "mysql://downpour:secret@10.0.0.31/downpour"
+
+
+def init(folder, *options, hosts=HOSTS, cores=4, store=STORE):
+    """It connects to nothing."""
+    return downpour("init", folder, "--offline", "--hosts", hosts, "--cores", cores,
+                    "--store", store, *options)
+
+
+def settings_in(path):
+    """As a shell reads the file."""
+    script = 'set -a; . "$0"; env -0'
+    listed = subprocess.check_output(["sh", "-c", script, path], env=clean_environment(), text=True)
+    return dict(item.split("=", 1) for item in listed.split("\0") if item.startswith("DOWNPOUR_"))
+
+
+def test_the_shipped_examples_are_what_init_writes(directory):
+    assert init(directory).returncode == 0
+    shipped = {"topology.yaml": "topology.yaml", "install": "install.sh"}
+    for folder, place in {"nginx": ".", "haproxy": ".", "prometheus": "monitoring"}.items():
+        for path in (directory / folder).iterdir():
+            shipped[f"{folder}/{path.name}"] = f"{place}/{path.name}"
+    assert len(shipped) == 10
+    assert [name for name, example in shipped.items()
+            if (directory / name).read_bytes() != (DEPLOY / example).read_bytes()] == []
+    assert "loop-ports" in yaml.safe_load((DEPLOY / "topology.yaml").read_text())
+
+    secrets, example = (path.read_text() for path in
+                        (directory / "secrets.env", DEPLOY / "secrets.env.example"))
+    values = re.compile(r"(?m)^#?(DOWNPOUR_\w+)=.*")
+    assert values.sub(r"\1", secrets) == values.sub(r"\1", example)
+    assert "replace-me" not in "".join(settings_in(directory / "secrets.env").values())
+    for name in ("secrets.env", "operator.env", "accounts.txt"):
+        assert stat.S_IMODE((directory / name).stat().st_mode) == 0o600
+
+
+def test_only_files_that_are_written_once_name_the_newest_strict_level(directory):
+    assert init(directory).returncode == 0
+    newest = settings_in(directory / "secrets.env")["DOWNPOUR_STRICT"]
+    assert newest != "true"
+
+    def levels(name):
+        pattern = r'DOWNPOUR_(?:MARKET_)?STRICT(?:=|:-|, value: ")([\w.]+)'
+        return set(re.findall(pattern, (DEPLOY / name).read_text()))
+
+    for name in ("secrets.env.example", "market.env.example", "compose/make-secrets",
+                 "kubernetes.yaml"):
+        assert levels(name) == {newest}, name
+    for name in ("downpour@.service", "downpour-market.service", "compose/compose.yaml",
+                 "compose/market.yaml", "Containerfile", "Containerfile.scratch"):
+        assert levels(name) == {"true"}, name
+
+
+def idle_loops(topology):
+    checked = downpour("topology", "check", topology, "--json")
+    assert checked.returncode == 0, checked.stderr
+    nodes = json.loads(checked.stdout)["nodes"]
+    return [(len(node["primariesByLoop"]), node["primariesByLoop"].count(0)) for node in nodes]
+
+
+def test_every_event_loop_leads_shards(directory):
+    assert init(directory / "even", cores=16).returncode == 0
+    assert idle_loops(directory / "even/topology.yaml") == [(16, 0)] * 3
+    assert init(directory / "mixed", cores="8,16,64").returncode == 0
+    assert idle_loops(directory / "mixed/topology.yaml") == [(8, 0), (16, 0), (64, 0)]
+
+    manifest = next(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text()))
+    file = directory / "topology.yaml"
+    for text in ((DEPLOY / "topology.yaml").read_text(), manifest["data"]["topology.yaml"]):
+        file.write_text(re.sub(r"(?m)^cores: \d+", "cores: 16", text))
+        assert idle_loops(file) == [(16, 0)] * 3
+    assert idle_loops(DEPLOY / "compose/topology.yaml") == [(4, 0)] * 3
+
+
+def test_urls_and_their_files_reach_the_nodes_and_the_operator(directory):
+    home = directory / "it's here"
+    (authority := directory / "my ca.pem").write_text("certificate\n")
+    store = "mysql://downpour:a$b'c%40@db.internal/downpour?ca={}&tls=verify"
+    made = init(home, "--balancers", "10.0.0.8， 10.0.1.0/24", hosts="fd00::1 n-2.internal",
+                store=store.format(str(authority).replace(" ", "%20")))
+    assert made.returncode == 0, made.stderr
+    on_nodes, own = settings_in(home / "secrets.env"), settings_in(home / "operator.env")
+    assert on_nodes["DOWNPOUR_STORE_URL"] == store.format("/etc/downpour/tls/store-ca.pem")
+    assert own["DOWNPOUR_STORE_URL"] == store.format(f"{directory}/it%27s%20here/tls/store-ca.pem")
+    assert (home / "tls/store-ca.pem").read_text() == "certificate\n"
+    assert on_nodes["DOWNPOUR_TRUSTED_PROXIES"] == "10.0.0.8,10.0.1.0/24"
+    assert "DOWNPOUR_REDIS_URL" not in on_nodes
+    checked = downpour("node", "--check-config", "--topology", home / "topology.yaml",
+                       "--name", "n1", env=own)
+    assert checked.returncode == 0, checked.stderr
+
+
+@pytest.mark.parametrize("wrong, message", [
+    ({"hosts": "10.0.0.11,10.0.0.256"}, "'10.0.0.256' is not a machine's address"),
+    ({"hosts": "10.0.0.11:7600"}, "without a port"),
+    ({"hosts": "a,b,A"}, "given twice"),
+    ({"hosts": "10.0.0.11,localhost"}, "cannot reach localhost"),
+    ({"cores": "4,4"}, "one for each of --hosts"),
+    ({"cores": 65}, "expected 1 to 64"),
+    ({"store": "sqlite:store.db"}, "machines cannot share a file"),
+    ({"store": "postgres://downpour:secret@10.0.0.31/downpour"}, "--store"),
+    ({"store": "mysql://downpour:secret@127.0.0.1/downpour"}, "cannot reach 127.0.0.1"),
+    ({"store": STORE + "?ca=/missing.pem"}, "/missing.pem"),
+    (["--redis", "http://:secret@10.0.0.32"], "--redis"),
+    (["--balancers", "lb"], "'lb' is not an address"),
+])
+def test_a_wrong_option_is_named_and_no_file_is_written(directory, wrong, message):
+    home = directory / "live"
+    result = init(home, **wrong) if isinstance(wrong, dict) else init(home, *wrong)
+    assert result.returncode == 64 and message in result.stderr, result.stderr
+    assert "secret" not in result.stderr and not home.exists()
+
+
+def test_a_folder_with_one_of_the_files_is_left_as_it_is(directory):
+    (directory / "pools.yaml").write_text("mine")
+    result = init(directory)
+    assert result.returncode == 78 and "pools.yaml already" in result.stderr, result.stderr
+    assert {path.name: path.read_text() for path in directory.iterdir()} == {"pools.yaml": "mine"}
+
+
+def test_init_checks_the_hosts_the_database_and_redis(directory, request):
+    ports, host, home = free_ports(3), own_network() + ".11", directory / "live"
+    maria = MariaDB(directory / "maria", ports[0])
+    redis = Redis(directory / "redis", ports[1], password="secret")
+    for server in (maria, redis):
+        request.addfinalizer(server.kill)
+        server.start()
+
+    def fails(message, store=maria.url, mirror=redis.url):
+        result = downpour("init", home, "--hosts", host, "--cores", 1, "--store", store,
+                          "--redis", mirror)
+        assert result.returncode != 0 and message in result.stderr, result.stderr
+        assert "No file was written" in result.stderr and not home.exists()
+
+    with socket.create_server((host, 7603)):
+        fails(f"port 7603 of {host} is in use")
+    fails("--store", store=maria.url.replace("secret", "wrong"))
+    fails("--store", store=maria.url + "_missing")
+    fails("--store", store=maria.url.replace(str(ports[0]), str(ports[2])))
+    fails("--redis", mirror=redis.url.replace("secret", "wrong"))
+    fails("--redis", mirror=redis.url.replace(str(ports[1]), str(ports[2])))
+    urls = {"DOWNPOUR_STORE_URL": maria.url, "DOWNPOUR_REDIS_URL": redis.url}
+    made = downpour("init", home, "--hosts", host, "--cores", 1, env=urls)
+    assert made.returncode == 0, made.stderr
+    assert urls.items() <= settings_in(home / "secrets.env").items()
+    assert maria.sql("SHOW TABLES", "dp") == [] and redis.client.keys() == []
+
+
+def test_systemd_keeps_starting_a_node_whose_address_comes_late(directory):
+    if subprocess.run(["unshare", "--net", "true"], check=False).returncode:
+        pytest.skip("needs a network namespace")
+    assert init(directory).returncode == 0
+    store = {"DOWNPOUR_STORE_URL": f"sqlite:{directory}/store.sqlite"}
+    result = subprocess.run(
+        [shutil.which("unshare"), "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh",
+         BINARY, "node", "--topology", directory / "topology.yaml", "--name", "n1", "--cores", "1",
+         "--data", directory / "n1"], capture_output=True, text=True, timeout=120, check=False,
+        env=clean_environment(settings_in(directory / "operator.env") | store))
+    assert "this machine does not have that address" in result.stderr, result.stderr
+    unit = dict(re.findall(r"(?m)^(\w+)=(.*)", (DEPLOY / "downpour@.service").read_text()))
+    assert str(result.returncode) not in ["0", *unit["RestartPreventExitStatus"].split()]
+    assert (unit["Restart"], unit["StartLimitIntervalSec"]) == ("on-failure", "0")
+
+
+def test_no_balancer_limits_how_long_viewers_stay_after_a_reload():
+    limits = r"(?m)^\s*(hard-stop-after|mworker-max-reloads|worker_shutdown_timeout)"
+    for name in ("haproxy.cfg", "nginx.conf"):
+        assert re.findall(limits, (DEPLOY / name).read_text()) == []
