@@ -172,8 +172,8 @@ def test_a_busy_port_is_named_with_its_remedy(make_node, listener):
 
 
 def test_the_http_port_is_not_taken_for_the_admin_port(shared):
-    for words in (["rain", "list"], ["rain", "info", "none"], ["cluster", "status"]):
+    for words in (["rain", "list"], ["rain", "show", "none"], ["cluster", "status"]):
         result = downpour(*words, "--admin", shared.ready["http"])
         assert result.returncode and "give --admin its admin port" in result.stderr, result
-    result = downpour("rain", "info", "none", "--admin", shared.ready["admin"])
+    result = downpour("rain", "show", "none", "--admin", shared.ready["admin"])
     assert result.returncode == 1 and "admin port" not in result.stderr
