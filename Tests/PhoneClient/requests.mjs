@@ -138,6 +138,23 @@ await run({
     assert.equal((await tap()).outcome, "sent");
   },
 
+  async "a back end's event is no news of the host, and a missed change of host stops only one gift"() {
+    await backEnd("GIFT.SET stale PRICE 100 SHARE 10000");
+    await backEnd("WALLET.TRANSFER external:test user:stale 200 stale");
+    await backEnd("ROOM.OPEN stale HOST first");
+    const phone = new Phone("stale");
+    let isDelivered;
+    await phone.join("stale", { onEvent: ({ host }) => (isDelivered ||= host === "Ann") });
+    const tap = async () => (await phone.client.call("gift.send", { room: "stale", gift: "stale" })).outcome;
+    await backEnd('ROOM.PUBLISH stale news {"type":"room","host":"Ann"}');
+    await until(() => isDelivered);
+    assert.equal(await tap(), "sent");
+    phone.loses = (line) => line.includes('"type":"room"');
+    await backEnd("ROOM.CLOSE stale");
+    await backEnd("ROOM.OPEN stale HOST second");
+    assert.deepEqual([await tap(), await tap()], ["closed", "sent"]);
+  },
+
   async "an entrant who has left the room still wins"() {
     await backEnd("RAIN.CREATE away AMOUNT 888 COUNT 1 DRAW 600 ROOM away");
     const phone = new Phone("away");

@@ -149,7 +149,8 @@ export class Room {
       this.keep(data);
       notify(type === "rain" ? this.handlers.onRain : this.handlers.onStock, data);
     }
-    if (type === "room") this.host = data.host || this.host;
+    // With an offset it is a back end's own event, which may have any type.
+    if (type === "room" && !offset) this.host = data.host || this.host;
     if (type === "chat") notify(this.handlers.onChat, data);
     notify(this.handlers.onEvent, data);
   }

@@ -137,11 +137,15 @@ export class Downpour {
     checkOptions(options, CALL_OPTIONS);
     const { key: ownKey, ...fields } = data;
     // A delayed gift must not reach the room's next host.
-    const { host } = (method === "gift.send" && this._rooms.get(`room:${data.room}`)) || {};
+    const room = method === "gift.send" ? this._rooms.get(`room:${data.room}`) : undefined;
+    const host = room && room.host;
     const send = (/** @type {string=} */ key) => this._connection.rpc(method, { host, ...fields, key });
     const rules = { retry: method !== "room.like", ...options };
-    return ownKey || KEYED_METHODS.includes(method) ? this._taps.run(method, fields, send, rules, ownKey)
-      : this._retries.run(method, send, rules);
+    const reply = await (ownKey || KEYED_METHODS.includes(method)
+      ? this._taps.run(method, fields, send, rules, ownKey) : this._retries.run(method, send, rules));
+    // A slow or kicked viewer misses a change of host, which must not stop all later gifts.
+    if (room && room.host === host && reply.outcome === "closed") room.host = undefined;
+    return reply;
   }
 
   /** @param {string} path @param {object} [body] */
