@@ -79,7 +79,7 @@ def test_operators_see_epochs_and_lags(cluster):
         assert after["n2"]["epoch"] is None and "lagMs" not in after["n2"]
         return all(after[name]["epoch"] > before[name]["epoch"] for name in ("n1", "n3"))
     eventually(taken_over, what="other primaries, in later epochs")
-    assert "unknown" in status().stdout
+    assert "unknown" in status().stdout.splitlines()[3].split()
 
 
 def test_a_killed_node_is_replaced_and_comes_back_as_a_backup(cluster):
