@@ -10,6 +10,8 @@ import tokens
 from front import NAMES, Cluster, is_replaced, with_rain
 from node import downpour, eventually
 from rooms import metric
+from test_replicas import insist
+from test_retired_sales import fields
 
 TOKENS = {"DOWNPOUR_ADMIN_TOKEN": "a" * 32, "DOWNPOUR_ADMIN_READ_TOKEN": "r" * 32}
 
@@ -89,7 +91,8 @@ def test_a_late_boot_quarantines_nothing_of_a_rain_that_opens_later(cluster):
         cluster.nodes[name].start_launched()
     eventually(lambda: is_replaced(cluster, "n3"), 60, "the failover")
     cluster.nodes["n3"].start()
-    info = eventually(lambda: cluster.nodes["n2"].resp(protocol=3).call("RAIN.INFO gala"))
+    with cluster.resp("n2") as connection:
+        info = fields(insist(connection, "RAIN.INFO", "gala"))
     assert (info["quarantined"], info["remaining"]) == (0, 30000)
 
 
