@@ -131,10 +131,30 @@ struct WalletOwedRefundTests {
         let (id, payment) = (try till.reject(400, of: order), try till.details(order, "payment")[0])
         #expect(try till.bookRefund("n", 400, of: payment) == "case")
         let doubt = try #require(till.openCases.first { $0.problem == .maybeRecorded })
-        try till.run(.decide, isSame ? "\(id) book why transaction n" : "\(doubt.id) book why")
+        for words in Self.decisions.prefix(2) {
+            #expect(try till.run(.decide, "\(id) \(words)")["error"] == "frozen")
+        }
+        if !isSame { try till.run(.decide, "\(doubt.id) book why") }
+        let reply = try till.run(.decide, "\(id) book why transaction n")
+        #expect((reply["state"] ?? reply["error"]) == (isSame ? "closed" : "mismatch"))
         #expect(try till.bookRefund("n", 400, of: payment) == "repeat")
         #expect(till.openCases.map(\.id) == (isSame ? [] : [id]))
         #expect(try till.balances("external:wx") == [isPriced ? -700 : -600])
+        #expect(try till.destinations() == [0, 0, 0, 0])
+    }
+
+    @Test("a failed refund that staff make in the console counts once", arguments: [true, false])
+    func consoleRefundOfFailed(isPriced: Bool) throws {
+        till.debtRules.isOn = false
+        let order = try till.paidOrder(isPriced: isPriced)
+        let (id, payment) = (try till.reject(400, of: order), try till.details(order, "payment")[0])
+        let failed = try #require(try till.order(.refund, "\(order) a 400")["id"])
+        #expect(try till.bookRefund("n", 400, of: payment) == "booked")
+        #expect(try till.run(.decide, "\(id) book why transaction n")["state"] == "closed")
+        for request in ["a", failed] {
+            #expect(try till.order(.refund, "\(order) \(request) 400")["state"] == "succeeded")
+        }
+        #expect(try till.details(order, "refunded", "recorded", "case") == ["400", "0", "-"])
         #expect(try till.destinations() == [0, 0, 0, 0])
     }
 

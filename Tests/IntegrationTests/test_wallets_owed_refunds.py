@@ -67,14 +67,29 @@ def test_a_refund_that_went_to_the_merchants_bank_is_still_owed(start_node):
         assert command(node, f"REFUND.CREATE {order} r")["state"] == "succeeded"
 
 
+def test_a_case_names_the_refund_that_staff_have_made_in_the_console(start_node):
+    with providers.WeChatPay() as wechat:
+        node = start_node(env=providers.settings(wechat))
+        order, paid = buy(node, wechat, "ann")
+        wechat.close_payer(paid)
+        assert command(node, f"REFUND.CREATE {order} r 3000")["state"] == "failed"
+        made = wechat.refund_in_console(paid, 3000)
+        assert wechat.notify(node, made).status == 200
+        (case,) = eventually(lambda: [one for one in facts.cases(node) if made.id in one["reason"]])
+        facts.decide(node, case, "book", "made in the console", "--transaction", made.id)
+        assert command(node, f"REFUND.CREATE {order} r 3000")["state"] == "succeeded"
+        assert command(node, f"ORDER.DETAILS {order}")["refundable"] == 7000
+
+
 @pytest.mark.parametrize("kind", [providers.WeChatPay, providers.Alipay])
 def test_rejected_keys_open_one_case(start_node, kind):
     with kind() as provider:
         node = start_node(env=providers.settings(provider))
         provider.merchant_key = Key()
-        for number in range(25):
-            with pytest.raises(Failure, match="UNKNOWN"):
-                command(node, f"PAYMENT.CREATE {provider.name} r{number} 100 WALLET user:ann")
+        with node.resp(protocol=3) as connection:
+            for number in range(25):
+                with pytest.raises(Failure, match="UNKNOWN"):
+                    connection.call(f"PAYMENT.CREATE {provider.name} r{number} 100 WALLET user:ann")
         (case,) = eventually(lambda: facts.cases(node))
         assert case["problem"] == "account" and "sign" in case["reason"].lower()
 

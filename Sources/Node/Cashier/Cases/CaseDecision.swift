@@ -57,6 +57,8 @@ struct CaseDecision: Sendable {
     }
 
     var isBooking: Bool { choice == .book }
+    /// Of a rejected refund: false if staff have paid it themselves, or waive it.
+    var sendsMoney: Bool { choice == .retry || wallet != nil }
 
     /// Rejects an option that the case would ignore.
     func check(for known: CashierCase) throws {

@@ -44,11 +44,14 @@ extension Clerk {
     private func check(_ decision: CaseDecision, on owed: Repayment, _ standing: OrderStanding)
         throws
     {
-        guard decision.choice == .retry || decision.wallet != nil else { return }
-        // The provider may have given this very money back already.
-        if let other = standing.cases.first(where: { $0.problem != .rejected }) {
-            throw Rejection.held(standing.order, by: other.id)
+        if let booked = standing.refund(numbered: decision.transaction) {
+            throw Rejection(
+                .mismatch,
+                "the provider's refund \(booked.transaction) is in the books as another refund, "
+                    + "\(booked.id); if the buyer is owed nothing more, dismiss the case")
         }
+        guard decision.sendsMoney else { return }
+        try requireNoDoubt(about: standing)
         guard decision.choice != .retry || owed.rejections < Self.mostAttempts else {
             throw Rejection(
                 .badArgument,
@@ -67,6 +70,18 @@ extension Clerk {
     }
 
     // MARK: Refunds in the provider's console
+
+    /// Throws while another case says that the provider may have given the money back already.
+    func requireNoDoubt(about standing: OrderStanding) throws {
+        var doubts = standing.cases.filter { $0.problem != .rejected }
+        // A plain order has no account that lists its cases.
+        if standing.funded == nil, let receipt = standing.receipt {
+            doubts += try cases(holding: receipt.wallet).filter {
+                $0.fact?.payment == receipt.transaction
+            }
+        }
+        if let other = doubts.first { throw Rejection.held(standing.order, by: other.id) }
+    }
 
     /// The provider's report of the refund with which staff have paid, if its case is open.
     private func report(numbered number: String, for owed: Repayment, _ standing: OrderStanding)

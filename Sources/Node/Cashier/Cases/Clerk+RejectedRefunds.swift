@@ -63,7 +63,10 @@ extension Clerk {
                     || ($0.state == .failed && load(caseID(ofRejected: $0.id)) != nil)
             }
             guard isReplaced || standing.refundedFen + standing.recordedFen >= standing.totalFen
-            else { return true }
+            else {
+                try mentionConsoleRefund(in: known, after: failed, standing)
+                return true
+            }
             try endHolds(known.orders, for: known.id)
             try change(known) {
                 if $0.isOpen { $0.state = made.last?.isWaived == true ? .failed : .closed }
@@ -72,16 +75,55 @@ extension Clerk {
         }
     }
 
+    /// A refund in the provider's console books itself, and only staff know whether it was this one.
+    private func mentionConsoleRefund(
+        in known: CashierCase, after failed: Repayment, _ standing: OrderStanding
+    ) throws {
+        let later = standing.refunds.last {
+            $0.actor == Trade.providerActor && $0.state != .failed && $0.fen == failed.fen
+                && $0.createdMs >= failed.createdMs
+        }
+        guard let later else { return }
+        let reason =
+            "a refund of \(later.fen) fen in the provider's console may have paid this rejected one; "
+            + "if so, book case \(known.id) with TRANSACTION \(later.transaction)"
+        try change(known) { if $0.isOpen { $0.reason = reason } }
+    }
+
+    /// A failed repayment as its caller sees it, if staff have paid it in the provider's console.
+    func paidInConsole(_ failed: Repayment) throws -> Repayment? {
+        guard failed.state == .failed,
+            let known = try load(CashierCase.self, caseID(ofRejected: failed.id)),
+            known.state == .closed, known.about != failed.id
+        else { return nil }
+        var shown = failed
+        (shown.state, shown.reason, shown.actor) = (.succeeded, "", known.actor)
+        return shown
+    }
+
     func settle(rejected known: CashierCase, _ decision: CaseDecision) throws {
         guard try review(rejected: known) else { return }
         guard let failed = try load(Repayment.self, known.about) else {
             guard decision.choice == .dismiss else { throw Rejection.missing(known.about) }
-            return try dismiss(known, decision)
+            return try end(known, decision)
         }
         let (order, (made, id)) = (failed.order, try attempts(after: failed))
         let earlier = made.last { $0.state != .failed }
         if decision.choice == .dismiss, earlier == nil, try !needsWriteOff(failed) {
-            return try dismiss(known, decision)
+            return try end(known, decision)
+        }
+        if earlier == nil, decision.wallet == nil, let number = decision.transaction,
+            let booked = try standing(of: quote(order)).refund(numbered: number)
+        {
+            guard booked.fen == failed.fen else {
+                throw Rejection(
+                    .mismatch,
+                    "the provider's refund \(number) is of \(booked.fen) fen, and \(failed.fen) are owed"
+                )
+            }
+            try end(known, decision, paidBy: booked.id)
+            if try paidInConsole(failed) != nil { try recordWhatFits(failed, fen: 0) }
+            return
         }
         let repayment: Repayment =
             try earlier
@@ -112,12 +154,17 @@ extension Clerk {
             ? !failed.plan.payer.isEmpty : account.refundableFen <= failed.fen
     }
 
-    /// Leaves the money with the order. A booking writes its note before it pays, so the case decides
-    /// which of the two came first.
-    private func dismiss(_ known: CashierCase, _ decision: CaseDecision) throws {
+    /// Ends the case, and leaves the money with the order. A booking writes its note before it pays,
+    /// so the case decides which of the two came first.
+    ///
+    /// - Parameter refund: the booked refund that has paid the buyer; nil for a dismissal.
+    private func end(_ known: CashierCase, _ decision: CaseDecision, paidBy refund: String? = nil)
+        throws
+    {
         let saved = try change(known) {
             guard $0.isOpen, $0.note.isEmpty else { return }
             ($0.state, $0.actor, $0.note) = (.failed, decision.actor, decision.note)
+            if let refund { ($0.state, $0.about) = (.closed, refund) }
         }
         guard !saved.isOpen else {
             throw Rejection(
@@ -137,6 +184,7 @@ extension Clerk {
         let standing = try standing(of: quote(failed.order))
         let order = standing.order
         let destination = try decision.redirection(for: order)
+        if decision.sendsMoney { try requireNoDoubt(about: standing) }
         guard failed.state == .failed,
             standing.refundableFen >= failed.fen || standing.refundingFen == 0
         else {

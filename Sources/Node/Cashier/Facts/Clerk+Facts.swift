@@ -86,15 +86,19 @@ extension Clerk {
         }
     }
 
-    /// Opens or updates a fact's case. That of a refund holds the priced orders of its payment.
+    /// Opens or updates a fact's case. That of a refund holds the priced orders of its payment, or
+    /// the money of a plain order's payee.
     private func keep(_ fact: ProviderFact, in doubt: CashierCase) throws {
-        var (new, estimatedFen) = (doubt, Fen(0))
+        var (new, estimatedFen, payee) = (doubt, Fen(0), "")
         if cashier.holdsCases, fact.kind == .refund, PaymentReport.isID(fact.payment) {
             let receipt = try receipt(
                 of: fact.payment, under: cashier.account(of: fact.provider).names)
             let unbookedFen = fact.totalRefundedFen - (receipt?.refundedFen ?? 0)
             estimatedFen = unbookedFen > 0 ? unbookedFen : fact.totalRefundedFen
             new.orders = receipt?.boughtOrders ?? []
+            if let receipt, receipt.state == .paid, !receipt.orders.isEmpty {
+                payee = receipt.wallet
+            }
         }
         new.keep(fact, estimatedFen: estimatedFen)
         let saved = try change(add(new)) {
@@ -105,7 +109,9 @@ extension Clerk {
             if !new.orders.isEmpty { $0.orders = new.orders }
             $0.keep(fact, estimatedFen: estimatedFen)
         }
-        if saved.isOpen { try hold(saved.orders, for: saved.id, fen: saved.fen) }
+        guard saved.isOpen else { return }
+        try hold(saved.orders, for: saved.id, fen: saved.fen)
+        try holdPayouts(of: payee, fen: max(1, saved.fen), for: saved.id)
     }
 
     private func verdict(on fact: ProviderFact, _ decision: CaseDecision?) throws -> FactVerdict {

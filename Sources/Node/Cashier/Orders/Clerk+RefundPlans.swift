@@ -26,10 +26,10 @@ extension Clerk {
             if let known = try load(Repayment.self, request.id) { return known }
             // This asks for another attempt at a failed refund. One that stayed owed needs none.
             if Trade.kind(ofID: request.name) == .repayment,
-                let known = try load(Repayment.self, request.name),
-                known.order == order, known.rejections > 0, known.state != .failed
+                let known = try load(Repayment.self, request.name), known.order == order
             {
-                return known
+                if known.rejections > 0, known.state != .failed { return known }
+                if let paid = try paidInConsole(known) { return paid }
             }
             do {
                 let standing = try standing(of: quote(order))
@@ -57,9 +57,12 @@ extension Clerk {
                     + "\(repayment.plan.restock) on order \(order); use a new one")
         }
         let latest = try repay(repayment)
-        guard latest.state == .failed, let replacement = try attempts(after: latest).made.last,
-            !replacement.replaces.isEmpty, replacement.state != .failed
-        else { return latest }
+        guard latest.state == .failed else { return latest }
+        let replacement = try attempts(after: latest).made.last
+        if let paid = try paidInConsole(replacement ?? latest) { return latest.shown(as: paid) }
+        guard let replacement, !replacement.replaces.isEmpty, replacement.state != .failed else {
+            return latest
+        }
         return try latest.shown(as: repay(replacement))
     }
 

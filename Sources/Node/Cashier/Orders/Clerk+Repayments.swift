@@ -299,7 +299,7 @@ extension Clerk {
     }
 
     /// `ORDER.REFUND` may have recorded the amount or the units meanwhile. A waiver only restocks.
-    private func recordWhatFits(_ repayment: Repayment, fen: Fen, endsFreeOrder: Bool = false)
+    func recordWhatFits(_ repayment: Repayment, fen: Fen, endsFreeOrder: Bool = false)
         throws
     {
         let (fen, restock) = (repayment.isWaived ? 0 : fen, repayment.plan.restock)

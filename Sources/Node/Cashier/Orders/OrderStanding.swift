@@ -122,6 +122,14 @@ struct OrderStanding: Sendable {
         refunds.filter(isCounted).reduce(0) { $0 + $1.fen }
     }
 
+    /// The refund that the provider has made under this number, if the books have it.
+    func refund(numbered number: String?) -> Trade? {
+        guard let number, !number.isEmpty else { return nil }
+        return refunds.first {
+            $0.transaction == number && $0.state != .failed && Repayment($0)?.isReported != false
+        }
+    }
+
     /// What has reached the payer.
     var refundedFen: Fen {
         if case .purchase = source { return order.refundedFen }

@@ -21,6 +21,15 @@ extension Clerk {
         }
     }
 
+    /// The open cases that may take money from a wallet.
+    func cases(holding wallet: String) throws -> [CashierCase] {
+        guard cashier.knowsDebts, !wallet.isEmpty else { return [] }
+        return try once {
+            let holds = try load(PayoutHolds.self, holdsID(of: wallet))?.holds ?? []
+            return try holds.map(\.caseID).compactMap(openCase)
+        }
+    }
+
     /// What a new payout must leave in its wallet.
     func heldFen(before payout: Outgoing) throws -> Fen {
         guard cashier.knowsDebts else { return 0 }

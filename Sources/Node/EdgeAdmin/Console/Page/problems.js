@@ -89,6 +89,8 @@ const translateDetail = translator([
   ["new payouts and refunds are paused", "提现与退款已暂停，请先处理资金异常。"],
   ["the store does not show transfer {} yet", "数据库里还没有流水 {0}，请核对编号后重试。"],
   // Cases
+  ["the provider's refund {} is in the books", "渠道退款 {0} 已作为另一笔退款入账。"],
+  ["the provider's refund {} is of {} fen, and {}", "渠道退款 {0} 是 {1¥}，应退 {2¥}。"],
   ["order {} is held by case", "订单 {0} 有资金异常，请先处理。"],
   ["name the ORDERS that the {} fen", "请填写这 {0¥} 在各订单的金额，或指定出资钱包。"],
   ["the ORDERS come to {} fen, and the case has {};", "各订单合计 {0¥}，而退款是 {1¥}。不足的部分可由出资钱包承担。"],

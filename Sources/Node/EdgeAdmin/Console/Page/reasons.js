@@ -32,6 +32,7 @@ const translate = translator([
   ["ABNORMAL: the money went to the merchant", "异常退款已退回商户自己的账户，买家没有收到"],
   ["the provider has refunded all of the payment", "渠道侧已全额退款"],
   ["it may pay a rejected refund", "它可能就是那笔被拒绝的退款"],
+  ["a refund of {} fen in the provider's console", "渠道后台已退款 {0¥}，可能就是这笔被拒绝的退款"],
   ["if so, book case {} with TRANSACTION {}", "如果是，请对 {0} 选择“已线下退款”，单号填 {1}"],
   ["the provider has sent {} fen under this id", "渠道已用这个单号付出 {0¥}"],
   ["it is not sent for now", "已暂停重试，等待人工确认结果"],
