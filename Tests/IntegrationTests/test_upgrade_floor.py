@@ -31,6 +31,14 @@ def restart_pinned(node: Node, is_emptied: bool = False) -> None:
     assert "--protocol 19 is ignored" in node.start().log()
 
 
+def await_rejection(admin: str, protocol: int) -> None:
+    def is_named() -> bool:
+        status = downpour("cluster", "status", "--admin", admin)
+        return (status.returncode == 1
+                and f"n3 is rejected: it speaks protocol {protocol}" in status.stdout)
+    eventually(is_named, 60, "the reason")
+
+
 def test_a_single_node_keeps_its_limits_with_a_leftover_pin(start_node: MakeNode) -> None:
     node = start_node(env=dict(settings()))
     restart_pinned(node)
@@ -51,6 +59,19 @@ def test_a_leftover_pin_lowers_nothing(directory: Path, make_node: MakeNode, rep
     restart_pinned(cluster.nodes["n2"])
     cluster.wait_linked()
     assert set(spoken(cluster).values()) == {TODAYS}
+
+
+def test_a_pinned_node_that_cannot_learn_the_floor_is_rejected_and_named(
+        directory: Path, make_node: MakeNode) -> None:
+    cluster = Cluster(directory, make_node, cores=1, shards=8).start()
+    await_floor(cluster, TODAYS)
+    node = cluster.nodes["n3"]
+    assert node.stop() == 0
+    shutil.rmtree(node.data)
+    node.env["DOWNPOUR_PROTOCOL"] = "19"
+    node.launch()
+    await_rejection(cluster.nodes["n1"].ready["admin"], 19)
+    assert cluster.seen_by("n1")["protocol"] == TODAYS
 
 
 def test_limits_and_payments_wait_for_the_protocol(directory: Path, make_node: MakeNode) -> None:
@@ -74,11 +95,7 @@ def test_the_arbiter_keeps_the_floor_against_an_old_executable(restorable: Any) 
     assert node.stop() == 0
     node.binary = released("0.4.0")
     node.launch()
-
-    def is_named() -> bool:
-        status = downpour("cluster", "status", "--admin", fleet.admin)
-        return status.returncode == 1 and "n3 is rejected: it speaks protocol 21" in status.stdout
-    eventually(is_named, 60, "the reason")
+    await_rejection(fleet.admin, 21)
     assert fleet.seen_by("n1")["protocol"] == TODAYS
     node.binary = None
     restart_pinned(node, is_emptied=True)
