@@ -98,8 +98,13 @@ def test_the_samples_are_there_at_once_and_a_kill_leaves_nothing(make_demo, dire
         demo.url,
         *demo.credentials("seller").values(),
         *demo.credentials("operator").values(),
+        demo.ready["console"],
+        demo.ready["consoleToken"],
     ]:
         assert text in demo.log_tail()
+    token = {"Authorization": f"Bearer {demo.ready['consoleToken']}"}
+    with urlopen(Request(f"{demo.ready['console']}v1/cases", headers=token)) as reply:
+        assert reply.status == 200
     assert not real.exists()
 
     assert any(demo.temporary.iterdir()) and node_of(demo)

@@ -1,14 +1,24 @@
 """Cases of completed orders, and rejected refunds, with a node at strict level 0.5."""
 
+import time
+
 import pytest
 
 import providers
 import test_market_cashier
 from market import HOUR_MS, PASSWORD
 from market_fixtures import Marketplace
-from market_shopping import edge, info, key, money, path
+from market_shopping import check_out, edge, info, key, money, path, shopper, wait_for
 from node import eventually
-from test_market_cashier import PARCEL, await_refunded, book_case, pay_cart, refund_at_provider
+from test_market_cashier import (
+    PARCEL,
+    await_refunded,
+    book_case,
+    pay,
+    pay_cart,
+    refund_at_provider,
+    start_paying,
+)
 
 market = test_market_cashier.market
 
@@ -47,6 +57,33 @@ def test_a_rejected_refund_is_owed_until_it_is_paid_or_waived(market, fen, is_pa
     assert money(market, f"escrow:order={market.tables.edge_order(order)}") == (0, 0)
 
 
+def test_a_silent_seller_does_not_repeat_a_refund_that_staff_have_made(market):
+    seller = market.user(seller=True)
+    buyer = shopper(market, market.publish(seller))
+    (order,) = check_out(buyer)
+    started = start_paying(market, buyer, order)
+    pay(market, started)
+    wait_for(buyer, order, "paid")
+    buyer.post(path(order, "completion"))
+    buyer.put(path(order, "dispute"), {"kind": "refund", "reason": "破损", "amount": 10_000})
+    payment = market.wechat.trades[started]
+    refund_at_provider(market, payment, 10_000)
+    await_refunded(buyer, order, 10_000)
+    pass_to_the_operators(market, buyer, order)
+    assert payment.refunded == 10_000
+
+
+def pass_to_the_operators(market, buyer, order):
+    """Lets the seller's time run out."""
+    market.set_clock(eventually(lambda: buyer.get(path(order)).get("deadline"))["at"] + HOUR_MS)
+    stage = f"SELECT due_stage FROM market_disputes WHERE dispute_order = {order['id']}"
+    try:
+        eventually(lambda: market.tables.value(stage) == "operator", 30)
+    finally:
+        # The next test's sale opens by the node's clock.
+        market.set_clock(int(time.time() * 1000))
+
+
 def test_a_case_of_a_completed_order_stops_its_clock_and_its_withdrawal(market):
     seller, buyer, (other, order), payment = pay_cart(market)
     for one in other, order:
@@ -63,7 +100,5 @@ def test_a_case_of_a_completed_order_stops_its_clock_and_its_withdrawal(market):
     book_case(market, order, "ORDERS", market.tables.edge_order(order))
     await_refunded(buyer, order, 3_000)
     eventually(lambda: seller.get("/v1/me/earnings")["withdrawable"]["sales"] > 0)
-    market.set_clock(eventually(lambda: buyer.get(path(order)).get("deadline"))["at"] + HOUR_MS)
-    stage = f"SELECT due_stage FROM market_disputes WHERE dispute_order = {order['id']}"
-    eventually(lambda: market.tables.value(stage) == "operator", 30)
+    pass_to_the_operators(market, buyer, order)
     assert payment.refunded == 3_000

@@ -126,7 +126,7 @@ def test_a_statement_names_each_order_with_its_commission(market):
     first = buyer.get("/v1/me/statement?limit=1")
     assert [(one["order"], one["amount"]) for one in first["items"]] == [(order["id"], -DEPOSIT)]
     assert buyer.get(f"/v1/me/statement?cursor={first['next']}")["items"][0]["amount"] == DEPOSIT
-    assert buyer.problem("GET", "/v1/me/statement?cursor=x") == (422, "cursor")
+    assert buyer.problem("GET", "/v1/me/statement?cursor=x") == (400, "cursor")
     assert stranger.get("/v1/me/statement?wallet=sales") == {"items": []}
 
 

@@ -110,6 +110,20 @@ def say(page, text):
     expect(page.get_by_label("Message", exact=True)).to_have_value("")
 
 
+def test_shows_lead_the_home_page_and_coupons_and_providers_say_what_they_are(demo, visit):
+    page = visit("", demo.user())
+    expect(page.get_by_role("heading", level=1)).to_have_text("Watch, chat and buy")
+    expect(page.get_by_role("main").get_by_role("heading", level=2).first).to_have_text("Live now")
+    script = page.locator("script[type=module]").first.get_attribute("src")
+    names = page.evaluate("""async (script) => {
+        const { providerName } = await import(new URL("top-up.js", new URL(script, location)));
+        return ["wx", "alipay-2", "bank"].map(providerName);
+    }""", script)
+    assert names == ["WeChat Pay", "Alipay", "bank"]
+    page.evaluate("location.hash = '#/account'")
+    expect(page.get_by_role("main")).to_contain_text("for cars only")
+
+
 @pytest.mark.long
 def test_from_registration_to_a_paid_deposit_and_a_completed_order(demo, visit):
     page = visit(expected=[409])
@@ -239,6 +253,11 @@ def test_goods_are_bought_through_the_cashier_and_partly_refunded(demo, browser,
     page.locator("#pay").click()
     step(page, "原路退回", {})
     eventually(lambda: sent_back(buyer) == [6_000])
+    step(shop, "提现", {"金额（元）": "54", "收款账号": "fail", "登录密码": PASSWORD})
+    expect(region(shop, "支付与提现")).to_contain_text("原因：收款账户不存在")
+    expect(region(shop, "货款明细")).to_contain_text("安吉白茶货款 ¥60，平台佣金 ¥6")
+    eventually(lambda: seller.get("/v1/me/earnings")["withdrawable"]["sales"] == 5_400)
+    shop.reload()
     step(shop, "提现", {"金额（元）": "54", "收款账号": "13800000000", "登录密码": PASSWORD})
     expect(fact(shop, "货款收入")).to_have_text("¥0")
 
