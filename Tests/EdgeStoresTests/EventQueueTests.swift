@@ -141,6 +141,18 @@ struct EventQueueTests {
         #expect(try store.count("event_retries") == 2)
     }
 
+    @Test("an event whose lease has ended goes only to a reader of its type", arguments: kinds)
+    func rolledBackDuringLease(_ kind: RetentionStore.Kind) throws {
+        let store = try store(kind, shards: 1, events: 2)
+        let groups = try EventGroups(store.url)
+        #expect(try groups.take(9).numbers == [2: 1, 4: 1])
+        var older = EventGroups.Reader()
+        older.filter = try EventFilter("order.paid")
+        #expect(try groups.take(9, as: older, atMs: 100).numbers == [4: 2])
+        #expect(try groups.take(9, as: older, atMs: 100).numbers == [:])
+        #expect(try groups.take(9, atMs: 100).numbers == [2: 2])
+    }
+
     @Test("a group keeps its leases when it is split after an upgrade", arguments: kinds)
     func splitting(_ kind: RetentionStore.Kind) throws {
         let store = try store(kind, shards: 20, events: 1)

@@ -171,6 +171,8 @@ extension EventGroups {
         otherTypes: [String], _ turn: inout GroupTurn
     ) -> Page {
         var (page, count) = (Page(), count)
+        for event in due where otherTypes.contains(event.type) { turn.setAside(lapsed: event) }
+        let due = due.filter { !otherTypes.contains($0.type) }
         func redeliver(_ events: [QueuedEvent]) {
             for event in events where page.hasRoom(within: count) {
                 let isAlone = turn.needsOwnPage(event)

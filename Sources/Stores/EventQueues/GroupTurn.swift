@@ -41,6 +41,12 @@ struct GroupTurn {
         keep(event, forMs: 0)
     }
 
+    /// The same for an event whose lease has ended. Only that delivery counts as failed.
+    mutating func setAside(lapsed event: QueuedEvent) {
+        guard let dueMs = current(event)?.dueMs, Self.isOver(dueMs, nowMs: nowMs) else { return }
+        _ = giveBack(event, delayMs: 0, failure: Self.lapseReason)
+    }
+
     mutating func deliver(_ event: QueuedEvent, leaseMs: Int64) {
         let before = progress.positions.updateValue(event.sequence, forKey: event.shard)
         precondition(before ?? 0 < event.sequence, "a shard's events are delivered in order")
