@@ -149,12 +149,13 @@ def test_init_checks_the_hosts_the_database_and_redis(directory, request):
                           "--redis", mirror)
         assert result.returncode != 0 and message in result.stderr, result.stderr
         assert "No file was written" in result.stderr and not home.exists()
+        return result.stderr
 
     with socket.create_server((host, 7603)):
-        fails(f"port 7603 of {host} is in use")
+        assert "--offline" not in fails(f"port 7603 of {host} is in use")
     fails("--store", store=maria.url.replace("secret", "wrong"))
     fails("--store", store=maria.url + "_missing")
-    fails("--store", store=maria.url.replace(str(ports[0]), str(ports[2])))
+    assert "--offline" in fails("--store", store=maria.url.replace(str(ports[0]), str(ports[2])))
     fails("--redis", mirror=redis.url.replace("secret", "wrong"))
     fails("--redis", mirror=redis.url.replace(str(ports[1]), str(ports[2])))
     urls = {"DOWNPOUR_STORE_URL": maria.url, "DOWNPOUR_REDIS_URL": redis.url}
@@ -162,6 +163,9 @@ def test_init_checks_the_hosts_the_database_and_redis(directory, request):
     assert made.returncode == 0, made.stderr
     assert urls.items() <= settings_in(home / "secrets.env").items()
     assert maria.sql("SHOW TABLES", "dp") == [] and redis.client.keys() == []
+    shutil.rmtree(home)
+    redis.client.set("downpour:store", "another")
+    assert "--offline" not in fails("holds another store's data")
 
 
 def test_systemd_keeps_starting_a_node_whose_address_comes_late(directory):

@@ -42,8 +42,8 @@ struct Deployment {
             guard let problem = HostProbe.problem(of: address.host, port: address.admin) else {
                 continue
             }
-            Console.note("downpour init: --hosts: \(problem)")
-            throw Exit.unreachable
+            Console.note("downpour init: --hosts: \(problem.text)")
+            throw problem.isInUse ? Exit.configuration : Exit.unreachable
         }
         try EmptyStores.require(
             store: urls.first { $0.server == .store }?.given,

@@ -94,8 +94,11 @@ struct InitCommand: ParsableCommand {
     private func writeDeployment(_ hosts: [String]) throws -> Result {
         let deployment = try Deployment(hosts: hosts, cores: loops, machines)
         do { if !machines.offline { try deployment.checkServers() } } catch {
-            Console.note(
-                "No file was written. If only the nodes can reach that server, add --offline.")
+            // A port or a store that is in use may be a running cluster's, so skipping is no remedy.
+            let advice =
+                (error as? ExitCode) == Exit.configuration
+                ? "" : " If only the nodes can reach that server, add --offline."
+            Console.note("No file was written." + advice)
             throw error
         }
         let files = try deployment.files(in: folder.standardized.path) + exampleFiles
