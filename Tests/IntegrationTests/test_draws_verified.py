@@ -160,12 +160,17 @@ def test_verify_finds_a_packet_that_was_given_to_an_outsider(start_node, slices)
     draw_now(node, "RAIN", "r")
     reveal(node, "r")
     wait_for_lag([node])
-    assert verdict(node, "rain", "verify", "r")["winners"] == 4
+    found = verdict(node, "rain", "verify", "r")
+    assert (found["winners"], found["ruledOut"], found["unlisted"]) == (4, 0, 0)
     with contextlib.closing(sqlite3.connect(node.data / "store.sqlite", timeout=20)) as store:
         store.executescript(
             "UPDATE claims SET user = 999 WHERE packet = 0; DELETE FROM draw_entries")
-    result = downpour("rain", "verify", "r", "--admin", node.ready["admin"])
-    assert result.returncode == 1 and "should have won" in result.stdout, result.stdout
+        result = downpour("rain", "verify", "r", "--admin", node.ready["admin"])
+        assert result.returncode == 1 and "should have won" in result.stdout, result.stdout
+        if slices > 1:
+            # An honest store looks like this if every entrant was banned.
+            store.executescript("UPDATE draw_shares SET eligible = 0, units = 0")
+            assert "not checked: 40 of the 40 entries" in cli(node, "rain", "verify", "r")
 
 
 @pytest.mark.parametrize("level", ["0.4", "0.5"])
@@ -209,7 +214,9 @@ def test_an_export_and_an_erasure_touch_only_their_user_in_a_pack(start_node, st
     cli(node, "user", "erase", "a,b")
     assert json.loads(cli(node, "user", "export", "a,b"))["drawPacks"] == []
     assert sorted(entry["user"] for entry in entries_of(node, "RAIN", "bag")) == sorted(USERS[1:])
-    assert verdict(node, "rain", "verify", "bag")["undrawn"] == 0
+    found = verdict(node, "rain", "verify", "bag")
+    has_lots = command(node, "RAIN.INFO", "bag")["slices"] > 1
+    assert (found["undrawn"], found["ruledOut"], found["unlisted"]) == (0, 0, has_lots)
     eventually(lambda: cli(node, "audit"))
 
 

@@ -29,6 +29,8 @@ struct DrawCheck {
 
     /// What the store says of the entries of one round and slice.
     struct Outcomes {
+        /// The entries that have a rank.
+        var ranked: Int64 = 0
         var won: Int64 = 0
         var passed: Int64 = 0
         var worstWinner: Ranked?
@@ -97,6 +99,7 @@ struct DrawCheck {
         standing?.take(Entry(user: name, round: round, outcome: outcome, rank: rank))
         var found = outcomes[round] ?? Outcomes()
         defer { outcomes[round] = found }
+        if rank != nil { found.ranked += 1 }
         if outcome == "won" {
             found.won += 1
             wins[name, default: 0] += 1
@@ -144,6 +147,20 @@ struct DrawCheck {
         "the \(winners) winners of the draw rank first among the \(entries) entries that it kept"
     }
 
+    /// What rests on the store's word alone: the entries that were passed over or were in no lot,
+    /// and the entrants whom a lot counted although the store has no entry of theirs.
+    private var unchecked: (ruledOut: Int64, unlisted: Int64) {
+        let eligible = keepsEveryEntry ? quotas?.eligible : nil
+        var (ruledOut, unlisted): (Int64, Int64) = (0, 0)
+        for round in Set(outcomes.keys).union((eligible ?? [:]).keys) {
+            let found = outcomes[round] ?? Outcomes()
+            let surplus = eligible.map { found.ranked - ($0[round] ?? 0) } ?? 0
+            ruledOut += max(found.passed, surplus)
+            unlisted += max(0, -surplus)
+        }
+        return (ruledOut, unlisted)
+    }
+
     /// The lines that follow the verdict.
     var notes: [String] {
         var lines: [String] = []
@@ -160,6 +177,17 @@ struct DrawCheck {
                 "\(undrawn) went to users without a stored win, as leftovers do in order of arrival"
             )
         }
+        let (ruledOut, unlisted) = unchecked
+        if ruledOut > 0, problem == nil {
+            lines.append(
+                "not checked: \(ruledOut) of the \(entries) entries were passed over or were in no lot, "
+                    + "which is right only after a ban, at a limit, or with no unit to share")
+        }
+        if unlisted > 0, problem == nil {
+            lines.append(
+                "not checked: the lots counted \(unlisted) entrants without a stored entry, "
+                    + "which is right only for erased users")
+        }
         return lines + (standing?.lines(quotas) ?? [])
     }
 
@@ -169,6 +197,9 @@ struct DrawCheck {
             "entries": entries, "winners": winners, "undrawn": undrawn, "salted": isSalted,
             "lots": quotas?.check.lots.count ?? 0,
         ]
+        let (ruledOut, unlisted) = unchecked
+        fields["ruledOut"] = ruledOut
+        fields["unlisted"] = unlisted
         if let standing { fields["userEntries"] = standing.documents(quotas) }
         return fields
     }

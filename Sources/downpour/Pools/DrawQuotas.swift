@@ -44,6 +44,15 @@ struct DrawQuotas {
     /// False if an earlier release recorded some shares, without their lots.
     var hasAllLots: Bool { shares.allSatisfy { $0.lot != nil } }
 
+    /// The most entrants that a lot counted in each round and slice; nil for a draw without lots.
+    var eligible: [DrawCheck.Round: Int64]? {
+        guard !hasOneSlice else { return nil }
+        let counts = shares.map {
+            (DrawCheck.Round(slice: $0.slice, number: $0.round), $0.eligible)
+        }
+        return Dictionary(counts) { max($0, $1) }
+    }
+
     func shares(of round: DrawCheck.Round) -> [LotCheck.Share] {
         check.allotted.filter { $0.round == round.number && $0.slice == round.slice }
     }
