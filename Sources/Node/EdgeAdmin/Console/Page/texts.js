@@ -741,6 +741,7 @@ export const NAMES = {
   "attempts": ["Attempts", "尝试次数"],
   "extended": ["Extended", "已延长"],
   "start": ["Start", "起点"],
+  "since": ["From this time", "起始时间"],
   "plan": ["Plan", "方案"],
   "rain": ["Rain", "红包雨"],
   "packet": ["Packet", "红包序号"],
