@@ -51,13 +51,16 @@ struct Alipay: PaymentProvider {
     private func start(_ trade: Trade, nowMs: UnixMs) async throws -> ProviderResult {
         let isOrderCode = qrProduct.isOrderCode.load(ordering: .relaxed)
         let first = try await perform(.start, trade, isOrderCode: isOrderCode, nowMs: nowMs)
-        guard trade.method == "qr", first.blame == .account
-        else { return first }
+        guard trade.method == "qr", first.blame == .account else { return first }
         let second = try await perform(.start, trade, isOrderCode: !isOrderCode, nowMs: nowMs)
         if second.state == .pending {
             qrProduct.isOrderCode.store(!isOrderCode, ordering: .relaxed)
         }
-        return second
+        guard second.blame == .account, second.reason != first.reason else { return second }
+        // One reason may only say that the merchant has not signed up for that product.
+        var both = ProviderResult(second.state, reason: "\(first.reason); \(second.reason)")
+        both.blame = .account
+        return both
     }
 
     private func perform(_ call: ProviderCall, _ trade: Trade, isOrderCode: Bool, nowMs: UnixMs)
