@@ -359,7 +359,8 @@ struct PartnerTests {
         node.read([row(0, 2, [0, 1]), row(19, 2, [0, 19])])
         #expect(left(journal: true) == [1])
         #expect(left(memory: true).isEmpty, "it transfers shard 0 first")
-        node.read([row(0, 3, [1, 0])])
+        var outputs: [AgentOutput] = []
+        node.agent.handedOver(row(0, 3, [1, 0]), nowNs: node.nowNs, into: &outputs)
         #expect(left() == [1], "it stays away while it is sidelined")
         node.agent.links.lacksRoom = false
         #expect(left().isEmpty)
