@@ -88,7 +88,7 @@ extension SimulatedNode {
         scheduleTick(core)
     }
 
-    /// Tells the oracles of the shards that a step has begun to serve, before they see its entries.
+    /// Tells the oracles of the shards that a step has begun to serve, before they see the new epochs' entries.
     func noteServed(_ core: Int) {
         for output in cores[core].effects.replicas {
             guard case .serves(let shard, let epoch, let last, let isNew, let isSealed) = output

@@ -193,7 +193,6 @@ extension SimulatedNode {
         shell.gate.didSubmit(
             upTo: shell.submitted + UInt64(shell.effects.journal.count),
             syncs: CommitGate.needsSync(shell.effects), isWatched: shell.effects.asksForDurability)
-        if replicas != nil { noteServed(core) }
         world.submitted(self, core, shell.effects.journal.bytes)
         shell.pending.append(shell.effects.journal.bytes)
         shell.effects.journal.removeAll()

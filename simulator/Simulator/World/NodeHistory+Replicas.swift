@@ -34,6 +34,20 @@ extension NodeHistory {
         }
     }
 
+    /// The length of a step's first entries, as far as the node has made them at the epochs at which
+    /// it is known to lead. It may set a shard's time back, and only then learn of its next epoch.
+    func bytesAtKnownEpochs(_ node: Int, _ bytes: UnsafeRawBufferPointer) -> Int {
+        var offset = 0
+        while offset < bytes.count, let frame = try? JournalFrame.parse(bytes, at: offset) {
+            let lead = leads[Int(frame.shard)]
+            guard lead.node == node, lead.epoch == frame.epoch,
+                frame.sequence > lead.tail.last?.sequence ?? sequence(frame.shard)
+            else { break }
+            offset += frame.length
+        }
+        return offset
+    }
+
     /// A node begins to serve a shard.
     func serves(
         _ node: Int, _ shard: ShardID, epoch: UInt32, last: UInt64, isNew: Bool, isSealed: Bool

@@ -4,12 +4,19 @@ import EdgeWire
 
 /// What nodes tell the world, and ask of it.
 extension World {
+    /// Takes a step's entries, and the shards that it has begun to serve.
     func submitted(_ node: SimulatedNode, _ core: Int, _ bytes: UnsafeRawBufferPointer) {
-        guard bytes.count > 0 else { return }
         if scenario.replicas > 1 {
-            shortLogs.submitted(node, core, bytes)
-            return histories[0].submitReplicated(node, bytes)
+            func take(_ part: Slice<UnsafeRawBufferPointer>) {
+                shortLogs.submitted(node, core, UnsafeRawBufferPointer(rebasing: part))
+                histories[0].submitReplicated(node, UnsafeRawBufferPointer(rebasing: part))
+            }
+            let early = histories[0].bytesAtKnownEpochs(node.index, bytes)
+            take(bytes[..<early])
+            node.noteServed(core)
+            return take(bytes[early...])
         }
+        guard bytes.count > 0 else { return }
         histories[node.index].submit(node.index, core, bytes, end: node.cores[core].submitted)
     }
 
