@@ -111,20 +111,18 @@ struct LiveDrawTests {
 
     @Test("an entrant who may enter no more gets replies about the entry", arguments: [1, 4])
     func formerlyEligible(slices: Int) throws {
-        try core.pool("RAIN.CREATE r AMOUNT 5 COUNT 1 DRAW 1 REQUIRE fan SLICES \(slices)")
-        try core.pool("STOCK.CREATE s UNITS 1 DRAW 1 REQUIRE fan SLICES \(slices)")
-        func words(_ users: [Int], tag: String, key: String = "k") throws -> [String] {
+        try core.pool("RAIN.CREATE r AMOUNT 20 COUNT 4 DRAW 1 REQUIRE fan SLICES \(slices)")
+        try core.pool("STOCK.CREATE s UNITS 4 DRAW 1 REQUIRE fan SLICES \(slices)")
+        func words(_ users: ClosedRange<Int>, tag: String, key: String = "k") throws -> [String] {
             try users.flatMap { ["RAIN.GRAB r \($0)", "STOCK.RESERVE s \($0) 1 \(key)"] }
                 .map { try core.word($0, tag: tag) }.sorted()
         }
-        for tag in ["fan", "other"] { #expect(try Set(words([1, 2], tag: tag)) == ["entered"]) }
-        #expect(try words([3], tag: "other") == ["denied", "denied"])
+        for tag in ["fan", "other"] { #expect(try Set(words(1...8, tag: tag)) == ["entered"]) }
+        #expect(try words(9...9, tag: "other") == ["denied", "denied"])
         pass(ms: 1_000)
-        #expect(
-            try words([1, 2], tag: "other", key: "new") == [
-                "repeat", "repeat", "soldout", "soldout",
-            ])
-        #expect(try words([3], tag: "other") == ["denied", "denied"])
+        let results = ["repeat", "soldout"].flatMap { Array(repeating: $0, count: 8) }
+        #expect(try words(1...8, tag: "other", key: "new") == results)
+        #expect(try words(9...9, tag: "other") == ["denied", "denied"])
     }
 
     @Test("no winner gets `closed` when the pool closes at the draw", arguments: [1, 4])
