@@ -346,8 +346,10 @@ struct ClosingTests {
         closer.rowsAtOnce = 2
         try closer.tidy(store.url, nowMs: Store.time(day: 2))
         #expect(try store.count("wallets WHERE wallet LIKE 'escrow:%'") == 1)
-        #expect(try store.auditRecent().findings == [])
-        #expect(try store.auditRecent(.init(isFull: true)).findings == [])
+        // No order or refund explains the fen that is left.
+        for report in try [store.auditRecent(), store.auditRecent(.init(isFull: true))] {
+            #expect(report.findings.map(\.kind) == [.escrowStranded])
+        }
     }
 
     @Test("An old rain's empty escrow leaves, and is audited", arguments: Store.Kind.allCases)
