@@ -12,7 +12,7 @@ import pytest
 
 import node as nodes
 
-pytest_plugins = ["room_fixtures", "market_fixtures"]
+pytest_plugins = ["selection", "room_fixtures", "market_fixtures"]
 
 _numbers = itertools.count(1)
 
@@ -24,21 +24,6 @@ if os.environ.get("DOWNPOUR_LONG") != "1":
 def pytest_sessionstart(session):
     if not session.config.option.collectonly and not nodes.BINARY.exists():
         pytest.exit(f"{nodes.BINARY} is not there: ./Tests/run builds it", returncode=1)
-
-
-def pytest_collection_modifyitems(config, items):
-    """Leaves out the tests marked `long`, unless DOWNPOUR_LONG=1 or `-m` selects by marker.
-
-    DOWNPOUR_TEST_PART=load keeps only the tests marked `load`, and `shared` only the others.
-    """
-    takes_long = os.environ.get("DOWNPOUR_LONG") == "1" or config.option.markexpr
-    part = os.environ.get("DOWNPOUR_TEST_PART")
-
-    def runs(item):
-        return ((takes_long or not item.get_closest_marker("long"))
-                and part in (None, "load" if item.get_closest_marker("load") else "shared"))
-    config.hook.pytest_deselected(items=[one for one in items if not runs(one)])
-    items[:] = filter(runs, items)
 
 
 def pytest_runtest_setup(item):
