@@ -233,6 +233,7 @@ struct WalletOrderMoneyTests {
         try till.crash(after: 0)
         try till.run(.decide, till.details(id, "case")[0] + " dismiss why")
         #expect(try till.order(.complete, id)["waiting"] == "400")
+        #expect(try till.balances(Trade.writeOffWallet) + [till.escrowFen(id)] == [400, 0])
         #expect(try till.balances("merchant:1", "platform:fees") == [990, 110])
         till.outcome = .succeeded
         #expect(try till.order(.refund, "\(id) b 400")["state"] == "succeeded")

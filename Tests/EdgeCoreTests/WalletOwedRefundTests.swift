@@ -5,7 +5,7 @@ import Testing
 import Wallets
 
 extension Till {
-    fileprivate func paidOrder(isPriced: Bool) throws -> String {
+    func paidOrder(isPriced: Bool) throws -> String {
         if isPriced { return try bought(fromWallet: false) }
         let id = try order()
         try run(.check, paid("wx r 1000 order \(id)"))
@@ -13,7 +13,7 @@ extension Till {
     }
 
     /// Has the provider reject the refund `a`, and returns its case.
-    fileprivate func reject(_ fen: Fen, of id: String) throws -> String {
+    func reject(_ fen: Fen, of id: String) throws -> String {
         outcome = .absent
         let state = try order(.refund, "\(id) a \(fen)")["state"]
         #expect(state == (debtRules.isOn && knowsDebts ? "pending" : "failed"))
@@ -22,7 +22,7 @@ extension Till {
     }
 
     /// What has gone through the provider, to the wallet, by hand, and to the write-offs.
-    fileprivate func destinations() throws -> [Fen] {
+    func destinations() throws -> [Fen] {
         try [sentFen] + balances("user:1", Trade.byHandWallet, Trade.writeOffWallet)
     }
 }
@@ -185,7 +185,7 @@ struct WalletOwedRefundTests {
         #expect(try payOut(299) == "succeeded")
     }
 
-    @Test("a payout repays its wallet's debt once, wherever its node dies", arguments: 2...8)
+    @Test("a payout repays its wallet's debt once, wherever its node dies", arguments: 2...10)
     func debtBeforePayout(steps: Int) throws {
         try till.topUp()
         _ = try till.payout()

@@ -39,9 +39,22 @@ def audit(node: Node) -> tuple[int, str]:
     return result.returncode, result.stdout
 
 
-def test_the_audit_reports_money_that_a_dismissal_has_left_in_escrow(start_node):
+def test_a_dismissal_writes_the_money_off_until_its_order_is_completed(start_node):
     with providers.WeChatPay() as wechat:
         node = start_node(env=providers.settings(wechat))
+        order, case = reject(node, wechat, "ann")
+        command(node, f"PAYMENT.DECIDE {case} dismiss why")
+        await_balances(node, {"external:write-offs": 10000, f"escrow:order={order}": 0})
+        eventually(lambda: audit(node)[0] == 0)
+        command(node, f"ORDER.COMPLETE {order}")
+        await_balances(node, {"external:write-offs": 0, "merchant:tea": 10000})
+        eventually(lambda: audit(node)[0] == 0)
+
+
+def test_the_audit_reports_money_that_a_dismissal_has_left_in_escrow(start_node):
+    """Until an upgrade from 0.4.0 is finished, a dismissal writes nothing off."""
+    with providers.WeChatPay() as wechat:
+        node = start_node("--protocol", 21, env=providers.settings(wechat))
         going_on, _ = buy(node, wechat, "ann")
         owed, _ = reject(node, wechat, "bob")
         order, case = reject(node, wechat, "cai")
@@ -76,6 +89,8 @@ def test_a_case_names_the_refund_that_staff_have_made_in_the_console(start_node)
         made = wechat.refund_in_console(paid, 3000)
         assert wechat.notify(node, made).status == 200
         (case,) = eventually(lambda: [one for one in facts.cases(node) if made.id in one["reason"]])
+        with node.resp(protocol=3) as connection, pytest.raises(Failure, match="FROZEN"):
+            connection.call(f"PAYMENT.DECIDE {case['id']} book again WALLET user:ann")
         facts.decide(node, case, "book", "made in the console", "--transaction", made.id)
         assert command(node, f"REFUND.CREATE {order} r 3000")["state"] == "succeeded"
         assert command(node, f"ORDER.DETAILS {order}")["refundable"] == 7000

@@ -23,6 +23,16 @@ extension Books {
         credit(to, fen)
     }
 
+    /// Gives a wallet of this shard money at once, and sends the debit to an external wallet.
+    mutating func advance(
+        _ fen: Fen, from: WalletName, to: WalletName, _ kind: PostingKind, memo: [UInt8]
+    ) {
+        precondition(from.kind == .external, "a wallet may be overdrawn")
+        credit(from, -fen)
+        post(fen, from: from, to: to, kind, memo: memo)
+        change(to, balance: fen, held: 0)
+    }
+
     /// Takes money from a wallet of this shard. Its debt wallet advances `debtFen` of it.
     mutating func takeBack(
         _ fen: Fen, from: WalletName, to: WalletName, debtFen: Fen, _ kind: PostingKind,
@@ -51,6 +61,8 @@ enum PostingKind: String {
     case orderFee = "order_fee"
     /// What the payee or the fee's wallet returns for a refund.
     case refundShare = "refund_share"
+    /// From a priced order's escrow after a dismissal, or back if the order needs the money again.
+    case writeOff = "write_off"
     /// From a provider: for an order, into suspense, and from there into a wallet.
     case payment, suspense, settlement
     /// To a provider.

@@ -1,4 +1,5 @@
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 
 /// Debts, and what they stop.
@@ -56,15 +57,35 @@ extension WalletMachine {
         }
         let due = accounts.changedDebts.sorted { $0.key < $1.key }.prefix(Self.workPerTick)
         for name in due {
+            returnExcess(in: name, &step)
             commit(.debtAnnounced, Debt(name: name, fen: actualDebt(in: name)), &step)
         }
+    }
+
+    /// Undoes a payout's repayment as far as transfers have repaid the same debt.
+    private mutating func returnExcess(in debtWallet: WalletName, _ step: inout ShardStep) {
+        // After a loss, the balance may lack the debt itself.
+        guard case let excessFen = accounts.balance(of: debtWallet), excessFen > 0,
+            !loss.isSuspended,
+            let slot = trades.rows.find(
+                Text64(DebtCollection.id(of: debtWallet, shards: step.shards))),
+            case let known = trades.rows[slot].trade, var next = DebtCollection(known),
+            next.fen > 0,
+            // An erasure renames the debtor.
+            WalletName(next.debtor)?.debtWallet == debtWallet
+        else { return }
+        next.giveBack(excessFen: excessFen)
+        next.stored.version += 1
+        commit(.tradeChanged, TradeChange(from: known, to: next.trade), &step)
+        precondition(accounts.balance(of: debtWallet) >= 0, "a return has made a debt")
     }
 
     /// A snapshot does not say which changes were announced, so a new primary compares.
     mutating func findUnannouncedDebts(_ step: ShardStep) {
         let own = finance.debts.slots.map { finance.debts[$0].name }
             .filter { $0.shard(of: step.shards) == step.shard }
-        for name in own + accounts.loadedDebts where notedDebt(in: name) != actualDebt(in: name) {
+        for name in own + accounts.loadedDebts
+        where notedDebt(in: name) != -accounts.balance(of: name) {
             accounts.changedDebts.insert(name)
         }
         accounts.loadedDebts = []

@@ -60,6 +60,9 @@ public struct OrderAccount: TradeRecord {
     public internal(set) var refundedFen: Fen = 0
     /// What the payee and the fee's wallet have got, and not returned.
     public internal(set) var releasedFen: Fen = 0
+    /// The part of `waitingFen` that dismissals have moved from the escrow to the write-offs.
+    /// A completion or a refund takes back as much of it as it needs.
+    public internal(set) var writtenOffFen: Fen = 0
     public internal(set) var paidMs: UnixMs = 0
     public internal(set) var completedMs: UnixMs = 0
     /// The ids of the cases that keep its money from being released.
@@ -120,6 +123,13 @@ public struct OrderAccount: TradeRecord {
         guard isPaid, refundableFen > 0 || fen == 0, !isHeld else { return }
         if !isCompleted { (stored.state, completedMs) = (.settled, nowMs) }
         releasedFen += max(0, waitingFen - advancedFen)
+        writtenOffFen = min(writtenOffFen, waitingFen)
+        assertConserved()
+    }
+
+    /// - Parameter totalFen: the sum of the failed refunds whose cases are dismissed.
+    public mutating func writeOff(totalFen: Fen) {
+        writtenOffFen = max(writtenOffFen, min(totalFen, waitingFen))
         assertConserved()
     }
 
@@ -132,6 +142,7 @@ public struct OrderAccount: TradeRecord {
             (new.payeeFen, new.feeFen) = shares(ofRefund: fen)
             releasedFen -= new.payeeFen + new.feeFen
             refundedFen += fen
+            writtenOffFen = min(writtenOffFen, waitingFen)
             let dueFen = terms.listedFen.part(refundedFen, of: self.fen)
             new.listedFen = max(0, dueFen - refunds.reduce(0) { $0 + $1.listedFen })
         }
@@ -153,6 +164,7 @@ public struct OrderAccount: TradeRecord {
     private func assertConserved() {
         precondition(releasedFen >= 0, "more was taken back than was released")
         precondition(waitingFen >= 0, "an order's money is spent twice")
+        precondition(writtenOffFen <= waitingFen, "money is both spent and written off")
         precondition(isCompleted || releasedFen == 0, "money was released before completion")
         precondition(refunds.reduce(0) { $0 + $1.fen } == refundedFen, "the refunds do not add up")
     }

@@ -14,18 +14,34 @@ extension TradeChange {
 
     private var escrow: String { OrderAccount.escrow(of: after.order) }
 
+    /// Nil unless it changes an order's account.
+    private var accounts: (old: OrderAccount, new: OrderAccount)? {
+        guard let before, let old = OrderAccount(before), let new = OrderAccount(after) else {
+            return nil
+        }
+        return (old, new)
+    }
+
+    /// What the escrow gets back from the write-offs, before it pays the `orderDebit`.
+    fileprivate var writtenBackFen: Fen {
+        // The column of the written-off amount rarely changes, so most changes need no decoding.
+        guard before?.transaction != after.transaction, let (old, new) = accounts else { return 0 }
+        return max(0, old.writtenOffFen - new.writtenOffFen)
+    }
+
     /// Its payer is a wallet of the trade's shard.
     var orderDebit: Debit? {
-        if let account = OrderAccount(after), let earlier = before.flatMap({ OrderAccount($0) }),
-            account.releasedFen > earlier.releasedFen
-        {
-            let terms = account.terms
+        if let (old, new) = accounts {
+            let terms = new.terms
             let (restFen, feeFen) = terms.shares(
-                between: earlier.releasedFen, and: account.releasedFen)
+                between: old.releasedFen, and: max(old.releasedFen, new.releasedFen))
+            let writtenOffFen = max(0, new.writtenOffFen - old.writtenOffFen)
+            guard restFen + feeFen + writtenOffFen > 0 else { return nil }
             return Debit(
                 payer: escrow,
                 parts: [
                     (terms.payee, restFen, .orderRelease), (terms.feeWallet, feeFen, .orderFee),
+                    (Trade.writeOffWallet, writtenOffFen, .writeOff),
                 ]
             )
         }
@@ -58,12 +74,16 @@ extension TradeChange {
         }
         guard before.fen == after.fen, before.order == after.order else { return false }
         guard after.kind == .order else { return before.isOpen }
-        guard let old = OrderAccount(before), let new = OrderAccount(after) else { return false }
+        guard let (old, new) = accounts else { return false }
         return new.isPaid && !(new.isHeld && new.releasedFen > old.releasedFen)
     }
 
     func enterOrder(in books: inout some Books) {
         let memo = Array(after.order.utf8)
+        if case let fen = writtenBackFen, fen > 0, let escrow = WalletName(escrow) {
+            books.advance(
+                fen, from: .named(Trade.writeOffWallet), to: escrow, .writeOff, memo: memo)
+        }
         if let debit = orderDebit, let payer = WalletName(debit.payer) {
             for part in debit.parts where part.fen > 0 {
                 guard let payee = WalletName(part.payee) else { continue }
@@ -139,7 +159,7 @@ extension WalletMachine {
             try settings.check(fen: trade.fen)
             try checkSpending(of: payer)
         }
-        let balance = accounts.balance(of: payer)
+        let balance = accounts.balance(of: payer) + change.writtenBackFen
         guard try !mayDebit(debit.fen, payer, balance: balance, step) else { return }
         guard payer.kind != .escrow else { throw WalletError.moneyOnItsWay(order: trade.order) }
         throw WalletError(

@@ -15,7 +15,8 @@ public enum TradeCase: String, CaseIterable, Sendable {
     case noWallet = "no-wallet"
     /// The refund may have been recorded by hand, or a program may be about to record it.
     case maybeRecorded = "maybe-recorded"
-    /// A transfer may record a refund that was booked on the provider's word.
+    /// A transfer may record a refund that was booked on the provider's word. Or such a refund may
+    /// have paid a rejected one that is about to be paid again.
     case maybeTwice = "maybe-twice"
     /// The books and the provider disagree about an amount or an outcome.
     case conflict
@@ -48,7 +49,9 @@ public enum TradeCase: String, CaseIterable, Sendable {
         case .unknownPayment: "book it if the payment is this cluster's, or dismiss it"
         case .noWallet: "book it with the wallet that pays, or dismiss it"
         case .maybeRecorded: "book it, or dismiss it if the books have it already"
-        case .maybeTwice: "reverse the transfer if it records this refund, and dismiss it"
+        case .maybeTwice:
+            "reverse the transfer if it records this refund, and dismiss it; "
+                + "if it names a rejected refund, dismiss it only if that is still unpaid"
         case .conflict: "correct the books with a transfer, and dismiss it"
         case .bill: "book the bill if all its lines are this cluster's, or dismiss it"
         case .paused: "book the bills if this is the live cluster, or dismiss it to release now"

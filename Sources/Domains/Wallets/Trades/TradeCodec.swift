@@ -158,8 +158,10 @@ extension OrderAccount {
             terms.listedFen, terms.goodsFen, terms.shippingFen, terms.discountFen,
             terms.feeBasisPoints,
         ]
+        if writtenOffFen > 0 { numbers.append(writtenOffFen) }
         codec.list(&numbers, \.transaction, by: ",")
-        guard numbers.count == 5 else { codec.isIntact = false; return }
+        guard (5...6).contains(numbers.count) else { codec.isIntact = false; return }
+        writtenOffFen = numbers.count == 6 ? numbers[5] : 0
         (terms.listedFen, terms.goodsFen, terms.shippingFen) = (numbers[0], numbers[1], numbers[2])
         (terms.discountFen, terms.feeBasisPoints) = (numbers[3], numbers[4])
     }
@@ -222,6 +224,21 @@ extension PayoutHolds {
 extension NameClaim {
     public mutating func map(_ codec: inout TradeCodec) {
         codec.map(&order, \.order)
+    }
+}
+
+extension TransactionClaim {
+    public mutating func map(_ codec: inout TradeCodec) {
+        codec.map(&owner, \.reference)
+    }
+}
+
+extension DebtCollection {
+    public mutating func map(_ codec: inout TradeCodec) {
+        codec.map(&debtor, \.wallet)
+        codec.map(&payout, \.reference)
+        codec.map(&timeMs, \.paidMs)
+        codec.count(&returnedFen, \.refunds)
     }
 }
 

@@ -17,7 +17,8 @@ extension Clerk {
         case .account: if try hasRecovered(known) { try close(known) }
         case .unknownPayment, .noWallet, .maybeRecorded, .conflict:
             if let fact = known.fact { try book(fact) }
-        case .suspense, .noReply, .waiting, .overdue, .maybeTwice, .bill, .paused: break
+        case .maybeTwice: try review(doubt: known)
+        case .suspense, .noReply, .waiting, .overdue, .bill, .paused: break
         }
     }
 

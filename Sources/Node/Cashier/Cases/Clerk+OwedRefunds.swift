@@ -33,6 +33,7 @@ extension Clerk {
                 next.redirect(to: destination, transaction: decision.transaction ?? "")
             }
         }
+        if let number = decision.transaction { try claim(transaction: number, for: owed.id) }
         next.resume(as: .paying, by: decision.actor, note: decision.note, nowMs: cashier.nowMs)
         guard let saved = try put(next, over: owed) else {
             throw Rejection(.tryAgain, "case \(known.id) has just changed; try again")

@@ -7,7 +7,7 @@ import Wallets
 /// An ended record never changes, so its case keeps the debt, and a successor pays it. Decisions and
 /// a back end's next attempt derive that successor's id from the failed one, so only one of them pays.
 extension Clerk {
-    private func caseID(ofRejected repayment: String) -> String {
+    func caseID(ofRejected repayment: String) -> String {
         cashier.id(.case, ["rejected", repayment])
     }
 
@@ -75,32 +75,6 @@ extension Clerk {
         }
     }
 
-    /// A refund in the provider's console books itself, and only staff know whether it was this one.
-    private func mentionConsoleRefund(
-        in known: CashierCase, after failed: Repayment, _ standing: OrderStanding
-    ) throws {
-        let later = standing.refunds.last {
-            $0.actor == Trade.providerActor && $0.state != .failed && $0.fen == failed.fen
-                && $0.createdMs >= failed.createdMs
-        }
-        guard let later else { return }
-        let reason =
-            "a refund of \(later.fen) fen in the provider's console may have paid this rejected one; "
-            + "if so, book case \(known.id) with TRANSACTION \(later.transaction)"
-        try change(known) { if $0.isOpen { $0.reason = reason } }
-    }
-
-    /// A failed repayment as its caller sees it, if staff have paid it in the provider's console.
-    func paidInConsole(_ failed: Repayment) throws -> Repayment? {
-        guard failed.state == .failed,
-            let known = try load(CashierCase.self, caseID(ofRejected: failed.id)),
-            known.state == .closed, known.about != failed.id
-        else { return nil }
-        var shown = failed
-        (shown.state, shown.reason, shown.actor) = (.succeeded, "", known.actor)
-        return shown
-    }
-
     func settle(rejected known: CashierCase, _ decision: CaseDecision) throws {
         guard try review(rejected: known) else { return }
         guard let failed = try load(Repayment.self, known.about) else {
@@ -109,7 +83,7 @@ extension Clerk {
         }
         let (order, (made, id)) = (failed.order, try attempts(after: failed))
         let earlier = made.last { $0.state != .failed }
-        if decision.choice == .dismiss, earlier == nil, try !needsWriteOff(failed) {
+        if decision.choice == .dismiss, earlier == nil, try !needsWaiver(failed) {
             return try end(known, decision)
         }
         if earlier == nil, decision.wallet == nil, let number = decision.transaction,
@@ -121,6 +95,7 @@ extension Clerk {
                     "the provider's refund \(number) is of \(booked.fen) fen, and \(failed.fen) are owed"
                 )
             }
+            try claim(transaction: number, bookedAs: booked, for: known.id)
             try end(known, decision, paidBy: booked.id)
             if try paidInConsole(failed) != nil { try recordWhatFits(failed, fen: 0) }
             return
@@ -129,6 +104,7 @@ extension Clerk {
             try earlier
             ?? once {
                 let new = try replacement(id, for: failed, decision)
+                if let number = decision.transaction { try claim(transaction: number, for: id) }
                 let saved = try change(CashierCase.self, known.id) {
                     if $0.isOpen { ($0.actor, $0.note) = (decision.actor, decision.note) }
                 }
@@ -146,7 +122,7 @@ extension Clerk {
 
     /// True if no completion would take the money out of escrow: the refund has ended its order, or
     /// another wallet has paid it for the payee.
-    private func needsWriteOff(_ failed: Repayment) throws -> Bool {
+    private func needsWaiver(_ failed: Repayment) throws -> Bool {
         guard cashier.keepsRefundsOwed, let account = try account(of: failed.order),
             account.waitingFen > 0
         else { return false }
@@ -154,13 +130,15 @@ extension Clerk {
             ? !failed.plan.payer.isEmpty : account.refundableFen <= failed.fen
     }
 
-    /// Ends the case, and leaves the money with the order. A booking writes its note before it pays,
+    /// Ends the case, and leaves its amount refundable. A booking writes its note before it pays,
     /// so the case decides which of the two came first.
     ///
     /// - Parameter refund: the booked refund that has paid the buyer; nil for a dismissal.
     private func end(_ known: CashierCase, _ decision: CaseDecision, paidBy refund: String? = nil)
         throws
     {
+        // Nothing takes an ended case up again, so the money moves first. A booking can take it back.
+        if known.note.isEmpty { try freeEscrow(from: known, isDismissed: refund == nil) }
         let saved = try change(known) {
             guard $0.isOpen, $0.note.isEmpty else { return }
             ($0.state, $0.actor, $0.note) = (.failed, decision.actor, decision.note)
@@ -170,11 +148,23 @@ extension Clerk {
             throw Rejection(
                 .mismatch, "case \(known.id) is being booked; book it again to finish that")
         }
-        guard let account = try account(of: known.orders[0]) else { return }
+        try endHolds(known.orders, for: known.id)
+    }
+
+    /// The shop may never complete the order, so what a dismissal leaves in escrow is written off.
+    private func freeEscrow(from known: CashierCase, isDismissed: Bool) throws {
+        guard let account = try account(of: known.orders[0]), account.isPaid else { return }
+        let dismissedFen: Fen = try once {
+            guard isDismissed, cashier.knowsDebts else { return 0 }
+            let others = account.refunds.filter { $0.fen == 0 && $0.id != known.about }
+            return try others.compactMap { try load(CashierCase.self, caseID(ofRejected: $0.id)) }
+                .filter(\.isDismissed).reduce(known.fen) { $0 + $1.fen }
+        }
         try change(account) {
             $0.endHold(for: known.id)
             // The payee had returned this money, and its shop does not complete an order twice.
             if $0.isCompleted { $0.complete(nowMs: cashier.nowMs) }
+            $0.writeOff(totalFen: dismissedFen)
         }
     }
 
@@ -197,6 +187,7 @@ extension Clerk {
         guard fen > 0 else {
             throw Rejection(.badArgument, "the buyer has the whole payment back; dismiss the case")
         }
+        if decision.choice != .dismiss { try requireUnpaid(failed, standing) }
         let request = RefundRequest(
             id: id, fen: fen, restock: min(failed.plan.restock, order.quantity - order.restocked),
             payer: decision.payer ?? "", actor: decision.actor)

@@ -30,6 +30,9 @@ extension Clerk {
             {
                 if known.rejections > 0, known.state != .failed { return known }
                 if let paid = try paidInConsole(known) { return paid }
+                if known.state == .failed, request.fen == known.fen, try !mayRepeat(known) {
+                    return known
+                }
             }
             do {
                 let standing = try standing(of: quote(order))

@@ -227,6 +227,7 @@ extension Clerk {
         guard try load(refund(for: known, of: receipt).id)?.state == .failed else {
             throw Rejection(.mismatch, "the provider has not rejected \(known.id)")
         }
+        try claim(transaction: transaction, for: known.id)
         var next = known
         next.settleByHand(into: wallet, transaction: transaction, by: actor)
         guard let saved = try put(next, over: known) else {

@@ -83,6 +83,12 @@ extension Clerk {
         if new.kind == .payout {
             var payout = new
             payout.debtFen = debtFen
+            if debtFen > 0 {
+                let id = DebtCollection.id(of: payer.debtWallet, shards: cashier.shards)
+                try change(add(DebtCollection(id: id, state: .closed))) {
+                    $0.begin(for: payout, nowMs: cashier.nowMs)
+                }
+            }
             return try add(payout, keeping: heldFen(before: payout))
         }
         guard cashier.hasAllPostings, payer.kind != .platform else {

@@ -1,0 +1,191 @@
+import Cashier
+import EdgeMachine
+import EdgeTypes
+import Testing
+import Wallets
+
+extension Till {
+    /// The case's state, or the error.
+    @discardableResult
+    fileprivate func decide(_ id: String, _ words: String) throws -> String? {
+        let reply = try run(.decide, "\(id) \(words)")
+        return reply["state"] ?? reply["error"]
+    }
+
+    /// The cases of two rejected refunds of 300 fen.
+    fileprivate func rejectTwo(of id: String) throws -> (String, String) {
+        outcome = .absent
+        for request in ["a", "b"] { try order(.refund, "\(id) \(request) 300") }
+        outcome = .succeeded
+        try #require(openCases.count == 2)
+        return (openCases[0].id, openCases[1].id)
+    }
+
+    /// Leaves `user:1` with 1,000 fen and a debt of 300, and returns its debt wallet.
+    fileprivate func indebt() throws -> String {
+        try topUp()
+        _ = try payout()
+        try reverseTopUp()
+        try topUp("s")
+        return WalletName(user: 1).debtWallet.description
+    }
+}
+
+@Suite("What staff do beside the cashier moves money once")
+struct WalletPaidOnceTests {
+    private let till = Till()
+
+    // MARK: Refunds in the provider's console
+
+    @Test(
+        "after a refund in the console, a failed one is paid only once staff call it another",
+        arguments: [400, 150] as [Fen], [true, false])
+    func unrelatedConsoleRefund(fen: Fen, isPriced: Bool) throws {
+        let order = try till.paidOrder(isPriced: isPriced)
+        let id = try till.reject(400, of: order)
+        let failed = try #require(try till.order(.refund, "\(order) a 400")["id"])
+        #expect(try till.bookRefund("n", fen, of: till.details(order, "payment")[0]) == "booked")
+        for words in ["retry why", "book why wallet user:1", "book why transaction other"] {
+            #expect(try till.decide(id, words) == "frozen")
+        }
+        #expect(try till.order(.refund, "\(order) \(failed) 400")["error"] == "frozen")
+        try till.crash(after: 0)
+        #expect(try till.destinations() == [0, 0, 0, 0] && till.openCases.count == 2)
+        let doubt = try #require(till.openCases.first { $0.problem == .maybeTwice })
+        try till.decide(doubt.id, "dismiss another")
+        #expect(try till.decide(id, "book why wallet user:1") == "closed")
+        #expect(try till.destinations() == [0, 400, 0, 0])
+    }
+
+    @Test(
+        "the back end does not repeat a console's refund after staff have ended its case",
+        arguments: ["book why transaction n", "dismiss why"])
+    func sameConsoleRefund(words: String) throws {
+        let order = try till.paidOrder(isPriced: true)
+        let id = try till.reject(400, of: order)
+        let failed = try #require(try till.order(.refund, "\(order) a 400")["id"])
+        _ = try till.bookRefund("n", 400, of: till.details(order, "payment")[0])
+        #expect(try till.decide(id, "retry why") == "frozen")
+        try till.decide(id, words)
+        try till.wait(seconds: 20)
+        #expect(try till.order(.refund, "\(order) \(failed) 400")["id"] == failed)
+        #expect(till.sentFen == 0 && till.openCases.isEmpty)
+    }
+
+    @Test("the rest of a whole order is paid without a further case")
+    func restAfterConsoleRefund() throws {
+        let order = try till.paidOrder(isPriced: true)
+        let id = try till.reject(1_100, of: order)
+        _ = try till.bookRefund("n", 300, of: till.details(order, "payment")[0])
+        #expect(try till.decide(id, "book why wallet user:1") == "closed")
+        #expect(try till.destinations() == [0, 800, 0, 0])
+    }
+
+    // MARK: Numbers
+
+    @Test("a bank's number pays one refund", arguments: [true, false], [true, false])
+    func bankNumber(isStrict: Bool, isPriced: Bool) throws {
+        till.debtRules.isOn = isStrict
+        let (first, second) = try till.rejectTwo(of: till.paidOrder(isPriced: isPriced))
+        #expect(try till.decide(first, "book why transaction t") == "closed")
+        // Only the store has the first decision by then.
+        try till.wait(seconds: 90)
+        #expect(try till.decide(second, "book why transaction t") == "mismatch")
+        #expect(try till.decide(second, "book why transaction t/2") == "closed")
+        #expect(try till.destinations() == [0, 0, 600, 0])
+    }
+
+    @Test("a refund in the console pays one refund", arguments: [true, false], [true, false])
+    func consoleNumber(isStrict: Bool, isPriced: Bool) throws {
+        till.debtRules.isOn = isStrict
+        let order = try till.paidOrder(isPriced: isPriced)
+        let (first, second) = try till.rejectTwo(of: order)
+        _ = try till.bookRefund("n", 300, of: till.details(order, "payment")[0])
+        #expect(try till.decide(first, "book why transaction n") == "closed")
+        #expect(try till.decide(second, "book why transaction n") == "mismatch")
+        #expect(try till.decide(second, "book why wallet user:1") == "closed")
+        #expect(try till.destinations() == [0, 300, 0, 0])
+    }
+
+    @Test("the number of another order's refund does not pay a surplus")
+    func surplusNumber() throws {
+        try till.decide(
+            till.reject(400, of: till.paidOrder(isPriced: true)), "book why transaction t")
+        let order = try till.priced(user: 2)
+        let payment = try till.paid("wx late 1100 order \(order)")
+        _ = try till.pools(.orderCancel, order)
+        till.outcome = .absent
+        try till.run(.check, payment)
+        let id = try till.onlyCase(.waiting, fen: 1_100)
+        #expect(try till.decide(id, "book why transaction t") == "mismatch")
+        #expect(try till.decide(id, "book why transaction u") == "closed")
+    }
+
+    @Test("the number of a decision that was overtaken is free again", arguments: 11...15)
+    func overtakenNumber(steps: Int) throws {
+        till.debtRules.isOn = true
+        let (first, second) = try till.rejectTwo(of: till.paidOrder(isPriced: true))
+        try till.run(.decide, "\(first) book why transaction t", steps: steps)
+        try till.decide(first, "book other wallet user:1")
+        try till.crash(after: steps)
+        try till.decide(second, "book why transaction t")
+        #expect(try till.balances(Trade.byHandWallet) == [300])
+    }
+
+    // MARK: Dismissals
+
+    @Test(
+        "a dismissal empties the escrow, wherever its node dies",
+        arguments: 10...19, [true, false])
+    func dismissal(steps: Int, isCompleted: Bool) throws {
+        let order = try till.paidOrder(isPriced: true)
+        if isCompleted { try till.order(.complete, order) }
+        let id = try till.reject(1_100, of: order)
+        try till.run(.decide, "\(id) dismiss why", steps: steps)
+        try till.crash(after: steps)
+        #expect(try till.decide(id, "dismiss why") == "dismissed")
+        #expect(try till.escrowFen(order) == 0)
+        let expected: [Fen] = isCompleted ? [990, 0] : [0, 1_100]
+        #expect(try till.balances("merchant:1", Trade.writeOffWallet) == expected)
+    }
+
+    @Test("a refund and a completion take back what dismissals have written off")
+    func writeBack() throws {
+        let order = try till.paidOrder(isPriced: true)
+        let (first, second) = try till.rejectTwo(of: order)
+        for id in [first, second] { try till.decide(id, "dismiss why") }
+        #expect(try till.destinations() == [0, 0, 0, 600])
+        try till.wait(seconds: 90)
+        #expect(try till.order(.refund, "\(order) c 700")["state"] == "succeeded")
+        #expect(try till.destinations() == [700, 0, 0, 400])
+        try till.order(.complete, order)
+        #expect(try till.balances("merchant:1", Trade.writeOffWallet) == [360, 0])
+        #expect(try till.escrowFen(order) == 0)
+    }
+
+    // MARK: Debts
+
+    @Test(
+        "a payout and a transfer repay a debt once, in any order",
+        arguments: Array(0...8) + [100], ["user:1", "external:bank"])
+    func racingRepayment(steps: Int, payer: String) throws {
+        let debts = try till.indebt()
+        let transfer = "wallet.transfer \(payer) \(debts) 300 d"
+        till.interruption = (steps, { [till] in _ = try till.core.send(transfer) })
+        _ = try till.payout("q")
+        try till.core.restart(fromSnapshots: steps % 2 == 0)
+        _ = try till.core.settled(transfer)
+        try till.wait(seconds: 10)
+        #expect(try till.payout("q")["state"] == "succeeded")
+        #expect(try till.balances("user:1", debts) == [payer == "user:1" ? 400 : 700, 0])
+    }
+
+    @Test("a debt wallet returns no more than the payout has repaid")
+    func excessiveRepayment() throws {
+        let debts = try till.indebt()
+        _ = try till.payout("q")
+        for fen: Fen in [200, 5_000] { try till.fund(debts, fen) }
+        try till.wait(seconds: 10)
+        #expect(try till.balances("user:1", debts) == [700, 4_900])
+    }
+}
