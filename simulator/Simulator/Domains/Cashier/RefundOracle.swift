@@ -13,9 +13,15 @@ struct RefundOracle {
     private var granted: [Debt] = []
     /// The cases that staff have tried to dismiss.
     private var dismissed: [Debt: Set<String>] = [:]
+    /// The wallets that replies have said to be paid.
+    private var confirmed: [Debt: [String]] = [:]
 
     mutating func grant(_ fen: Fen, of order: String) {
         granted.append(Debt(order: order, fen: fen))
+    }
+
+    mutating func confirm(_ fen: Fen, of order: String, to wallet: String) {
+        confirmed[Debt(order: order, fen: fen), default: []].append(wallet)
     }
 
     mutating func dismiss(_ id: String, _ fen: Fen, of order: String) {
@@ -36,6 +42,13 @@ struct RefundOracle {
             if moved.count > owed { return "\(name) was paid twice" }
             if isFinal, paid + dismissed[debt, default: []].count < owed {
                 return "\(name) was neither paid nor waived"
+            }
+            let wallets = isFinal ? confirmed[debt, default: []] : []
+            for wallet in wallets
+            where moved.count(where: { $0.wallet == wallet })
+                < wallets.count(where: { $0 == wallet })
+            {
+                return "\(name) has succeeded, and \(wallet) has nothing"
             }
         }
         return nil

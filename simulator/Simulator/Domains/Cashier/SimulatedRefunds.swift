@@ -5,16 +5,22 @@ import Wallets
 /// Neither waits for the other.
 final class SimulatedRefunds {
     private unowned let clients: WalletWorkload
+    private unowned let provider: SimulatedProvider
     private let buyerWallet: String
+    /// The provider's id of each order's payment.
+    private var payments: [String: String] = [:]
+    /// By payment, the amounts that replies have said to be back with the payer.
+    private var returned: [String: [Fen]] = [:]
     private var driver: DomainDriver { clients.driver }
     private(set) var oracle = RefundOracle()
 
-    init(_ clients: WalletWorkload, buyerWallet: String) {
-        (self.clients, self.buyerWallet) = (clients, buyerWallet)
+    init(_ clients: WalletWorkload, _ provider: SimulatedProvider, buyerWallet: String) {
+        (self.clients, self.provider, self.buyerWallet) = (clients, provider, buyerWallet)
     }
 
     /// Calls `then` once the back end has stopped asking.
-    func grant(_ fen: Fen, of order: String, then: @escaping () -> Void) {
+    func grant(_ fen: Fen, of order: String, payment: String, then: @escaping () -> Void) {
+        payments[order] = payment
         oracle.grant(fen, of: order)
         ask(fen, of: order, request: "refund-\(clients.nextSerial())", then: then)
     }
@@ -27,10 +33,27 @@ final class SimulatedRefunds {
             words, until: { [unowned self] in shown($0)["state"] != .text("pending") }
         ) { [unowned self] in
             let reply = shown($0)
+            if reply["state"] == .text("succeeded") { checkPayer(has: fen, of: order, reply) }
             guard reply["state"] == .text("failed"), driver.below(3) != 0 else { return then() }
             clients.later(ms: driver.below(4_000)) { [unowned self] in
                 ask(fen, of: order, request: reply["id"].text ?? "", then: then)
             }
+        }
+    }
+
+    /// The provider must have sent the money by now. The store shows other payments only later.
+    private func checkPayer(has fen: Fen, of order: String, _ reply: Value) {
+        guard reply["way"] == .text("cashier") else {
+            let wallet = reply["way"] == .text("wallet") ? buyerWallet : Trade.byHandWallet
+            return oracle.confirm(fen, of: order, to: wallet)
+        }
+        let payment = payments[order] ?? ""
+        returned[payment, default: []].append(fen)
+        let sent = provider.movements.count {
+            ($0.payment, $0.fen) == (payment, fen) && Trade.kind(ofID: $0.id) == .refund
+        }
+        if sent < returned[payment, default: []].count(where: { $0 == fen }) {
+            clients.fail("a refund of order \(order) has succeeded, and its payer has nothing")
         }
     }
 
@@ -41,7 +64,7 @@ final class SimulatedRefunds {
         for _ in 0...driver.below(2) {
             let words = clients.pick([
                 ["book", "wallet", "wallet", buyerWallet],
-                ["book", "bank", "transaction", "bank-1"], ["retry", "again"], dismissal,
+                ["book", "bank", "transaction", "bank-" + id], ["retry", "again"], dismissal,
             ])
             if words == dismissal {
                 oracle.dismiss(id, item["fen"].number ?? 0, of: item["orders"].text ?? "")

@@ -32,7 +32,7 @@ final class SimulatedShop {
 
     init(_ clients: WalletWorkload, _ provider: SimulatedProvider) {
         (self.clients, self.provider) = (clients, provider)
-        refunds = SimulatedRefunds(clients, buyerWallet: Self.wallet)
+        refunds = SimulatedRefunds(clients, provider, buyerWallet: Self.wallet)
         clients.wallets += [
             Self.wallet, Self.payee, Self.fees, Trade.clearingWallet, Trade.writeOffWallet,
             Trade.byHandWallet,
@@ -185,7 +185,9 @@ final class SimulatedShop {
             // Two refunds of the same amount are still two.
             for part: Fen in [4, clients.pick([3, 4])] {
                 clients.later(ms: driver.below(clients.pick([80, 80, 3_000]))) { [unowned self] in
-                    refunds.grant(order.fen / part, of: order.id, then: done)
+                    refunds.grant(
+                        order.fen / part, of: order.id, payment: details["payment"].text ?? "",
+                        then: done)
                 }
             }
             clients.later(ms: driver.below(80)) { [unowned self] in
@@ -290,7 +292,7 @@ final class SimulatedShop {
         guard repaidSurpluses.insert(id).inserted else { return }
         let (options, payee) = clients.pick([
             (["wallet", Self.wallet], Self.wallet),
-            (["transaction", "bank-1"], Trade.byHandWallet),
+            (["transaction", "bank-" + id], Trade.byHandWallet),
         ])
         decide(id, options, mayBeDismissed: false) { [unowned self] isBooked in
             if isBooked { clients.moved(fen, from: OrderAccount.escrow(of: order), to: payee) }
