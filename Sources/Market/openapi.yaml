@@ -2730,6 +2730,8 @@ components:
               status: {type: integer}
               detail: {type: string}
               field: {type: string}
+              line: {type: integer, description: The line of an uploaded file that is wrong.}
+              reason: {type: string, description: What is wrong with that line.}
     Status:
       description: It is.
       content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}, edge: {type: string, enum: [reachable, unreachable]}, streams: {type: string, enum: [reachable, unreachable]}}}}}

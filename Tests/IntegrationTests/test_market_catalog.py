@@ -49,6 +49,7 @@ def test_an_import_adds_all_rows_or_none(market):
     sheet = "品牌,车系,别名,备注\r\nToyota,凯美瑞,Camry、佳美,\r\n"
     reply = market.operator.request("POST", path, (sheet + "丰田,亚洲龙,camry,").encode())
     assert reply.status == 409 and reply.json()["detail"].startswith("line 3: camry already means")
+    assert reply.json()["line"] == 3 and reply.json()["reason"].startswith("camry already means")
     assert aliases(market, "series", brand="丰田") == {}
     for encoding in ("gbk", "utf-8-sig", "utf-16"):
         summary = market.operator.post(path, sheet.encode(encoding))

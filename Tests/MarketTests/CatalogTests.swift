@@ -57,5 +57,6 @@ struct CatalogTests {
             try prices("brand,series,model,yuan,retention\n\na,b,c,\(cells)")
         }
         #expect(problem?.detail.hasPrefix("line 3: ") == true)
+        #expect(problem?.place?.line == 3)
     }
 }

@@ -57,7 +57,8 @@ final class Job: @unchecked Sendable {
         }
         self.requests = requests
         self.byteCount = byteCount
-        if waitMs > 0 { lane = requests[0].declaration?.name == "EVENTS.READ" ? .events : .waiting }
+        // A command that waits on the store waits for events.
+        if waitMs > 0 { lane = requests[0].declaration?.lane == .store ? .events : .waiting }
         self.lane = lane
         wait = .milliseconds(waitMs)
         deadline = .now() + max(timeout, .zero).timeAmount + wait

@@ -98,7 +98,7 @@ final class RedisCache: Cache {
                 return time == nil
             }
             if isFirst { log.warning("the cache is unavailable", metadata: ["error": "\(error)"]) }
-            if ["READONLY", "MASTERDOWN"].contains(where: { "\(error)".contains($0) }) {
+            if ["READONLY", "MASTERDOWN"].contains(error.code.rawValue) {
                 reconnect()
             }
             return nil

@@ -20,9 +20,7 @@ struct CSVTable: Sendable {
 
         func namingLine<Value>(_ body: () throws -> Value) throws -> Value {
             do { return try body() } catch let problem as Problem {
-                throw Problem(
-                    problem.status, problem.code, "line \(number): \(problem.detail)", field: "body"
-                )
+                throw problem.at(line: number)
             }
         }
     }
@@ -117,7 +115,7 @@ struct CSVTable: Sendable {
     }
 
     private static func problem(_ line: Int, _ text: String) -> Problem {
-        Problem(.badRequest, "invalid", "line \(line): \(text)", field: "body")
+        Problem(.badRequest, "invalid", text).at(line: line)
     }
 
     private static func text(of file: Data) throws -> String {

@@ -11,6 +11,8 @@ struct Problem: Error {
     let detail: String
     /// The field of the body, or the parameter, that is wrong.
     var field: String?
+    /// The line of an uploaded file that is wrong, and `detail` without that line's number.
+    private(set) var place: (line: Int, reason: String)?
     var headers: HTTPFields = [:]
 
     init(_ status: HTTPResponse.Status, _ code: String, _ detail: String, field: String? = nil) {
@@ -48,6 +50,13 @@ struct Problem: Error {
         return problem
     }
 
+    /// The same problem, about a line of an uploaded file.
+    func at(line: Int) -> Problem {
+        var problem = Problem(status, code, "line \(line): \(detail)", field: "body")
+        problem.place = (line, detail)
+        return problem
+    }
+
     /// Turns any error into a reply. Causes that a client should not see go to the log.
     init(_ error: any Error, log: Logger) {
         switch error {
@@ -74,10 +83,12 @@ struct Problem: Error {
             let status: Int
             let detail: String
             let field: String?
+            let line: Int?
+            let reason: String?
         }
         let body = Body(
             type: "urn:downpour:problem:\(code)", title: status.reasonPhrase, status: status.code,
-            detail: detail, field: field)
+            detail: detail, field: field, line: place?.line, reason: place?.reason)
         var response = (try? Response.json(body, status: status)) ?? Response(status: status)
         response.headers[.contentType] = "application/problem+json"
         response.headers.append(contentsOf: headers)

@@ -56,6 +56,8 @@ final class RedisSession: RedisRoute {
                 hello.append(RedisCommand("AUTH", password))
             }
         }
+        let authPlace: Int? = hello.isEmpty ? nil : 0
+        let selectPlace: Int? = address.database == 0 ? nil : hello.count
         if address.database != 0 { hello.append(RedisCommand("SELECT", "\(address.database)")) }
         hello.append(RedisCommand("CLIENT", "SETNAME", name))
         hello.append(RedisCommand("INFO", "server"))
@@ -69,12 +71,13 @@ final class RedisSession: RedisRoute {
         // Valkey calls it server_mode.
         mode = Mode(rawValue: facts["redis_mode"] ?? facts["server_mode"] ?? "") ?? .standalone
         // Some managed servers have no CLIENT command, and the name is only a convenience.
-        for case .error(let text) in answers.dropLast(2) + answers.suffix(1) {
-            if mode == .cluster, text.contains("SELECT") {
+        for case (let place, .error(let text)) in answers.enumerated()
+        where place != hello.count - 2 {
+            if mode == .cluster, place == selectPlace {
                 throw .unsupported(RedisAddress.onlyDatabaseZero)
             }
             // A sentinel needs no more than AUTH, and has no databases.
-            if mode == .sentinel, !text.contains("AUTH"), !text.hasPrefix("WRONGPASS") { continue }
+            if mode == .sentinel, place != authPlace { continue }
             throw RedisError(answer: text)
         }
         let version = (facts["redis_version"] ?? "").split(separator: ".").compactMap { Int($0) }

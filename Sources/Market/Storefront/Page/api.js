@@ -10,10 +10,12 @@ const REFRESH_AGAIN_MS = 30_000;
 const MAX_NAMES = 500;
 
 export class Problem extends Error {
-  constructor(status, { detail = `the market replied with status ${status}`, field, type } = {}) {
+  constructor(status, { detail = `the market replied with status ${status}`, field, type, line, reason } = {}) {
     super(detail);
     this.status = status;
     this.field = field;
+    this.line = line;
+    this.reason = reason;
     this.kind = type?.split(":").at(-1);
   }
 }

@@ -20,7 +20,7 @@ function saved(text = t("Saved", "已保存")) {
 function importer(path, header) {
   const submit = async ({ file }) => {
     const { rows, ignoredColumns } = await post(path, file).catch((error) => {
-      const [, line, message] = error.message.match(/^line (\d+): (.*)/s) ?? [];
+      const { line, reason: message } = error;
       throw line ? new Problem(400, { detail: t(`Line ${line}: `, `第 ${line} 行：`) + explain({ kind: error.kind, message }) }) : error;
     });
     saved(t(`Rows imported: ${rows}`, `已导入 ${rows} 行`) + (ignoredColumns.length ? t(". Ignored: ", "，已忽略的列：") + ignoredColumns.join(", ") : ""));

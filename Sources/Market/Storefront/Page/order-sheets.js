@@ -31,7 +31,7 @@ export async function orderSheets() {
   const upload = async ({ file }, element) => {
     fill(result);
     fill(result, report(await post("/v1/me/shipments", file).catch((error) => {
-      const [, line, message] = error.message.match(/^line (\d+): (.*)/s) ?? [];
+      const { line, reason: message } = error;
       throw line ? new Problem(400, { detail: atLine(line, error.kind, message) }) : error;
     })));
     // A browser cannot send the chosen file again once it has been edited.

@@ -46,10 +46,12 @@ final class Job<T> {
     }
 
     Lane lane() {
+        Lane declared = call.signature.declaration().lane();
         if (waitNanos == 0) {
-            return call.signature.declaration().lane();
+            return declared;
         }
-        return call.signature.name().equals("EVENTS.READ") ? Lane.EVENTS : Lane.WAITING;
+        // A command that waits on the store waits for events.
+        return declared == Lane.STORE ? Lane.EVENTS : Lane.WAITING;
     }
 
     /** True if a client that is closing waits for it. */
