@@ -50,6 +50,17 @@ struct PlainRequestTests {
         for count in 0..<bytes.count { #expect(try !Self.compare(Array(bytes[..<count]))) }
     }
 
+    @Test("a long value is plain only if each of its bytes is printable", arguments: 1...18)
+    func longValue(place: Int) {
+        for byte in UInt8.min...UInt8.max {
+            var value = Array("a ~ ~ ~ ~~ ~ ~ ~ ~ z".utf8)
+            value[place] = byte
+            let request = Array("GET / HTTP/1.1\r\nHost: ".utf8) + value + Array("\r\n\r\n".utf8)
+            let isPlain = request.withUnsafeBytes { PlainRequest($0) != nil }
+            #expect(isPlain == (0x20...0x7e).contains(byte), "byte \(byte)")
+        }
+    }
+
     @Test(
         "after any one edit, a request is left to NIO or read as NIO reads it", arguments: samples)
     func edited(sample: String) throws {

@@ -15,7 +15,6 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
 {
     // SAFETY: all mutable state is confined to the channel's event loop.
     public typealias InboundIn = ByteBuffer
-    public typealias OutboundOut = ByteBuffer
 
     enum State {
         case idle
@@ -43,6 +42,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     /// The dialer that made it; nil where it was accepted.
     package private(set) var link: BusLink?
     private var context: ChannelHandlerContext?
+    private var writer: SocketWriter?
     private var state = State.idle
 
     /// Who is at the other end; nil before `linkUp`.
@@ -189,7 +189,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         cuts.removeFirst(min(index, cuts.count))
         for place in cuts.indices { cuts[place] -= done }
         lastCut = cuts.last ?? 0
-        context.writeAndFlush(wrapOutboundOut(out), promise: nil)
+        writer?.write(out)
         if out.capacity > 4 * 65_536 { out = ByteBuffer() }
         if output.count > 0, context.channel.isWritable { writeRecords(context) }
     }
@@ -255,6 +255,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
 
     public func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
+        writer = nil
         eventLoop = context.eventLoop
         if context.channel.isActive { begin(context) }
     }
@@ -275,6 +276,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
 
     public func handlerRemoved(context: ChannelHandlerContext) {
         self.context = nil
+        writer = nil
         timer?.cancel()
     }
 
@@ -311,9 +313,10 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     }
 
     private func begin(_ context: ChannelHandlerContext) {
+        if writer == nil { writer = SocketWriter(context) }
         if case .moving = state {
             startSweeping(context)
-            finishHandshake(context)
+            finishHandshake()
             return take(context)
         }
         guard case .idle = state else { return }
@@ -337,7 +340,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         let half = BusHandshake.Half(
             key: node.keys.first, random: KeyDerivation.random(BusHandshake.randomBytes))
         state = .awaitsReply(half)
-        write(BusHandshake.opening(half), context)
+        writer?.write(ByteBuffer(bytes: BusHandshake.opening(half)))
     }
 
     private func startSweeping(_ context: ChannelHandlerContext) {
@@ -351,10 +354,6 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         }
     }
 
-    private func write(_ bytes: [UInt8], _ context: ChannelHandlerContext) {
-        context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: bytes)), promise: nil)
-    }
-
     // MARK: Receiving
 
     private func take(_ context: ChannelHandlerContext) {
@@ -364,7 +363,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
             case .awaitsOpening: if !takeOpening(context) { return }
             case .awaitsReply(let half): if !takeReply(half) { return }
             case .awaitsHello, .awaitsListener: if !takeHello(context) { return }
-            case .awaitsTrial, .awaitsConfirmation: if !takeTrial(context) { return }
+            case .awaitsTrial, .awaitsConfirmation: if !takeTrial() { return }
             case .up:
                 takeRecords()
                 if isUp { readIsOver(context) }
@@ -396,8 +395,8 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
             key: node.keys.first, random: KeyDerivation.random(BusHandshake.randomBytes))
         setKeys(.listener, dialer: dialer, listener: listener)
         state = .awaitsHello
-        write(BusHandshake.reply(listener), context)
-        writeHello(context)
+        writer?.write(ByteBuffer(bytes: BusHandshake.reply(listener)))
+        writeHello()
         return true
     }
 
@@ -430,13 +429,13 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
             key: BusHandshake.key(of: other, dialer: dialer, listener: listener), seals: false)
     }
 
-    private func writeHello(_ context: ChannelHandlerContext) {
+    private func writeHello() {
         var buffer = ByteBuffer()
         var hello = node.currentHello
         hello.purpose = purpose
         hello.loop = link?.loop
         hello.bytes.withUnsafeBytes { Self.seal($0, with: sealing, into: &buffer) }
-        context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
+        writer?.write(buffer)
     }
 
     private func takeHello(_ context: ChannelHandlerContext) -> Bool {
@@ -460,7 +459,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
             return false
         }
         // The other side hears who this is whatever comes of it: both know the reason then.
-        if isDialed { writeHello(context) }
+        if isDialed { writeHello() }
         if let refusal = node.check(hello) {
             node.count { $0.refused += 1 }
             end(.refused(refusal))
@@ -470,7 +469,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         peer = hello
         version = min(hello.versions.newest, node.hello.versions.newest)
         if let loop = hello.loop, move(toLoop: Int(loop), context) { return false }
-        finishHandshake(context)
+        finishHandshake()
         return true
     }
 
@@ -497,16 +496,16 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         return true
     }
 
-    private func finishHandshake(_ context: ChannelHandlerContext) {
+    private func finishHandshake() {
         if purpose == .work, version >= ProtocolVersion.progress {
             state = .awaitsTrial
-            if isDialed { writeZeros(BusHandshake.trialBytes, context) }
+            if isDialed { writeZeros(BusHandshake.trialBytes) }
         } else {
             comeUp()
         }
     }
 
-    private func takeTrial(_ context: ChannelHandlerContext) -> Bool {
+    private func takeTrial() -> Bool {
         guard let size = nextRecord(limit: BusHandshake.trialBytes) else { return false }
         guard openRecord(size) != nil else {
             node.count { $0.damaged += 1 }
@@ -516,22 +515,22 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         input.consume(4 + size)
         if !isDialed, case .awaitsTrial = state {
             state = .awaitsConfirmation
-            writeZeros(BusHandshake.trialBytes, context)
+            writeZeros(BusHandshake.trialBytes)
             return true
         }
-        if isDialed { writeZeros(8, context) }
+        if isDialed { writeZeros(8) }
         // The write may have failed, and ended the connection.
         if case .over = state { return false }
         comeUp()
         return true
     }
 
-    private func writeZeros(_ count: Int, _ context: ChannelHandlerContext) {
+    private func writeZeros(_ count: Int) {
         var buffer = ByteBuffer()
         [UInt8](repeating: 0, count: count).withUnsafeBytes {
             Self.seal($0, with: sealing, into: &buffer)
         }
-        context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
+        writer?.write(buffer)
     }
 
     private func comeUp() {

@@ -158,8 +158,9 @@ extension EdgeNode {
         known.marks[local].inputs &+= 1
         known.marks[local].mayNeedReminder = true
         if isProposing || after != before { known.marks[local].onlyGrantor = nil }
-        let todo = known.effects
-        known.effects.removeAll(keepingCapacity: true)
+        // An effect may run this function again, which then starts with another array.
+        var todo: [ReplicaEffect] = []
+        if !known.effects.isEmpty { swap(&todo, &known.effects) }
         // Were it still held here, the next change would copy the replicas of all shards.
         replicas = consume known
         if after != before {
@@ -167,7 +168,10 @@ extension EdgeNode {
         } else if isProposing, log.shards[local].isServing {
             renewLease(local)
         }
-        for effect in todo { execute(effect, local, now: now, into: &effects) }
+        guard !todo.isEmpty else { return }
+        for index in todo.indices { execute(todo[index], local, now: now, into: &effects) }
+        todo.removeAll(keepingCapacity: true)
+        replicas?.effects = todo
     }
 
     private mutating func execute(
@@ -445,11 +449,11 @@ extension EdgeNode {
     ) {
         let position = batch.laneEnd + UInt64(effects.journal.count)
         sendTails(now: now, into: &effects)
-        sendLive(into: &effects)
+        if effects.journal.count > 0 { sendLive(into: &effects) }
         guard var known = replicas.take() else { return }
         known.recent.append(effects.journal.bytes)
-        let dirty = log.touched
-        log.touched.removeAll(keepingCapacity: true)
+        var dirty: [Int] = []
+        swap(&dirty, &log.touched)
         replicas = consume known
         for local in dirty {
             log.untouch(local, effects)
@@ -457,6 +461,8 @@ extension EdgeNode {
             run(local, now: now, into: &effects) { _, _ in }
             queue(local, position)
         }
+        dirty.removeAll(keepingCapacity: true)
+        if log.touched.isEmpty { swap(&dirty, &log.touched) }
         flush(position, into: &effects)
         release(into: &effects)
     }

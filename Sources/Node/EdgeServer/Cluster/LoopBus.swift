@@ -397,7 +397,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
         guard connection.mark == 0 else { return }
         connection.mark = 1
         dirty.append(connection)
-        loop.scheduleTick()
+        if !loop.willFlushLinks { loop.scheduleTick() }
     }
 
     /// Seals and writes what the tick has left. At its end.

@@ -35,11 +35,11 @@ struct Mail: Sendable {
     }
 
     mutating func removeAll() {
-        forwards.removeAll(keepingCapacity: true)
+        if !forwards.isEmpty { forwards.removeAll(keepingCapacity: true) }
         if !payloads.isEmpty { payloads.removeAll(keepingCapacity: true) }
-        replies.removeAll(keepingCapacity: true)
-        frames.removeAll(keepingCapacity: true)
-        replicas.removeAll(keepingCapacity: true)
+        if !replies.isEmpty { replies.removeAll(keepingCapacity: true) }
+        if !frames.isEmpty { frames.removeAll(keepingCapacity: true) }
+        if !replicas.isEmpty { replicas.removeAll(keepingCapacity: true) }
         if !rooms.isEmpty { rooms.removeAll(keepingCapacity: true) }
         if !traces.isEmpty { traces.removeAll(keepingCapacity: true) }
     }
@@ -71,14 +71,14 @@ final class Mailbox: Sendable {
     /// - Returns: whether the owner has to be woken.
     func put(_ mail: borrowing Mail) -> Bool {
         state.withLockedValue { state in
-            state.mail.forwards.append(contentsOf: mail.forwards)
+            if !mail.forwards.isEmpty { state.mail.forwards.append(contentsOf: mail.forwards) }
             if !mail.payloads.isEmpty { state.mail.payloads.append(contentsOf: mail.payloads) }
-            state.mail.replies.append(contentsOf: mail.replies)
-            state.mail.replicas.append(contentsOf: mail.replicas)
-            state.mail.rooms.append(contentsOf: mail.rooms)
+            if !mail.replies.isEmpty { state.mail.replies.append(contentsOf: mail.replies) }
+            if !mail.replicas.isEmpty { state.mail.replicas.append(contentsOf: mail.replicas) }
+            if !mail.rooms.isEmpty { state.mail.rooms.append(contentsOf: mail.rooms) }
             if !mail.traces.isEmpty { state.mail.traces.append(contentsOf: mail.traces) }
             let room = frameLimit - state.mail.frames.count
-            state.mail.frames.append(contentsOf: mail.frames.prefix(room))
+            if !mail.frames.isEmpty { state.mail.frames += mail.frames.prefix(room) }
             state.droppedFrames += UInt64(max(0, mail.frames.count - room))
             if state.isWoken { return false }
             state.isWoken = true

@@ -24,16 +24,18 @@ extension Array {
     /// Takes out what may leave, in order.
     mutating func take<Item>(where mayLeave: (Release) -> Bool) -> [Item]
     where Element == Held<Item> {
-        // Mostly all that is there, or the first of it.
-        let first = prefix { mayLeave($0.needs) }.count
-        var taken = self[..<first].map(\.item)
-        removeFirst(first)
-        guard contains(where: { mayLeave($0.needs) }) else { return taken }
-        var left: [Held<Item>] = []
-        for held in self {
-            if mayLeave(held.needs) { taken.append(held.item) } else { left.append(held) }
+        var taken: [Item] = []
+        var kept = 0
+        for index in indices {
+            if mayLeave(self[index].needs) {
+                if taken.isEmpty { taken.reserveCapacity(Swift.min(count - index, 256)) }
+                taken.append(self[index].item)
+            } else {
+                swapAt(kept, index)
+                kept += 1
+            }
         }
-        self = left
+        removeLast(count - kept)
         return taken
     }
 }

@@ -111,6 +111,8 @@ public class ServerLoop: @unchecked Sendable {
     package final private(set) var startedRooms: RoomLoop?
 
     private final var isTickScheduled = false
+    /// True from a tick's start until it flushes the links. A message needs no further tick then.
+    final private(set) var willFlushLinks = false
     private final var isResendScheduled = false
     private final var tickTask: (@Sendable () -> Void)!
     private final var commitTask: (@Sendable () -> Void)!
@@ -233,6 +235,7 @@ public class ServerLoop: @unchecked Sendable {
         guard !isHalted, budget.beginTick() else { return }
         now = shared.settings.clock()
         statistics.ticks &+= 1
+        willFlushLinks = true
         if !waitingForwards.isEmpty { admitForwards() }
         takeMail()
         let isCutShort = turns.serve()
@@ -246,6 +249,7 @@ public class ServerLoop: @unchecked Sendable {
             startedRooms.run()
             postMail()
         }
+        willFlushLinks = false
         bus?.flush()
         if !batch.isEmpty || !waitingForwards.isEmpty { scheduleTick() }
         // What came after the step took its time: sockets are read before the next one all the same.
@@ -514,7 +518,8 @@ public class ServerLoop: @unchecked Sendable {
 
     private final func flushDirty() {
         closeRun()
-        if !dirty.isEmpty { releaseNs = monotonicNowNs() }
+        guard !dirty.isEmpty else { return }
+        releaseNs = monotonicNowNs()
         writeBatch?.begin()
         var index = 0
         while index < dirty.count {
@@ -592,10 +597,12 @@ public class ServerLoop: @unchecked Sendable {
         closeRun()
         tracer?.didCommit()
         releaseMail()
-        if !connections.isEmpty { releaseNs = monotonicNowNs() }
-        writeBatch?.begin()
-        for connection in connections { connection.release() }
-        writeBatch?.submit()
+        if !connections.isEmpty {
+            releaseNs = monotonicNowNs()
+            writeBatch?.begin()
+            for connection in connections { connection.release() }
+            writeBatch?.submit()
+        }
         releaseAnswers()
         startedRooms?.releaseSignals(gate)
         bus?.release()

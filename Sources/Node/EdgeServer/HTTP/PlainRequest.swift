@@ -28,6 +28,16 @@ struct PlainRequest {
             while at < bytes.count, belongs(bytes[at]) { at &+= 1 }
             return UnsafeRawBufferPointer(rebasing: bytes[start..<at])
         }
+        func printable() -> UnsafeRawBufferPointer {
+            let start = at
+            while bytes.count - at >= 8,
+                Self.isPrintable(bytes.loadUnaligned(fromByteOffset: at, as: UInt64.self))
+            {
+                at &+= 8
+            }
+            _ = run { $0 &- 0x20 < 0x5f }
+            return UnsafeRawBufferPointer(rebasing: bytes[start..<at])
+        }
         if skip("POST ") { fields.method = .POST } else if !skip("GET ") { return nil }
         // A provider may sign any header, so these requests keep them all.
         if skip("/v1/payments/") { return nil }
@@ -37,7 +47,7 @@ struct PlainRequest {
         while !skip("\r\n") {
             let name = run(Self.isNameByte)
             guard !name.isEmpty, skip(": ") else { return nil }
-            let value = run { $0 &- 0x20 < 0x5f }
+            let value = printable()
             guard !value.isEmpty, value.first != 0x20, value.last != 0x20, skip("\r\n") else {
                 return nil
             }
@@ -83,6 +93,13 @@ struct PlainRequest {
             .ignored
         default: .read
         }
+    }
+
+    /// True if all eight bytes are from 0x20 to 0x7e. Any other byte sets a high bit in one term.
+    @inline(__always)
+    private static func isPrintable(_ word: UInt64) -> Bool {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        return (word | (word &- 0x20 &* ones) | (word &+ ones)) & (0x80 &* ones) == 0
     }
 
     @inline(__always)
