@@ -47,7 +47,7 @@ package struct DemoProvider: PaymentProvider {
     }
 
     package func reply(to problem: HTTPProblem?) -> String {
-        ProviderJSON.text(problem.map { ["detail": $0.detail] } ?? ["outcome": "paid"])
+        problem.map { ProviderJSON.text(["detail": $0.detail]) } ?? #"{"outcome":"paid"}"#
     }
 
     package func bills(of day: BillDay, nowMs: UnixMs) -> [BillDownload]? { [] }

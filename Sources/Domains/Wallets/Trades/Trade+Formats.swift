@@ -24,27 +24,43 @@ extension Trade {
     /// A charge that makes a debt ends in the record that begins it.
     private var hasPendingFields: Bool { isOpen || (kind == .charge && debtFen > 0) }
 
+    /// The trade as its row of `table` has it, without the fields of a pending trade.
+    var withoutPendingFields: Trade {
+        var trade = self
+        (trade.method, trade.subject, trade.holder, trade.returnURL) = ("", "", "", "")
+        (trade.payerIP, trade.qr, trade.url, trade.parameters) = ("", "", "", "")
+        (trade.totalFen, trade.attempts, trade.sentMs, trade.debtFen) = (0, 0, 0, 0)
+        trade.waiting = nil
+        return trade
+    }
+
+    private static func cellCount(withPending: Bool) -> Int { withPending ? 35 : 22 }
+
     @inline(__always)
-    private func cells<Item>(withPending: Bool, as item: (Projection.Cell) -> Item) -> [Item] {
-        var items: [Item] = []
-        items.reserveCapacity(40)
+    private func forEachCell(withPending: Bool, _ visit: (Projection.Cell) -> Void) {
         func add(_ texts: String...) {
-            for text in texts { items.append(item(text.isEmpty ? .null : .text(text))) }
+            for text in texts { visit(text.isEmpty ? .null : .text(text)) }
         }
         func add(unlessZero numbers: Int64...) {
-            for number in numbers { items.append(item(number == 0 ? .null : .integer(number))) }
+            for number in numbers { visit(number == 0 ? .null : .integer(number)) }
         }
         add(id, kind.rawValue, provider, state.rawValue, wallet, order, transaction, reference)
         add(receipt, orderPayment, account, reason, refunds, actor)
-        for number in [fen, refundedFen, settledFen, version] {
-            items.append(item(.integer(number)))
-        }
+        for number in [fen, refundedFen, settledFen, version] { visit(.integer(number)) }
         add(unlessZero: expiresMs, paidMs, createdMs, endedMs)
-        guard withPending else { return items }
+        guard withPending else { return }
         add(method, subject, holder, returnURL, payerIP, qr, url, parameters)
         add(unlessZero: totalFen, attempts, sentMs)
         add(waiting?.stored ?? "")
         add(unlessZero: debtFen)
+    }
+
+    @inline(__always)
+    private func cells<Item>(withPending: Bool, as item: (Projection.Cell) -> Item) -> [Item] {
+        var items: [Item] = []
+        items.reserveCapacity(Self.cellCount(withPending: withPending))
+        forEachCell(withPending: withPending) { items.append(item($0)) }
+        precondition(items.count == Self.cellCount(withPending: withPending))
         return items
     }
 
@@ -141,18 +157,33 @@ extension Trade: RecordBody {
         self = trade
     }
 
+    var encodedBytes: Int {
+        var total = 1
+        forEachCell(withPending: hasPendingFields) { cell in
+            switch cell {
+            case .null: total += 1
+            case .integer: total += 9
+            case .text(let text): total += 3 + text.utf8.count
+            }
+        }
+        return total
+    }
+
     func write(to fields: inout FieldWriter) {
-        let cells = cells(withPending: hasPendingFields) { $0 }
-        fields.put(byte: UInt8(cells.count))
-        for cell in cells {
+        fields.put(byte: UInt8(Self.cellCount(withPending: hasPendingFields)))
+        var utf8: [UInt8] = []
+        utf8.reserveCapacity(256)
+        forEachCell(withPending: hasPendingFields) { cell in
             switch cell {
             case .null: fields.put(byte: 0)
             case .integer(let number):
                 fields.put(byte: 1)
                 fields.put(number)
-            case .text(let text):
+            case .text(var text):
+                utf8.removeAll(keepingCapacity: true)
+                text.withUTF8 { utf8.append(contentsOf: $0) }
                 fields.put(byte: 2)
-                fields.put(blob: Array(text.utf8))
+                fields.put(blob: utf8)
             }
         }
     }

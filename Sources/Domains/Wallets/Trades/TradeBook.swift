@@ -17,6 +17,7 @@ struct TradeBook: ~Copyable {
         var timeMs: UnixMs
 
         var name: Text64 { Text64(trade.id) }
+        var encodedBytes: Int { trade.encodedBytes + 16 }
 
         func write(to fields: inout FieldWriter) {
             trade.write(to: &fields)

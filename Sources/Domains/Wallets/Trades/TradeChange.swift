@@ -12,11 +12,15 @@ public struct TradeChange: Sendable {
 
     public init(from before: Trade?, to after: Trade) {
         // What only the provider needs is not written twice.
-        self.before = before.flatMap { Trade(row: $0.row) }
+        self.before = before?.withoutPendingFields
         self.after = after
     }
 
-    public var bytes: [UInt8] { WalletRecordType.tradeChanged.record(self).bytes }
+    public var bytes: [UInt8] {
+        var fields = FieldWriter(capacity: 768)
+        write(to: &fields)
+        return fields.bytes
+    }
 
     /// The hold of a refund or a payout, if this change begins or ends it. It never expires.
     var hold: (hold: Hold, end: HoldEnd?)? {
@@ -49,18 +53,20 @@ public struct TradeChange: Sendable {
         before == nil && after.kind == .payout && after.isOpen && !isReported ? after.debtFen : 0
     }
 
-    /// Lends the wallet of a reported trade what it lacks, or repays a debt before a payout.
+    /// Lends the wallet of a reported trade what it lacks, repays a debt before a payout, or returns
+    /// such a repayment.
     private func enterDebt(in books: inout some Books) {
+        if after.kind == .claim, let before {
+            DebtCollection(after)?.enter(since: before, in: &books)
+        }
         if repaidDebtFen > 0, let from = WalletName(after.wallet) {
             books.change(from, balance: -repaidDebtFen, held: 0)
             books.pay(
                 repaidDebtFen, from: from, to: from.debtWallet, .debt, memo: Array(after.id.utf8))
         }
         guard isReported, after.debtFen > 0, let from = WalletName(after.wallet) else { return }
-        let debt = from.debtWallet
-        books.credit(debt, -after.debtFen)
-        books.post(after.debtFen, from: debt, to: from, .debt, memo: Array(after.id.utf8))
-        books.change(from, balance: after.debtFen, held: 0)
+        books.advance(
+            after.debtFen, from: from.debtWallet, to: from, .debt, memo: Array(after.id.utf8))
     }
 
     /// The refund has failed, but the provider has taken its payment back.

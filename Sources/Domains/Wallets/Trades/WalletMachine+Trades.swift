@@ -39,7 +39,7 @@ extension WalletMachine {
         else { throw ArgumentError("the change of trade \(id) is malformed") }
         let isCurrent =
             if let slot = trades.rows.find(id) {
-                trades.rows[slot].trade.row == change.before?.row
+                trades.rows[slot].trade.withoutPendingFields == change.before?.withoutPendingFields
             } else if trades.forgotten.contains(Hash64.text(id)) {
                 given.number("checked") ?? 0 >= UInt64(trades.forgottenThrough)
             } else {
@@ -102,7 +102,7 @@ extension WalletMachine {
             if trade.wallet != "external:" + trade.provider { try settings.check(payee) }
         }
         // A refund or payout is sent only after its attempt is recorded.
-        if let slot = trades.rows.find(Text64(trade.id)),
+        if trade.attempts > 0, let slot = trades.rows.find(Text64(trade.id)),
             trade.attempts > trades.rows[slot].trade.attempts, let from = WalletName(trade.wallet)
         {
             try checkFreeze(of: from)

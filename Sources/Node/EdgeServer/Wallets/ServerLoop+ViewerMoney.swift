@@ -68,7 +68,11 @@ extension ServerLoop {
 
     static func sha256(_ input: [UInt8]) -> [UInt8] {
         var digest = [UInt8](repeating: 0, count: 32)
-        _ = SHA256(input, input.count, &digest)
+        // `SHA256()` would look its algorithm up by name on every call.
+        var state = SHA256_CTX()
+        SHA256_Init(&state)
+        SHA256_Update(&state, input, input.count)
+        SHA256_Final(&digest, &state)
         return digest
     }
 }
