@@ -36,7 +36,7 @@ let exampleFiles = [
     "cluster.yaml", "node.yaml", "replicas.yaml", "calm.yaml", "downpour.sysusers",
     "downpour.service", "haproxy.cfg", "nginx.conf", "secrets.env.example", "topology.yaml",
     "local-3.yaml", "one-machine.yaml", "two-regions.yaml", "install.sh", "prometheus.yaml",
-    "alerts.yaml",
+    "alerts.yaml", "gala-show.yaml",
 ]
 
 // The folder of Sources that holds each module's own folder. Imports point down this list.
@@ -618,7 +618,7 @@ if !coreOnly {
             name: "CapacitySimulator",
             dependencies: [
                 "Simulator", "EdgeCore", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
-                "EdgeReconciler", "Admission",
+                "EdgeReconciler", "EdgeMachine", "Admission",
                 .product(name: "Histogram", package: "hdrhistogram-swift"),
             ],
             path: "simulator/Capacity", swiftSettings: strict),

@@ -71,14 +71,25 @@ struct CapacityClusterTests {
         #expect(first[3].contains("built-in"))
     }
 
-    @Test("a run with other cores than the topology's gets a warning")
+    @Test("the topology gives the cores, and a run with others gets a warning")
     func cores() throws {
         let topology = "cores: 4\n" + Self.topology([("east", 1, 3)])
+        #expect(try read(topology: topology).cores == 4)
+        #expect(try read("nodes: 8", topology: topology).cores == 2)
         #expect(try read("cores: 4", topology: topology).differences == [])
         #expect(
-            try read(topology: topology).differences == [
+            try read("cores: 1", topology: topology).differences == [
                 "This run has `cores: 1`, but t.yaml gives east0 4."
             ])
+    }
+
+    @Test("with a port for each loop, a routed grab changes no loop", arguments: [true, false])
+    func loopPorts(hasPorts: Bool) throws {
+        let keys = "cores: 2\n" + (hasPorts ? "loop-ports: 7610\n" : "")
+        let scenario = try read(
+            "entrance: {via: http, routed: 100%}", pool: "name: eve, packets: 20k, amount: 20000",
+            topology: keys + Self.topology([("east", 1, 3)]))
+        #expect((run(scenario).forwards == 0) == hasPorts)
     }
 
     @Test("a funded rain makes more rows and more work")

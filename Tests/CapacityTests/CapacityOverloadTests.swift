@@ -29,6 +29,7 @@ struct CapacityOverloadTests {
         scenario.links.client = .constant(ns: 1_000_000)
         scenario.entrance = Entrance(via: via, connections: .each, hasTokens: true)
         scenario.entrance.token = .es256
+        scenario.entrance.retries = .centrifugo
         return scenario
     }
 
@@ -49,9 +50,13 @@ struct CapacityOverloadTests {
         #expect(socket.admission.signatures == 0 && socket.percentileNs(100) < 3_000_000)
     }
 
-    @Test("a shed user pays no signature, comes back, and counts the wait as latency")
-    func shedding() {
-        let result = Self.run(Self.crowd(.http, users: 6_000))
+    @Test(
+        "a shed user pays no signature, comes back, and counts the wait as latency",
+        arguments: RetryPolicy.allCases)
+    func shedding(retries: RetryPolicy) {
+        var scenario = Self.crowd(.http, users: 6_000)
+        scenario.entrance.retries = retries
+        let result = Self.run(scenario)
         #expect(result.admission.shedRequests > 3_000)
         #expect(result.admission.signatures == 6_000 && result.unserved == 0)
         #expect(result.percentileNs(100) > 5_900_000_000)

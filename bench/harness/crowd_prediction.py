@@ -69,7 +69,7 @@ shards: 64
 calibration: crowd.json
 links: {{client: 50us}}
 entrance: {{{entrance}, tokens: {TOKENS[options["token"]]},
-  tls: {CERTIFICATES[options["certificate"]]}}}
+  tls: {CERTIFICATES[options["certificate"]]}, retries: centrifugo}}
 pools:
   - {{name: rain, kind: rain, users: {users}, packets: {2 * users}, amount: {2 * users}.00 CNY,
      slices: 8, arrivals: {{reaction: 0ms,

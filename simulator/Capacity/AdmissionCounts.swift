@@ -4,7 +4,7 @@ public struct AdmissionCounts: Codable, Sendable, Hashable {
     public var shedRequests: UInt64 = 0
     /// New connections that a node closed or rejected before they had joined.
     public var shedDials: UInt64 = 0
-    /// New connections that their clients gave up after 5 s, before or after the handshake.
+    /// New connections that their clients gave up at their timeout, before or after the handshake.
     public var abandonedDials: UInt64 = 0
     /// Users and returning phones to which any of these happened.
     public var delayedClients: UInt64 = 0
@@ -38,7 +38,7 @@ public struct AdmissionCounts: Codable, Sendable, Hashable {
         if handshakes > 0 || abandonedDials > 0 {
             sentences.append(
                 "Nodes made \(Text.count(handshakes, "TLS handshake")). Clients abandoned "
-                    + "\(Text.count(abandonedDials, "dial")) after 5 s.")
+                    + "\(Text.count(abandonedDials, "dial")) at their timeout.")
         }
         if signatures > 0 {
             sentences.append("Nodes verified \(Text.count(signatures, "public-key signature")).")

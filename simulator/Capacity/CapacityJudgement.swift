@@ -17,6 +17,9 @@ public struct CapacityJudgement: Sendable {
             errorPercent: upper { $0.errorPart * 100 },
             // Never is as long as the run.
             doorsMs: upper { CapacityReport.ms($0.doorsNs ?? $0.endNs) })
+        if scenario.audience != nil, let most = scenario.mostUnserved {
+            add("requests", upper { ($0.show?.unservedPart ?? 0) * 100 }, limit: most * 100, "%")
+        }
         for destination in Settlement.Destination.allCases {
             guard let mostNs = scenario.mostSettlingNs[destination] else { continue }
             add(

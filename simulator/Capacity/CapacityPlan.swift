@@ -71,7 +71,7 @@ public struct CapacityPlan: Sendable {
                 }
             }
         }
-        let outage = max(1, Int(scenario.typicalLoss.detectedAfterNs / LoadMap.intervalNs))
+        let outage = max(1, Int(scenario.failoverNs(scenario.typicalLoss) / LoadMap.intervalNs))
         var before: [UInt64] = [0]
         for count in counts { before.append(before[before.count - 1] + count) }
         let hit = counts.indices.map { before[min($0 + outage, counts.count)] - before[$0] }
@@ -192,7 +192,7 @@ public struct CapacityPlan: Sendable {
         let moments = momentsNs.map { Text.duration(ns: $0) }.joined(separator: " or ")
         return
             "The busiest nodes, or the largest pool's home, are lost at \(moments). That is detected "
-            + "after \(Text.duration(ns: loss.detectedAfterNs)); clients retry after "
+            + "after \(Text.duration(ns: scenario.failoverNs(loss))); clients retry after "
             + "\(Text.duration(ns: loss.retryAfterNs))."
     }
 

@@ -22,7 +22,7 @@ extension CapacityReport {
         let impact = replications[0].lossImpact
         let money = replications[0].settlement.sentence(
             isWhole: impact?.shardsWithoutCopy ?? 0 == 0)
-        return [impact?.sentence, money].compactMap { $0 }
+        return [impact?.sentence, money, replications[0].show?.sentence].compactMap { $0 }
     }
 
     /// Compares a need with the scenario's nodes.
@@ -178,7 +178,7 @@ extension CapacityReport {
                 ?? Text.count(pool.slices, "slice")
             let draw = pool.draw.map {
                 ", drawn in \(Text.count($0.rounds, "round")) of \($0.roundMs / 1_000) s; each user "
-                    + "enters once, and does not ask again"
+                    + "enters once" + (scenario.audience == nil ? ", and does not ask again" : "")
             }
             return
                 "\(pool.name): \(slices), durability \(pool.durability)"
@@ -189,6 +189,7 @@ extension CapacityReport {
             "\($0.name): \(Text.count($0.viewers, "viewer")), \(Text.count($0.eventsPerSecond, "event")) a second"
         }
         add("rooms", list(rooms))
+        if let audience = scenario.audience { add("show", audience.text) }
         add("client link", delay(scenario.links.client))
         add("node link", delay(scenario.links.node))
         if scenario.zones.count > 1 {
@@ -197,7 +198,7 @@ extension CapacityReport {
                 "\(scenario.zones.count); crossing adds \(delay(scenario.links.far))")
         }
         let losses: [String] = scenario.losses.map {
-            "\(Text.count(scenario.size(of: $0), "node")) at \(Text.duration(ns: $0.atNs)), detected after \(Text.duration(ns: $0.detectedAfterNs))"
+            "\(Text.count(scenario.size(of: $0), "node")) at \(Text.duration(ns: $0.atNs)), detected after \(Text.duration(ns: scenario.failoverNs($0)))"
         }
         add("losses", list(losses))
         add(
@@ -238,6 +239,11 @@ extension CapacityReport {
             warnings.append(
                 "The cost of paying packets into wallets is not calibrated, but taken from a benchmark on another machine."
             )
+        }
+        if scenario.audience != nil, calibration.node?.showNs == nil {
+            warnings.append(
+                "The costs of the show are those of a development build on another machine. "
+                    + "`bench/show-model --out` measures yours.")
         }
         if calibration.node == nil {
             warnings.append(

@@ -92,6 +92,8 @@ public struct CapacityReport: Codable, Sendable {
         public var storeLongestLagSeconds: Double
         public var settlement: Settlement
         public var cpu: CapacityResult.CPU
+        /// Nil if the scenario has no show.
+        public var show: ShowResult?
         /// Nil if the scenario has no losses.
         public var lossImpact: LossImpact?
         public var journalBytes: UInt64
@@ -294,7 +296,7 @@ extension CapacityReport.Replication {
         seconds = Double(result.endNs) / 1e9
         storeDrainSeconds = Double(result.store.drainNs) / 1e9
         storeLongestLagSeconds = Double(result.store.longestLagNs) / 1e9
-        (settlement, cpu) = (result.settlement, result.cpu)
+        (settlement, cpu, show) = (result.settlement, result.cpu, result.show)
         lossImpact = LossImpact(CapacityDiagnosis(scenario, result))
         journalBytes = result.journalBytes
         contradictions = Array(result.contradictions.prefix(20))

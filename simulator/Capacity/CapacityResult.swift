@@ -32,6 +32,8 @@ public struct CapacityResult: Sendable {
     public var store: StoreResult
     public var settlement: Settlement
     public var cpu: CPU
+    /// Nil without a show.
+    public var show: ShowResult?
     /// Shards whose nodes were all lost. With replicas, the run goes on as if one had survived.
     public var shardsWithoutCopy: Int
     /// All nodes' busy part of every tenth of a second, and that of the busiest of them.
@@ -47,6 +49,8 @@ public struct CapacityResult: Sendable {
         public var storeSeconds: Double
         /// The number of CPUs that idle work keeps busy, in addition.
         public var idleCPUs: Double
+        /// The largest part of `loopsSeconds` that one loop has.
+        public var busiestLoopSeconds: Double
     }
 
     public struct PoolResult: Sendable {
@@ -158,6 +162,9 @@ extension CapacityScenario {
 
 extension CapacityRun where Queue: ~Copyable {
     mutating func result(seed: UInt64) -> CapacityResult {
+        endNs = max(endNs, scenario.audience?.durationNs ?? 0)
+        var busiestNs: UInt64 = 0
+        for loop in 0..<scenario.loops { busiestNs = max(busiestNs, servers[loop].busyNs) }
         var contradictions: [String] = []
         var all = PoolProgress.histogram()
         var poolResults: [CapacityResult.PoolResult] = []
@@ -188,7 +195,8 @@ extension CapacityRun where Queue: ~Copyable {
             settlement: settlement,
             cpu: CapacityResult.CPU(
                 loopsSeconds: admissionCounts.cpuSeconds, storeSeconds: Double(storeCPUNs) / 1e9,
-                idleCPUs: load.idleShares.reduce(0, +)),
+                idleCPUs: load.idleShares.reduce(0, +), busiestLoopSeconds: Double(busiestNs) / 1e9),
+            show: showResult,
             shardsWithoutCopy: cluster.members.count {
                 $0.allSatisfy { nodeResults[Int($0)].isLost }
             },

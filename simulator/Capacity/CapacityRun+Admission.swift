@@ -5,18 +5,13 @@ import Simulator
 
 /// The steps of a new connection, tokens' signatures, and clients that are shed or hang up.
 extension CapacityRun where Queue: ~Copyable {
-    /// As in Centrifugo's SDKs: the time for opening a connection, which `connect` gets once more,
-    /// and the bounds of the back-off after a failure.
-    private static var dialTimeoutNs: UInt64 { 5_000_000_000 }
-    private static var backOffMs: ClosedRange<UInt64> { 500...20_000 }
-
     /// Prepares the first step of a new connection.
     mutating func dial(_ slot: UInt32, atNs: UInt64) {
         let isWebSocket = scenario.entrance.via == .websocket || flights[Int(slot)].isReturning
         flights[Int(slot)].step =
             scenario.entrance.hasTLS ? .clientHello : isWebSocket ? .upgrade : .request
         flights[Int(slot)].needsAccept = true
-        flights[Int(slot)].giveUpNs = atNs + Self.dialTimeoutNs
+        flights[Int(slot)].giveUpNs = atNs + scenario.entrance.retries.dialTimeoutNs
     }
 
     /// Queues a client, unless its input may be decoded at once: the poll has time, the input
@@ -69,7 +64,9 @@ extension CapacityRun where Queue: ~Copyable {
         let repliedNs = atNs + costNs + delayNs(of: flight)
         if hangsUp(slot, byNs: repliedNs) { return costNs }
         flights[Int(slot)].step = next
-        if next == .connect { flights[Int(slot)].giveUpNs = repliedNs + Self.dialTimeoutNs }
+        if next == .connect {
+            flights[Int(slot)].giveUpNs = repliedNs + scenario.entrance.retries.dialTimeoutNs
+        }
         if flight.step == .connect { joinTimes.record(repliedNs - flight.sendNs) }
         if flight.isReturning, next == .request {
             finishReturn(slot, hasJoined: true, atNs: repliedNs)
@@ -118,24 +115,25 @@ extension CapacityRun where Queue: ~Copyable {
         return costNs
     }
 
-    /// The shortest back-off, plus a random part of a time that doubles with each failure.
-    private func backOffNs(_ flight: InFlight) -> UInt64 {
-        let (leastMs, mostMs) = (Self.backOffMs.lowerBound, Self.backOffMs.upperBound)
-        let spreadMs = min(mostMs, leastMs << UInt64(min(flight.failures, 16)))
-        let draw = random.below(spreadMs * 1_000, .retries, ~flight.entity, UInt64(flight.failures))
-        return min(mostMs * 1_000_000, leastMs * 1_000_000 + draw * 1_000)
-    }
-
     /// Backs off, for at least the time that the node has named.
     ///
     /// `sendNs` stays, so a user's latency includes every failed attempt and every wait.
-    private mutating func tryAgain(_ slot: UInt32, failedNs: UInt64, toldMs: UInt64) {
-        let waitNs = max(toldMs * 1_000_000, backOffNs(flights[Int(slot)]))
-        if flights[Int(slot)].failures == 0 { admission.delayedClients += 1 }
+    mutating func tryAgain(
+        _ slot: UInt32, failedNs: UInt64, toldMs: UInt64, isOverload: Bool = true
+    ) {
+        let (failed, random) = (flights[Int(slot)], random)
+        let waitNs = scenario.entrance.retries.waitNs(
+            failures: failed.failures, isDial: failed.step != .request, toldMs: toldMs
+        ) { random.below($0, .retries, ~failed.entity, UInt64(failed.failures)) }
+        if isOverload, failed.failures == 0 { admission.delayedClients += 1 }
         flights[Int(slot)].failures += 1
         let flight = flights[Int(slot)]
         let atNs = max(nowNs, failedNs + waitNs)
-        if flight.failures >= scenario.entrance.attempts {
+        let isLast = flight.failures >= scenario.entrance.attempts
+        if let call = flight.call {
+            if isLast || !call.isRetried { return giveBack(slot) }
+            queue.push(timeNs: atNs, payload: slot)
+        } else if isLast {
             if flight.isReturning { return finishReturn(slot, hasJoined: false, atNs: failedNs) }
             giveUp(slot, atNs: failedNs)
         } else if flight.step == .request, connections == 0 {

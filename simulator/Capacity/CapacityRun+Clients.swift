@@ -16,7 +16,8 @@ extension CapacityRun where Queue: ~Copyable {
         let word = random.word(isPayment ? .operators : .clients, entity, attempt)
         let zone = zones.count == 1 ? 0 : self.zone(of: flights[index])
         var node = zones.node(word, zone, scenario.entry)
-        if attempt == 0, !isPayment, let own = ownNode(of: flights[index], zone) { node = own }
+        let own = attempt == 0 && !isPayment ? ownLoop(of: flights[index], zone) : nil
+        if let own { node = own / scenario.cores }
         let isOwn = connections == 0 && !isPayment
         var isOpen = isOwn && attempt == 0 && scenario.entrance.isConnected
         if !losses.isEmpty, !(isOpen && scenario.entrance.hasStandingPhones) {
@@ -25,7 +26,7 @@ extension CapacityRun where Queue: ~Copyable {
             if node != first { isOpen = false }
         }
         let draw = Hash64.mix(word, entity)
-        let loop = loop(of: node, draw)
+        let loop = loop(of: node, own: own, draw)
         let choices = isPayment ? Entrance.backEndConnections : max(1, connections)
         flights[index].connection = UInt16(
             truncatingIfNeeded: (draw & 0xffff_ffff) % UInt64(choices))
@@ -65,18 +66,20 @@ extension CapacityRun where Queue: ~Copyable {
     func firstLoop(of flight: InFlight) -> Int {
         let word = random.word(.clients, flight.entity, 0)
         let zone = zones.count == 1 ? 0 : self.zone(of: flight)
-        let node = ownNode(of: flight, zone) ?? zones.node(word, zone, scenario.entry)
-        return loop(of: node, Hash64.mix(word, flight.entity))
+        let (own, cores) = (ownLoop(of: flight, zone), scenario.cores)
+        let node = own.map { $0 / cores } ?? zones.node(word, zone, scenario.entry)
+        return loop(of: node, own: own, Hash64.mix(word, flight.entity))
     }
 
     @inline(__always)
-    private func loop(of node: Int, _ draw: UInt64) -> Int {
-        node &* scenario.cores &+ Int(Hash64.reduce(draw, below: UInt64(scenario.cores)))
+    private func loop(of node: Int, own: Int?, _ draw: UInt64) -> Int {
+        if scenario.hasLoopPorts, let own, own / scenario.cores == node { return own }
+        return node &* scenario.cores &+ Int(Hash64.reduce(draw, below: UInt64(scenario.cores)))
     }
 
-    /// The node that a user's hint names; nil if the user does not follow it.
+    /// The loop that a user's hint names; nil if the user does not follow it.
     @inline(__always)
-    private func ownNode(of flight: InFlight, _ zone: Int) -> Int? {
+    private func ownLoop(of flight: InFlight, _ zone: Int) -> Int? {
         let share = scenario.entrance.routedShare
         guard share > 0, RandomSource.unit(random.word(.regions, flight.entity)) < share else {
             return nil
@@ -85,7 +88,7 @@ extension CapacityRun where Queue: ~Copyable {
         let shard = cluster.layout?.servingShard(
             ofUserShard: user.shard(of: scenario.shards),
             region: regionKeys.isEmpty ? 0 : regionKeys[zone])
-        return shard.map { Int($0) / scenario.cores }
+        return shard.map { Int($0) }
     }
 
     /// Returns the node, or another one if it is known to be lost.
@@ -139,6 +142,7 @@ extension CapacityRun where Queue: ~Copyable {
         freeConnection(of: slot, atNs: leavesNs)
         let flight = flights[Int(slot)]
         if flight.isPayment { return giveBack(slot) }
+        if let call = flight.call { return finishCall(slot, call, atNs: leavesNs) }
         let pool = Int(flight.pool)
         let entity = CapacityScenario.entity(pool, flight.user)
         let word = random.word(.networkDelay, entity, 1)
@@ -148,6 +152,13 @@ extension CapacityRun where Queue: ~Copyable {
         {
             arrivesNs &+= links.far.sampleNs(low: word)
         }
+        if flight.outcome == PoolProgress.error, scenario.entrance.retries == .downpour,
+            flight.failures + 1 < scenario.entrance.attempts
+        {
+            retries += 1
+            return tryAgain(slot, failedNs: arrivesNs, toldMs: 0, isOverload: false)
+        }
+        if !show.hubs.isEmpty { followTap(flight, atNs: arrivesNs) }
         pools[pool].tell(flight.outcome, latencyNs: arrivesNs &- flight.sendNs)
         endNs = max(endNs, arrivesNs)
         guard pools[pool].pays(flight) else { return giveBack(slot) }

@@ -10,7 +10,8 @@ extension CapacityRun where Queue: ~Copyable {
     /// warm-up does before the opening.
     mutating func openPools() {
         for index in 0..<pools.count {
-            var definition = pools[index].definition(opensMs: Self.epochMs)
+            let opensMs = Self.epochMs + Int64(scenario.pools[index].opensNs / 1_000_000)
+            var definition = pools[index].definition(opensMs: opensMs)
             let layout = cluster.layout(of: scenario.pools[index])
             if layout == nil {
                 shareAmongRegions(&definition, pool: index)
@@ -46,9 +47,11 @@ extension CapacityRun where Queue: ~Copyable {
         let weights = layout?.weights ?? Array(repeating: 1, count: Int(slices))
         let users =
             Double(scenario.pools[pool].users) / Double(layout?.table.count ?? weights.count)
+        sliceLoops.append([])
         for (slice, weight) in weights.enumerated() {
-            let node = loop(of: pool, slice: UInt32(slice), layout) / scenario.cores
-            usersOfNode[node] += users * Double(weight)
+            let loop = loop(of: pool, slice: UInt32(slice), layout)
+            sliceLoops[pool].append(loop)
+            usersOfNode[loop / scenario.cores] += users * Double(weight)
         }
     }
 

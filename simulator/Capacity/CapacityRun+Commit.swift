@@ -131,7 +131,10 @@ extension CapacityRun where Queue: ~Copyable {
         let draw = random.word(.diskDelay, UInt64(loop), syncs)
         let durableNs = servers[loop].durableNs(
             appendedNs: clockNs, syncNs: service.sync.sampleNs(low: draw))
-        if servers[loop].syncs != syncs { clockNs &+= service.costs.syncNs }
+        if servers[loop].syncs != syncs {
+            clockNs &+= service.costs.syncNs
+            chargeThreads(service.show.syncNs, loop)
+        }
         return durableNs
     }
 }

@@ -45,6 +45,7 @@ extension CapacityRun where Queue: ~Copyable {
             processors.prefetch(min(node, processors.count - 1))
         }
         guard flights[slot].stage == .entering || flights[slot].stage == .forwarded else { return }
+        guard flights[slot].call == nil, !flights[slot].isReturning else { return }
         if link == 1 { return nodes.prefetch(node, bytes: EdgeNode.hotBytes) }
         let pool = Int(flights[slot].pool)
         let user = pools[pool].userID(flights[slot].user)

@@ -12,7 +12,9 @@ extension CapacityRun where Queue: ~Copyable {
     ///
     /// - Parameter share: the lost part of the event loops that were alive.
     mutating func displacePhones(of index: Int, share: Double) {
-        let viewers = Int(Double(scenario.rooms.reduce(0) { $0 + $1.viewers }) * share)
+        // A show's viewers who tap return below, as the pools' users.
+        let watching = max(0, (scenario.audience?.arrived(byNs: nowNs) ?? 0) - Int(scenario.users))
+        let viewers = Int(Double(scenario.rooms.reduce(watching) { $0 + $1.viewers }) * share)
         for _ in 0..<min(viewers, Self.viewersLimit) {
             let number = UInt32(truncatingIfNeeded: admission.displacedPhones)
             redial(InFlight(user: Self.firstViewer | number), after: index)
@@ -60,6 +62,7 @@ extension CapacityRun where Queue: ~Copyable {
     mutating func finishReturn(_ slot: UInt32, hasJoined: Bool, atNs: UInt64) {
         let phone = flights[Int(slot)]
         giveBack(slot)
+        if hasJoined { enterRoom(at: Int(phone.entry), atNs: atNs) }
         if !hasJoined { admission.phonesThatGaveUp += 1 }
         guard case .dialing(let request)? = displaced[phone.entity] else { return }
         displaced[phone.entity] = hasJoined ? .joined(loop: phone.entry) : .gaveUp

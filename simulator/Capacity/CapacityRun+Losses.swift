@@ -107,7 +107,7 @@ extension CapacityRun where Queue: ~Copyable {
         let flight = flights[Int(slot)]
         switch flight.stage {
         case .copyOnly, .moneyCopy: giveBack(slot)
-        case .frame, .payoutsDue, .debit, .credits:
+        case .frame, .payoutsDue, .debit, .credits, .show:
             // The sender repeats the message until a backup has taken over.
             if scenario.replicas > 1 {
                 return queue.push(timeNs: detectionNs(Int(flight.node)) + 1, payload: slot)
@@ -120,6 +120,7 @@ extension CapacityRun where Queue: ~Copyable {
             flights[Int(slot)].node = flight.peer
             queue.push(timeNs: max(detectionNs(Int(flight.node)), flight.durableNs), payload: slot)
         case .entering, .forwarded, .deciding, .copied, .syncing, .answered:
+            if let call = flight.call { return withdrawCall(slot, call) }
             // The client tries again after its timeout, as often as it takes.
             retries += 1
             flights[Int(slot)].stage = .entering
@@ -146,9 +147,9 @@ struct LossProgress {
     var nodesWithRows = 0
     var isDetected = false
 
-    init(_ loss: CapacityScenario.Loss) {
+    init(_ loss: CapacityScenario.Loss, failoverNs: UInt64) {
         atNs = loss.atNs
-        detectedNs = loss.atNs + loss.detectedAfterNs
+        detectedNs = loss.atNs + failoverNs
         retryAfterNs = loss.retryAfterNs
     }
 }

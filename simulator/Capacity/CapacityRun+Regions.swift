@@ -7,7 +7,9 @@ import Simulator
 extension CapacityRun where Queue: ~Copyable {
     @inline(__always)
     func zone(of flight: InFlight) -> Int {
-        if let region = scenario.pools[Int(flight.pool)].region { return region }
+        if !scenario.pools.isEmpty, let region = scenario.pools[Int(flight.pool)].region {
+            return region
+        }
         let entity = CapacityScenario.entity(Int(flight.pool), flight.user)
         return zones.zone(ofUser: random.word(.clients, ~entity))
     }

@@ -8,7 +8,7 @@ import Simulator
 /// core, and writes once to every socket that has output.
 extension CapacityRun where Queue: ~Copyable {
     /// The viewers that a loop writes to between two polls, as in `RoomHub`.
-    private static var viewersPerTurn: Int { 256 }
+    static var viewersPerTurn: Int { 256 }
     /// For how long a loop decodes clients' input as it reads it, and for how long it then serves
     /// the clients that it has queued, before it polls again.
     private static var directNs: UInt64 { 4_000_000 }
@@ -70,7 +70,8 @@ extension CapacityRun where Queue: ~Copyable {
         let cpu = servers[loop].cpu
         let startNs = nowNs &+ processors[cpu].begin(atNs: nowNs, service, random)
         processors[cpu].lastLoop = loop
-        var clockNs = startNs &+ service.costs.wakeNs
+        let sleptNs = nowNs &- min(nowNs, servers[loop].busyUntilNs)
+        var clockNs = startNs &+ service.costs.wakeNs &+ service.show.wakeNs(afterSleepNs: sleptNs)
         var taken = Taken(firstNs: nowNs)
         batch.removeAll()
         sockets.reset()
@@ -86,6 +87,7 @@ extension CapacityRun where Queue: ~Copyable {
         let viewers = min(servers[loop].viewerWrites, Self.viewersPerTurn)
         servers[loop].viewerWrites -= viewers
         clockNs &+= UInt64(viewers) &* service.costs.viewerNs
+        let isInRound = !show.hubs.isEmpty && continueRound(loop, &clockNs)
 
         let costNs = clockNs &- startNs
         processors[cpu].end(atNs: clockNs, costNs: costNs, storeShare: service.costs.storeShare)
@@ -96,7 +98,9 @@ extension CapacityRun where Queue: ~Copyable {
         servers[loop].longestNs = max(servers[loop].longestNs, clockNs &- taken.firstNs)
         servers[loop].busyNs &+= costNs
         servers[loop].busyUntilNs = clockNs
-        if servers[loop].waiting > 0 || servers[loop].viewerWrites > 0 { scheduleWake(loop) }
+        if servers[loop].waiting > 0 || servers[loop].viewerWrites > 0 || isInRound {
+            scheduleWake(loop)
+        }
     }
 
     /// Reads the sockets that have input. A loop that is behind only queues its clients.
@@ -147,6 +151,7 @@ extension CapacityRun where Queue: ~Copyable {
         switch flight.stage {
         case .entering:
             guard flight.step == .request else { return admit(slot, atNs: atNs) }
+            if let call = flight.call { return beginCall(slot, call, atNs: atNs) }
             addRequest(flight, slot)
             if flight.isPayment { return service.paymentRequestNs }
             return service.userRequestNs &+ (scenario.entrance.via == .http ? verify(slot) : 0)
@@ -176,6 +181,10 @@ extension CapacityRun where Queue: ~Copyable {
             giveBack(slot)
             var clockNs = atNs
             moveMoney(flight, loop, &clockNs)
+            return clockNs &- atNs
+        case .show:
+            var clockNs = atNs &+ hopNs(Int(flight.peer), loop) &+ linkNs(Int(flight.peer), loop)
+            runErrand(slot, &clockNs)
             return clockNs &- atNs
         case .copyOnly:
             giveBack(slot)
@@ -211,7 +220,7 @@ extension CapacityRun where Queue: ~Copyable {
             }
             let peer = Int(flight.node)
             if sockets.isFirstUse(of: peer) {
-                if !isSameNode(peer, loop) { clockNs &+= service.costs.linkNs }
+                if !isSameNode(peer, loop) { clockNs &+= service.linkNs }
                 linkArrivalsNs[peer] = clockNs &+ delayNs(from: loop, to: peer)
             }
             flights[Int(slot)].peer = UInt16(truncatingIfNeeded: loop)
@@ -253,7 +262,7 @@ extension CapacityRun where Queue: ~Copyable {
     /// The read from a peer's link, for the first of its messages in this turn.
     @inline(__always)
     mutating func linkNs(_ peer: Int, _ loop: Int) -> UInt64 {
-        !isSameNode(peer, loop) && sockets.isFirstUse(of: peer) ? service.costs.linkNs : 0
+        !isSameNode(peer, loop) && sockets.isFirstUse(of: peer) ? service.linkNs : 0
     }
 
     @inline(__always)

@@ -44,6 +44,16 @@ extension CapacityRun where Queue: ~Copyable {
         )
         writersFreeNs[node] = max(writersFreeNs[node], atNs) &+ max(writeNs, cpuNs)
         longestWriterLagNs = max(longestWriterLagNs, writersFreeNs[node] &- atNs)
+        chargeThreads(cpuNs, loop)
+        let everyNs = batchNs
+        if !show.batches.isEmpty, show.batches[node].allows(atNs: atNs, everyNs: everyNs) {
+            chargeThreads(service.show.batchNs, loop)
+        }
+    }
+
+    /// Counts work beside the event loop, which gets a busy CPU only in part.
+    @inline(__always)
+    mutating func chargeThreads(_ cpuNs: UInt64, _ loop: Int) {
         processors[servers[loop].cpu].storeBacklogNs &+= cpuNs
         storeCPUNs &+= cpuNs
     }

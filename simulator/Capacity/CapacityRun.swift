@@ -54,6 +54,8 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     let cluster: ClusterPlan
     /// By node: the users whom its slices serve.
     var usersOfNode: [Double]
+    /// By pool: the loops of its slices.
+    var sliceLoops: [[Int]] = []
     /// By zone: what its users name as their region. Empty without regions.
     let regionKeys: [UInt32]
 
@@ -78,6 +80,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     /// When the last grant, entry or payment was decided.
     var lastChangeNs: UInt64 = 0
     var payouts: PayoutProgress
+    var show = ShowProgress()
     var load: LoadMap
     var journalBytes: UInt64 = 0
     var journalChecksum: UInt32 = 0
@@ -153,7 +156,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
         payouts = PayoutProgress(scenario)
         load = LoadMap(idleShares: idleShares)
         digest = random.word(.plan, 0)
-        losses = scenario.losses.map { LossProgress($0) }
+        losses = scenario.losses.map { LossProgress($0, failoverNs: scenario.failoverNs($0)) }
         for (index, pool) in scenario.pools.enumerated() {
             pools.append(PoolProgress(pool, index: index, random: random))
             lastClosingNs = max(lastClosingNs, pool.closesAfterNs ?? pool.lastDrawNs)
@@ -163,6 +166,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     /// Runs to the end: until every user is answered and nothing is queued.
     mutating func run() {
         openPools()
+        openShow()
         arrivingPools = pools.count
         for index in 0..<pools.count { scheduleWindow(index) }
         for index in scenario.rooms.indices {
@@ -197,6 +201,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
         case Happening.deadline: passTime(index)
         case Happening.lossBegins: lose(index)
         case Happening.roomEvent: publish(index)
+        case Happening.showTick: tickShow()
         default: detect(index)
         }
     }
@@ -290,6 +295,7 @@ enum Happening {
     static let lossBegins: UInt32 = 2
     static let lossIsKnown: UInt32 = 3
     static let roomEvent: UInt32 = 4
+    static let showTick: UInt32 = 5
 
     static func rare(_ kind: UInt32, _ index: Int) -> UInt32 {
         precondition(index <= Int(rareMask))

@@ -18,7 +18,11 @@ public struct CapacityScenario: Sendable, Hashable {
     /// Gives the nodes their zones and weights.
     public var topology: Topology?
     public var entrance = Entrance()
+    /// True if a routed user's connection starts on the user's loop, as with `loop-ports`.
+    public var hasLoopPorts = false
     public var rooms: [Room] = []
+    /// Nil if users only tap on pools.
+    public var audience: Audience?
     /// A power of two, at least as many as event loops.
     public var shards: Int
     public var seed: UInt64 = 1
@@ -101,6 +105,8 @@ public struct CapacityScenario: Sendable, Hashable {
         public var node = Distribution.logNormal(medianNs: 250_000, sigma: 0.3)
         /// On top of either where it crosses zones.
         public var far = Distribution.constant(ns: 0)
+        /// From a node to the arbiter; nil: as to a node of another zone or region.
+        public var arbiter: Distribution?
 
         public init() {}
     }
@@ -156,7 +162,9 @@ public struct CapacityScenario: Sendable, Hashable {
         /// The index of the region that has all its users and slices; nil: all regions.
         public var region: Int?
         public var limit: UInt32 = 1
-        /// After the opening, which is at 0; nil: no end.
+        /// Only the pools of a show open later than 0.
+        public var opensNs: UInt64 = 0
+        /// After the opening; nil: no end.
         public var closesAfterNs: UInt64?
         /// True for a rain that pays into its winners' wallets.
         public var isFunded = false
@@ -176,8 +184,10 @@ public struct CapacityScenario: Sendable, Hashable {
             self.arrivals = arrivals
         }
 
-        /// From the opening until the last round is drawn; 0 without a draw.
-        var lastDrawNs: UInt64 { UInt64(draw?.lastDrawMs(startMs: 0) ?? 0) * 1_000_000 }
+        /// When the last round is drawn; 0 without a draw.
+        var lastDrawNs: UInt64 {
+            draw.map { opensNs + UInt64($0.lastDrawMs(startMs: 0)) * 1_000_000 } ?? 0
+        }
 
         /// Why a node would reject its funding or its draw; nil if it would not.
         public func problem() -> String? {
@@ -197,7 +207,7 @@ public struct CapacityScenario: Sendable, Hashable {
         }
     }
 
-    /// When users send, counted from the pool's opening. Open loop: nobody waits for others.
+    /// When users send, counted from the run's start. Open loop: nobody waits for others.
     public enum Arrivals: Sendable, Hashable {
         /// The notification reaches the phone; then the human reacts.
         case notified(Distribution, reaction: Distribution)
@@ -232,8 +242,8 @@ public struct CapacityScenario: Sendable, Hashable {
         public var nodes: Int
         public var atNs: UInt64
         /// How long after that everybody knows: balancers send nobody there any more, and nodes
-        /// answer `lost` for its slices.
-        public var detectedAfterNs: UInt64 = 2_000_000_000
+        /// answer `lost` for its slices. Nil leaves it to `failoverNs`.
+        public var detectedAfterNs: UInt64?
         /// When a client without a reply tries another node. The lost nodes' WebSockets dial again
         /// between half of this time and all of it.
         public var retryAfterNs: UInt64 = 1_000_000_000
@@ -243,6 +253,20 @@ public struct CapacityScenario: Sendable, Hashable {
             self.atNs = atNs
         }
     }
+
+    /// The time from a loss until its shards are served again, or are known to be lost.
+    ///
+    /// With backups, it is what `bench/zone-failover` measures at that distance from the arbiter.
+    func failoverNs(_ loss: Loss) -> UInt64 {
+        if let givenNs = loss.detectedAfterNs { return givenNs }
+        guard replicas > 1 else { return 2_000_000_000 }
+        let farNs = links.node.quantileNs(0.5) + (zones.count > 1 ? links.far.quantileNs(0.5) : 0)
+        let roundTripNs = 2 * (links.arbiter?.quantileNs(0.5) ?? farNs)
+        return Self.nearFailoverNs + Self.arbiterRoundTrips * roundTripNs
+    }
+
+    private static let nearFailoverNs: UInt64 = 1_250_000_000
+    private static let arbiterRoundTrips: UInt64 = 2
 
     /// What is wrong with it; nil where nothing is.
     public var problem: String? {
@@ -270,7 +294,18 @@ public struct CapacityScenario: Sendable, Hashable {
         guard (1_000_000...60_000_000_000).contains(maxWaitNs) else {
             return "max-wait must be 1ms to 1m"
         }
-        guard !pools.isEmpty, pools.count <= 1_000 else { return "pools must be 1 to 1000" }
+        if let audience {
+            guard entrance.hasStandingPhones else {
+                return
+                    "a show's viewers hold WebSockets; use via: websocket, without connected: false"
+            }
+            guard audience.work <= Double(Self.usersLimit) else {
+                return "the show has more than \(Self.usersLimit) requests; shorten its duration"
+            }
+        }
+        guard !pools.isEmpty || audience != nil, pools.count <= 1_000 else {
+            return "pools must be 1 to 1000"
+        }
         guard Set(pools.map(\.name)).count == pools.count else { return "two pools of one name" }
         for pool in pools {
             if let problem = pool.problem() {

@@ -39,9 +39,10 @@ public struct Entrance: Sendable, Hashable {
     /// True if each user's own connection is open before the crowd arrives. By default only a
     /// WebSocket is.
     public var isConnected: Bool
-    /// How often a client is shed or abandons a dial before it stops trying. The default is that
-    /// of the viewer's page.
+    /// How often a client fails before it stops trying. The default lasts about as long as the 90 s
+    /// for which our JavaScript client retries.
     public var attempts: UInt8 = 40
+    public var retries = RetryPolicy.downpour
     /// The part of the users, 0 to 1, whose first attempt follows the hint to their own node.
     public var routedShare = 0.0
 

@@ -57,6 +57,8 @@ public struct NodeCosts: Codable, Sendable, Hashable {
     public var coldNs: UInt64?
     public var payoutNs: UInt64?
     public var creditRecordNs: UInt64?
+    /// See `ShowCosts`, which has the keys and their defaults.
+    public var showNs: [String: UInt64]?
 
     public init() {}
 
@@ -90,6 +92,7 @@ public struct NodeCosts: Codable, Sendable, Hashable {
         for time in Self.times { self[keyPath: time] = scaled(self[keyPath: time]) }
         signaturesNs = Self.estimatedSignaturesNs.merging(signaturesNs ?? [:]) { $1 }
             .mapValues(scaled)
+        showNs = ShowCosts.builtInNs.merging(showNs ?? [:]) { $1 }.mapValues(scaled)
         joinNs = joinNs.map(scaled)
         coldNs = coldNs.map(scaled)
         let cluster = ClusterCosts(self)
@@ -111,12 +114,17 @@ public struct NodeCosts: Codable, Sendable, Hashable {
         let signaturesNs = signaturesNs ?? [:]
         let allNs = Self.times.map { self[keyPath: $0] } + signaturesNs.values + [joinNs ?? 0]
         let clusterNs = [idleNs, partnerNs, coldNs, payoutNs, creditRecordNs].compactMap { $0 }
-        guard (allNs + clusterNs).allSatisfy({ $0 <= 1_000_000_000 }) else {
+        let showNs = showNs ?? [:]
+        guard (allNs + clusterNs + showNs.values).allSatisfy({ $0 <= 1_000_000_000 }) else {
             return "node: a cost exceeds one second"
         }
         let kinds = Self.estimatedSignaturesNs.keys.sorted()
         if let unknown = signaturesNs.keys.sorted().first(where: { !kinds.contains($0) }) {
             return "node: signaturesNs has \(unknown); use \(kinds.joined(separator: ", "))"
+        }
+        if let unknown = showNs.keys.sorted().first(where: { ShowCosts.builtInNs[$0] == nil }) {
+            let keys = ShowCosts.builtInNs.keys.sorted().joined(separator: ", ")
+            return "node: showNs has \(unknown); use \(keys)"
         }
         guard (0...0.9).contains(storeShare) else { return "node: storeShare must be 0 to 0.9" }
         guard (0...1_000).contains(stallsPerSecond), stallsPerSecond == 0 || !stalls.isEmpty else {

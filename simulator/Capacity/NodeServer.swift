@@ -32,12 +32,15 @@ struct InFlight: BitwiseCopyable {
     var failures: UInt8 = 0
     var outcome: UInt8 = 0
     var isPayment = false
-    /// True for a phone that only opens its WebSocket again, and has no request.
+    /// True for a phone that only opens its WebSocket, and has no request.
     var isReturning = false
     /// True until a node has accepted its new connection.
     var needsAccept = false
     /// True while it occupies one of a proxy's HTTP connections.
     var holdsConnection = false
+    /// Set for a viewer's request that is no tap.
+    var call: Audience.Call?
+    var errand = ShowProgress.Errand.note
 
     /// What a client sends next. A new connection begins with those steps that its entrance has.
     enum Step: UInt8, BitwiseCopyable {
@@ -69,6 +72,8 @@ struct InFlight: BitwiseCopyable {
         case debit, credits
         /// A backup's copy of payouts or credits.
         case moneyCopy
+        /// A message or a timer of a show, with an `errand`.
+        case show
     }
 
     static let none = UInt32.max

@@ -7,6 +7,11 @@ struct ServiceTimes: ~Copyable {
     private let passing = PassedByAddress()
     let costs: NodeCosts
     let cluster: ClusterCosts
+    let show: ShowCosts
+    /// A read or a write between nodes.
+    let linkNs: UInt64
+    /// Writing a round of a show's events to one viewer.
+    let pushNs: UInt64
     /// Forwarding to another node, whose link may end on another loop than the shard's.
     let forwardNs: UInt64
     /// A read from a client's socket and a write to it, with TLS if the scenario has it.
@@ -38,6 +43,10 @@ struct ServiceTimes: ~Copyable {
         self.costs = costs
         let cluster = ClusterCosts(costs)
         self.cluster = cluster
+        let show = ShowCosts(costs, hasShow: scenario.audience != nil)
+        self.show = show
+        linkNs = costs.linkNs + show.linkNs
+        pushNs = costs.viewerNs + show.pushNs + (entrance.hasTLS ? costs.tlsNs : 0)
         forwardNs =
             costs.forwardNs + costs.mailNs * UInt64(scenario.cores - 1) / UInt64(scenario.cores)
         let grantedNs = calibration.meanNs(.granted)
@@ -59,7 +68,7 @@ struct ServiceTimes: ~Copyable {
         handshakeNs = costs.handshakeNs + costs.signatureNs(entrance.certificate.rawValue)
         joinStepNs = (costs.joinNs ?? costs.httpNs + 2 * costs.webSocketNs) / 2
         let coldNs = scenario.replicas > 1 && entrance.via != .resp ? cluster.coldNs : 0
-        userRequestNs = requestNs - min(requestNs, grantedNs) + coldNs
+        userRequestNs = requestNs - min(requestNs, grantedNs) + coldNs + show.tapNs
         paymentRequestNs = costs.respNs - min(costs.respNs, grantedNs)
         storeRowNs = scenario.storeRowNs ?? costs.storeRowNs
         stall = costs.stallsPerSecond > 0 ? Calibration.distribution(costs.stalls) : nil

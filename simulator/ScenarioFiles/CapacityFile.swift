@@ -11,7 +11,7 @@ public enum ScenarioKind: String, Sendable, CaseIterable {
     case regression
     /// The capacity of one large room.
     case room
-    /// A live show, which only `downpour load` plays.
+    /// A live show, which `downpour load` plays, and which a capacity scenario can name.
     case show
 
     /// - Throws: where there is no kind, or an unknown one.
@@ -58,19 +58,28 @@ public struct CapacityFile: Sendable {
             }
             if regions == nil, map.optional("zones") == nil { regions = files.regions }
             let regionNames = regions?.map(\.name) ?? []
-            let pools = try map.required("pools").list { (pool) throws(StrictYAMLError) in
-                try files.completing(pool).map { (map) throws(StrictYAMLError) in
-                    try readPool(&map, regionNames, nodes: nodes, isReal: files.areNamed, load)
+            var show: SimulatedShow?
+            if let value = map.optional("show") { show = try SimulatedShow(value, load: load) }
+            var scenario = CapacityScenario(name: name, nodes: nodes, shards: shards, pools: [])
+            if let show, show.isFile {
+                if let own = map.optional("pools") {
+                    throw own.error("the show's file has the pools; remove them here")
+                }
+                scenario.pools = show.pools(nodes: nodes, regions: regionNames.count)
+                for pool in scenario.pools { try check(pool, in: map) }
+            } else {
+                scenario.pools = try map.required("pools").list { (pool) throws(StrictYAMLError) in
+                    try files.completing(pool).map { (map) throws(StrictYAMLError) in
+                        try readPool(&map, regionNames, nodes: nodes, isReal: files.areNamed, load)
+                    }
                 }
             }
-            var scenario = CapacityScenario(
-                name: name, nodes: nodes, shards: shards, pools: pools)
+            show?.apply(to: &scenario)
             if let regions, !regions.isEmpty {
                 (scenario.regions, scenario.zones) = (regionNames, regions.map(\.zone))
                 scenario.entry = .nearest
             }
-            scenario.topology = files.topology
-            scenario.replicas = files.topology?.replicas ?? 1
+            files.apply(to: &scenario)
             try readCluster(&map, &scenario)
             if let entrance = map.optional("entrance") {
                 scenario.entrance = try entrance.map(readEntrance)
@@ -123,6 +132,7 @@ public struct CapacityFile: Sendable {
                 if let value = map.optional("client") { links.client = try value.distribution() }
                 if let value = map.optional("node") { links.node = try value.distribution() }
                 if let value = map.optional("far") { links.far = try value.distribution() }
+                links.arbiter = try map.optional("arbiter")?.distribution()
                 return links
             }
         }
@@ -183,6 +193,7 @@ public struct CapacityFile: Sendable {
         }
         if let value = map.optional("connected") { entrance.isConnected = try value.bool() }
         if let value = map.optional("routed") { entrance.routedShare = try value.ratio() }
+        if let value = map.optional("retries") { entrance.retries = try value.choice() }
         if let value = map.optional("attempts") {
             entrance.attempts = UInt8(try value.count(in: 1...100))
         }
@@ -264,11 +275,9 @@ public struct CapacityFile: Sendable {
             pool.kind = try value.choice(AmountsWord.self) == .spread ? .spread : .equal
         }
         if let value = map.optional("durability") {
-            switch try value.choice(DurabilityWord.self) {
-            case .memory where isSale: throw value.unexpected("a sale is journal or replicated")
-            case .memory: pool.durability = .memory
-            case .journal: pool.durability = .journal
-            case .replicated: pool.durability = .replicated
+            pool.durability = try value.choice(DurabilityWord.self).durability
+            if isSale, pool.durability == .memory {
+                throw value.unexpected("a sale is journal or replicated")
             }
         }
         if let value = map.optional("closes") {
@@ -276,19 +285,29 @@ public struct CapacityFile: Sendable {
             guard closesNs >= 1_000_000 else { throw value.unexpected("at least 1ms is needed") }
             pool.closesAfterNs = closesNs
         }
-        guard isSale || pool.amountFen >= pool.packets else {
+        try check(pool, in: map)
+        return pool
+    }
+
+    /// Rejects a pool that no node would create.
+    private static func check(_ pool: CapacityScenario.Pool, in map: borrowing StrictMap)
+        throws(StrictYAMLError)
+    {
+        guard !pool.isSale || pool.durability != .memory else {
+            throw map.error("the sale \(pool.name) must be journal or replicated")
+        }
+        guard pool.isSale || pool.amountFen >= pool.packets else {
             throw map.error(
                 "amount of \(pool.amountFen) fen is too small for \(pool.packets) packets of at least 1 fen"
             )
         }
-        guard !isSale || pool.amountFen <= Limits.amountFen / pool.packets else {
+        guard !pool.isSale || pool.amountFen <= Limits.amountFen / pool.packets else {
             throw map.error("price × units exceeds the limit of \(Limits.amountFen) fen")
         }
         guard pool.amountFen <= Limits.amountFen else {
             throw map.error("amount exceeds the limit of \(Limits.amountFen) fen")
         }
         if let problem = pool.problem() { throw map.error(problem) }
-        return pool
     }
 
     private static func readRules(
@@ -382,6 +401,7 @@ public struct CapacityFile: Sendable {
     private static func readSLO(
         _ map: inout StrictMap, _ scenario: inout CapacityScenario
     ) throws(StrictYAMLError) {
+        (scenario.objectives, scenario.mostUnserved) = ([], nil)
         for key in map.keys() {
             let value = try map.required(key)
             if key == "unserved" {
@@ -416,7 +436,17 @@ public struct CapacityFile: Sendable {
     }
 
     private enum PoolWord: String, CaseIterable { case rain, sale }
-    enum DurabilityWord: String, CaseIterable { case memory, journal, replicated }
+    enum DurabilityWord: String, CaseIterable {
+        case memory, journal, replicated
+
+        var durability: Durability {
+            switch self {
+            case .memory: .memory
+            case .journal: .journal
+            case .replicated: .replicated
+            }
+        }
+    }
     private enum AmountsWord: String, CaseIterable { case spread, equal }
 }
 

@@ -19,6 +19,7 @@ public struct DeclaredPool: Sendable {
 struct ClusterFiles {
     private(set) var topology: Topology?
     private var topologyPath = ""
+    private var hasLoopPorts = false
     private var pools: [DeclaredPool] = []
     private var poolPath: String?
 
@@ -31,13 +32,24 @@ struct ClusterFiles {
             let text: String?
             do { text = try load(path) } catch { throw value.error("\(error)") }
             guard let text else { throw value.error("cannot read \(path)") }
-            (topology, topologyPath) = (try TopologyFile.read(text, file: path).topology, path)
+            let file = try TopologyFile.read(text, file: path)
+            (topology, topologyPath) = (file.topology, path)
+            hasLoopPorts = file.addresses.allSatisfy { !$0.loopPorts.isEmpty }
         }
         if let value = map.optional("pool-file") {
             let path = try value.text()
             do { pools = try loadPools(path) } catch { throw value.error("\(error)") }
             poolPath = path
         }
+    }
+
+    /// Simulated nodes are alike, so each gets the cores of the smallest, as far as the shards allow.
+    func apply(to scenario: inout CapacityScenario) {
+        guard let topology else { return }
+        (scenario.topology, scenario.replicas) = (topology, topology.replicas)
+        let cores = topology.regions.flatMap(\.nodes).compactMap(\.cores).min() ?? 1
+        scenario.cores = max(1, min(cores, scenario.shards / scenario.nodes))
+        scenario.hasLoopPorts = hasLoopPorts
     }
 
     /// True if the scenario describes a real cluster, whose pools have a node's defaults.

@@ -12,16 +12,13 @@ public enum ShowFile {
     public static func read(_ root: StrictValue) throws(StrictYAMLError) -> ShowScenario {
         try root.map { (map) throws(StrictYAMLError) in
             _ = try map.required("kind").choice(ScenarioKind.self)
-            let durationNs = try time(map.required("duration"), secondNs...longestNs, "1s to 6h")
-            var show = ShowScenario(
-                name: try map.required("name").word(),
-                viewers: try map.required("viewers").count(in: 1...ShowScenario.mostViewers),
-                durationNs: durationNs, joinNs: durationNs / 4)
-            if let value = map.optional("join") { show.joinNs = try moment(value, of: show) }
+            let name = try map.required("name").word()
+            var show = try viewers(&map, name: name, most: ShowScenario.mostViewers)
             if let value = map.optional("seed") { show.seed = try value.count() }
-            if let value = map.optional("page") { show.followsPage = try value.bool() }
             if let value = map.optional("pools") { show.pools = try pools(value, of: show) }
-            if let value = map.optional("mix") { show.mix = try mix(value, of: show) }
+            if let value = map.optional("mix") {
+                show.mix = try mix(value, of: show, hasOwnPools: true)
+            }
             try map.optional("slo")?.map { (slo) throws(StrictYAMLError) in
                 try readSLO(&slo, into: &show)
             }
@@ -29,8 +26,29 @@ public enum ShowFile {
         }
     }
 
+    /// The viewers and the mix of a capacity scenario, which has the pools itself.
+    static func readAudience(_ map: inout StrictMap) throws(StrictYAMLError) -> ShowScenario {
+        var show = try viewers(&map, name: "", most: 100_000_000)
+        if let value = map.optional("mix") {
+            show.mix = try mix(value, of: show, hasOwnPools: false)
+        }
+        return show
+    }
+
+    private static func viewers(
+        _ map: inout StrictMap, name: String, most: Int
+    ) throws(StrictYAMLError) -> ShowScenario {
+        let durationNs = try time(map.required("duration"), secondNs...longestNs, "1s to 6h")
+        var show = ShowScenario(
+            name: name, viewers: try map.required("viewers").count(in: 1...most),
+            durationNs: durationNs, joinNs: durationNs / 4)
+        if let value = map.optional("join") { show.joinNs = try moment(value, of: show) }
+        if let value = map.optional("page") { show.followsPage = try value.bool() }
+        return show
+    }
+
     private static func mix(
-        _ value: StrictValue, of show: ShowScenario
+        _ value: StrictValue, of show: ShowScenario, hasOwnPools: Bool
     ) throws(StrictYAMLError) -> [ShowScenario.Activity: ShowScenario.Habit] {
         try value.map { (map) throws(StrictYAMLError) in
             var mix = show.mix
@@ -41,7 +59,9 @@ public enum ShowFile {
                 }
                 let needed: ShowScenario.Pool.Kind? =
                     activity == .stock ? .sale : activity == .winners ? .rain : nil
-                if let needed, habit.share > 0, !show.pools.contains(where: { $0.kind == needed }) {
+                if hasOwnPools, let needed, habit.share > 0,
+                    !show.pools.contains(where: { $0.kind == needed })
+                {
                     throw entry.error("there is nothing to read; add a \(needed) to pools")
                 }
                 mix[activity] = habit

@@ -9,6 +9,7 @@ enum ExampleFiles {
         ("simulator/calibration/default.json", PackageResources.default_json),
         ("simulator/scenarios/capacity/arrivals.csv", PackageResources.arrivals_csv),
         ("simulator/scenarios/capacity/gala.yaml", PackageResources.gala_yaml),
+        ("simulator/scenarios/capacity/gala-show.yaml", PackageResources.gala_show_yaml),
         (
             "simulator/scenarios/capacity/herd-after-loss.yaml",
             PackageResources.herd_after_loss_yaml

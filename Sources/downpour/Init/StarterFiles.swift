@@ -74,7 +74,7 @@ enum StarterFiles {
             NewFile("secrets.env", secrets(with: settings), mode: 0o600),
             NewFile("accounts.txt", accounts, mode: 0o600),
             NewFile("pools.yaml", pools(thousands: thousands)),
-            NewFile("scenario.yaml", scenario(thousands: thousands, cores: cores[0])),
+            NewFile("scenario.yaml", scenario(thousands: thousands)),
         ]
     }
 
@@ -126,17 +126,15 @@ enum StarterFiles {
         """
     }
 
-    private static func scenario(thousands: Int, cores: Int) -> String {
+    private static func scenario(thousands: Int) -> String {
         """
         # Two users for each packet arrive within about nine seconds. `downpour simulate capacity`
         # predicts the result, and `downpour load` sends the same users to a live cluster.
         kind: capacity
         name: first-rain
-        # The nodes, shards and copies come from the topology, and the rain's terms from its file.
+        # Nodes, cores, shards and copies come from the topology, and the rain's terms from its file.
         topology: topology.yaml
         pool-file: pools.yaml
-        # The event loops of each node, as in the topology.
-        cores: \(cores)
 
         pools:
           - name: rain

@@ -161,6 +161,10 @@ struct LoadCommand: ParsableCommand {
 
     private func wantedScenario(_ root: StrictValue) throws -> (CapacityScenario, Calibration) {
         var (wanted, costs) = try CapacityInput.scenario(root, path: scenario)
+        guard wanted.audience == nil else {
+            throw ValidationError(
+                "only `simulate capacity` runs the key show; give `load` a file of kind show")
+        }
         if let calibration { costs = try CapacityInput.calibration(at: calibration) }
         if let users {
             guard users <= wanted.users else {

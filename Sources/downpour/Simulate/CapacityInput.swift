@@ -21,7 +21,9 @@ enum CapacityInput {
         do {
             let kind = try ScenarioKind.of(root)
             guard kind == .capacity else {
-                let advice = kind == .show ? "; play a show with `downpour load`" : ""
+                let advice =
+                    kind == .show
+                    ? "; play a show with `downpour load`, or name it as the `show` of one" : ""
                 throw root.error("not a capacity scenario" + advice)
             }
             let file = try CapacityFile.read(root) {

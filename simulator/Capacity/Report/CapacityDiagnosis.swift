@@ -92,6 +92,14 @@ struct CapacityDiagnosis {
         let missed = judgement.objectives.filter { !$0.holds }
         if missed.contains(where: { $0.name == "unavailable" }) { return [Self.copiesCause] }
         let late = missed.compactMap { Settlement.Destination(rawValue: $0.name)?.remedy }
+        let isShowUnserved = missed.contains { $0.name == "requests" }
+        if missed.count > late.count, !isClusterSaturated || isShowUnserved, isLimitedByRoom {
+            let room =
+                "The loop of the room's home runs out of CPU: it handles all chat and gifts, and "
+                + "every node's reads. More nodes do not help it. Split the audience into several rooms."
+            return [room] + (isClusterSaturated ? ["The other loops are short of CPU too."] : [])
+                + late
+        }
         if missed.count > late.count, isLimitedByEscrow(missed) {
             let escrow =
                 "The first limit is the loop of a rain's escrow. Its own users wait, and slices get no "
@@ -100,6 +108,11 @@ struct CapacityDiagnosis {
             return [escrow] + late
         }
         var causes = latencyCauses(missed.filter { $0.percentile != nil })
+        if isShowUnserved {
+            causes.append(
+                "Viewers' requests are shed, or time out at a loop that is busy or lost. "
+                    + admissionRemedy)
+        }
         let gaveUp = result.admission.usersWhoGaveUp
         if gaveUp > 0, missed.contains(where: { $0.name == "unserved" || $0.name == "errors" }) {
             causes.append(
@@ -114,7 +127,7 @@ struct CapacityDiagnosis {
         if missed.contains(where: { $0.name == "errors" }), gaveUp == 0 || result.errors > gaveUp {
             causes.append(
                 "Users are told to try again while a pool's last units may be in a slice that does "
-                    + "not reply, such as a lost node's. The model does not retry these. More "
+                    + "not reply, such as a lost node's. These clients stopped there. More "
                     + "nodes do not help, but a shorter time for `detected` does.")
         }
         if missed.contains(where: { $0.name == "doors" }) {
@@ -132,14 +145,24 @@ struct CapacityDiagnosis {
         "The lost nodes can hold all copies of a shard, however many nodes there are. "
         + "Use more `replicas` than the nodes, or zones, that you may lose at once."
 
+    /// True if the room's home is saturated, and far behind a typical node.
+    private var isLimitedByRoom: Bool {
+        guard let show = result.show, show.homeUtilisation >= Self.saturation else { return false }
+        return show.homeLongestWaitMs > 2 * CapacityReport.ms(typicalWaitNs)
+    }
+
+    /// The longest wait at the median node.
+    private var typicalWaitNs: UInt64 {
+        result.nodes.map(\.longestNs).sorted()[(result.nodes.count - 1) / 2]
+    }
+
     /// True if an escrow's loop is far behind a typical node, by enough to explain a missed limit.
     private func isLimitedByEscrow(_ missed: [CapacityReport.Judged]) -> Bool {
         let waitMs = (result.settlement.escrowWaitSeconds ?? 0) * 1_000
-        let typicalNs = result.nodes.map(\.longestNs).sorted()[(result.nodes.count - 1) / 2]
         let notableMs = missed.filter { $0.percentile != nil }.reduce(1_000) {
             min($0, $1.limit / 2)
         }
-        return waitMs > max(notableMs, 2 * CapacityReport.ms(typicalNs))
+        return waitMs > max(notableMs, 2 * CapacityReport.ms(typicalWaitNs))
     }
 
     private func latencyCauses(_ missed: [CapacityReport.Judged]) -> [String] {
@@ -168,7 +191,7 @@ struct CapacityDiagnosis {
             causes.append(
                 "A lost node delays its users whatever the number of nodes: they retry after "
                     + "\(Text.duration(ns: loss.retryAfterNs)), and its slices give no reply until "
-                    + "the loss is detected after \(Text.duration(ns: loss.detectedAfterNs)). "
+                    + "the loss is detected after \(Text.duration(ns: scenario.failoverNs(loss))). "
                     + "More nodes, with more `slices`, only make those users fewer, but not in a "
                     + "pool that sells out, whose late users all wait for the lost slices. Shorter times "
                     + "for `detected` and `retry` would help, or an SLO that allows for them.")

@@ -1,0 +1,97 @@
+import StrictYAML
+import Testing
+
+@testable import CapacitySimulator
+@testable import ScenarioFiles
+
+@Suite("Capacity of a show")
+struct CapacityShowTests {
+    private static let show = """
+        kind: show
+        name: small
+        viewers: 200
+        join: 1s
+        duration: 10s
+        pools:
+          - {name: rain, kind: rain, opens: 2s, packets: 20k, amount: 20000, taps: 2, limit: 2, reaction: 100ms}
+          - {name: bag, kind: rain, opens: 3s, draw: 2s, packets: 5, amount: 500, share: 50%, reaction: 1s}
+        slo: {p99: 5s, unserved: 1%}
+
+        """
+
+    private func read(_ keys: String = "", show: String = show, replicas: Int = 2) throws
+        -> CapacityScenario
+    {
+        let head = "kind: capacity\nname: s\nnodes: 6\nshards: 64\nreplicas: \(replicas)\n"
+        return try CapacityFileTests.read(head + "show: s.yaml\n" + keys, csv: show).scenario
+    }
+
+    private func run(_ scenario: CapacityScenario, costs: [String: UInt64] = [:]) -> CapacityResult
+    {
+        var calibration = Calibration.constant()
+        calibration.node = NodeCosts()
+        calibration.node?.showNs = costs
+        let result = scenario.run(seed: 1, calibration: calibration)
+        #expect(result.contradictions == [])
+        #expect(
+            result.digest == scenario.run(seed: 1, calibration: calibration, queue: .heap).digest)
+        return result
+    }
+
+    @Test("the model knows every request of a mix")
+    func activities() {
+        #expect(
+            ShowScenario.Activity.allCases.allSatisfy {
+                Audience.Call(rawValue: $0.rawValue) != nil
+            })
+        #expect(MemoryLayout<InFlight>.stride == 64)
+    }
+
+    @Test("viewers join, tap when the pools open, and send the mix")
+    func mix() throws {
+        let result = run(try read())
+        let show = try #require(result.show)
+        #expect(result.pools.map(\.granted) == [400, 5] && show.unservedPart == 0)
+        let counts = ["subscribe", "room.messages", "draw.result"].map { show.requests[$0]?.count }
+        #expect(counts == [200, 400, 100])
+        #expect((240...330).contains(show.requests["room.like"]?.count ?? 0))
+    }
+
+    @Test("equal reads share their work at the home, and chat does not")
+    func home() throws {
+        let reads = try read(show: Self.show + "mix: {room.messages: {every: 1s}}")
+        #expect(run(reads, costs: ["room.messages/home": 20_000_000]).show?.unservedPart == 0)
+        let chat = try read(show: Self.show + "mix: {chat: {share: 100%, every: 1s}}")
+        let flooded = CapacityDiagnosis(chat, run(chat, costs: ["chat/home": 20_000_000]))
+        #expect(flooded.judgement.objectives.contains { $0.name == "requests" && !$0.holds })
+        #expect(flooded.causes(flooded.judgement).first?.contains("several rooms") == true)
+    }
+
+    @Test("the viewers of a lost zone subscribe again", arguments: ["a", "b", "c"], [1, 2])
+    func loss(zone: String, replicas: Int) throws {
+        let result = run(try read("losses: [{zone: \(zone), at: 6s}]", replicas: replicas))
+        let show = try #require(result.show)
+        #expect(show.requests["subscribe"]?.count ?? 0 > 250)
+        #expect(replicas == 1 || show.unservedPart == 0)
+    }
+
+    @Test("a distant arbiter lengthens a failover, unless the loss gives its time")
+    func arbiter() throws {
+        let waitsNs = try [("0ms", ""), ("500ms", ""), ("500ms", ", detected: 1s")].map {
+            run(try read("links: {arbiter: \($0)}\nlosses: [{nodes: 1, at: 2s\($1)}]"))
+                .percentileNs(90)
+        }
+        #expect(waitsNs[1] > max(waitsNs[0], waitsNs[2]) + 500_000_000)
+    }
+
+    @Test(
+        "mistakes are named",
+        arguments: [
+            ("pools: []", show, "has the pools"), ("entrance: {via: http}", show, "WebSockets"),
+            ("", "kind: room", "not of kind show"), ("", show + "page: 7", "s.yaml"),
+        ])
+    func mistakes(keys: String, file: String, message: String) {
+        let error = #expect(throws: StrictYAMLError.self) { try read(keys, show: file) }
+        #expect(error?.description.contains(message) == true)
+    }
+}

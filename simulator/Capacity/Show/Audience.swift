@@ -1,0 +1,76 @@
+/// The viewers of one live room, and what they send besides their taps on pools.
+public struct Audience: Sendable, Hashable {
+    /// A kind of request, named as in the report of `downpour load`.
+    public enum Call: String, Sendable, CaseIterable, BitwiseCopyable {
+        case like = "room.like"
+        case chat
+        case gift = "gift.send"
+        case topFans = "gift.top"
+        case winners = "rain.top"
+        case stock = "stock.info"
+        case history = "room.messages"
+        case members = "presence_stats"
+        case catalogue = "gift.list"
+        case balance = "wallet.info"
+        case ping, subscribe
+        case drawResult = "draw.result"
+        case order = "order.info"
+
+        /// True if a pool's home replies, after it has asked the pool's slices.
+        var readsPool: Bool { self == .winners || self == .stock }
+
+        /// True if the room's or the pool's home also lets equal reads share one.
+        var isSharedAtHome: Bool {
+            readsPool || self == .topFans || self == .history
+        }
+
+        /// True if a phone sends the call again after a node has shed it.
+        var isRetried: Bool {
+            self == .gift || self == .catalogue || self == .subscribe || self == .drawResult
+        }
+    }
+
+    /// A call that the viewers who have joined repeat.
+    public struct Habit: Sendable, Hashable {
+        let call: Call
+        let perViewerAndSecond: Double
+        let timesNs: Range<UInt64>
+
+        public init(_ call: Call, perViewerAndSecond: Double, timesNs: Range<UInt64>) {
+            (self.call, self.perViewerAndSecond, self.timesNs) = (call, perViewerAndSecond, timesNs)
+        }
+    }
+
+    public let viewers: Int
+    let durationNs: UInt64
+    /// The viewers arrive evenly over this time. Nil if they are in the room beforehand.
+    let joinNs: UInt64?
+    /// True if phones also send the reads that the viewer's page sends unasked.
+    let followsPage: Bool
+    let habits: [Habit]
+
+    public init(
+        viewers: Int, durationNs: UInt64, joinNs: UInt64?, followsPage: Bool, habits: [Habit]
+    ) {
+        (self.viewers, self.durationNs, self.joinNs) = (viewers, durationNs, joinNs)
+        (self.followsPage, self.habits) = (followsPage, habits)
+    }
+
+    /// The viewers who have arrived before a time.
+    func arrived(byNs ns: UInt64) -> Int {
+        guard let joinNs, ns <= joinNs else { return viewers }
+        return Int(Double(viewers) * Double(ns) / Double(max(joinNs, 1)))
+    }
+
+    /// An upper estimate of the calls of a run, which bounds its events.
+    var work: Double {
+        let perSecond = habits.reduce(0.2) { $0 + $1.perViewerAndSecond }
+        return Double(viewers) * (perSecond * Double(durationNs) / 1e9 + (joinNs == nil ? 0 : 10))
+    }
+
+    var text: String {
+        let arrival = joinNs.map { "join within \(Text.duration(ns: $0))" } ?? "are in the room"
+        return "\(Text.count(viewers, "viewer")) \(arrival); it lasts "
+            + Text.duration(ns: durationNs)
+    }
+}
