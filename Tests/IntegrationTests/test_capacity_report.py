@@ -146,12 +146,16 @@ def test_without_replicas_no_number_of_nodes_saves_a_lost_slice(simulate):
     assert max(trial["nodes"] for trial in lost["trials"]) < 256
 
 
-def test_errors_during_a_loss_count_against_the_slo(simulate):
+def test_errors_during_a_loss_count_against_the_slo_unless_clients_retry(simulate):
     pools = RAIN.replace("packets: 2000", "packets: 1000").replace("slices: 4", "slices: 64")
     extra = "replicas: 2\nlosses: [{nodes: 1, at: 50ms, detected: 5s}]\nslo: {p99: 60s}"
-    report = simulate(extra, "--json", nodes=8, pools=pools.replace("kind: rain", DURABLE))
+    pools = pools.replace("kind: rain", DURABLE)
+    once = "\nentrance: {via: resp, attempts: 1}"
+    report = simulate(extra + once, "--json", nodes=8, pools=pools)
     missed = [one["name"] for one in report["objectives"] if not one["holds"]]
     assert missed == ["errors"]
+    report = simulate(extra, "--json", nodes=8, pools=pools)
+    assert report["holds"] and report["pools"][0]["granted"] == 1000
 
 
 def test_the_manuals_sweep_runs_on_the_starter_scenario(directory):
@@ -185,6 +189,25 @@ def test_the_gala_keeps_its_slo_with_the_figures_of_the_manual():
     assert result.returncode == 0, result.stdout + result.stderr
     section = (ROOT / "simulator/Capacity.md").read_text().split("## The gala")[1]
     assert section.split("```text\n")[1].split("```")[0] in result.stdout
+
+
+@pytest.mark.parametrize("nodes", [3, 12])
+def test_a_simulated_show_agrees_with_the_recorded_real_one(directory, nodes):
+    results = json.loads((ROOT / "bench/results/show-model.json").read_text())
+    real = results["shows"][f"{nodes}x1x1000"]
+    show = (ROOT / "simulator/scenarios/shows/evening.yaml").read_text()
+    (directory / "show.yaml").write_text(show.replace("viewers: 2000", "viewers: 1000"))
+    (path := directory / "s.yaml").write_text(
+        f"kind: capacity\nname: s\nnodes: {nodes}\nshards: 256\nreplicas: 2\ncpus: 1\n"
+        "links: {client: 50us, node: 50us}\nshow: show.yaml\n")
+    result = downpour("simulate", "capacity", path, "--json", "--no-range", timeout=300)
+    [run] = json.loads(result.stdout)["replications"]
+    # The model reads the balance after every win, and the page once for wins in quick succession.
+    for name, requests in run["show"]["requests"].items():
+        assert requests["count"] == pytest.approx(real["requests"][name], rel=0.3, abs=30), name
+    cpu_s = run["cpu"]["loopsSeconds"] + run["cpu"]["storeSeconds"]
+    assert cpu_s == pytest.approx(real["all_s"], rel=0.25)
+    assert "kind show" in downpour("load", path).stderr
 
 
 def test_the_page_does_not_overwrite_its_scenario(simulate, directory):

@@ -2,10 +2,7 @@
 
 import argparse
 import os
-import resource
-import signal
 import sys
-import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -14,7 +11,7 @@ from ..process import BenchError
 from ..rows import Context
 from ..wallets.servers import program
 from . import crowds, whole
-from .site import Site
+from .site import Site, machine
 
 # In the order in which they run: those that may overload the cluster come last.
 PARTS = {"winners": crowds.winners, "show": whole.show, "payouts": crowds.payouts,
@@ -80,19 +77,8 @@ def measure(context: Context, options: argparse.Namespace, nodes: int) -> list[s
 
 
 def main() -> None:
-    options, cores = parse(), sorted(os.sched_getaffinity(0))
-    if len(cores) < 2:
-        sys.exit("show: the servers and the load need a core each")
-    if not program("mariadbd"):
-        sys.exit("show: mariadbd is missing; run ./topology/install-packages bench")
-    for name in [name for name in os.environ if name.startswith("DOWNPOUR_")]:
-        del os.environ[name]
-    os.sched_setaffinity(0, {cores[1]})
-    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    with tempfile.TemporaryDirectory(prefix="show-", dir=options.scratch) as scratch:
-        context = Context(Path(options.binary), Path(scratch), cores[0], cores[1], quick=False)
+    options = parse()
+    with machine(options) as context:
         failures = [name for nodes in options.nodes for name in measure(context, options, nodes)]
     if failures:
         sys.exit(f"show: failed: {'; '.join(failures)}")

@@ -3,12 +3,16 @@
 import itertools
 import json
 import os
+import resource
+import signal
 import subprocess
+import sys
+import tempfile
 import time
 from argparse import Namespace
 from collections import Counter
-from collections.abc import Sequence
-from contextlib import ExitStack
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -19,6 +23,7 @@ from ..fleet.rounds import Clocks
 from ..process import BenchError, die_with_parent
 from ..rows import Context
 from ..tokens import KEY
+from ..wallets.servers import program
 
 SHARDS = 256
 NO_HABITS = {name: {"share": 0}
@@ -31,6 +36,7 @@ class Played:
     report: dict[str, Any]
     # At the first arrival, at each mark, and at the end of the show.
     clocks: list[Clocks]
+    # Each event loop's CPU time, from the last of those moments before the end.
     loops_s: list[float]
     rows_read: Counter[str]
 
@@ -50,8 +56,9 @@ class Played:
 
 
 class Site(Cluster):
-    def __init__(self, context: Context, options: Namespace, nodes: int, stack: ExitStack) -> None:
-        super().__init__(context, options, Shape(OURS, nodes, SHARDS), stack)
+    def __init__(self, context: Context, options: Namespace, nodes: int, stack: ExitStack,
+                 loops: int = 1) -> None:
+        super().__init__(context, options, Shape(OURS, nodes, SHARDS, loops), stack)
         self.prefixes = (f"s{number}-" for number in itertools.count())
 
     def rows_read(self) -> Counter[str]:
@@ -60,19 +67,19 @@ class Site(Cluster):
         return Counter({table: int(count) for table, count in fields(rows).items()})
 
     def loop_seconds(self) -> list[float]:
-        """The CPU time of each node's event loop, without its journal's and store's threads."""
+        """The CPU time of each event loop, node by node, without the nodes' other threads."""
         seconds = []
         for server in self.servers:
-            total_ns = 0
-            for thread in Path(f"/proc/{server.pid}/task").iterdir():
+            loops_ns = []
+            for thread in sorted(Path(f"/proc/{server.pid}/task").iterdir()):
                 try:
                     if (thread / "comm").read_text().startswith(("loop-", "NIO-ELT")):
-                        total_ns += int((thread / "schedstat").read_text().split()[0])
+                        loops_ns.append(int((thread / "schedstat").read_text().split()[0]))
                 except (FileNotFoundError, ProcessLookupError):
                     continue
-            if not total_ns:
+            if not any(loops_ns):
                 raise BenchError(f"/proc has no CPU time for the event loop of {server.name}")
-            seconds.append(total_ns / 1e9)
+            seconds += [ns / 1e9 for ns in loops_ns]
         return seconds
 
     def primaries(self) -> dict[int, str]:
@@ -85,13 +92,16 @@ class Site(Cluster):
                    if '"shard replicas changed"' in line and line.endswith("}")]
         return {(int(one["shard"]), int(one["epoch"])): one["nodes"].split()[0] for one in entries}
 
-    def play(self, scenario: str | dict[str, Any], marks_s: Sequence[float] = ()) -> Played:
+    def play(self, scenario: str | dict[str, Any], marks_s: Sequence[float] = (),
+             is_routed: bool = True) -> Played:
         """Measures from the first arrival to the show's end, without set-up and final checks."""
         prefix = next(self.prefixes)
         path, output = self.directory / "show.yaml", self.directory / "report.json"
         path.write_text(scenario if isinstance(scenario, str)
                         else json.dumps({"kind": "show", "name": "room", **scenario}))
         words = [self.options.generator, "load", path, "--json", "--play-money", "--prefix", prefix]
+        if not is_routed:
+            words.append("--no-route")
         for listener in ("resp", "http", "admin"):
             words += [f"--{listener}", ",".join(f"127.0.0.1:{one[listener]}" for one in self.ports)]
         rows = self.rows_read()
@@ -104,6 +114,7 @@ class Site(Cluster):
                 for mark in marks_s:
                     time.sleep(max(0, clocks[0].wall_s + mark - time.monotonic()))
                     clocks.append(Clocks.read(self))
+                    loops = self.loop_seconds()
                 _await_note(load, "the show has ended")
                 clocks.append(Clocks.read(self))
                 loops = [after - before for after, before in zip(self.loop_seconds(), loops)]
@@ -116,6 +127,24 @@ class Site(Cluster):
         if not (text := output.read_text()):
             raise BenchError(f"downpour load gave no report: {notes}")
         return Played(prefix, json.loads(text), clocks, loops, rows)
+
+
+@contextmanager
+def machine(options: Namespace) -> Iterator[Context]:
+    """Gives the servers one core and this process another, and makes a scratch directory."""
+    cores = sorted(os.sched_getaffinity(0))
+    if len(cores) < 2:
+        sys.exit("show: the servers and the load need a core each")
+    if not program("mariadbd"):
+        sys.exit("show: mariadbd is missing; run ./topology/install-packages bench")
+    for name in [name for name in os.environ if name.startswith("DOWNPOUR_")]:
+        del os.environ[name]
+    os.sched_setaffinity(0, {cores[1]})
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    with tempfile.TemporaryDirectory(prefix="show-", dir=options.scratch) as scratch:
+        yield Context(Path(options.binary), Path(scratch), cores[0], cores[1], quick=False)
 
 
 def _await_note(load: "subprocess.Popen[str]", words: str) -> None:

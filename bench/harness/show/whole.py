@@ -11,9 +11,13 @@ from .site import Played, Site
 EXAMPLE = Path(__file__).resolve().parents[3] / "simulator/scenarios/shows/evening.yaml"
 
 
-def _play(site: Site, viewers: int) -> Played:
+def example(viewers: int) -> str:
     # `--users` would also shrink the rain, until it is too small for a layout.
-    played = site.play(re.sub(r"(?m)^viewers: .*", f"viewers: {viewers}", EXAMPLE.read_text()))
+    return re.sub(r"(?m)^viewers: .*", f"viewers: {viewers}", EXAMPLE.read_text())
+
+
+def _play(site: Site, viewers: int) -> Played:
+    played = site.play(example(viewers))
     report, used = played.report, played.clocks[-1] - played.clocks[0]
     print(f"  {viewers} viewers: {sum(map(played.count, report['requests']))} requests, "
           f"{report['pushes']} pushes, {report['disconnections']} connections lost; "
