@@ -45,7 +45,19 @@ extension FaultyPools {
             user, hash: hash, requestHash: requestHash, nowMs: nowMs)
         let terms = pools.slices[slot].control.terms
         let claims = pools.slices[slot].isArchived ? [] : pools.slices[slot].claims(of: user)
+        let highestLimit = max(terms.limit, highestLimits[request.pool] ?? 0)
+        highestLimits[request.pool] = highestLimit
+        if pools.slices[slot].control.paused { pausedRains.insert(request.pool) }
         switch (mutant, right) {
+        case (.pausedForGood, .grant) where pausedRains.contains(request.pool):
+            return .refuse(.paused, timeMs: 0)
+        case (.closesAtFormerTime, .grant):
+            let formerMs = pools.definition(ofRain: slot).initial.closesMs
+            return formerMs > 0 && nowMs >= formerMs ? .refuse(.closed, timeMs: formerMs) : nil
+        case (.replayForgetsRequests, .repeat(let position))
+        where requestHash != 0 && pools.slices[slot].timeMs(of: position) < startedMs:
+            return pools.slices[slot].decide(
+                user, hash: hash, requestHash: ~requestHash, nowMs: nowMs)
         case (.claimNotJournaled, .grant(let packet)) where packet % 7 == 6: return right
         case (.requestForgottenAtLimitOne, .grant) where terms.limit <= 1: return right
         case (.soldOutEarly, .grant) where pools.slices[slot].books.held == 1:
@@ -66,6 +78,8 @@ extension FaultyPools {
         switch (mutant, right) {
         case (.dedupOff, .repeat) where requestHash == 0: return grant
         case (.requestForgotten, .repeat) where requestHash != 0: return grant
+        case (.limitNeverLowered, .refuse(.limit, _)) where claims.count < highestLimit:
+            return grant
         case (.repeatOfAnother, .repeat(let position)):
             return .repeat(position: max(0, position - 1))
         case (.limitIgnored, .refuse(.limit, _)), (.grantsAfterClose, .refuse(.closed, _)),
@@ -81,25 +95,31 @@ extension FaultyPools {
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> Reply? {
         let nowMs = log.shards[local].following(log.now.wallMs).timeMs
-        func decide(_ requestHash: UInt64, atMs: UnixMs) -> ReserveDecision {
+        func decide(_ requestHash: UInt64) -> ReserveDecision {
             pools.books[local].decideReserve(
                 slot: slot, user: request.user, quantity: request.quantity,
-                requestHash: requestHash, nowMs: atMs)
+                requestHash: requestHash, nowMs: nowMs)
         }
         var entry: OrderReserved
-        switch (mutant, decide(request.requestHash, atMs: nowMs)) {
+        switch (mutant, decide(request.requestHash)) {
         case (.reserveForgotten, .answer(.repeat, _, _)):
             let other = Hash64.mix(request.requestHash, log.shards[local].sequence)
-            guard case .reserve(let again) = decide(other, atMs: nowMs) else { return nil }
+            guard case .reserve(let again) = decide(other) else { return nil }
             entry = again
-        case (.stockClosesLate, .answer(.closed, _, _))
-        where !pools.books[local].control(slot: slot).closing:
-            let lastMs = pools.books[local].control(slot: slot).terms.closesMs - 1
-            guard case .reserve(let late) = decide(request.requestHash, atMs: lastMs) else {
+        case (.oversell, .answer(.soldOut, _, _)):
+            let header = log.shards[local].following(nowMs)
+            pools.books[local].invent(request.quantity, slot: slot, header)
+            guard case .reserve(let extra) = decide(request.requestHash) else {
+                return nil
+            }
+            entry = extra
+        case (.stockClosesLate, .answer(.closed, _, _)):
+            guard let late = lateOrder(request, slot, pools.books[local], nowMs: nowMs) else {
                 return nil
             }
             entry = late
-            entry.expiresMs += nowMs - lastMs
+        case (.archivedRepeatClosed, .archived):
+            return Reply(ticket: request.ticket, shape: .reserve, outcome: .closed)
         case (.soldOutEarly, .reserve)
         where pools.books[local].totals(slot: slot).held == request.quantity:
             return Reply(ticket: request.ticket, shape: .reserve, outcome: .soldOut)
@@ -114,7 +134,8 @@ extension FaultyPools {
         case (.orderAppliedTwice, .reserve(let right)):
             entry = right
             pools.apply(.orderReserved(entry), local, &log, into: &effects)
-        case (.holdHalved, .reserve(let right)), (.holdCutShort, .reserve(let right)):
+        case (.holdHalved, .reserve(let right)), (.holdCutShort, .reserve(let right)),
+            (.doorsNotAwaited, .reserve(let right)):
             entry = right
         default: return nil
         }
@@ -126,5 +147,24 @@ extension FaultyPools {
         return Reply(
             ticket: request.ticket, shape: .reserve, outcome: .reserved, timeMs: toldMs,
             order: entry.order)
+    }
+
+    /// The order that a slice would make if it had not closed within the last two seconds.
+    private func lateOrder(
+        _ request: Request, _ slot: Int, _ book: borrowing StockBook, nowMs: UnixMs
+    ) -> OrderReserved? {
+        let control = book.control(slot: slot)
+        let units = Int64(book.unitsOfUser(slot: slot, user: request.user)) + request.quantity
+        guard (0..<2_000).contains(nowMs - control.terms.closesMs), units <= control.terms.limit,
+            book.holdings(slot: slot) >= request.quantity, book.loggedOrders > 0, !book.hasArchived,
+            let user = book.user(ofOrderAt: book.loggedOrders - 1, slot: slot),
+            let newest = book.orders(slot: slot, user: user).map(\.order.number).max()
+        else { return nil }
+        let offer = control.offer ?? Offer(book.definition(slot: slot))
+        return OrderReserved(
+            order: OrderID(shard: book.shard, number: newest + 1), pool: request.pool,
+            slice: book.sliceNumber(slot: slot), user: request.user,
+            quantity: UInt32(request.quantity), priceFen: offer.priceFen,
+            expiresMs: nowMs + offer.holdMs, requestHash: request.requestHash)
     }
 }

@@ -39,16 +39,9 @@ struct DefectivePools: PoolWrapper {
         {
             request.exclude()
         }
-        var single = RequestBatch(capacity: 1)
-        single.storageIsFull = batch.storageIsFull
-        if let payload {
-            single.append(request, payload: payload)
-        } else {
-            single.requests.append(request)
-        }
         let (first, spoken) = (effects.replies.count, log.spoken)
         if defect == .upgradeNotAwaited { log.spoken = ProtocolVersion.newest }
-        _ = pools.execute(single, from: 0, &log, into: &effects)
+        pools.execute(request, payload, &log, into: &effects)
         log.spoken = spoken
         for index in first..<effects.replies.count
         where effects.replies[index].ticket == request.ticket && effects.replies[index].body >= 0 {

@@ -10,6 +10,8 @@ import Pools
 /// and its mail. What a server's loop does with threads and sockets, it does with virtual time.
 final class SimulatedCore {
     var node: EdgeNode
+    /// Nil unless the world's mutant alters the core's steps.
+    let faulty: FaultyCore?
     var batch = RequestBatch(capacity: 64)
     /// Nil unless an `AccessWorkload` follows the list for this core.
     var access: AccessList?
@@ -96,6 +98,7 @@ final class SimulatedCore {
 
     init(node: consuming EdgeNode, writer: SteppedWriter) {
         gate = CommitGate(isReplicated: node.configuration.replica != nil)
+        faulty = node.configuration.poolWrapper as? FaultyCore
         self.node = node
         self.writer = writer
     }

@@ -85,7 +85,9 @@ extension SimulatedNode {
             for shard in opening.fenced { core.node.fence(shard, into: &core.effects) }
             core.time = verdict
             core.node.finishRecovery(
-                cleanStop: opening.isClean, now: now, time: verdict, into: &core.effects)
+                cleanStop: opening.isClean || world.mutant == .quarantineSkipped, now: now,
+                time: verdict, into: &core.effects)
+            if world.mutant == .restartSleeps { core.effects.nextDeadlineMs = .max }
         }
         return opening
     }

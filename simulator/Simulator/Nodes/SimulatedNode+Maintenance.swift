@@ -137,9 +137,15 @@ extension SimulatedNode {
             shard: copy.shard, epoch: standing.epoch, sequence: standing.sequence,
             lane: shell.writer.lane, position: copy.position)
         let isAhead = world.mutant == .snapshotAhead
-        try directory.snapshots.save(
-            header, committed: isAhead ? copy.position : shell.committed,
-            content: copy.snapshot.content.bytes)
+        func write(_ content: UnsafeRawBufferPointer) throws {
+            try directory.snapshots.save(
+                header, committed: isAhead ? copy.position : shell.committed, content: content)
+        }
+        if let faulty = shell.faulty {
+            try faulty.content(of: copy, shell).withUnsafeBytes(write)
+        } else {
+            try write(copy.snapshot.content.bytes)
+        }
         snapshotted[copy.shard] = standing.sequence
         if shell.committed < copy.position { world.isInFlight(self) }
         world.probe(.snapshotted)

@@ -13,6 +13,7 @@ extension SimulatedNode {
         let ships = world.mutant == .uncommittedShipped
         var configuration = ReconcilerConfiguration()
         configuration.batchEntries = 256
+        if world.mutant == .storeTrusted { configuration.verifyMs = .max }
         reconciler = ReconcilerCycle(
             configuration: configuration,
             openSources: { [unowned self] in

@@ -139,9 +139,13 @@ extension SimulatedNode {
         prepareTime(shell)
         shell.access?.denyBanned(in: &shell.batch, nowMs: now.wallMs)
         if let access = shell.access { shell.node.setBans(access) }
-        shell.node.step(shell.batch, now: now, into: &shell.effects)
+        if let faulty = shell.faulty {
+            faulty.step(shell)
+        } else {
+            shell.node.step(shell.batch, now: now, into: &shell.effects)
+            shell.batch.removeAll()
+        }
         if shell.node.counters.doorRefusals > 0 { world.probe(.refusedAtDoor) }
-        shell.batch.removeAll()
         execute(core)
     }
 

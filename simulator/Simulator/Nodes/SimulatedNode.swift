@@ -255,7 +255,8 @@ final class SimulatedNode {
                 $0.lateRounds.isOn = true
                 $0.poolRegions.isOn = world.scenario.has(.regionRules)
                 $0.groupLayouts.isOn = $0.poolRegions.isOn && $0.takesLayoutAtAnySize
-                $0.poolWrapper = FaultyPools(world.mutant)
+                $0.poolWrapper = FaultyPools(world.mutant, startedMs: now.wallMs)
+                if let faulty = FaultyCore(world.mutant, on: self) { $0.poolWrapper = faulty }
                 if let defect = world.poolDefect { $0.poolWrapper = DefectivePools(defect: defect) }
                 $0.domains = DomainWorkloads.domains(
                     faulty: world.faultyDomain, walletDefect: world.walletDefect,

@@ -159,7 +159,9 @@ final class RedisModel {
     /// - Parameter node: whose it is; nil: a consumer's, or an operator's.
     func connect(_ node: SimulatedNode? = nil) throws(RedisError) -> any RedisLink {
         if faults.isDown { throw .unreachable("the connection was refused") }
-        return RedisModelLink(self, node)
+        let link = RedisModelLink(self, node)
+        guard let node, let faulty = FaultyRedisLink(link, store: node.store) else { return link }
+        return faulty
     }
 }
 
