@@ -81,6 +81,19 @@ struct WalletPaidOnceTests {
         #expect(try till.destinations() == [0, 800, 0, 0])
     }
 
+    @Test("a dismissal after a smaller refund in the console leaves the rest refundable")
+    func dismissalAfterConsoleRefund() throws {
+        let order = try till.paidOrder(isPriced: true)
+        let id = try till.reject(700, of: order)
+        _ = try till.bookRefund("n", 600, of: till.details(order, "payment")[0])
+        till.debtRules.isOn = true
+        try till.decide(id, "dismiss why")
+        #expect(try till.details(order, "refundable") == ["500"])
+        #expect(try till.order(.refund, "\(order) rest 100")["state"] == "succeeded")
+        #expect(try till.order(.complete, order)["state"] == "completed")
+        #expect(try till.balances(Trade.writeOffWallet) + [till.escrowFen(order)] == [0, 0])
+    }
+
     // MARK: Numbers
 
     @Test("a bank's number pays one refund", arguments: [true, false], [true, false])

@@ -126,6 +126,12 @@ extension Clerk {
         guard cashier.keepsRefundsOwed, let account = try account(of: failed.order),
             account.waitingFen > 0
         else { return false }
+        // A refund in the console may have paid a part, and the rest must stay refundable.
+        let mayBePaid = try standing(of: quote(failed.order)).refunds.contains {
+            $0.actor == Trade.providerActor && $0.state != .failed
+                && $0.createdMs >= failed.createdMs
+        }
+        if mayBePaid { return false }
         return account.isCompleted
             ? !failed.plan.payer.isEmpty : account.refundableFen <= failed.fen
     }
