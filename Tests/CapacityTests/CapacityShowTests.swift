@@ -57,6 +57,14 @@ struct CapacityShowTests {
         #expect((240...330).contains(show.requests["room.like"]?.count ?? 0))
     }
 
+    @Test("chat after the last grant is no lag of the store, but a slow database is")
+    func storeLag() throws {
+        var scenario = try read()
+        #expect(run(scenario).settlement.storeSeconds < 1)
+        scenario.storeRows = 50
+        #expect(run(scenario).settlement.storeSeconds > 3)
+    }
+
     @Test("equal reads share their work at the home, and chat does not")
     func home() throws {
         let reads = try read(show: Self.show + "mix: {room.messages: {every: 1s}}")
@@ -88,6 +96,7 @@ struct CapacityShowTests {
         "mistakes are named",
         arguments: [
             ("pools: []", show, "has the pools"), ("entrance: {via: http}", show, "WebSockets"),
+            ("links: {arbiter: 1h}", show, "at most 10s"),
             ("", "kind: room", "not of kind show"), ("", show + "page: 7", "s.yaml"),
         ])
     func mistakes(keys: String, file: String, message: String) {

@@ -214,15 +214,19 @@ extension CapacityReport {
         return all
     }
 
-    /// A `lost` reply is quick and is no error, so only a limit on `unserved` notices it.
+    /// Only a limit on `unserved` notices a `lost` reply, or a show's request that was shed.
     static func lossWarnings(_ scenario: CapacityScenario, _ result: CapacityResult) -> [String] {
-        guard result.quarantined > 0, result.unserved > 0, scenario.mostUnserved == nil else {
-            return []
+        guard scenario.mostUnserved == nil else { return [] }
+        var facts: [String] = []
+        if result.quarantined > 0, result.unserved > 0 {
+            facts.append(
+                "\(Text.count(result.unserved, "user")) go without, because their units were on a lost node."
+            )
         }
-        return [
-            "\(Text.count(result.unserved, "user")) go without, because their units were on a lost node. "
-                + "The verdict ignores that unless the `slo` has `unserved`."
-        ]
+        if let part = result.show?.unservedPart, part > 0 {
+            facts.append("Up to \(Text.percent(part)) of the show's requests are not served.")
+        }
+        return facts.map { $0 + " The verdict ignores that unless the `slo` has `unserved`." }
     }
 
     static func warnings(_ scenario: CapacityScenario, _ calibration: Calibration, isBuiltIn: Bool)

@@ -37,7 +37,9 @@ extension CapacityRun where Queue: ~Copyable {
 
     /// A row needs the CPU of its node, that node's one writer, and the database.
     @inline(__always)
-    mutating func storeRows(_ rows: Int, _ loop: Int, cpuNs: UInt64, atNs: UInt64) {
+    mutating func storeRows(
+        _ rows: Int, _ loop: Int, cpuNs: UInt64, atNs: UInt64, isOfRoom: Bool = false
+    ) {
         for _ in 0..<rows { store.take(atNs) }
         let (node, writeNs) = (
             loop / scenario.cores, UInt64(rows) * 1_000_000_000 / scenario.writerRows
@@ -45,6 +47,9 @@ extension CapacityRun where Queue: ~Copyable {
         writersFreeNs[node] = max(writersFreeNs[node], atNs) &+ max(writeNs, cpuNs)
         longestWriterLagNs = max(longestWriterLagNs, writersFreeNs[node] &- atNs)
         chargeThreads(cpuNs, loop)
+        if !isOfRoom {
+            show.poolsStoredNs = max(show.poolsStoredNs, store.freeNs, writersFreeNs[node])
+        }
         let everyNs = batchNs
         if !show.batches.isEmpty, show.batches[node].allows(atNs: atNs, everyNs: everyNs) {
             chargeThreads(service.show.batchNs, loop)
@@ -74,8 +79,12 @@ extension CapacityRun where Queue: ~Copyable {
         func seconds(_ fromNs: UInt64, _ toNs: UInt64) -> Double {
             Double(toNs - min(fromNs, toNs)) / 1e9
         }
+        // A show goes on after its last grant. That time is no lag, but a backlog at its end is.
+        let endNs = max(lastChangeNs, scenario.audience?.durationNs ?? 0)
+        let storeSeconds = max(
+            seconds(lastChangeNs, show.poolsStoredNs + batchNs), seconds(endNs, storedNs + batchNs))
         var result = Settlement(
-            storeSeconds: seconds(lastChangeNs, storedNs + batchNs), uncredited: payouts.pending,
+            storeSeconds: storeSeconds, uncredited: payouts.pending,
             nodesLostWithRows: losses.reduce(0) { $0 + $1.nodesWithRows })
         if let consumers {
             result.consumersSeconds = seconds(lastChangeNs, consumers.freeNs + batchNs)

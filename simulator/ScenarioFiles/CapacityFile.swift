@@ -132,7 +132,13 @@ public struct CapacityFile: Sendable {
                 if let value = map.optional("client") { links.client = try value.distribution() }
                 if let value = map.optional("node") { links.node = try value.distribution() }
                 if let value = map.optional("far") { links.far = try value.distribution() }
-                links.arbiter = try map.optional("arbiter")?.distribution()
+                if let value = map.optional("arbiter") {
+                    let delay = try value.distribution()
+                    guard delay.quantileNs(0.99) <= 10_000_000_000 else {
+                        throw value.error("the arbiter may be at most 10s away")
+                    }
+                    links.arbiter = delay
+                }
                 return links
             }
         }

@@ -147,7 +147,8 @@ struct CapacityDiagnosis {
 
     /// True if the room's home is saturated, and far behind a typical node.
     private var isLimitedByRoom: Bool {
-        guard let show = result.show, show.homeUtilisation >= Self.saturation else { return false }
+        // This is a mean over the whole show, which includes its quiet start.
+        guard let show = result.show, show.homeUtilisation >= 0.7 else { return false }
         return show.homeLongestWaitMs > 2 * CapacityReport.ms(typicalWaitNs)
     }
 

@@ -104,7 +104,7 @@ extension CapacityRun where Queue: ~Copyable {
     private mutating func logMessage(
         _ call: Audience.Call, rows: Int, _ loop: Int, _ clockNs: inout UInt64
     ) {
-        storeRows(rows, loop, cpuNs: service.show[call].storeNs, atNs: clockNs)
+        storeRows(rows, loop, cpuNs: service.show[call].storeNs, atNs: clockNs, isOfRoom: true)
         copyRoomEntry(loop)
     }
 

@@ -56,6 +56,8 @@ struct ShowProgress {
     var requests: [Audience.Call: ShowResult.Requests] = [:]
     /// True once the show has ended and the last call has timed out.
     var isOver = false
+    /// When the store has the pools' rows so far, whatever the room adds later.
+    var poolsStoredNs: UInt64 = 0
 }
 
 /// What became of the requests that a show's viewers sent besides their taps.
