@@ -143,7 +143,7 @@ def test_a_rejected_refund_goes_to_the_wallet_or_is_paid_by_hand(desk):
     desk.notify(paid)
     desk.close("waiting", "退到钱包")
     await_balances(desk.node, {"user:bob": 1000, "external:paid-by-hand": 200, "user:cai": 15500,
-                               f"escrow:order={order}": 14300})
+                               "external:write-offs": 30, f"escrow:order={order}": 14270})
 
 
 @pytest.mark.long
