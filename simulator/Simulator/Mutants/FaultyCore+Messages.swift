@@ -35,7 +35,7 @@ struct MessageMemory {
     }
 
     private var seen: Set<Repeatable> = []
-    /// The certificates that the core hears again before every request.
+    /// The certificates that the core receives again before every request.
     var believed: [(pool: PoolKey, soldOut: SoldOut)] = []
     /// Totals that came a second time, and will be added to the inquiry's next report.
     var repeatedTotals: [Inquiry: SliceTotals] = [:]
@@ -218,7 +218,7 @@ extension FaultyCore {
             let soldOut = SoldOut(part: recall.part, epoch: 0, generation: 1, left: 0)
             return [.soldOut(recall.pool, soldOut), message]
         case (.regionsApart, .allotment(let transfer)):
-            // The region has run dry, and hears `soldout` before the units of another arrive.
+            // The region has run dry, and gets `soldout` before the units of another arrive.
             for case .poolMoved(let move) in entries where move.pool == transfer.pool {
                 let soldOut = SoldOut(part: move.to, epoch: 0, generation: 1, left: 0)
                 return [.soldOut(move.pool, soldOut), message]
