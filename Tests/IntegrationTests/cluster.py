@@ -1,6 +1,8 @@
 """Real nodes that are one cluster, on free ports of this machine."""
 
 import collections
+import contextlib
+import functools
 import os
 import random
 import socket
@@ -14,11 +16,20 @@ KEY = "00112233445566778899aabbccddeeff" * 2
 NAMES = ["n1", "n2", "n3"]
 
 
+@functools.cache
+def claim_ports():
+    """The start of this process's 400 ports, and the socket that keeps other test runs off them.
+    A stopped node's ports look free, so processes share a range only if all six are taken."""
+    starts = range(32300, 30000, -400)
+    for start in starts:
+        with contextlib.suppress(OSError):
+            return start, socket.create_server(("127.0.0.1", start))
+    return starts[os.getpid() % len(starts)], None
+
+
 def free_ports(count):
-    """Free ports above those that `downpour demo` takes, and below those that connections are given.
-    Each of up to six workers of pytest has its own."""
-    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:])
-    sockets, ports, port = [], [], 30300 + 400 * (worker % 6)
+    """Free ports above those that `downpour demo` takes, and below those that connections are given."""
+    sockets, ports, port = [], [], claim_ports()[0]
     while len(ports) < count:
         port += 1
         try:

@@ -121,12 +121,13 @@ class Node:
     def start_launched(self, timeout=READY_SECONDS):
         """Waits until a launched process serves."""
         def ready():
-            assert self.process.poll() is None, (
-                f"the node ended with {self.process.returncode}:\n{self.log_tail()}")
-            return json.loads(self.ready_path.read_text())
+            return self.process.poll() is not None or json.loads(self.ready_path.read_text())
 
         try:
-            self.ready = eventually(ready, timeout, "the ready file")
+            found = eventually(ready, timeout, "the ready file")
+            assert found is not True, (
+                f"the node ended with {self.process.returncode}:\n{self.log_tail()}")
+            self.ready = found
         except AssertionError:
             self.kill()
             raise

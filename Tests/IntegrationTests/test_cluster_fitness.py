@@ -171,7 +171,7 @@ def test_nodes_whose_journals_are_all_exhausted_stay_in_the_balancer(make_cluste
         for disk in disks:
             mounts.enter_context(small_disk(disk))
         cluster.open()
-        # A full node rejects grabs, but still takes a room's events.
+        # A full node rejects grabs and events, but still mutes users.
         host = cluster.resp("n1")
         for room in range(16):
             insist(host, "ROOM.OPEN", f"r{room}", "HOST", 9)
@@ -181,7 +181,9 @@ def test_nodes_whose_journals_are_all_exhausted_stay_in_the_balancer(make_cluste
                 fill(disk)
             for room in range(16):
                 with cluster.resp(cluster.names[room % 4]) as sender:
-                    sender.send(encode("ROOM.PUBLISH", f"r{room}", "-", KILOBYTE))
+                    sender.send(b"".join(
+                        encode("ROOM.MUTE", f"r{room}", f"user-{number % 50:050}", 600 + number)
+                        for number in itertools.islice(cluster.users, 8)))
             return all("out of disk space" in node.log() for node in cluster.nodes.values())
         eventually(exhausted, 120, "the end of all journals")
         # The nodes stay for longer than a lease lasts, and than a stall takes to count.
@@ -196,6 +198,8 @@ def test_status_lists_the_shards_that_a_full_disk_cannot_take_over(make_cluster)
     disk = cluster.nodes[SICK].data
     with small_disk(disk):
         cluster.open()
+        # A failover would use this space.
+        (disk / "reserve").write_bytes(b"")
         filler = fill(disk)
         cluster.nodes["n3"].kill()
         says(cluster, "n1", "n4 cannot record on its disk")

@@ -23,7 +23,7 @@ def copies(request):
         if request.param == "mongodb":
             made.settings["comments_url"] = mongo.start().url
         yield (
-            made.start(comment_rate=10_000),
+            made.start(comment_rate=10_000, detail_deadline_ms=10_000),
             made.start(comment_rate=5, banned_words_action="refuse"),
         )
     finally:
