@@ -64,6 +64,7 @@ def test_viewers_return_at_the_other_nodes(bench, option):
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_every_kind_of_certificate_and_token_has_a_cost(bench):
     figures = bench("costs --joins 300 --grabs 2000 --phones 3000")
     costs = [*figures["join_cpu_us"].values(),

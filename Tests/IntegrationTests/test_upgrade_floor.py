@@ -24,9 +24,12 @@ def await_floor(cluster: Cluster, floor: int) -> None:
 
 
 def restart_pinned(node: Node, is_emptied: bool = False) -> None:
-    assert node.stop() == 0
     if is_emptied:
+        # It may still be starting, and have no handler for SIGTERM.
+        node.kill()
         shutil.rmtree(node.data)
+    else:
+        assert node.stop() == 0
     node.env["DOWNPOUR_PROTOCOL"] = "19"
     assert "--protocol 19 is ignored" in node.start().log()
 
