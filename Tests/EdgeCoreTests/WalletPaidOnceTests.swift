@@ -94,7 +94,56 @@ struct WalletPaidOnceTests {
         #expect(try till.balances(Trade.writeOffWallet) + [till.escrowFen(order)] == [0, 0])
     }
 
+    // MARK: Races
+
+    @Test("a retry that fails during a decision is paid once", arguments: 0..<20)
+    func retryFailsDuringDecision(steps: Int) throws {
+        let order = try till.paidOrder(isPriced: true)
+        let id = try till.reject(300, of: order)
+        let failed = try #require(try till.order(.refund, "\(order) a 300")["id"])
+        till.outcome = .pending
+        let retry = try #require(try till.order(.refund, "\(order) \(failed) 300")["id"])
+        let sent = try #require(till.remote.first { $0.value.state == .pending }?.key)
+        // Its node dies before it can close the first case.
+        let fail = { [till] in
+            till.remote[sent]?.state = .failed
+            for trade in [sent, retry] {
+                for limit in 1...60 {
+                    if try till.run(.info, trade)["state"] == "failed" { break }
+                    try till.run(till.cashier.check(trade), steps: limit)
+                }
+            }
+        }
+        till.interruption = (steps, fail)
+        try till.decide(id, "book why wallet user:1")
+        try fail()
+        for known in till.openCases { try till.decide(known.id, "book why wallet user:1") }
+        #expect(try till.destinations() == [0, 300, 0, 0])
+        #expect(till.openCases.isEmpty)
+    }
+
+    @Test("staff who have paid by hand learn that a retry came first", arguments: 0..<36)
+    func retryDuringBooking(steps: Int) throws {
+        let id = try till.reject(300, of: till.paidOrder(isPriced: true))
+        till.outcome = .pending
+        till.interruption = (steps, { [till] in try till.decide(id, "retry other") })
+        let first = try till.decide(id, "book why transaction t")
+        let isBooked = try till.balances(Trade.byHandWallet) == [300]
+        #expect(isBooked != till.remote.values.contains { $0.state == .pending })
+        for reply in [first, try till.decide(id, "book why transaction t")] {
+            #expect(reply == (isBooked ? "closed" : "mismatch"))
+        }
+    }
+
     // MARK: Numbers
+
+    @Test("the number of a booking is free again if a dismissal came first", arguments: 14..<36)
+    func dismissedNumber(steps: Int) throws {
+        let (first, second) = try till.rejectTwo(of: till.paidOrder(isPriced: true))
+        till.interruption = (steps, { [till] in try till.decide(first, "dismiss other") })
+        for id in [first, second] { try till.decide(id, "book why transaction t") }
+        #expect(try till.balances(Trade.byHandWallet) == [300])
+    }
 
     @Test("a bank's number pays one refund", arguments: [true, false], [true, false])
     func bankNumber(isStrict: Bool, isPriced: Bool) throws {

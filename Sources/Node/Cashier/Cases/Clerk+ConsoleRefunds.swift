@@ -13,11 +13,8 @@ extension Clerk {
     {
         try once {
             let own = caseID(ofRejected: failed.id)
-            let later = try standing.refunds.filter {
-                guard $0.actor == Trade.providerActor, $0.state != .failed,
-                    $0.createdMs >= failed.createdMs
-                else { return false }
-                return try load(CashierCase.self, doubtID(failed, $0))?.isDismissed != true
+            let later = try standing.consoleRefunds(since: failed).filter {
+                try load(CashierCase.self, doubtID(failed, $0))?.isDismissed != true
                     && [nil, own].contains(owner(of: $0))
             }
             // If all that is left of the order is owed either way, nothing can be paid twice.
@@ -89,5 +86,14 @@ extension Clerk {
         var shown = failed
         (shown.state, shown.reason, shown.actor) = (.succeeded, "", known.actor)
         return shown
+    }
+}
+
+extension OrderStanding {
+    func consoleRefunds(since failed: Repayment) -> [Trade] {
+        refunds.filter {
+            $0.actor == Trade.providerActor && $0.state != .failed
+                && $0.createdMs >= failed.createdMs
+        }
     }
 }

@@ -76,12 +76,14 @@ extension Clerk {
     }
 
     func settle(rejected known: CashierCase, _ decision: CaseDecision) throws {
-        guard try review(rejected: known) else { return }
         guard let failed = try load(Repayment.self, known.about) else {
             guard decision.choice == .dismiss else { throw Rejection.missing(known.about) }
             return try end(known, decision)
         }
         let (order, (made, id)) = (failed.order, try attempts(after: failed))
+        // An attempt opens its own case before it fails. So the review must come second, or both
+        // cases could pay for an attempt that fails in between.
+        guard try review(rejected: known) else { return }
         let earlier = made.last { $0.state != .failed }
         if decision.choice == .dismiss, earlier == nil, try !needsWaiver(failed) {
             return try end(known, decision)
@@ -100,24 +102,47 @@ extension Clerk {
             if try paidInConsole(failed) != nil { try recordWhatFits(failed, fen: 0) }
             return
         }
-        let repayment: Repayment =
+        let repayment =
             try earlier
-            ?? once {
-                let new = try replacement(id, for: failed, decision)
-                if let number = decision.transaction { try claim(transaction: number, for: id) }
-                let saved = try change(CashierCase.self, known.id) {
-                    if $0.isOpen { ($0.actor, $0.note) = (decision.actor, decision.note) }
-                }
-                guard saved.isOpen else {
-                    throw Rejection(.tryAgain, "case \(known.id) has just ended; try again")
-                }
-                return try add(new)
-            }
+            ?? once { try add(replacement(id, for: failed, decision), for: known, decision) }
         let isOvertaken = try repay(repayment).state == .failed && !repayment.plan.way.usesProvider
         guard !isOvertaken, !repayment.replaces.isEmpty else {
             throw Rejection(.tryAgain, "another refund of order \(order) came first; try again")
         }
         try review(rejected: known)
+    }
+
+    /// Writes the decision into its case, and then adds its repayment. If something else comes first,
+    /// the case must not say that this decision was carried out.
+    private func add(_ new: Repayment, for known: CashierCase, _ decision: CaseDecision) throws
+        -> Repayment
+    {
+        if let number = decision.transaction { try claim(transaction: number, for: new.id) }
+        let before = try find(CashierCase.self, known.id)
+        guard before.isOpen else {
+            if before.isDismissed, let number = decision.transaction {
+                try handOver(transaction: number, from: new.id, to: known.id)
+            }
+            throw Rejection(.tryAgain, "case \(known.id) has just ended; try again")
+        }
+        var next = before
+        (next.actor, next.note) = (decision.actor, decision.note)
+        guard let saved = try put(next, over: before) else {
+            return try add(new, for: known, decision)
+        }
+        let added = try add(new)
+        guard
+            (added.replaces, added.plan.destination, added.transaction)
+                != (new.replaces, new.plan.destination, new.transaction)
+        else { return added }
+        try change(saved) {
+            guard $0.isOpen, ($0.actor, $0.note) == (decision.actor, decision.note) else { return }
+            ($0.actor, $0.note) = (before.actor, before.note)
+        }
+        guard added.replaces.isEmpty else {
+            throw Rejection(.mismatch, "another decision of case \(known.id) came first")
+        }
+        return added
     }
 
     /// True if no completion would take the money out of escrow: the refund has ended its order, or
@@ -127,11 +152,9 @@ extension Clerk {
             account.waitingFen > 0
         else { return false }
         // A refund in the console may have paid a part, and the rest must stay refundable.
-        let mayBePaid = try standing(of: quote(failed.order)).refunds.contains {
-            $0.actor == Trade.providerActor && $0.state != .failed
-                && $0.createdMs >= failed.createdMs
+        guard try standing(of: quote(failed.order)).consoleRefunds(since: failed).isEmpty else {
+            return false
         }
-        if mayBePaid { return false }
         return account.isCompleted
             ? !failed.plan.payer.isEmpty : account.refundableFen <= failed.fen
     }

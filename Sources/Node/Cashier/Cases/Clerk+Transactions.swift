@@ -28,6 +28,13 @@ extension Clerk {
         }
     }
 
+    /// Frees the number of a repayment that will never be made, by giving it to its dismissed case.
+    func handOver(transaction number: String, from owner: String, to dismissed: String) throws {
+        try change(TransactionClaim.self, claimID(number, nil)) {
+            if $0.owner == owner { $0.owner = dismissed }
+        }
+    }
+
     /// The id of the repayment or case for which staff have named a booked refund.
     func owner(of booked: Trade) throws -> String? {
         try load(TransactionClaim.self, claimID(booked.transaction, booked)).flatMap {
