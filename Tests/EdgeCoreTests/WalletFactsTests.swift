@@ -204,6 +204,24 @@ struct WalletFactsTests {
         #expect(try till.run(till.cashier.pause(account, after: gap))["state"] == "closed")
     }
 
+    @Test("a payout that a pause has held gets a case if the provider stops replying")
+    func stuckAfterPause() throws {
+        let till = Till()
+        let account = ProviderAccount(key: "wx", names: ["wx"])
+        till.accounts = ["wx": account]
+        _ = try till.topUp()
+        till.rejected = [.start]
+        let payout = try #require(try till.run(.payout, "wx p 9 wallet user:ann account a")["id"])
+        let gap = HistoryGap.restore(backup: "b", atMs: till.core.now.wallMs)
+        let pause = try #require(try till.run(till.cashier.pause(account, after: gap))["id"])
+        #expect(try till.run(.check, payout)["reason"] == TradeWait.paused.message)
+        till.rejected = [.query]
+        try till.run(.decide, "\(pause) dismiss live")
+        try till.wait(seconds: 60)
+        _ = try till.onlyCase(.noReply, fen: 9)
+        #expect(try till.run(.resolve, "\(payout) failed")["state"] == "failed")
+    }
+
     @Test("after a restore, the payment of an ended order is a case and is not refunded")
     func noAutomaticRefund() throws {
         let till = Till()

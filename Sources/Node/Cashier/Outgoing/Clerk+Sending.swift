@@ -33,7 +33,11 @@ extension Clerk {
         let result: ProviderResult
         do { result = try ask(.query, held) } catch let rejection as Rejection {
             var next = held
-            if isQuiet(held) { next.state = .stuck }
+            if isQuiet(held) {
+                next.state = .stuck
+                // The end of a pause does not help it, so it needs a case of its own.
+                if next.waiting == .paused { next.waiting = nil }
+            }
             // The clock was set back, so the wait starts again.
             if held.sentMs > cashier.nowMs + cashier.quietMs { next.sentMs = cashier.nowMs }
             guard let saved = try put(next, over: held), saved.state == .stuck else {
