@@ -175,7 +175,8 @@ extension Treasury {
                 return poll.countsEligible ? .share : .poll(countsEligible: true)
             }
             if progress.round + 1 < rule.rounds { return .advance(progress.nextRound) }
-            if !hasEntrants, !draws[part].hasLostTransfers,
+            // A round that is drawn after the closing has no later users to serve.
+            if !hasEntrants, !draws[part].hasLostTransfers, !control.closing,
                 hasUnits || tallies.contains(where: \.hasUnits)
             {
                 let drawsAgain = control.drawClock.wasStopped && progress.nextRound.isValid
