@@ -135,7 +135,7 @@ struct InitCommand: ParsableCommand {
             "downpour node --topology topology.yaml --name \(name) --data \(name) 2>>\(name).log &"
         }
         return lines + [
-            "downpour simulate capacity scenario.yaml",
+            "downpour simulate capacity scenario.yaml --plan",
             "until downpour cluster status \(admin); do sleep 1; done",
             "downpour load scenario.yaml --resp \(resp)", "downpour audit \(admin)",
         ]
