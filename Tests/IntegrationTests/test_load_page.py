@@ -180,7 +180,7 @@ def take_part(tab):
 
 def expect_same(real, generated, by_the_clock, by_the_person=()):
     """Counts must be equal, or close where a timer decides them."""
-    assert real.keys() == generated.keys()
+    assert real.keys() == generated.keys(), (real.keys() - generated, generated.keys() - real)
     for request, count in real.items():
         if not request.startswith(by_the_person):
             slack = max(2, count // 4) if request.startswith(by_the_clock) else 0
