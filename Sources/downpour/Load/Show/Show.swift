@@ -5,6 +5,7 @@ final class Show {
     let scenario: ShowScenario
     let prefix: String
     let room: String
+    var host: String { prefix + "host" }
     let pools: [ShowPool]
     /// The nodes, or their balancers.
     var target: LoadTarget

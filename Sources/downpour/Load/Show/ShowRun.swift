@@ -48,7 +48,7 @@ final class ShowRun {
         _ = try control.require(
             show.pools.map { $0.creation(startMs: startMs, closesMs: closesMs, funder: funder) })
         _ = try control.require(
-            commands("WARM") + ["ROOM.OPEN \(show.room) HOST \(show.prefix)host"])
+            commands("WARM") + ["ROOM.OPEN \(show.room) HOST \(show.host)"])
         _ = try control.require(show.pools.map { "ROOM.ATTACH \(show.room) \($0.family) \($0.id)" })
         Thread.sleep(forTimeInterval: Double(startNs - min(startNs, LoadDriver.now())) / 1e9)
     }

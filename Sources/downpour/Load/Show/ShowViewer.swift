@@ -185,7 +185,7 @@ final class ShowViewer {
     // MARK: The wallet
 
     private func sendGift() {
-        let host = #""host":"\#(show.prefix)host""#
+        let host = #""host":"\#(show.host)""#
         let gift = #"\#(host),"gift":"\#(Show.gift)","price":\#(Show.giftFen),"count":1"#
         undecided += 1
         phone.call("gift.send", #"\#(room),\#(gift),"key":"\#(newKey())""#, retries: true) {
