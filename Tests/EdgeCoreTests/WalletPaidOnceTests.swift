@@ -135,6 +135,60 @@ struct WalletPaidOnceTests {
         }
     }
 
+    @Test(
+        "a booking whose node dies is not confirmed by the refund that came first",
+        arguments: 8..<36, [true, false])
+    func lostBooking(steps: Int, isByStaff: Bool) throws {
+        let order = try till.paidOrder(isPriced: true)
+        let id = try till.reject(300, of: order)
+        let failed = try #require(try till.order(.refund, "\(order) a 300")["id"])
+        till.outcome = .pending
+        if isByStaff {
+            till.interruption = (steps - 3, { [till] in try till.decide(id, "retry other") })
+        }
+        try till.run(.decide, "\(id) book why transaction t", steps: steps)
+        if !isByStaff { try till.order(.refund, "\(order) \(failed) 300") }
+        for (trade, sent) in till.remote where sent.state == .pending {
+            till.remote[trade]?.state = .succeeded
+        }
+        try till.crash(after: steps)
+        try till.wait(seconds: 90)
+        #expect(till.openCases.isEmpty)
+        let isBooked = try till.balances(Trade.byHandWallet) == [300]
+        #expect(try till.destinations() == (isBooked ? [0, 0, 300, 0] : [300, 0, 0, 0]))
+        #expect(try till.decide(id, "book why transaction t") == (isBooked ? "closed" : "mismatch"))
+        #expect(
+            try till.decide(id, "retry other") == (isByStaff && !isBooked ? "closed" : "mismatch"))
+    }
+
+    @Test("a case names the decision that has paid, not one that began", arguments: 8..<36)
+    func decisionAfterLostBooking(steps: Int) throws {
+        let id = try till.reject(300, of: till.paidOrder(isPriced: true))
+        try till.run(.decide, "\(id) book why transaction t", steps: steps)
+        let reply = try till.decide(id, "book other wallet user:1")
+        let isBooked = try till.balances(Trade.byHandWallet) == [300]
+        #expect(try till.destinations() == (isBooked ? [0, 0, 300, 0] : [0, 300, 0, 0]))
+        #expect(reply == (isBooked ? "mismatch" : "closed"))
+        #expect(try till.decide(id, "book why transaction t") == (isBooked ? "closed" : "mismatch"))
+    }
+
+    @Test("the same note does not make another decision a repeat", arguments: 0..<5, [true, false])
+    func sameNote(index: Int, isStrict: Bool) throws {
+        let decisions = [
+            "retry why", "dismiss why", "book why wallet user:1", "book why transaction t",
+            "book why transaction u",
+        ]
+        till.debtRules.isOn = isStrict
+        let id = try till.reject(300, of: till.paidOrder(isPriced: true))
+        let first = try till.decide(id, decisions[index])
+        #expect(first == (index == 1 ? "dismissed" : "closed"))
+        // Only the store has the records by then.
+        try till.wait(seconds: 90)
+        for words in decisions {
+            #expect(try till.decide(id, words) == (words == decisions[index] ? first : "mismatch"))
+        }
+    }
+
     // MARK: Numbers
 
     @Test("the number of a booking is free again if a dismissal came first", arguments: 14..<36)

@@ -79,13 +79,15 @@ struct CaseDecision: Sendable {
         }
     }
 
-    /// Tells a person whose decision about held money has come second that it was not carried out.
-    func confirm(_ known: CashierCase) throws -> CashierCase {
-        guard known.problem == .unassigned || known.problem == .rejected,
-            (known.actor, known.note) != (actor, note)
-        else { return known }
-        let how = known.note.isEmpty ? "by a refund" : "by \(known.actor): \(known.note)"
-        throw Rejection(.mismatch, "case \(known.id) was settled already (\(how))")
+    /// True if a repayment sends the money of a rejected refund where this decision wants it.
+    func isCarriedOut(by repayment: Repayment) -> Bool {
+        switch choice {
+        case .retry: repayment.plan.way.usesProvider && !repayment.isReported
+        case _ where repayment.state == .failed: false
+        case .dismiss: repayment.isWaived
+        case .book:
+            wallet == nil ? repayment.transaction == transaction : repayment.plan.way == .wallet
+        }
     }
 
     /// The orders that could take all of a refund. `WALLET` names an order by its payee.

@@ -27,12 +27,12 @@ extension Clerk {
         guard let known = try load(CashierCase.self, id) else {
             throw Rejection(.noOrder, "there is no case \(id)")
         }
-        guard known.isOpen else { return try decision.confirm(known) }
+        guard known.isOpen else { return try confirm(decision, on: known) }
         try decision.check(for: known)
         try once { try carryOut(decision, on: known) }
         let found = try find(CashierCase.self, id)
         // A refund that is rejected again, or has to wait, opens its case anew.
-        let after = try found.isOpen && found.followsTrade ? found : decision.confirm(found)
+        let after = try found.isOpen && found.followsTrade ? found : confirm(decision, on: found)
         // These stay open until the nodes have carried the decision out.
         let isSlow =
             [.paused, .unassigned, .rejected].contains(known.problem)
@@ -41,6 +41,31 @@ extension Clerk {
             return after
         }
         throw Rejection(.mismatch, "case \(id) is still open: \(after.reason)")
+    }
+
+    /// Tells a person whose decision about held money has come second that it was not carried out.
+    private func confirm(_ decision: CaseDecision, on known: CashierCase) throws -> CashierCase {
+        guard known.problem == .unassigned || known.problem == .rejected else { return known }
+        guard (known.actor, known.note) == (decision.actor, decision.note) else {
+            let how = known.note.isEmpty ? "by a refund" : "by \(known.actor): \(known.note)"
+            throw Rejection(.mismatch, "case \(known.id) was settled already (\(how))")
+        }
+        guard try known.problem != .rejected || isRefund(of: known, paidAs: decision) else {
+            throw Rejection(.mismatch, "case \(known.id) was settled already, in another way")
+        }
+        return known
+    }
+
+    /// Two decisions can have the same actor and note, so the repayments are asked too.
+    private func isRefund(of known: CashierCase, paidAs decision: CaseDecision) throws -> Bool {
+        if known.isDismissed { return decision.choice == .dismiss }
+        guard let refund = try load(Repayment.self, known.about) else { return true }
+        guard refund.state == .failed, !known.followsTrade else {
+            return decision.isCarriedOut(by: refund)
+        }
+        return try attempts(after: refund).made.contains {
+            $0.replaces == refund.id && decision.isCarriedOut(by: $0)
+        }
     }
 
     private func carryOut(_ decision: CaseDecision, on known: CashierCase) throws {

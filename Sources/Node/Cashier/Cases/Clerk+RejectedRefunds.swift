@@ -57,19 +57,23 @@ extension Clerk {
             guard let failed = try load(Repayment.self, known.about),
                 let priced = try quote(known.orders).first
             else { return true }
-            let (made, standing) = (try attempts(after: failed).made, try standing(of: priced))
-            let isReplaced = try made.contains {
+            // In this order, so that `made` has every attempt that `standing` counts.
+            let (standing, made) = (try standing(of: priced), try attempts(after: failed).made)
+            let replacing = try made.first {
                 try $0.isSettled || $0.isOwed
                     || ($0.state == .failed && load(caseID(ofRejected: $0.id)) != nil)
             }
-            guard isReplaced || standing.refundedFen + standing.recordedFen >= standing.totalFen
-            else {
+            let isAllBack = standing.refundedFen + standing.recordedFen >= standing.totalFen
+            guard replacing != nil || isAllBack else {
                 try mentionConsoleRefund(in: known, after: failed, standing)
                 return true
             }
             try endHolds(known.orders, for: known.id)
+            let isDecided = (replacing ?? made.first(where: \.isOpen))?.replaces == failed.id
             try change(known) {
-                if $0.isOpen { $0.state = made.last?.isWaived == true ? .failed : .closed }
+                guard $0.isOpen else { return }
+                $0.state = made.last?.isWaived == true ? .failed : .closed
+                if !isDecided { ($0.actor, $0.note) = ("", "") }
             }
             return false
         }
@@ -105,6 +109,8 @@ extension Clerk {
         let repayment =
             try earlier
             ?? once { try add(replacement(id, for: failed, decision), for: known, decision) }
+        // `repay` would hide an error here, and the reply depends on the note.
+        try signCase(with: repayment)
         let isOvertaken = try repay(repayment).state == .failed && !repayment.plan.way.usesProvider
         guard !isOvertaken, !repayment.replaces.isEmpty else {
             throw Rejection(.tryAgain, "another refund of order \(order) came first; try again")
@@ -112,8 +118,8 @@ extension Clerk {
         try review(rejected: known)
     }
 
-    /// Writes the decision into its case, and then adds its repayment. If something else comes first,
-    /// the case must not say that this decision was carried out.
+    /// Adds a decision's repayment, or returns the one that came first. Before that, the case gets a
+    /// note, which keeps a dismissal out. Only `signCase(with:)` replaces that note.
     private func add(_ new: Repayment, for known: CashierCase, _ decision: CaseDecision) throws
         -> Repayment
     {
@@ -125,24 +131,21 @@ extension Clerk {
             }
             throw Rejection(.tryAgain, "case \(known.id) has just ended; try again")
         }
+        guard before.note.isEmpty else { return try add(new) }
         var next = before
         (next.actor, next.note) = (decision.actor, decision.note)
-        guard let saved = try put(next, over: before) else {
-            return try add(new, for: known, decision)
+        return try put(next, over: before) == nil ? add(new, for: known, decision) : add(new)
+    }
+
+    /// Lets a case name the decision whose repayment came first, before that moves any money.
+    func signCase(with repayment: Repayment) throws {
+        guard repayment.isOpen, !repayment.isOwed, !repayment.replaces.isEmpty,
+            !repayment.reason.isEmpty,
+            let known = try openCase(caseID(ofRejected: repayment.replaces))
+        else { return }
+        try change(known) {
+            if $0.isOpen { ($0.actor, $0.note) = (repayment.actor, repayment.reason) }
         }
-        let added = try add(new)
-        guard
-            (added.replaces, added.plan.destination, added.transaction)
-                != (new.replaces, new.plan.destination, new.transaction)
-        else { return added }
-        try change(saved) {
-            guard $0.isOpen, ($0.actor, $0.note) == (decision.actor, decision.note) else { return }
-            ($0.actor, $0.note) = (before.actor, before.note)
-        }
-        guard added.replaces.isEmpty else {
-            throw Rejection(.mismatch, "another decision of case \(known.id) came first")
-        }
-        return added
     }
 
     /// True if no completion would take the money out of escrow: the refund has ended its order, or

@@ -42,6 +42,7 @@ extension Clerk {
             try endHolds([repayment.order], for: TradeCase.id(about: repayment.id))
         case .paying, .failing: break
         }
+        try signCase(with: repayment)
         switch repayment.plan.way {
         case .surplus: return try returnSurplus(repayment)
         case _ where repayment.fen == 0, .purchase, .outside:
