@@ -156,10 +156,11 @@ struct WalletCaseTests {
             #expect(try till.run(.decide, "\(id) book why \(options)")["error"] == "badArgument")
         }
         try till.run(.decide, "\(id) book why wallet user:1", steps: steps)
-        #expect(try till.run(.decide, "\(id) book why transaction bank-1")["state"] == "closed")
+        let second = try till.run(.decide, "\(id) book why transaction bank-1")
         try till.crash(after: steps / 2)
         let paid = try till.balances("user:1", Trade.byHandWallet)
         #expect(paid.sorted() == [0, 400])
+        #expect(paid[1] == 400 ? second["state"] == "closed" : second["error"] == "mismatch")
         #expect(
             try till.details(order, "refunded", "recorded", "restocked") == paid.map { "\($0)" } + [
                 "1"

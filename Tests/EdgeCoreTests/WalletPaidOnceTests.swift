@@ -150,6 +150,7 @@ struct WalletPaidOnceTests {
         if !isByStaff { try till.order(.refund, "\(order) \(failed) 300") }
         for (trade, sent) in till.remote where sent.state == .pending {
             till.remote[trade]?.state = .succeeded
+            till.sentFen += sent.fen
         }
         try till.crash(after: steps)
         try till.wait(seconds: 90)
