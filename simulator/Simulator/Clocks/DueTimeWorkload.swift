@@ -173,7 +173,7 @@ final class DueTimeWorkload {
     private func watch(_ watched: Watched, last: [String]? = nil, knownNs: UInt64? = nil) {
         let (sentNs, isLast) = (driver.nowNs, !isCreating)
         let knownNs = knownNs ?? sentNs
-        let mayBeStale = watched.isRead && hasUnawareDeposedPrimary
+        let mayBeStale = watched.isRead && driver.world.hasUnawareDeposedPrimary
         driver.insist(watched.question()) { [unowned self] reply in
             var next = watched
             if mayBeStale {
@@ -193,21 +193,6 @@ final class DueTimeWorkload {
             }
             guard let last else { return open -= 1 }
             driver.insist(last) { [unowned self] _ in open -= 1 }
-        }
-    }
-
-    /// True if a node still serves a shard that another has taken over. Its monotonic clock stood
-    /// still meanwhile, so it believes in its lease, and replies to reads from its old state.
-    private var hasUnawareDeposedPrimary: Bool {
-        let world = driver.world
-        guard world.scenario.replicas > 1 else { return false }
-        return world.nodes.contains { node in
-            node.machineClock.wasSuspended && !node.isDown
-                && node.cores.contains { core in
-                    core.node.shardIDs.contains {
-                        core.node.isServing($0) && world.histories[0].isDeposed(node.index, $0)
-                    }
-                }
         }
     }
 

@@ -48,6 +48,20 @@ extension World {
         }
     }
 
+    /// True if a node still serves a shard that another has taken over. Its monotonic clock stood
+    /// still meanwhile, so it believes in its lease, and replies to reads from its old state.
+    var hasUnawareDeposedPrimary: Bool {
+        guard scenario.replicas > 1 else { return false }
+        return nodes.contains { node in
+            node.machineClock.wasSuspended && !node.isDown
+                && node.cores.contains { core in
+                    core.node.shardIDs.contains {
+                        core.node.isServing($0) && histories[0].isDeposed(node.index, $0)
+                    }
+                }
+        }
+    }
+
     /// The clock is set to the true time. In half of the cases the process is then killed or stopped.
     private func correctClock(_ node: SimulatedNode, _ fault: Fault) {
         node.machineClock.step(-node.clockErrorMs, at: nowNs)

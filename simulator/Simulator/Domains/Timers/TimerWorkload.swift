@@ -86,7 +86,9 @@ final class TimerWorkload: DomainWorkload {
     }
 
     private func watch(_ watched: Watched) {
+        let mayBeStale = driver.world.hasUnawareDeposedPrimary
         driver.insist(["timer.info", watched.name]) { [unowned self] info in
+            if mayBeStale { return driver.after(ms: 200) { [unowned self] in watch(watched) } }
             guard info["data"] != .null else {
                 // A wrong clock that an operator has accepted ends a finished timer's retention.
                 guard
