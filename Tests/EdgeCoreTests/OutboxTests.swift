@@ -137,6 +137,37 @@ struct OutboxTests {
         }
     }
 
+    @Test(
+        "records that one loss has held back arrive once, wherever a second loss cuts the log",
+        arguments: [true, false], [true, false])
+    func afterTwoLosses(haveArrived: Bool, fromSnapshots: Bool) throws {
+        let core = DomainCore(shards: 64, domains: [Relay.domain])
+        func send(_ numbers: Range<Int>) throws {
+            for number in numbers { _ = try core.ask("relay.send from to \(number)") }
+        }
+        try send(0..<2)
+        let (early, sender) = (core.journal.count, core.journal[0].header.shard)
+        // The receiver also has the numbers of an earlier loss, which the sender then forgets.
+        try core.lose([sender], after: early, spoken: ProtocolVersion.newest)
+        try send(2..<3)
+        core.settle()
+        try core.lose([sender], after: early, spoken: ProtocolVersion.newest)
+        try send(3..<5)
+        let held = core.journal.count
+        if haveArrived { core.settle() }
+        try send(5..<7)
+        if haveArrived { core.settle() }
+        let whole = core.journal
+        for count in (haveArrived ? held : whole.count)...whole.count {
+            core.journal = whole
+            try core.lose([sender], after: count, spoken: ProtocolVersion.newest)
+            try send(7..<9)
+            try core.restart(fromSnapshots: fromSnapshots)
+            core.settle()
+            #expect(try core.ask("relay.read to").parts == (0..<9).map(Value.integer), "\(count)")
+        }
+    }
+
     @Test("a log may lack a record's origin, as the stores of 0.3.0 do, but may not repeat one")
     func missingOrigin() throws {
         let core = DomainCore(shards: 4, domains: [Relay.domain])

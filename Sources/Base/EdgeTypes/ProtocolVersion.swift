@@ -125,6 +125,8 @@ public enum ProtocolVersion {
     public static let durableOpenings: UInt16 = 22
     /// A forwarded request names the shard that it is for.
     public static let targetedForwards: UInt16 = 22
+    /// A loss fixes the later numbers of a shard's outbox, so that a second one repeats no record.
+    public static let repeatedLosses: UInt16 = 22
     public static let newest: UInt16 = 22
 }
 

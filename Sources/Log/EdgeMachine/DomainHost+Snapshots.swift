@@ -100,8 +100,7 @@ extension DomainHost {
 
     /// The oldest format that can hold a shard's sections.
     public func snapshotVersion(_ local: Int) -> UInt32 {
-        var version =
-            outboxes[local].hasRecordedLoss ? SnapshotVersion.repairs : SnapshotVersion.domains
+        var version = outboxes[local].snapshotVersion
         for place in domains.indices {
             version = max(version, machines[index(local, place)]?.counted.snapshotVersion ?? 0)
         }

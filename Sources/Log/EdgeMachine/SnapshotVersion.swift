@@ -35,6 +35,8 @@ public enum SnapshotVersion {
     public static let localWins: UInt32 = 16
     /// Pools and groups with a `RegionRule`.
     public static let regionRules: UInt32 = 16
+    /// An outbox whose last loss has fixed its later numbers.
+    public static let repeatedLosses: UInt32 = 16
     public static let newest = localWins
 }
 

@@ -111,7 +111,7 @@ public struct TransitAudit {
         case .skipped:
             update(progress.peer, header.shard) { $0.skip(through: number, timeMs: timeMs) }
         case .lost: resumedMs[header.shard] = timeMs
-        case .survived: break
+        case .survived, .doubted: break
         }
     }
 
