@@ -127,6 +127,8 @@ public enum ProtocolVersion {
     public static let targetedForwards: UInt16 = 22
     /// A loss fixes the later numbers of a shard's outbox, so that a second one repeats no record.
     public static let repeatedLosses: UInt16 = 22
+    /// A room's batch names the interest that it follows, so that a former home's is recognised.
+    public static let orderedHomes: UInt16 = 22
     public static let newest: UInt16 = 22
 }
 

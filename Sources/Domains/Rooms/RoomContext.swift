@@ -69,6 +69,7 @@ struct RoomContext: ~Copyable {
     var speaksShields: Bool { regions.spoken >= ProtocolVersion.shields }
     var speaksSealedDraws: Bool { regions.spoken >= ProtocolVersion.sealedDraws }
     var speaksSharedReads: Bool { regions.spoken >= ProtocolVersion.sharedReads }
+    var speaksOrderedHomes: Bool { regions.spoken >= ProtocolVersion.orderedHomes }
 
     /// True if the node follows the rule. Otherwise the shell is told that it would have applied.
     mutating func applies(_ rule: RoomRule) -> Bool {

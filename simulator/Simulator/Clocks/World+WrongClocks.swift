@@ -1,3 +1,4 @@
+import EdgeCore
 import EdgeTypes
 
 /// The faults of the key `clocks`, as they begin and end.

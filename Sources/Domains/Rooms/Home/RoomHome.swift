@@ -334,7 +334,8 @@ struct RoomHome {
                 isSameForAll
                 ? unsent : unsent.filter { $0.lane != .senderOnly || $0.sender?.node == node }
             if items.isEmpty { continue }
-            let batch = RoomBatch(room: id, start: start, items: items)
+            let interest = context.speaksOrderedHomes ? listener.version : 0
+            let batch = RoomBatch(room: id, start: start, items: items, interest: interest)
             context.send(.batch(batch), to: .node(node, key: shard))
         }
         unsent = []

@@ -41,6 +41,11 @@ extension RoomMessage: WireValue {
         case 35: self = try .probeUser(reader.get(), newcomer: reader.get())
         case 36: self = try .toViewer(reader.get(), reader.get())
         case 64: self = try .barred(reader.get(), reader.get())
+        case 96:
+            var batch: RoomBatch = try reader.get()
+            batch.interest = try reader.get()
+            guard batch.interest > 0 else { throw MalformedRoomMessage() }
+            self = .batch(batch)
         default: throw MalformedRoomMessage()
         }
     }
@@ -49,6 +54,7 @@ extension RoomMessage: WireValue {
         switch self {
         case .interest(let interest): sink.put(tag: 1, interest)
         case .status(let status): sink.put(tag: 2, status)
+        case .batch(let batch) where batch.interest > 0: sink.put(tag: 96, batch, batch.interest)
         case .batch(let batch): sink.put(tag: 3, batch)
         case .call(let caller, let call): sink.put(tag: 4, caller, call)
         case .visit(let caller, let visit): sink.put(tag: 5, caller, visit)

@@ -129,6 +129,8 @@ public struct RoomBatch: Hashable, Sendable {
     /// The position before the first item. Each event advances it by one.
     public var start: StreamPosition
     public var items: [LaneItem]
+    /// The `Interest.version` that the home last had from the batch's relay; 0 if it does not say.
+    var interest: UInt64 = 0
 
     var end: StreamPosition {
         StreamPosition(

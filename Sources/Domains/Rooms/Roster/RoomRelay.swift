@@ -14,6 +14,8 @@ struct RoomRelay {
     private let session: UInt64
     /// Up to here the hubs have been given the room's events. Epoch 0: no home has replied yet.
     private var position = StreamPosition(epoch: 0, offset: 0)
+    /// The highest `RoomBatch.interest` that the hubs have been given.
+    private var batchInterest: UInt64 = 0
     private var bans = Sanctions()
     private var bansVersion: Int64 = 0
     /// As of the last status for which subscribers waited.
@@ -112,7 +114,11 @@ struct RoomRelay {
     // MARK: From the home
 
     mutating func take(_ batch: RoomBatch, _ context: inout RoomContext) {
-        guard batch.start == position else { return needsStatus = true }
+        // Chat has no offsets, and that of a former home can arrive after the new home's.
+        let isOvertaken = batch.interest > 0 && batch.interest < batchInterest
+        guard batch.start == position, !isOvertaken else { return needsStatus = true }
+        // A higher version is from before this node's start.
+        if batch.interest <= sent.version { batchInterest = max(batchInterest, batch.interest) }
         forward(batch, &context)
     }
 
