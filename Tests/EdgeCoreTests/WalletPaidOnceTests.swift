@@ -173,6 +173,16 @@ struct WalletPaidOnceTests {
         #expect(try till.decide(id, "book why transaction t") == (isBooked ? "closed" : "mismatch"))
     }
 
+    @Test("a booking that another refund has overtaken does not block its case", arguments: 8..<30)
+    func overtakenBooking(steps: Int) throws {
+        let order = try till.paidOrder(isPriced: true)
+        let id = try till.reject(300, of: order)
+        let failed = try #require(try till.order(.refund, "\(order) a 300")["id"])
+        till.interruption = (steps, { [till] in try till.order(.refund, "\(order) \(failed) 100") })
+        let isBooked = try till.decide(id, "book why wallet user:1") == "closed"
+        #expect(try till.decide(id, "dismiss other") == (isBooked ? "mismatch" : "dismissed"))
+    }
+
     @Test("the same note does not make another decision a repeat", arguments: 0..<5, [true, false])
     func sameNote(index: Int, isStrict: Bool) throws {
         let decisions = [
@@ -219,6 +229,7 @@ struct WalletPaidOnceTests {
         let (first, second) = try till.rejectTwo(of: order)
         _ = try till.bookRefund("n", 300, of: till.details(order, "payment")[0])
         #expect(try till.decide(first, "book why transaction n") == "closed")
+        #expect(try till.decide(first, "book why wallet user:1") == "mismatch")
         #expect(try till.decide(second, "book why transaction n") == "mismatch")
         #expect(try till.decide(second, "book why wallet user:1") == "closed")
         #expect(try till.destinations() == [0, 300, 0, 0])
@@ -235,7 +246,8 @@ struct WalletPaidOnceTests {
         try till.run(.check, payment)
         let id = try till.onlyCase(.waiting, fen: 1_100)
         #expect(try till.decide(id, "book why transaction t") == "mismatch")
-        #expect(try till.decide(id, "book why transaction u") == "closed")
+        for _ in 0..<2 { #expect(try till.decide(id, "book why transaction u") == "closed") }
+        #expect(try till.decide(id, "book why transaction v") == "mismatch")
     }
 
     @Test("the number of a decision that was overtaken is free again", arguments: 11...15)

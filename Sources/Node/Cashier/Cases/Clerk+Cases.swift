@@ -45,24 +45,32 @@ extension Clerk {
 
     /// Tells a person whose decision about held money has come second that it was not carried out.
     private func confirm(_ decision: CaseDecision, on known: CashierCase) throws -> CashierCase {
-        guard known.problem == .unassigned || known.problem == .rejected else { return known }
-        guard (known.actor, known.note) == (decision.actor, decision.note) else {
+        if known.problem == .unassigned || known.problem == .rejected,
+            (known.actor, known.note) != (decision.actor, decision.note)
+        {
             let how = known.note.isEmpty ? "by a refund" : "by \(known.actor): \(known.note)"
             throw Rejection(.mismatch, "case \(known.id) was settled already (\(how))")
         }
-        guard try known.problem != .rejected || isRefund(of: known, paidAs: decision) else {
+        guard try agrees(decision, withRefundOf: known) else {
             throw Rejection(.mismatch, "case \(known.id) was settled already, in another way")
         }
         return known
     }
 
-    /// Two decisions can have the same actor and note, so the repayments are asked too.
-    private func isRefund(of known: CashierCase, paidAs decision: CaseDecision) throws -> Bool {
+    /// False if the case is about a rejected refund whose money has gone another way. Two decisions
+    /// can have the same note, and a case loses its note if its refund has to wait.
+    private func agrees(_ decision: CaseDecision, withRefundOf known: CashierCase) throws -> Bool {
+        guard known.problem == .rejected || known.followsTrade else { return true }
         if known.isDismissed { return decision.choice == .dismiss }
-        guard let refund = try load(Repayment.self, known.about) else { return true }
-        guard refund.state == .failed, !known.followsTrade else {
-            return decision.isCarriedOut(by: refund)
+        guard let trade = try load(known.about) else { return true }
+        guard let refund = Repayment(trade) else {
+            return known.followsTrade || decision.transaction == trade.transaction
         }
+        if refund.plan.way == .surplus {
+            return !decision.isBooking || refund.transaction == decision.transaction ?? known.id
+        }
+        if known.followsTrade { return refund.rejections == 0 || decision.isCarriedOut(by: refund) }
+        guard refund.state == .failed else { return decision.isCarriedOut(by: refund) }
         return try attempts(after: refund).made.contains {
             $0.replaces == refund.id && decision.isCarriedOut(by: $0)
         }

@@ -69,11 +69,11 @@ extension Clerk {
                 return true
             }
             try endHolds(known.orders, for: known.id)
-            let isDecided = (replacing ?? made.first(where: \.isOpen))?.replaces == failed.id
+            let successor = replacing ?? made.first(where: \.isOpen)
             try change(known) {
                 guard $0.isOpen else { return }
-                $0.state = made.last?.isWaived == true ? .failed : .closed
-                if !isDecided { ($0.actor, $0.note) = ("", "") }
+                $0.state = successor?.isWaived == true ? .failed : .closed
+                if successor?.replaces != failed.id { ($0.actor, $0.note) = ("", "") }
             }
             return false
         }
@@ -119,7 +119,7 @@ extension Clerk {
     }
 
     /// Adds a decision's repayment, or returns the one that came first. Before that, the case gets a
-    /// note, which keeps a dismissal out. Only `signCase(with:)` replaces that note.
+    /// note, which keeps a dismissal out. Another decision leaves that note as it is.
     private func add(_ new: Repayment, for known: CashierCase, _ decision: CaseDecision) throws
         -> Repayment
     {
@@ -134,7 +134,16 @@ extension Clerk {
         guard before.note.isEmpty else { return try add(new) }
         var next = before
         (next.actor, next.note) = (decision.actor, decision.note)
-        return try put(next, over: before) == nil ? add(new, for: known, decision) : add(new)
+        guard var noted = try put(next, over: before) else {
+            return try add(new, for: known, decision)
+        }
+        let (saved, added) = (noted, try add(new))
+        if added.replaces.isEmpty {
+            // The back end has taken the id, perhaps for another amount. Staff may decide anew.
+            (noted.actor, noted.note) = (before.actor, "")
+            _ = try put(noted, over: saved)
+        }
+        return added
     }
 
     /// Lets a case name the decision whose repayment came first, before that moves any money.
