@@ -168,6 +168,22 @@ struct OutboxTests {
         }
     }
 
+    @Test("numbers from a clock that was ahead swallow no held record")
+    func afterWrongClock() throws {
+        let core = DomainCore(shards: 64, domains: [Relay.domain])
+        _ = try core.settled("relay.send from to 0")
+        let (early, sender) = (core.journal.count, core.journal[0].header.shard)
+        core.now.wallMs += 3_600_000
+        try core.lose([sender], after: early, spoken: ProtocolVersion.newest)
+        _ = try core.settled("relay.send from to 1")
+        core.now.wallMs -= 3_600_000
+        try core.lose([sender], after: early, spoken: ProtocolVersion.newest)
+        _ = try core.ask("relay.send from to 2")
+        try core.lose([sender], after: core.journal.count, spoken: ProtocolVersion.newest)
+        core.settle()
+        #expect(try core.ask("relay.read to").parts == (0..<3).map(Value.integer))
+    }
+
     @Test("a log may lack a record's origin, as the stores of 0.3.0 do, but may not repeat one")
     func missingOrigin() throws {
         let core = DomainCore(shards: 4, domains: [Relay.domain])

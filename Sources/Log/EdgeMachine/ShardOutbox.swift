@@ -160,7 +160,9 @@ struct ShardOutbox: Sendable {
         let through = survivedThrough(batch.from)
         if let through, max(batch.acknowledged, known.acknowledged) >= through {
             if through > known.acknowledged { note(.acknowledged, through) }
-            note(.renumbered, nextBase(after: max(through, known.acknowledged), batch))
+            if !unrecordedDoubts.contains(where: { $0.peer == batch.from }) {
+                note(.renumbered, nextBase(after: max(through, known.acknowledged), batch))
+            }
         } else if batch.acknowledged > known.acknowledged {
             // Records that it never had show a loss that no witness has noticed.
             let isKnown = batch.acknowledged - known.acknowledged <= known.queued
@@ -172,11 +174,12 @@ struct ShardOutbox: Sendable {
 
     /// The number after which held records continue, once the batch's sender has all up to `done`.
     private func nextBase(after done: UInt64, _ batch: OutboxBatch) -> UInt64 {
-        if let run = find(batch.from).flatMap({ peers[$0].doubted.first }), run.base > done {
-            return run.base
-        }
         let used = max(done, batch.acknowledged)
-        return used < base ? base : used + Self.gap
+        // The loss has fixed no numbers, or a wrong clock has made them useless.
+        guard used < base else { return used + Self.gap }
+        guard let run = find(batch.from).flatMap({ peers[$0].doubted.first }), run.base > done
+        else { return base }
+        return run.base
     }
 
     /// Applies what `progress(in:)` or `lossRecords` made. O(the peer's queue).
@@ -201,7 +204,6 @@ struct ShardOutbox: Sendable {
         case .renumbered:
             let run = peers[index].doubted.isEmpty ? nil : peers[index].doubted.removeFirst()
             peers[index].survivedThrough = run.map { number + $0.count }
-            unrecordedDoubts.removeAll { $0.peer == shard && run == nil }
             (peers[index].acknowledged, peers[index].sent) = (number, 0)
             markPending(index)
             for place in peers[index].queue.indices {
