@@ -253,6 +253,8 @@ final class WalletWorkload: DomainWorkload {
         let debts = Set(store.credits("debt").map { $0.peer }).subtracting(wallets).sorted()
         later(ms: 1_500) { [unowned self] in
             memory = []
+            // A closing whose request was lost has yet to move its money. The next round reads.
+            guard pending == 1 else { return }
             for wallet in wallets + debts {
                 readBalance(wallet) { [unowned self] in memory.append((wallet, $0)) }
             }
