@@ -77,6 +77,28 @@ struct WalletCaseTests {
             ])
     }
 
+    @Test("the same note does not make another assignment a repeat", arguments: 0..<7)
+    func sameNote(index: Int) throws {
+        let (a, b, payment) = try till.cart()
+        try till.fund("platform:care", 500)
+        _ = try till.bookRefund("n", 300, of: payment)
+        let id = try till.onlyCase(.unassigned, fen: 300)
+        let decisions = [
+            "dismiss why", "book why wallet merchant:1", "book why orders \(b),\(a)",
+            "book why orders \(a):100,\(b)", "book why orders \(a):200,\(b):100",
+            "book why from platform:care", "book why orders \(a):100 from platform:care",
+        ]
+        let first = try till.decide(id, decisions[index])
+        #expect(first == (index == 0 ? "dismissed" : "closed"))
+        try till.wait(seconds: 90)
+        for words in decisions {
+            #expect(try till.decide(id, words) == (words == decisions[index] ? first : "mismatch"))
+        }
+        #expect(try till.decide(id, "book why orders \(a) from platform:care") == "mismatch")
+        #expect(
+            try till.decide(id, "book why orders \(a),\(b)") == (index == 1 ? first : "mismatch"))
+    }
+
     @Test("an assignment that does not add up moves nothing")
     func wrongAssignments() throws {
         let (a, b, payment) = try till.cart()

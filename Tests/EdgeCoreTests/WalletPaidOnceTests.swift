@@ -7,7 +7,7 @@ import Wallets
 extension Till {
     /// The case's state, or the error.
     @discardableResult
-    fileprivate func decide(_ id: String, _ words: String) throws -> String? {
+    func decide(_ id: String, _ words: String) throws -> String? {
         let reply = try run(.decide, "\(id) \(words)")
         return reply["state"] ?? reply["error"]
     }
@@ -198,6 +198,22 @@ struct WalletPaidOnceTests {
         for words in decisions {
             #expect(try till.decide(id, words) == (words == decisions[index] ? first : "mismatch"))
         }
+        #expect(try till.decide(id, "book why wallet user:2") == "mismatch")
+    }
+
+    @Test("a decision can be repeated while its refund waits")
+    func repeatWhileWaiting() throws {
+        till.debtRules.isOn = true
+        let id = try till.reject(300, of: till.paidOrder(isPriced: false))
+        _ = try till.core.settled("wallet.freeze \(Trade.ordersWallet)")
+        for _ in 0..<2 { #expect(try till.decide(id, "book why transaction t") == "open") }
+        for other in ["transaction u", "wallet user:1", "transaction t from platform:care"] {
+            #expect(try till.decide(id, "book why \(other)") == "badArgument")
+        }
+        _ = try till.core.settled("wallet.unfreeze \(Trade.ordersWallet)")
+        try till.wait(seconds: 600)
+        #expect(try till.decide(id, "book why transaction t") == "closed")
+        #expect(try till.destinations() == [0, 0, 300, 0])
     }
 
     // MARK: Numbers

@@ -76,7 +76,7 @@ extension DomainHost {
             machine.serve(LossNotice.flush, &step)
             finish(machine, local, place, &log, into: &effects)
         }
-        outboxes[local].beginLoss()
+        outboxes[local].holdNewRecords()
     }
 
     /// Records the losses of served shards, once the cluster's protocol is known.
@@ -110,9 +110,7 @@ extension DomainHost {
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         let shard = log.shards[local].id
-        let timeMs = log.spoken >= ProtocolVersion.repeatedLosses ? log.now.wallMs : nil
-        let records = outboxes[local].lossRecords(of: shard, timeMs: timeMs)
-        for record in records where outboxes[local].apply(record) {
+        for record in outboxes[local].lossRecords(of: shard) where outboxes[local].apply(record) {
             log.append(.record(record), to: shard, into: &effects)
         }
     }

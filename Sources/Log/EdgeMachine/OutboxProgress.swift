@@ -9,12 +9,9 @@ public struct OutboxProgress: Hashable, Sendable {
         /// This shard may have lost records that the peer has. Its queue continues after the number.
         case renumbered
         /// This shard may have lost entries. It names itself, and its queues hold the survivors.
-        /// Later records continue after the number, unless their peer is that far already.
         case lost
         /// The survivors for the peer end earlier than its queue, at the number.
         case survived
-        /// This many held records for the peer may have been renumbered and sent before a loss.
-        case doubted
     }
 
     public let kind: Kind

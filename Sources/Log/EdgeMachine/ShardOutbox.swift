@@ -12,9 +12,6 @@ import EdgeTypes
 /// surviving records keep their numbers, so each arrives once. New records are held back until the
 /// receiver has those, and has said how far it is; they then continue far above that number. A receiver
 /// that has lost records skips what the sender no longer has.
-///
-/// A second loss can take that renumbering away after the records have arrived. So each loss fixes
-/// the new numbers in advance, from its time. Held records that survive another loss keep those.
 struct ShardOutbox: Sendable {
     /// The domain of the outbox's own records.
     static let domain = DomainID(rawValue: 0)
@@ -23,18 +20,10 @@ struct ShardOutbox: Sendable {
     private static let batchBytes = 16 * DomainRecord.byteLimit
     /// The numbers left out after a loss: more than can still be on their way from before it.
     private static let gap: UInt64 = 1 << 32
-    /// A time in 2096. It keeps the numbers below 2^62, whatever a clock says.
-    private static let latestBaseMs: UnixMs = 4_000_000_000_000
     /// Makes a peer acknowledge what it has. It has no origin, so the peer drops it.
     private static let probe = DomainRecord(domain: domain, type: 0, bytes: [])
     /// In a snapshot, it stands in place of a shard before the numbers of `Peer.survivedThrough`.
     private static let lossMarker: Int64 = -1
-
-    /// Held records that may have been sent already, with the numbers after `base`.
-    private struct DoubtedRun {
-        let base: UInt64
-        let count: UInt64
-    }
 
     private struct Peer {
         let shard: ShardID
@@ -45,8 +34,6 @@ struct ShardOutbox: Sendable {
         var queue: [DomainRecord] = []
         /// After a loss, until the queue is renumbered: the last record that may be sent as it is.
         var survivedThrough: UInt64?
-        /// The first of the records after that, in order. No run is empty.
-        var doubted: [DoubtedRun] = []
         // Not durable.
         /// How many records of `queue` are on their way.
         var sent = 0
@@ -74,11 +61,7 @@ struct ShardOutbox: Sendable {
     /// True after a loss. Any shard that is no peer yet may then have records of this one.
     private var hasLost = false
     /// True if the log says so too.
-    private var hasRecordedLoss = false
-    /// The number after which the records since the last loss continue; 0 if it has fixed none.
-    private var base: UInt64 = 0
-    /// What was held back when a loss began that is not recorded yet.
-    private var unrecordedDoubts: [OutboxProgress] = []
+    private(set) var hasRecordedLoss = false
 
     init() {}
 
@@ -160,9 +143,7 @@ struct ShardOutbox: Sendable {
         let through = survivedThrough(batch.from)
         if let through, max(batch.acknowledged, known.acknowledged) >= through {
             if through > known.acknowledged { note(.acknowledged, through) }
-            if !unrecordedDoubts.contains(where: { $0.peer == batch.from }) {
-                note(.renumbered, nextBase(after: max(through, known.acknowledged), batch))
-            }
+            note(.renumbered, max(batch.acknowledged, known.acknowledged) + Self.gap)
         } else if batch.acknowledged > known.acknowledged {
             // Records that it never had show a loss that no witness has noticed.
             let isKnown = batch.acknowledged - known.acknowledged <= known.queued
@@ -172,17 +153,7 @@ struct ShardOutbox: Sendable {
         return records
     }
 
-    /// The number after which held records continue, once the batch's sender has all up to `done`.
-    private func nextBase(after done: UInt64, _ batch: OutboxBatch) -> UInt64 {
-        let used = max(done, batch.acknowledged)
-        // The loss has fixed no numbers, or a wrong clock has made them useless.
-        guard used < base else { return used + Self.gap }
-        guard let run = find(batch.from).flatMap({ peers[$0].doubted.first }), run.base > done
-        else { return base }
-        return run.base
-    }
-
-    /// Applies what `progress(in:)` or `lossRecords` made. O(the peer's queue).
+    /// Applies what `progress(in:)` or `lossRecords(of:)` made. O(the peer's queue).
     mutating func apply(_ record: DomainRecord) -> Bool {
         guard let progress = OutboxProgress(record) else { return false }
         let (shard, number) = (progress.peer, progress.number)
@@ -198,12 +169,10 @@ struct ShardOutbox: Sendable {
         case .skipped: peers[index].received = number
         case .lost:
             holdNewRecords()
-            (hasRecordedLoss, base, unrecordedDoubts) = (true, max(base, number), [])
-        case .doubted: peers[index].doubted.append(DoubtedRun(base: base, count: number))
+            hasRecordedLoss = true
         case .survived: peers[index].survivedThrough = number
         case .renumbered:
-            let run = peers[index].doubted.isEmpty ? nil : peers[index].doubted.removeFirst()
-            peers[index].survivedThrough = run.map { number + $0.count }
+            peers[index].survivedThrough = nil
             (peers[index].acknowledged, peers[index].sent) = (number, 0)
             markPending(index)
             for place in peers[index].queue.indices {
@@ -215,42 +184,24 @@ struct ShardOutbox: Sendable {
 
     // MARK: Losses
 
-    /// The log may have lost its end. This is not durable until `lossRecords` are applied.
-    mutating func beginLoss() {
-        unrecordedDoubts = peers.compactMap { peer in
-            guard let through = peer.survivedThrough, through < base else { return nil }
-            let known = peer.doubted.reduce(through) { $0 + $1.count }
-            guard known < peer.last else { return nil }
-            return OutboxProgress(.doubted, peer: peer.shard, number: peer.last - known)
-        }
-        holdNewRecords()
-    }
-
-    private mutating func holdNewRecords() {
+    /// The log may have lost its end. This is not durable until `lossRecords(of:)` are applied.
+    mutating func holdNewRecords() {
         hasLost = true
         for index in peers.indices where peers[index].survivedThrough == nil {
             peers[index].survivedThrough = peers[index].last
         }
     }
 
-    /// Undoes `beginLoss`, because another primary may send what was held back here.
+    /// Undoes `holdNewRecords`, because another primary may send what was held back here.
     mutating func forgetUnrecordedLoss() {
-        unrecordedDoubts = []
         guard hasLost, !hasRecordedLoss else { return }
         hasLost = false
         for index in peers.indices { peers[index].survivedThrough = nil }
     }
 
     /// The records that make every replica hold back what this one does, and all later records.
-    ///
-    /// - Parameter timeMs: nil while some node cannot read `OutboxProgress.Kind.doubted`.
-    func lossRecords(of own: ShardID, timeMs: UnixMs?) -> [DomainRecord] {
-        // A million numbers for each millisecond are more than a lost log can have used.
-        let next = timeMs.map {
-            max(UInt64(clamping: min($0, Self.latestBaseMs)), (base >> 20) + 1) << 20
-        }
-        var records = next == nil ? [] : unrecordedDoubts.map(\.record)
-        records.append(OutboxProgress(.lost, peer: own, number: next ?? 0).record)
+    func lossRecords(of own: ShardID) -> [DomainRecord] {
+        var records = [OutboxProgress(.lost, peer: own, number: 0).record]
         for peer in peers {
             guard let through = peer.survivedThrough, through < peer.last else { continue }
             records.append(OutboxProgress(.survived, peer: peer.shard, number: through).record)
@@ -353,12 +304,6 @@ struct ShardOutbox: Sendable {
 
     // MARK: Snapshots
 
-    /// The oldest format that can hold `encoded`.
-    var snapshotVersion: UInt32 {
-        guard base == 0 else { return SnapshotVersion.repeatedLosses }
-        return hasRecordedLoss ? SnapshotVersion.repairs : SnapshotVersion.domains
-    }
-
     /// The durable state; empty if the shard has never sent or received. O(`count`).
     var encoded: [UInt8] {
         var fields = FieldWriter(capacity: 0)
@@ -374,15 +319,6 @@ struct ShardOutbox: Sendable {
         guard hasRecordedLoss else { return fields.bytes }
         fields.put(Self.lossMarker)
         for peer in peers { fields.put(peer.survivedThrough.map { Int64($0) } ?? -1) }
-        guard base > 0 else { return fields.bytes }
-        fields.put(Int64(base))
-        for peer in peers {
-            for run in peer.doubted {
-                for number in [UInt64(peer.shard), run.base, run.count] {
-                    fields.put(Int64(number))
-                }
-            }
-        }
         return fields.bytes
     }
 
@@ -394,13 +330,6 @@ struct ShardOutbox: Sendable {
                 for index in peers.indices {
                     peers[index].survivedThrough = UInt64(
                         exactly: reader.integer(in: -1...(1 << 62)))
-                }
-                if reader.hasMore { base = UInt64(reader.integer()) }
-                while reader.hasMore {
-                    let shard = ShardID(reader.integer(in: 0...Int64(shards - 1)))
-                    guard let index = find(shard) else { return nil }
-                    peers[index].doubted.append(
-                        DoubtedRun(base: UInt64(reader.integer()), count: UInt64(reader.integer())))
                 }
                 return
             }

@@ -78,7 +78,7 @@ public struct Repayment: TradeRecord {
     /// The provider that has rejected it, and that provider's id of the payment.
     public internal(set) var rejectedBy = ""
     var payment = ""
-    var decidedMs: UnixMs = 0
+    public internal(set) var decidedMs: UnixMs = 0
 
     public init(stored: Trade) { self.stored = stored }
 

@@ -86,8 +86,40 @@ struct CaseDecision: Sendable {
         case _ where repayment.state == .failed: false
         case .dismiss: repayment.isWaived
         case .book:
-            wallet == nil ? repayment.transaction == transaction : repayment.plan.way == .wallet
+            wallet == nil
+                ? repayment.transaction == transaction
+                : repayment.plan.way == .wallet && repayment.plan.destination == wallet
         }
+    }
+
+    /// True if a case's assignment has the orders, amounts and payer that this decision names.
+    func isCarriedOut(by known: ClearingCase, among accounts: [OrderAccount]) -> Bool {
+        guard isBooking else {
+            return choice == .dismiss && known.parts.isEmpty && known.payer == Trade.writeOffWallet
+        }
+        guard known.payer == payer ?? "" else { return false }
+        if orders.isEmpty, payer == nil {
+            let payee = accounts.first { $0.order == known.parts.first?.order }?.terms.payee
+            return known.parts.count == 1 && (wallet == nil || payee == nil || payee == wallet)
+        }
+        var rest = known.parts
+        for case (let order, let fen?) in orders {
+            guard let index = rest.firstIndex(of: .init(order: order, fen: fen)) else {
+                return false
+            }
+            rest.remove(at: index)
+        }
+        // The other orders bear what is left in turn. Each gives all that it has before the next one.
+        let hasPayerPaid = known.round == 0 && known.parts.reduce(0) { $0 + $1.fen } < known.fen
+        for case (let order, nil) in orders {
+            let partFen = rest.first?.order == order ? rest.removeFirst().fen : 0
+            let leftFen = accounts.first { $0.order == order }?.refundableFen ?? 0
+            // The part of an open case may not have left its order yet.
+            if leftFen > (known.isOpen ? partFen : 0), hasPayerPaid || !rest.isEmpty {
+                return false
+            }
+        }
+        return rest.isEmpty
     }
 
     /// The orders that could take all of a refund. `WALLET` names an order by its payee.

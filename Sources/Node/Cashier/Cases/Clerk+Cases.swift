@@ -28,6 +28,7 @@ extension Clerk {
             throw Rejection(.noOrder, "there is no case \(id)")
         }
         guard known.isOpen else { return try confirm(decision, on: known) }
+        if try isBeingCarriedOut(decision, for: known) { return known }
         try decision.check(for: known)
         try once { try carryOut(decision, on: known) }
         let found = try find(CashierCase.self, id)
@@ -43,6 +44,16 @@ extension Clerk {
         throw Rejection(.mismatch, "case \(id) is still open: \(after.reason)")
     }
 
+    /// True if the case is open again only because the refund that this decision asks for has to wait.
+    private func isBeingCarriedOut(_ decision: CaseDecision, for known: CashierCase) throws -> Bool
+    {
+        guard known.problem.followsTrade,
+            let refund = try load(known.about).flatMap({ Repayment($0) })
+        else { return false }
+        return refund.decidedMs != 0 && !refund.isOwed && refund.actor == decision.actor
+            && decision.orders.isEmpty && decision.payer == nil && decision.isCarriedOut(by: refund)
+    }
+
     /// Tells a person whose decision about held money has come second that it was not carried out.
     private func confirm(_ decision: CaseDecision, on known: CashierCase) throws -> CashierCase {
         if known.problem == .unassigned || known.problem == .rejected,
@@ -51,10 +62,19 @@ extension Clerk {
             let how = known.note.isEmpty ? "by a refund" : "by \(known.actor): \(known.note)"
             throw Rejection(.mismatch, "case \(known.id) was settled already (\(how))")
         }
-        guard try agrees(decision, withRefundOf: known) else {
+        guard try agrees(decision, withRefundOf: known), try agrees(decision, withPartsOf: known)
+        else {
             throw Rejection(.mismatch, "case \(known.id) was settled already, in another way")
         }
         return known
+    }
+
+    /// False if the case is about a cart's refund that was divided in another way.
+    private func agrees(_ decision: CaseDecision, withPartsOf known: CashierCase) throws -> Bool {
+        guard known.problem == .unassigned else { return true }
+        let clearing = try decode(ClearingCase.self, known.trade)
+        guard clearing.isAssigned else { return true }
+        return try decision.isCarriedOut(by: clearing, among: clearing.orders.compactMap(account))
     }
 
     /// False if the case is about a rejected refund whose money has gone another way. Two decisions
