@@ -184,6 +184,86 @@ struct OutboxTests {
         #expect(try core.ask("relay.read to").parts == (0..<3).map(Value.integer))
     }
 
+    @Test("a loss under a slow clock swallows no record that is held over a crash")
+    func afterSlowClock() throws {
+        let core = DomainCore(shards: 64, domains: [Relay.domain])
+        _ = try core.settled("relay.send from to 0")
+        let (early, sender) = (core.journal.count, core.journal[0].header.shard)
+        try core.lose([sender], after: early)
+        _ = try core.settled("relay.send from to 1")
+        core.now.wallMs -= 3_600_000
+        try core.lose([sender], after: early)
+        _ = try core.ask("relay.send from to 2")
+        core.now.wallMs += 3_600_000
+        try core.lose([sender], after: core.journal.count)
+        core.settle()
+        #expect(try core.ask("relay.read to").parts == (0..<3).map(Value.integer))
+    }
+
+    @Test("a further loss is in the log before any new record, even if the protocol is not known")
+    func recordedAtOnce() throws {
+        let core = DomainCore(shards: 64, domains: [Relay.domain])
+        _ = try core.settled("relay.send from to 0")
+        let sender = core.journal[0].header.shard
+        try core.lose([sender], after: core.journal.count)
+        try core.lose([sender], after: core.journal.count, spoken: ProtocolVersion.oldest)
+        let names = core.records.compactMap(OutboxProgress.init).filter { $0.kind == .lost }
+        #expect(Set(names.map(\.number)).subtracting([0]).count == 2)
+    }
+
+    @Test("a loss that nobody has noticed makes no held record pass for a repeat")
+    func unnoticedSecondLoss() throws {
+        let core = DomainCore(shards: 64, domains: [Relay.domain])
+        _ = try core.settled("relay.send from to 0")
+        let sender = core.journal[0].header.shard
+        try core.lose([sender], after: core.journal.count)
+        let copied = core.journal.count
+        _ = try core.settled("relay.send from to 1")
+        core.journal =
+            core.journal[..<copied] + core.journal[copied...].filter { $0.header.shard != sender }
+        try core.restart(fromSnapshots: false)
+        _ = try core.settled("relay.send from to 2")
+        #expect(try core.ask("relay.read to").parts == (0..<3).map(Value.integer))
+    }
+
+    @Test(
+        "whatever its sender loses, under any clock, each surviving record arrives once",
+        arguments: 1...UInt64(200))
+    func manyLosses(seed: UInt64) throws {
+        let core = DomainCore(shards: 8, domains: [Relay.domain])
+        _ = try core.settled("relay.send from to 0")
+        let sender = core.journal[0].header.shard
+        try #require(core.journal.contains { $0.header.shard != sender })
+        for number in 1..<UInt64(70) {
+            let dice = Hash64.keyed(number, salt: seed)
+            switch dice % 12 {
+            case 0, 1:
+                core.now.wallMs += Int64(dice >> 8 % 20_000) - 10_000
+                try core.lose([sender], after: max(0, core.journal.count - Int(dice >> 32 % 16)))
+            case 2: try core.restart(fromSnapshots: true)
+            case 3...6: _ = try core.ask("relay.send from to \(number)")
+            default:
+                let messages = core.messages
+                core.messages = []
+                core.step { $0.frames = messages }
+            }
+        }
+        core.pass(ms: 600)
+        core.settle()
+        func numbers(haveArrived: Bool) -> [Int64] {
+            core.records.filter {
+                $0.domain == Relay.domain.id && ($0.origin != nil) == haveArrived
+            }
+            .map {
+                var reader = FieldReader($0.bytes)
+                return reader.integer()
+            }
+        }
+        let arrived = numbers(haveArrived: true)
+        #expect(arrived == Set(arrived).sorted())
+        #expect(Set(numbers(haveArrived: false)).isSubset(of: arrived))
+    }
+
     @Test("a log may lack a record's origin, as the stores of 0.3.0 do, but may not repeat one")
     func missingOrigin() throws {
         let core = DomainCore(shards: 4, domains: [Relay.domain])

@@ -105,6 +105,57 @@ struct WalletRepairTests {
         #expect(try balances(ann, escrow) == [1_000, 0])
     }
 
+    @Test(
+        "wherever a second loss cuts the log, the payee ends up with each credit once",
+        arguments: [ProtocolVersion.repeatedLosses - 1, ProtocolVersion.repeatedLosses])
+    func secondLoss(spoken: UInt16) throws {
+        try core.lose([1], after: funded, spoken: spoken)
+        _ = try repair()
+        _ = try core.ask(payment)
+        let paid = core.journal.count
+        core.settle()
+        let (whole, now) = (core.journal, core.now)
+        for count in paid...whole.count {
+            (core.journal, core.now) = (whole, now)
+            try core.lose([1], after: count, spoken: spoken)
+            core.settle()
+            // During an upgrade, the credit may arrive twice, and the repair takes one back.
+            let corrections = try repair()
+            #expect(corrections.isEmpty || spoken < ProtocolVersion.repeatedLosses, "\(count)")
+            #expect(try balances(ann, shop, "external:loss") == [900, 100, 0], "\(count)")
+            _ = try core.settled("wallet.transfer \(ann) \(shop) 100 more")
+            var audit = TransitAudit(shards: Self.shards)
+            for shard in core.node.shardIDs {
+                for (header, entry) in core.journal where header.shard == shard {
+                    _ = audit.enter(header, entry)
+                }
+            }
+            let verdict = audit.verdict { _ in ShardEvidence(.complete, untilMs: core.now.wallMs) }
+            #expect(verdict.discrepancies.isEmpty && verdict.awaitedFen == 0, "\(count)")
+        }
+    }
+
+    @Test(
+        "a repair restores a new credit that has passed for a lost one", arguments: [true, false])
+    func lateReport(isHeld: Bool) throws {
+        if isHeld {
+            try core.lose([1], after: funded)
+            _ = try repair()
+        }
+        let (copied, sinceMs) = (core.journal.count, core.now.wallMs)
+        _ = try core.settled("wallet.transfer \(ann) \(shop) 30 lost")
+        core.journal =
+            core.journal[..<copied] + core.journal[copied...].filter { $0.header.shard != 1 }
+        try core.restart(fromSnapshots: false)
+        _ = try core.ask(payment)
+        core.pass(ms: 600)
+        _ = try core.ask(.suspend(1, logEnd: core.node.sequence(of: 1), sinceMs: sinceMs))
+        core.settle()
+        #expect(try balances(ann, shop) == [900, 30])
+        #expect(try repair().contains(.missingCredit))
+        #expect(try balances(ann, shop, "external:loss") == [870, 130, 0])
+    }
+
     @Test("debits wait through restarts, while reads, credits and other shards go on")
     func debitsWait() throws {
         let hold = try core.settled("wallet.hold \(ann) \(shop) 10 h ttl 60").parts[1]

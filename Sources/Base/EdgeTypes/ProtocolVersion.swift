@@ -125,7 +125,7 @@ public enum ProtocolVersion {
     public static let durableOpenings: UInt16 = 22
     /// A forwarded request names the shard that it is for.
     public static let targetedForwards: UInt16 = 22
-    /// A loss fixes the later numbers of a shard's outbox, so that a second one repeats no record.
+    /// A loss has a name, by which receivers know the records that a second one repeats.
     public static let repeatedLosses: UInt16 = 22
     /// A room's batch names the interest that it follows, so that a former home's is recognised.
     public static let orderedHomes: UInt16 = 22

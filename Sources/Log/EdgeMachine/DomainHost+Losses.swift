@@ -27,13 +27,16 @@ struct UnrecordedLoss {
     var isReported: Bool
     /// True once this core has begun to serve the shard.
     var isServed = false
+    /// True once the outbox has recorded its part.
+    var isResynchronized = false
 }
 
 /// Shards that continue although their log may have lost its end.
 ///
 /// The outbox holds new records back from the first moment. The loss is then recorded in the log,
 /// so that later primaries know of it. That needs `ProtocolVersion.repairs`, and a node on an empty
-/// directory may serve before it knows the cluster's protocol.
+/// directory may serve before it knows the cluster's protocol. Only an outbox whose log has a named
+/// loss does not wait, since that proves the protocol.
 extension DomainHost {
     /// The shards served here whose debits wait for an operator. O(local shards).
     public func suspendedShards(_ log: borrowing ShardLog) -> [ShardID] {
@@ -69,14 +72,18 @@ extension DomainHost {
     ) {
         guard let found = losses.firstIndex(where: { $0.local == local }) else { return }
         losses[found].isServed = true
-        // Notices of new entries come first in the log, and what they send must not count as old.
+        // Notices of new entries come first in the log, and their credits must not count as old.
         let hasNotices = log.notices.contains { $0.local == local }
         if !hasNotices, let place = moneyPlace, let machine = machines[index(local, place)] {
             begin(local, place, log)
             machine.serve(LossNotice.flush, &step)
             finish(machine, local, place, &log, into: &effects)
         }
-        outboxes[local].holdNewRecords()
+        guard outboxes[local].lossName != 0 else { return outboxes[local].holdNewRecords() }
+        // A new record before this one would join the last loss's run, and could pass for a repeat.
+        takeNotices(&log)
+        resynchronize(local, &log, into: &effects)
+        losses[found].isResynchronized = true
     }
 
     /// Records the losses of served shards, once the cluster's protocol is known.
@@ -94,7 +101,7 @@ extension DomainHost {
         guard log.spoken >= ProtocolVersion.repairs else { return }
         for loss in served {
             takeNotices(&log, into: &effects)
-            resynchronize(loss.local, &log, into: &effects)
+            if !loss.isResynchronized { resynchronize(loss.local, &log, into: &effects) }
             guard loss.isReported, let place = moneyPlace else { continue }
             let machine = machine(loss.local, place)
             begin(loss.local, place, log)
@@ -109,10 +116,20 @@ extension DomainHost {
     private mutating func resynchronize(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        let shard = log.shards[local].id
-        for record in outboxes[local].lossRecords(of: shard) where outboxes[local].apply(record) {
-            log.append(.record(record), to: shard, into: &effects)
-        }
+        let records = outboxes[local].lossRecords(
+            of: log.shards[local].id, name: nameOfLoss(local, log))
+        note(records, local, &log, into: &effects)
+    }
+
+    /// A name that no other loss of the shard has had, or 0 while some node cannot read runs.
+    private func nameOfLoss(_ local: Int, _ log: borrowing ShardLog) -> UInt64 {
+        let last = outboxes[local].lossName
+        guard last != 0 || log.spoken >= ProtocolVersion.repeatedLosses else { return 0 }
+        let parts: [UInt64] = [
+            UInt64(bitPattern: log.now.wallMs), UInt64(truncatingIfNeeded: log.now.monotonicNs),
+            UInt64(log.shards[local].epoch), log.shards[local].sequence,
+        ]
+        return parts.reduce(last) { Hash64.keyed($1, salt: $0) } >> 2 | 1
     }
 
     mutating func perform(

@@ -13,13 +13,17 @@ extension DomainHost {
         else { return }
         takeNotices(&log, into: &effects)
         if outboxes[local].provesLoss(batch) { log.counters.rollbacks &+= 1 }
-        for record in outboxes[local].progress(in: batch) where outboxes[local].apply(record) {
-            log.append(.record(record), to: batch.to, into: &effects)
-        }
+        note(
+            outboxes[local].progress(in: batch, nowMs: log.now.wallMs), local, &log, into: &effects)
         for record in batch.records {
             guard let origin = record.origin, origin.shard == batch.from,
-                outboxes[local].expects(origin), let place = place(of: record.domain)
+                outboxes[local].expects(origin)
             else { continue }
+            if let progress = outboxes[local].progress(atHeading: record) {
+                note([progress], local, &log, into: &effects)
+                continue
+            }
+            guard let place = place(of: record.domain) else { continue }
             let machine = machine(local, place)
             if !machine.isPrimary { start(machine, local, place, .nothing, &log, into: &effects) }
             guard apply(record, local, log.shards[local].following(log.now.wallMs), log) else {
@@ -32,6 +36,17 @@ extension DomainHost {
         if !batch.records.isEmpty { outboxes[local].oweAcknowledgement(to: batch.from) }
         if sending.last != local { sending.append(local) }
         isInUse = true
+    }
+
+    /// Applies and appends an outbox's own records.
+    mutating func note(
+        _ progress: [DomainRecord], _ local: Int, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let shard = log.shards[local].id
+        for record in progress where outboxes[local].apply(record, on: shard) {
+            log.append(.record(record), to: shard, into: &effects)
+        }
     }
 
     /// Moves the messages of a machine's call into its shard's outbox.

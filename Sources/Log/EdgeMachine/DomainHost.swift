@@ -165,7 +165,9 @@ public struct DomainHost: ~Copyable {
     mutating func apply(
         _ record: DomainRecord, _ local: Int, _ header: EntryHeader, _ log: borrowing ShardLog
     ) -> Bool {
-        if record.domain == ShardOutbox.domain { return outboxes[local].apply(record) }
+        if record.domain == ShardOutbox.domain {
+            return outboxes[local].apply(record, on: header.shard)
+        }
         guard let place = place(of: record.domain) else { return false }
         // Numbers may be missing from a log that was rebuilt from the store: version 0.3.0 stored
         // winners' notices without their origins.

@@ -11,7 +11,7 @@ import EdgeTypes
 /// A sender that has lost the end of its log has forgotten numbers that receivers have seen. Its
 /// surviving records keep their numbers, so each arrives once. New records are held back until the
 /// receiver has those, and has said how far it is; they then continue far above that number. A receiver
-/// that has lost records skips what the sender no longer has.
+/// that has lost records skips what the sender no longer has. `OutboxRun` covers a second loss.
 struct ShardOutbox: Sendable {
     /// The domain of the outbox's own records.
     static let domain = DomainID(rawValue: 0)
@@ -20,10 +20,14 @@ struct ShardOutbox: Sendable {
     private static let batchBytes = 16 * DomainRecord.byteLimit
     /// The numbers left out after a loss: more than can still be on their way from before it.
     private static let gap: UInt64 = 1 << 32
+    /// A time in 2096. It keeps the numbers below 2^62, whatever a clock says.
+    private static let latestMs: UnixMs = 4_000_000_000_000
     /// Makes a peer acknowledge what it has. It has no origin, so the peer drops it.
     private static let probe = DomainRecord(domain: domain, type: 0, bytes: [])
     /// In a snapshot, it stands in place of a shard before the numbers of `Peer.survivedThrough`.
     private static let lossMarker: Int64 = -1
+    /// The same before `lossName` and the peers' runs.
+    private static let runsMarker: Int64 = -2
 
     private struct Peer {
         let shard: ShardID
@@ -34,6 +38,7 @@ struct ShardOutbox: Sendable {
         var queue: [DomainRecord] = []
         /// After a loss, until the queue is renumbered: the last record that may be sent as it is.
         var survivedThrough: UInt64?
+        var runs = OutboxRuns()
         // Not durable.
         /// How many records of `queue` are on their way.
         var sent = 0
@@ -61,7 +66,9 @@ struct ShardOutbox: Sendable {
     /// True after a loss. Any shard that is no peer yet may then have records of this one.
     private var hasLost = false
     /// True if the log says so too.
-    private(set) var hasRecordedLoss = false
+    private var hasRecordedLoss = false
+    /// The name of the last recorded loss; 0 until one has `ProtocolVersion.repeatedLosses`.
+    private(set) var lossName: UInt64 = 0
 
     init() {}
 
@@ -91,7 +98,19 @@ struct ShardOutbox: Sendable {
     }
 
     mutating func didReceive(_ origin: DomainRecord.Origin) {
-        peers[add(origin.shard)].received = origin.number
+        let index = add(origin.shard)
+        peers[index].received = origin.number
+        peers[index].runs.didReceive()
+    }
+
+    /// If the expected record is a heading, the record that takes note of it and of its repeats.
+    func progress(atHeading record: DomainRecord) -> DomainRecord? {
+        guard let run = OutboxRun(heading: record), let origin = record.origin else { return nil }
+        let repeated = (find(origin.shard).map { peers[$0].runs } ?? OutboxRuns()).repeated(of: run)
+        var progress = OutboxProgress(
+            .runBegan, peer: origin.shard, number: origin.number + repeated.count)
+        progress.run = repeated
+        return progress.record
     }
 
     /// Notes that a peer has sent records, new or not. It is told again how many have arrived.
@@ -134,7 +153,7 @@ struct ShardOutbox: Sendable {
     }
 
     /// The records that take note of what is new in a batch's numbers.
-    func progress(in batch: OutboxBatch) -> [DomainRecord] {
+    func progress(in batch: OutboxBatch, nowMs: UnixMs) -> [DomainRecord] {
         let known = numbers(batch.from)
         var records: [DomainRecord] = []
         func note(_ kind: OutboxProgress.Kind, _ number: UInt64) {
@@ -143,7 +162,10 @@ struct ShardOutbox: Sendable {
         let through = survivedThrough(batch.from)
         if let through, max(batch.acknowledged, known.acknowledged) >= through {
             if through > known.acknowledged { note(.acknowledged, through) }
-            note(.renumbered, max(batch.acknowledged, known.acknowledged) + Self.gap)
+            // A batch from before the loss may have led to a lost renumbering already. The time
+            // keeps the new numbers above those.
+            let least = lossName == 0 ? 0 : UInt64(clamping: min(nowMs, Self.latestMs)) << 20
+            note(.renumbered, max(least, max(batch.acknowledged, known.acknowledged) + Self.gap))
         } else if batch.acknowledged > known.acknowledged {
             // Records that it never had show a loss that no witness has noticed.
             let isKnown = batch.acknowledged - known.acknowledged <= known.queued
@@ -153,8 +175,8 @@ struct ShardOutbox: Sendable {
         return records
     }
 
-    /// Applies what `progress(in:)` or `lossRecords(of:)` made. O(the peer's queue).
-    mutating func apply(_ record: DomainRecord) -> Bool {
+    /// Applies what `progress` or `lossRecords` made. O(the peer's queue).
+    mutating func apply(_ record: DomainRecord, on own: ShardID) -> Bool {
         guard let progress = OutboxProgress(record) else { return false }
         let (shard, number) = (progress.peer, progress.number)
         guard progress.kind != .acknowledged || isNew(number, from: shard) else { return false }
@@ -167,24 +189,38 @@ struct ShardOutbox: Sendable {
             peers[index].sent = max(0, peers[index].sent - done)
             count -= done
         case .skipped: peers[index].received = number
+        case .runBegan:
+            guard let run = progress.run else { return false }
+            peers[index].received = number
+            peers[index].runs.begin(run)
         case .lost:
-            holdNewRecords()
-            hasRecordedLoss = true
-        case .survived: peers[index].survivedThrough = number
-        case .renumbered:
-            peers[index].survivedThrough = nil
-            (peers[index].acknowledged, peers[index].sent) = (number, 0)
-            markPending(index)
-            for place in peers[index].queue.indices {
-                peers[index].queue[place].origin?.number = number + UInt64(place) + 1
+            for index in peers.indices where lossName != 0 {
+                let held = peers[index].queue.count - peers[index].sendable
+                peers[index].runs.end(lossName, held: held)
             }
+            holdNewRecords()
+            (hasRecordedLoss, lossName) = (true, number)
+        case .survived: peers[index].survivedThrough = number
+        case .renumbered: renumber(index, after: number, on: own)
         }
         return true
     }
 
     // MARK: Losses
 
-    /// The log may have lost its end. This is not durable until `lossRecords(of:)` are applied.
+    private mutating func renumber(_ index: Int, after number: UInt64, on own: ShardID) {
+        var (records, number) = (peers[index].queue, number)
+        count -= records.count
+        if peers[index].survivedThrough.take() != nil, lossName != 0, number > 0 {
+            records = peers[index].runs.release(records, current: lossName)
+            // The first heading gets the number itself, since an audit counts the records from there.
+            number -= 1
+        }
+        (peers[index].acknowledged, peers[index].sent, peers[index].queue) = (number, 0, [])
+        for record in records { enqueue(record, from: own, to: peers[index].shard) }
+    }
+
+    /// The log may have lost its end. This is not durable until `lossRecords` are applied.
     mutating func holdNewRecords() {
         hasLost = true
         for index in peers.indices where peers[index].survivedThrough == nil {
@@ -200,8 +236,8 @@ struct ShardOutbox: Sendable {
     }
 
     /// The records that make every replica hold back what this one does, and all later records.
-    func lossRecords(of own: ShardID) -> [DomainRecord] {
-        var records = [OutboxProgress(.lost, peer: own, number: 0).record]
+    func lossRecords(of own: ShardID, name: UInt64) -> [DomainRecord] {
+        var records = [OutboxProgress(.lost, peer: own, number: name).record]
         for peer in peers {
             guard let through = peer.survivedThrough, through < peer.last else { continue }
             records.append(OutboxProgress(.survived, peer: peer.shard, number: through).record)
@@ -304,6 +340,14 @@ struct ShardOutbox: Sendable {
 
     // MARK: Snapshots
 
+    private var hasRuns: Bool { lossName != 0 || peers.contains { !$0.runs.isEmpty } }
+
+    /// The oldest format that can hold `encoded`.
+    var snapshotVersion: UInt32 {
+        guard !hasRuns else { return SnapshotVersion.repeatedLosses }
+        return hasRecordedLoss ? SnapshotVersion.repairs : SnapshotVersion.domains
+    }
+
     /// The durable state; empty if the shard has never sent or received. O(`count`).
     var encoded: [UInt8] {
         var fields = FieldWriter(capacity: 0)
@@ -316,6 +360,11 @@ struct ShardOutbox: Sendable {
                 fields.put(blob: [record.domain.rawValue, record.type] + record.bytes)
             }
         }
+        if hasRuns {
+            fields.put(Self.runsMarker)
+            fields.put(Int64(lossName))
+            for peer in peers { peer.runs.write(to: &fields) }
+        }
         guard hasRecordedLoss else { return fields.bytes }
         fields.put(Self.lossMarker)
         for peer in peers { fields.put(peer.survivedThrough.map { Int64($0) } ?? -1) }
@@ -324,7 +373,15 @@ struct ShardOutbox: Sendable {
 
     init?(reading reader: inout FieldReader, of own: ShardID, shards: Int) {
         while reader.hasMore {
-            let number = reader.integer(in: Self.lossMarker...Int64(shards - 1))
+            let number = reader.integer(in: Self.runsMarker...Int64(shards - 1))
+            guard number != Self.runsMarker else {
+                lossName = UInt64(reader.integer())
+                for index in peers.indices {
+                    peers[index].runs = OutboxRuns(
+                        reading: &reader, queued: peers[index].queue.count)
+                }
+                continue
+            }
             guard number != Self.lossMarker else {
                 (hasLost, hasRecordedLoss) = (true, true)
                 for index in peers.indices {

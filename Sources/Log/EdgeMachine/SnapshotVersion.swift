@@ -35,7 +35,7 @@ public enum SnapshotVersion {
     public static let localWins: UInt32 = 16
     /// Pools and groups with a `RegionRule`.
     public static let regionRules: UInt32 = 16
-    /// An outbox whose last loss has fixed its later numbers.
+    /// An outbox with a named loss, or with the runs of a peer.
     public static let repeatedLosses: UInt32 = 16
     public static let newest = localWins
 }

@@ -111,7 +111,12 @@ public struct TransitAudit {
         case .skipped:
             update(progress.peer, header.shard) { $0.skip(through: number, timeMs: timeMs) }
         case .lost: resumedMs[header.shard] = timeMs
-        case .survived, .doubted: break
+        case .runBegan:
+            update(progress.peer, header.shard) {
+                if progress.hasRepeats { $0.skip(through: number, timeMs: timeMs) }
+                $0.receive(CreditChannel.Batch(number: number, timeMs: timeMs))
+            }
+        case .survived: break
         }
     }
 
