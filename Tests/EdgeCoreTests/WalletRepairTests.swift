@@ -156,6 +156,36 @@ struct WalletRepairTests {
         #expect(try balances(ann, shop, "external:loss") == [870, 130, 0])
     }
 
+    @Test(
+        "a repair restores an unsent credit whose place a lost record has taken",
+        arguments: [true, false])
+    func displacedCredit(isHeld: Bool) throws {
+        if isHeld {
+            try core.lose([1], after: funded)
+            _ = try repair()
+        }
+        // The shard has just sent one credit, so it gathers the next.
+        _ = try core.ask("wallet.transfer \(ann) \(bob) 1 first")
+        _ = try core.ask(payment)
+        let paid = core.journal.count
+        // A rain on Ann's shard asks the shop's for money at once.
+        let rain = try #require(
+            Text64(Self.name("escrow:r", on: 1).dropFirst("escrow:".count).utf8))
+        _ = core.send(
+            DomainCore.request(.poolCreate, .rain, rain),
+            DomainCore.definition(.equal, rain, fen: 300, funder: shop))
+        for _ in 0..<4 {
+            let frames = core.messages
+            core.messages = []
+            core.step { $0.frames = frames }
+        }
+        try core.lose([1], after: paid)
+        core.pass(ms: 600)
+        core.settle()
+        #expect(try repair() == [.missingCredit])
+        #expect(try balances(ann, bob, shop, "external:loss") == [899, 1, 100, 0])
+    }
+
     @Test("debits wait through restarts, while reads, credits and other shards go on")
     func debitsWait() throws {
         let hold = try core.settled("wallet.hold \(ann) \(shop) 10 h ttl 60").parts[1]
