@@ -101,6 +101,12 @@ def test_the_arbiter_keeps_the_floor_against_an_old_executable(restorable: Any) 
     await_rejection(fleet.admin, 21)
     assert fleet.seen_by("n1")["protocol"] == TODAYS
     node.binary = None
-    restart_pinned(node, is_emptied=True)
+    try:
+        restart_pinned(node, is_emptied=True)
+    except AssertionError:
+        # 0.4.0 drops the floor from the arbiter. A node that starts before it is back must end.
+        assert node.process.wait(30) == 1
+        assert "start this node again, without --protocol" in node.log()
+        restart_pinned(node, is_emptied=True)
     fleet.wait_whole()
     assert set(spoken(fleet).values()) == {TODAYS}

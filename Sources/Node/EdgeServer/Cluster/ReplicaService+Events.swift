@@ -103,6 +103,8 @@ extension ReplicaEvent.Reason {
             "the arbiter knows a later start of this node; check this machine's clock, and that no other process uses its name"
         case .forgotten:
             "this node was forgotten with `downpour node forget`, so its data directory serves nothing; move the directory aside, and start the node with an empty one"
+        case .belowFloor(let floor) where floor <= ProtocolVersion.newest:
+            "the cluster has finished its upgrade to protocol \(floor), and cannot go back; start this node again, without --protocol or DOWNPOUR_PROTOCOL"
         case .belowFloor(let floor):
             "the cluster has finished its upgrade to protocol \(floor), and cannot go back; start this node with an executable that speaks it"
         case .onlyCopyUnreadable:
