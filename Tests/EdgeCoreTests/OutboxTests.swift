@@ -184,7 +184,7 @@ struct OutboxTests {
         #expect(try core.ask("relay.read to").parts == (0..<3).map(Value.integer))
     }
 
-    @Test("a loss under a slow clock swallows no record that is held over a crash")
+    @Test("a loss under a slow clock drops no record that is held over a crash")
     func afterSlowClock() throws {
         let core = DomainCore(shards: 64, domains: [Relay.domain])
         _ = try core.settled("relay.send from to 0")
@@ -211,7 +211,7 @@ struct OutboxTests {
         #expect(Set(names.map(\.number)).subtracting([0]).count == 2)
     }
 
-    @Test("a loss that nobody has noticed makes no held record pass for a repeat")
+    @Test("after an undetected loss, the receiver does not drop a held record as a duplicate")
     func unnoticedSecondLoss() throws {
         let core = DomainCore(shards: 64, domains: [Relay.domain])
         _ = try core.settled("relay.send from to 0")

@@ -136,7 +136,7 @@ struct WalletRepairTests {
     }
 
     @Test(
-        "a repair restores a new credit that has passed for a lost one", arguments: [true, false])
+        "a repair restores a new credit that was dropped as a duplicate", arguments: [true, false])
     func lateReport(isHeld: Bool) throws {
         if isHeld {
             try core.lose([1], after: funded)
