@@ -190,15 +190,16 @@ def test_percentiles_are_interpolated_within_buckets(shared, open_tab):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("locale", "title", "warning", "lane"), [
-    ("en", "Overload", "come back later", "Phones' requests"),
-    ("zh-CN", "过载情况", "稍后重试", "手机请求")])
+@pytest.mark.parametrize(("locale", "title", "warning", "lane", "classes", "low"), [
+    ("en", "Overload", "come back later", "Phones' low-priority requests", "Shed by class", "Low"),
+    ("zh-CN", "过载情况", "稍后重试", "手机的低优先级请求", "各优先级的拒绝次数", "低")])
 def test_the_overview_shows_the_wait_and_what_was_shed(
-        start_node, open_tab, locale, title, warning, lane):
+        start_node, open_tab, locale, title, warning, lane, classes, low):
     """The node's own series get the values of an overload, so their names and labels are real."""
     tab = open_tab(start_node("--cores", 2), locale=locale, width=1366)
     expect(tab.locator(".tiles")).to_be_visible()
     assert card(tab, title).count() == tab.locator(".notice").count() == 0
+    assert card(tab, classes).count() == 0
     shed = itertools.count(100, 100)
 
     def overload(route):
@@ -208,14 +209,19 @@ def test_the_overview_shows_the_wait_and_what_was_shed(
                 ("waiting", "", 600), ("wait_seconds", "", 1.5),
                 ("shed_total", ',cause="queue_full"', 4000),
                 ("shed_total", ',cause="standing_queue"', next(shed))]:
-            series = rf'(downpour_admission_{name}{{core="\d",lane="phones"{labels}}}) \S+'
+            series = rf'(downpour_admission_{name}{{core="\d",lane="phones_low"{labels}}}) \S+'
             node["samples"] = re.sub(series, rf"\1 {value}", node["samples"])
+        series = r'(downpour_admission_shed_by_class_total{core="\d",class="low"}) \S+'
+        node["samples"] = re.sub(series, rf"\1 {next(shed)}", node["samples"])
         route.fulfill(json=reply)
 
     tab.route(re.compile("/v1/cluster/metrics"), overload)
     expect(tab.locator(".notice.bad")).to_contain_text(warning)
     expect(card(tab, title).locator("td")).to_have_text(
         [re.compile("."), lane, "1,200", re.compile(r"^1\.5 "), "8,000", "0", re.compile("00$")])
+    expect(card(tab, classes).locator("td.number")).to_have_text(
+        ["0", "0", "0", "0", re.compile("^[1-9]"), re.compile("00$")])
+    expect(card(tab, classes).locator("tr").last).to_contain_text(low)
     assert tab.evaluate("""[document.documentElement, ...document.querySelectorAll(".scroll")]
         .every((element) => element.scrollWidth <= element.clientWidth)""")
     tab.unroute_all(behavior="ignoreErrors")

@@ -7,6 +7,7 @@ const KEPT_MS = 300_000;
 const BUCKET = "downpour_command_duration_seconds_bucket";
 const COUNT = "downpour_command_duration_seconds_count";
 const SHED = "downpour_admission_shed_total";
+const SHED_BY_CLASS = "downpour_admission_shed_by_class_total";
 const FORWARDED = "downpour_grabs_forwarded_total";
 const GRAB_COMMANDS = ["rain.grab", "stock.reserve"];
 const PREFIXES = [
@@ -79,6 +80,13 @@ function lanes(samples) {
   return [...found.values()];
 }
 
+/** The sums over all cores by class, of counters or of their rates. */
+function shedByClass(samples) {
+  const found = new Map();
+  for (const { name, labels, value } of samples.values()) if (name === SHED_BY_CLASS) add(found, labels.class, value);
+  return found;
+}
+
 /** Adds a point, and returns the node's reply. */
 export async function sample() {
   const reply = await get(`cluster/metrics?prefix=${encodeURIComponent(PREFIXES)}`);
@@ -97,6 +105,8 @@ export async function sample() {
       lanes: nodeLanes,
       waitSeconds: nodeLanes.length ? Math.max(...nodeLanes.map((lane) => lane.waitSeconds)) : null,
       shed: nodeRates && total(nodeRates, SHED),
+      shedByClass: shedByClass(samples),
+      shedRatesByClass: nodeRates && shedByClass(nodeRates),
       requests: nodeRates && (total(nodeRates, COUNT) ?? 0),
       grabs: nodeRates && GRAB_COMMANDS.reduce((sum, name) => sum + (nodeRates.get(`${COUNT}{command="${name}"}`)?.value ?? 0), 0),
       forwarded: nodeRates && total(nodeRates, FORWARDED),

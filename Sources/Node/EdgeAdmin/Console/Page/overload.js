@@ -1,4 +1,4 @@
-// The overview's warnings and table about overload: who waits at each node, and who was shed and why.
+// The overview's warnings and tables about overload: who waits at each node, and who was shed and why.
 
 import { card, note, notice, table } from "./dom.js";
 import * as format from "./format.js";
@@ -13,8 +13,13 @@ const RECENT_MS = 30_000;
 
 const LANES = {
   back_ends: t("Back ends"), back_end_pipelines: t("Back ends' pipelines"), callbacks: t("Payment callbacks"),
-  phones: t("Phones' requests"), phone_pipelines: t("Phones' pipelines"), joins: t("Viewers who are joining"),
+  phones: t("Phones' critical requests"), phones_normal: t("Phones' normal requests"), phones_low: t("Phones' low-priority requests"),
+  phone_pipelines: t("Phones' pipelines"), joins: t("Viewers who are joining"),
   handshakes: t("New connections"),
+};
+const CLASSES = {
+  critical: t("Critical: grabs, purchases, payments, moderation"), normal: t("Normal: joins, gifts, direct messages"),
+  low: t("Low: chat, likes, reads"),
 };
 const CAUSES = {
   queue_full: t("Shed: queue full"), overdue: t("Shed: waited too long"), standing_queue: t("Shed: lasting overload"),
@@ -32,6 +37,22 @@ export function overloadWarnings(points) {
       t("Overloaded, and telling clients to come back later: {0}. If it goes on, add cores or nodes.", shedding.join(", "))),
     slow.length > 0 && notice("warn", t("Clients have had a long wait within the last minute at: {0}.", slow.join(", "))),
   ].filter(Boolean);
+}
+
+/** Has all classes of each node that has shed, so that it also shows that no grab was shed. Null without such a node. */
+export function shedByClassCard(point) {
+  const rows = [...point.nodes].filter(([, { shedByClass }]) => [...shedByClass.values()].some(Boolean))
+    .flatMap(([node, { shedByClass, shedRatesByClass }]) => Object.entries(CLASSES).map(([name, title]) =>
+      ({ node, title, total: shedByClass.get(name), rate: shedRatesByClass?.get(name) })));
+  if (!rows.length) return null;
+  return card(t("Shed by class"), null,
+    table([
+      [t("Node"), (row) => row.node],
+      [t("Class of requests"), (row) => row.title],
+      [t("Shed a second"), (row) => format.count(row.rate && Math.ceil(row.rate)), ".number"],
+      [t("Shed since the start"), (row) => format.count(row.total), ".number"],
+    ], rows),
+    note(t("A node sheds the low class first, and the critical class last.")));
 }
 
 /** Null while no node has shed a client or made one wait. */

@@ -9,7 +9,7 @@ import { failoverTile, failoverWarnings } from "./failover.js";
 import * as format from "./format.js";
 import { t, word } from "./language.js";
 import { percentile, points, sample } from "./metrics.js";
-import { overloadCard, overloadWarnings } from "./overload.js";
+import { overloadCard, overloadWarnings, shedByClassCard } from "./overload.js";
 import { strictCard } from "./strict.js";
 
 const OUTCOMES = [["granted", "c2"], ["reserved", "c0"], ["paid", "c4"], ["soldout", "c1"]];
@@ -136,6 +136,7 @@ export function overview() {
           [t("Latency, 99%"), format.duration(percentile(last, "", 0.99)), t("of all commands")],
           [t("Store lag"), format.duration(most(ofNodes(last, "lagSeconds"))), t("{0} entries", format.count(sum(ofNodes(last, "lagEntries"))))],
           [t("Connections"), format.count(sum(ofNodes(last, "connections"))), t("{0} WebSockets", format.count(sum(ofNodes(last, "viewers"))))]),
+        shedByClassCard(last),
         overloadCard(last),
         charts(),
         strictCard(data.status),
