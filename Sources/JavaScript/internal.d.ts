@@ -4,6 +4,7 @@ import type { Announcement, CallOptions, DownpourError, Result } from "./src/ind
 
 export * from "./src/index";
 export type { Connection } from "./src/downpour-connection";
+export type { Merges } from "./src/downpour-merges";
 export type { Retries } from "./src/downpour-retries";
 export type { Clock } from "./src/downpour-time";
 export as namespace Types;
@@ -31,6 +32,24 @@ export interface RetryOptions extends CallOptions {
   deadline?(): number;
   /** Called after each failed attempt. */
   onFailure?(error: DownpourError): void;
+  /** Asked before each wait for a retry. False ends the call with the error. */
+  mayRetry?(error: DownpourError): boolean;
+  /** The call's waits do not make the client busy. */
+  isQuiet?: boolean;
+}
+
+/** Without `retry`, only a call that the node has asked to wait, and so has not applied, is sent again. */
+export interface MergeOptions extends CallOptions {
+  /** The number of likes. */
+  count?: number;
+}
+
+/** Equal calls that are sent as one. */
+export interface Batch {
+  name: string;
+  count: number;
+  onWaits: Set<CallOptions["onWait"]>;
+  reply?: Promise<any>;
 }
 
 /** A call with a request id. */

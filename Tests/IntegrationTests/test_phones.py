@@ -113,7 +113,7 @@ def test_the_package_is_typed_and_small(app):
                     for file in sorted(SOURCE.glob("src/*.js")))
     size = len(gzip.compress(code))
     print(f"{size} bytes gzipped")
-    assert size <= 13_500
+    assert size <= 14_500
 
 
 def test_the_examples_are_short_and_the_same_in_chinese():
@@ -128,6 +128,10 @@ def test_the_examples_are_short_and_the_same_in_chinese():
 
 def test_the_rules_that_depend_on_time(app):
     play(app, [], "timing")
+
+
+def test_calls_give_way_to_an_overloaded_node(app):
+    play(app, [], "overload")
 
 
 def test_the_scenarios_and_the_manuals_mini_program_and_game(app, start_node):

@@ -33,6 +33,13 @@ window.WebSocket = class extends WebSocket {
 };
 """
 
+KEEP_NOTICES = """
+window.notices = "";
+new MutationObserver(() => {
+  for (const element of document.querySelectorAll("#busy, #toast")) notices += element.textContent;
+}).observe(document, { childList: true, subtree: true });
+"""
+
 DROP_ACKNOWLEDGEMENTS = """() => {
   const send = lastSocket.send.bind(lastSocket);
   lastSocket.send = (text) => send(text.replace("inbox.ack", "no.such.method"));
@@ -136,7 +143,7 @@ class Overload:
     """Stands between a tab and its real node, and sheds commands as an overloaded node does."""
 
     def __init__(self):
-        self.waits_ms = {}  # By method or "connect": the times that the next rejections name.
+        self.waits_ms = {}  # By method or command: the times that the next rejections name.
         self.commands = []  # When each came, its method, and its data.
 
     def relay(self, page):
@@ -144,14 +151,14 @@ class Overload:
 
         def on_message(text):
             command = json.loads(text)
-            call = command.get("rpc") or {"method": "connect" if "connect" in command else None}
+            call = command.get("rpc") or {"method": min(command.keys() - {"id"}, default=None)}
             self.commands.append((time.monotonic(), call["method"], call.get("data")))
             if not self.waits_ms.get(call["method"]):
                 return node.send(text)
             reason = f"the node is overloaded; wait {self.waits_ms[call['method']].pop(0)} ms"
             if "connect" in command:
                 return page.close(code=3013, reason=reason)
-            error = {"code": 503, "message": reason, "temporary": True}
+            error = {"code": 503 if "rpc" in command else 111, "message": reason, "temporary": True}
             return page.send(json.dumps({"id": command["id"], "error": error}))
 
         page.on_message(on_message)
@@ -509,6 +516,94 @@ def test_a_shed_grab_is_sent_again_with_its_key(demo, open_tab):
     expect(tab.locator("#toast .win")).to_have_text("+¥1.23")
     (shed_at, first), (again_at, second) = overload.of("rain.grab")
     assert first == second and again_at - shed_at >= 1
+
+
+def test_shed_likes_and_reads_are_made_up_for_without_a_notice(demo, open_tab):
+    overload = Overload()
+    overload.waits_ms = {"wallet.info": [300], "gift.list": [300], "presence_stats": [300],
+                         "room.messages": [300, 300], "room.like": [1200]}
+    with demo.resp() as back_end:
+        back_end.call("ROOM.OPEN patient HOST mei")
+    say(writer := open_tab(demo, "?room=patient"), "Said before")
+    expect(lines(writer, "Said before")).to_have_count(1)
+    writer.close()
+    tab = open_tab(demo, "?room=patient", overload, KEEP_NOTICES)
+    tab.evaluate("for (let tap = 0; tap < 9; tap++) setTimeout(() => like.click(), 250 * tap)")
+    expect(tab.locator("#likes")).to_have_text("9")
+    expect_balance(tab, PLAY_MONEY_FEN)
+    expect(tab.locator("#catalogue")).to_contain_text("Rose")
+    expect(lines(tab, "Said before")).to_have_count(1)
+    assert not any(overload.waits_ms.values())
+    assert tab.evaluate("notices") == ""
+
+
+@pytest.mark.parametrize(("open_tab", "notice"), [
+    ("en-US", "Please send your message again"),
+    pytest.param("zh-CN", "请稍后再发一次", marks=pytest.mark.long)], indirect=["open_tab"])
+def test_shed_chat_keeps_its_text_and_delays_no_grab(demo, open_tab, notice):
+    overload, room = Overload(), f"crowded-{len(notice)}"
+    overload.waits_ms = {"wallet.info": [80_000], "publish": [600_000]}
+    tab = open_tab(demo, f"?room={room}", overload)
+    say(tab, "Is it in stock?")
+    expect(tab.locator("#toast")).to_contain_text(notice)
+    expect(tab.locator("#text")).to_have_value("Is it in stock?")
+    tab.locator("#text").press("Enter")
+    show_rain(demo, room, f"rp-{room}", "AMOUNT 123 COUNT 1")
+    tab.locator("#red-packet").tap()
+    expect(tab.locator("#toast .win")).to_have_text("+¥1.23")
+    assert len(overload.of("publish")) == len(overload.of("wallet.info")) == 1
+
+
+def test_the_balance_is_read_only_when_it_may_have_changed(demo, open_tab):
+    overload = Overload()
+    tab = open_tab(demo, "?room=thrifty", overload)
+    user = tab.evaluate("import('./session.js').then(({ session }) => session.user)")
+
+    def credit(fen):
+        with demo.resp() as back_end:
+            back_end.call("WALLET.TRANSFER", "external:test", f"user:{user}", fen, f"late-{fen}")
+
+    def reads():
+        tab.wait_for_timeout(1)  # Lets the relay run.
+        return len(overload.of("wallet.info"))
+
+    # The rain is not funded, so the test decides when the win arrives: after the first read.
+    expect_balance(tab, PLAY_MONEY_FEN)
+    before = reads()
+    show_rain(demo, "thrifty", "rp-thrifty", "AMOUNT 123 COUNT 1")
+    tab.locator("#red-packet").tap()
+    eventually(lambda: reads() > before)
+    credit(123)
+    expect_balance(tab, PLAY_MONEY_FEN + 123)
+
+    # A top-up arrives after the viewer is back from the provider's page.
+    tab.locator("#open-wallet").tap()
+    tab.locator("#top-up").tap()
+    tab.wait_for_url("**/v1/payments/**")
+    tab.goto(demo.url + "?room=thrifty")
+    expect_balance(tab, PLAY_MONEY_FEN + 123)
+    credit(500)
+    expect_balance(tab, PLAY_MONEY_FEN + 623)
+
+    before = reads()
+    credit(7)
+    eventually(lambda: demo.admin(f"/v1/wallets/user:{quote(user)}")["balance"] % 10 == 0)
+    tab.evaluate("""() => new Promise((resolve) => {
+      const { now } = Date;
+      Date.now = () => now() + 60_000;
+      setTimeout(resolve, 600);
+    })""")
+    assert reads() == before
+    tab.evaluate("lastSocket.close()")
+    expect_balance(tab, PLAY_MONEY_FEN + 630)
+
+    with demo.resp() as back_end:
+        back_end.call("ROOM.OPEN", "thrifty", "HOST", user)
+        back_end.call("WALLET.TRANSFER external:test user:admirer 100 admirer")
+        eventually(lambda: demo.admin("/v1/wallets/user:admirer")["balance"])
+        expect(tab.locator("#live")).to_be_visible()
+        assert back_end.call("GIFT.SEND thrifty admirer rose 1 rose")[0] == "sent"
+    expect(tab.locator("#balance")).not_to_have_text("¥106.30")
 
 
 def test_a_connection_that_is_turned_away_waits_for_its_time(demo, open_tab):

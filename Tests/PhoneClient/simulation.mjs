@@ -35,6 +35,16 @@ export async function pass(ms) {
 /** @type {(ms: number) => void} Time passes, and no timer runs. */
 export const sleep = (ms) => void (wallMs += ms);
 
+/** @param {Record<string, () => Promise<void>>} scenarios They share the time, so one runs after another. */
+export async function runInTurn(scenarios) {
+  for (const [name, scenario] of Object.entries(scenarios)) {
+    await scenario().catch((error) => {
+      console.error(`FAILED: ${name}\n`, error);
+      process.exitCode = 1;
+    });
+  }
+}
+
 // The nodes n0, n1 and so on. Each message to a phone takes one step of time.
 export class Edge {
   /** @type {Record<string, "dead" | "silent" | "mute" | undefined>} A mute node applies calls without replying. */
@@ -47,6 +57,8 @@ export class Edge {
   tokenSeconds = 0;
   /** @type {(data: object) => object | undefined} A reply in place of the usual one. */
   onCall = () => undefined;
+  /** @type {(name: string, data?: object) => object | undefined} The error for a method, a command or a path. */
+  errorOf = () => undefined;
 
   /** @param {number} count */
   constructor(count = 3) {
@@ -92,7 +104,9 @@ export class Edge {
     return { outcome };
   }
 
-  #fetch({ host }, { body, headers }, timeoutMs) {
+  #fetch({ host, pathname }, { body, headers }, timeoutMs) {
+    const error = this.errorOf(pathname);
+    if (error) return Promise.resolve({ status: error.code, text: JSON.stringify({ detail: error.message }) });
     const fault = this.faults[host];
     const turn = Math.floor(Math.random() * this.names.length);
     const nodes = [...new Set([this.usersNode, ...this.names.slice(turn), ...this.names])].map((name) => ({ url: `http://${name}`, region: "here" }));
@@ -107,9 +121,11 @@ export class Edge {
     this.sockets.add(socket);
     setTimeout(() => (this.faults[node] === "dead" ? onClose({ code: 1006 }) : this.faults[node] || onOpen()));
     const send = (text) => {
-      const { id, rpc } = JSON.parse(text);
+      const { id, rpc, ...command } = JSON.parse(text);
       this.messages++;
       if (!id || this.faults[node] === "silent") return;
+      const error = this.errorOf(rpc ? rpc.method : Object.keys(command)[0], rpc?.data);
+      if (error) return deliver({ id, error });
       const session = { ping: PING_MS / 1000, expires: this.tokenSeconds > 0, ttl: this.tokenSeconds };
       deliver({ id, connect: session, refresh: session, subscribe: { data: { pools: this.pools } }, rpc: rpc && { data: this.onCall(rpc.data) || this.#apply(rpc.data.key) } });
     };

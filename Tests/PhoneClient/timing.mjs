@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { OFFLINE, REPEATED_TAP } from "downpour-client";
 import { token } from "./phone.mjs";
-import { Edge, pass, sleep } from "./simulation.mjs";
+import { Edge, pass, runInTurn, sleep } from "./simulation.mjs";
 
 const HOUR_MS = 3_600_000;
 const PAYMENTS = [
@@ -224,9 +224,4 @@ const scenarios = {
   },
 };
 
-for (const [name, scenario] of Object.entries(scenarios)) {
-  await scenario().catch((error) => {
-    console.error(`FAILED: ${name}\n`, error);
-    process.exitCode = 1;
-  });
-}
+await runInTurn(scenarios);

@@ -1,9 +1,10 @@
 // Sends calls again after temporary errors, and never before the time that the node has named.
 
 import { DownpourError, notify } from "./downpour-errors.js";
+import { rankOf } from "./downpour-ranks.js";
 import { backOffMs } from "./downpour-time.js";
 
-const ALL_METHODS = "";
+const SHED = /overloaded; wait \d+ ms$/; // Other waits have the same codes.
 const LONGEST_ATTEMPT_MS = 15000; // If one takes longer, the phone has slept.
 
 // A request id needs to be unique, not secret.
@@ -16,15 +17,16 @@ export class Retries {
     this.connection = connection;
     this.clock = connection.clock;
     this.timeoutMs = timeoutMs;
-    /** @type {Map<string, {until: number, error: DownpourError}>} */
+    /** @type {Map<string | number, {until: number, error: DownpourError}>} By method or by rank. */
     this.holds = new Map();
-    this.heldCalls = 0; // The calls that a node has asked to wait.
+    this.heldCalls = 0; // The calls that a node has asked to wait, except the quiet ones.
   }
 
   /** @param {string} method */
   holdOf(method) {
     this.holds.forEach(({ until }, scope) => until > this.clock.steady() || this.holds.delete(scope));
-    return this.holds.get(ALL_METHODS) || this.holds.get(method);
+    return [...this.holds].filter(([scope]) => (typeof scope === "number" ? scope >= rankOf(method) : scope === method))
+      .map(([, hold]) => hold).sort((one, other) => other.until - one.until)[0];
   }
 
   /** @type {(method: string, send: () => Promise<any>) => Promise<any>} */
@@ -35,8 +37,9 @@ export class Retries {
     try {
       return await send();
     } catch (error) {
-      // An overloaded node wants no call at all. A rate limit is about one method.
-      const scope = error.code === 503 && /wait \d+ ms$/.test(error.message) ? ALL_METHODS : method;
+      // A rate limit is about one method. That of chat is about one room, and a moderator can lift it.
+      const scope = SHED.test(error.message) ? rankOf(method) : method;
+      if (scope === "publish") throw error;
       const [until, known] = [this.clock.steady() + error.waitMs, this.holds.get(scope)];
       if (error.code && error.waitMs && !(known && known.until > until)) this.holds.set(scope, { until, error });
       throw error;
@@ -44,7 +47,7 @@ export class Retries {
   }
 
   /** @type {(method: string, send: () => Promise<any>, options: Types.RetryOptions) => Promise<any>} */
-  async run(method, send, { retry = true, onWait, onFailure, deadline = () => Infinity }) {
+  async run(method, send, { retry = true, onWait, onFailure, mayRetry, isQuiet, deadline = () => Infinity }) {
     let isHeld = false;
     try {
       for (let attempt = 0, spentMs = 0; ; attempt++) {
@@ -59,11 +62,12 @@ export class Retries {
           spentMs += Math.min(now - sentAt, LONGEST_ATTEMPT_MS);
           if (!retry || !error.temporary || spentMs + waitMs > this.timeoutMs) throw error;
           if ((hold ? hold.until : now) >= deadline()) throw error;
-          if (hold) {
-            if (!isHeld) this.heldCalls++;
+          if (mayRetry && !mayRetry(error)) throw error;
+          if (hold && !isQuiet && !isHeld) {
+            this.heldCalls++;
             isHeld = true;
-            notify(onWait);
           }
+          if (hold) notify(onWait);
           await this.clock.sleep(Math.min(waitMs, deadline() - now));
           spentMs += Math.min(this.clock.steady() - now, waitMs);
         }

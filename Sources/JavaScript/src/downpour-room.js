@@ -13,11 +13,12 @@ const isAvailable = ({ state }) => state === "early" || state === "open";
 
 export class Room {
   /**
-   * @param {Types.Connection} connection @param {string} id @param {Types.RoomHandlers} handlers
-   * @param {() => void} onLeave
+   * @param {Types.Connection} connection @param {Types.Merges} merges @param {string} id
+   * @param {Types.RoomHandlers} handlers @param {() => void} onLeave
    */
-  constructor(connection, id, handlers, onLeave) {
+  constructor(connection, merges, id, handlers, onLeave) {
     this.connection = connection;
+    this.merges = merges;
     this.id = id;
     this.channel = `room:${id}`;
     this.handlers = handlers;
@@ -63,7 +64,8 @@ export class Room {
     check("text", text, is.text);
     const { connection, channel } = this;
     const isGuest = !connection.token;
-    const publish = () => connection.send("publish", { channel, data: { text, extra } });
+    const publish = () =>
+      this.merges.retries.once("publish", () => connection.send("publish", { channel, data: { text, extra } }));
     try {
       await publish();
     } catch (error) {
@@ -73,7 +75,9 @@ export class Room {
   }
 
   async members() {
-    return (await this.connection.send("presence_stats", { channel: this.channel })).num_clients || 0;
+    const fields = { channel: this.channel };
+    const send = () => this.connection.send("presence_stats", fields);
+    return (await this.merges.run("presence_stats", fields, send)).num_clients || 0;
   }
 
   leave() {
@@ -137,7 +141,8 @@ export class Room {
     if (unsubscribe.code >= SUBSCRIBE_AGAIN) return this.subscribe();
     this.setStatus("ended", unsubscribe.reason);
     // A kick and a ban have the same code. Only a banned user is denied the history.
-    this.connection.rpc("room.messages", { room: this.id, count: 1 })
+    const data = { room: this.id, count: 1 };
+    this.merges.run("room.messages", data, () => this.connection.rpc("room.messages", data))
       .catch(({ code, message }) => code === 403 && this.setStatus("ended", message));
   }
 

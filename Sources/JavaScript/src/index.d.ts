@@ -135,7 +135,10 @@ export interface RoomHandlers {
 }
 
 export interface Room {
-  /** Sends chat. It is not retried, because a retry could show it twice. */
+  /**
+   * Sends chat. It is not retried, because a retry could show it twice. After an error with `waitMs`
+   * it has not been sent: keep the text for the user.
+   */
   say(text: string, extra?: unknown): Promise<void>;
   /** Counts the room's connections on all nodes. */
   members(): Promise<number>;
@@ -189,7 +192,7 @@ export class DownpourError extends Error {
 export class Downpour {
   constructor(options: Options);
   readonly status: Status;
-  /** True while a call or the connection waits because the node has asked for that. */
+  /** True while a call or the connection waits because the node has asked for that. Likes and reads do not count. */
   readonly isBusy: boolean;
   /**
    * Grabs a packet, and resolves to the final outcome, which is never "entered". Until a grab has
@@ -216,6 +219,7 @@ export class Downpour {
    * Calls any method of the WebSocket, such as "gift.send", and adds a `key` where one is needed. Such a
    * call waits for the reply to an equal one, and fails with `REPEATED_TAP` unless that comes within 2 s.
    * A gift in a joined room gets the `host` of the moment, so that a retry cannot pay the next one.
+   * While the node asks for a wait, the counts of "room.like" add up, and equal reads become one.
    */
   call(method: string, data?: Record<string, unknown>, options?: CallOptions): Promise<any>;
   /** Calls an HTTP route, such as "/v1/cashier". With a body it is a POST with an idempotency key. */

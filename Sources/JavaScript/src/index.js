@@ -2,7 +2,9 @@
 
 import { Connection } from "./downpour-connection.js";
 import { check, checkOptions, DownpourError, ignore, is, notify, report } from "./downpour-errors.js";
+import { Merges, MOST_LIKES } from "./downpour-merges.js";
 import { detectPlatform } from "./downpour-platform.js";
+import { READS } from "./downpour-ranks.js";
 import { Requests } from "./downpour-requests.js";
 import { Retries } from "./downpour-retries.js";
 import { Room } from "./downpour-room.js";
@@ -31,6 +33,7 @@ export class Downpour {
     /** @type {Map<string, Room>} */
     this._rooms = new Map();
     this._isInboxHandled = Promise.resolve(true);
+    this._handledSeq = 0; // Of the inbox, on this connection.
     /** @type {Connection} */
     this._connection = new Connection(options, { ...detectPlatform(), ...options.platform }, this._clock, {
       onUser: (user) => {
@@ -41,12 +44,14 @@ export class Downpour {
       isNearOpening: () => [...this._rooms.values()].some((room) => room.isNearOpening()),
       onStatus: () => {
         this._isInboxHandled = Promise.resolve(true);
+        this._handledSeq = 0;
         for (const room of [...this._rooms.values()]) room.subscribe();
         if (this.status === "live") this._requests.resume();
         notify(options.onStatus, this.status, this._connection.detail);
       },
     });
     this._retries = new Retries(this._connection, options.timeoutMs);
+    this._merges = new Merges(this._retries);
     this._taps = new Taps(this._connection, this._retries);
     /** @type {Requests} */
     this._requests = new Requests(this._connection, {
@@ -100,7 +105,7 @@ export class Downpour {
       onGap: handler,
     }, "handlers");
     /** @type {Room} */
-    const room = new Room(this._connection, id, handlers, () => this._rooms.delete(room.channel));
+    const room = new Room(this._connection, this._merges, id, handlers, () => this._rooms.delete(room.channel));
     const earlier = this._rooms.get(room.channel);
     if (earlier) earlier.leave();
     this._rooms.set(room.channel, room);
@@ -135,14 +140,15 @@ export class Downpour {
     check("method", method, is.id);
     check("data", data, is.object);
     checkOptions(options, CALL_OPTIONS);
+    if (method === "room.like") return this._like(data, options);
     const { key: ownKey, ...fields } = data;
     // A delayed gift must not reach the room's next host.
     const room = method === "gift.send" ? this._rooms.get(`room:${data.room}`) : undefined;
     const host = room && room.host;
     const send = (/** @type {string=} */ key) => this._connection.rpc(method, { host, ...fields, key });
-    const rules = { retry: method !== "room.like", ...options };
+    if (READS.includes(method)) return this._read(method, fields, () => send(ownKey), options);
     const reply = await (ownKey || KEYED_METHODS.includes(method)
-      ? this._taps.run(method, fields, send, rules, ownKey) : this._retries.run(method, send, rules));
+      ? this._taps.run(method, fields, send, options, ownKey) : this._retries.run(method, send, options));
     // A slow or kicked viewer misses a change of host, which must not stop all later gifts.
     if (room && room.host === host && reply.outcome === "closed") room.host = undefined;
     return reply;
@@ -159,7 +165,7 @@ export class Downpour {
       await connection.replaceToken();
       return connection.fetch(path, body, key);
     });
-    return body ? this._taps.run(path, body, send, options) : this._retries.run(path, send, options);
+    return body ? this._taps.run(path, body, send, options) : this._read(`GET ${path}`, {}, () => send(), options);
   }
 
   /** @param {string} path */
@@ -170,6 +176,26 @@ export class Downpour {
 
   close() {
     this._connection.end("the client is closed");
+  }
+
+  /** @type {(method: string, data: object, send: () => Promise<any>, options: Types.CallOptions) => Promise<any>} */
+  _read(method, data, send, { retry = true, onWait }) {
+    return this._merges.run(method, data, send, { retry, onWait });
+  }
+
+  /** @type {(data: Types.Fields, options: Types.CallOptions) => Promise<any>} */
+  _like({ count = 1, ...fields }, options) {
+    const send = (/** @type {number} */ sum) => this._connection.rpc("room.like", { ...fields, count: sum });
+    // The node rejects a wrong count, which must not spoil the sum of other calls.
+    const isValid = Number.isInteger(count) && count >= 1 && count <= MOST_LIKES;
+    return this._merges.run("room.like", fields, send, { ...(isValid ? options : { retry: false }), count });
+  }
+
+  /** @param {number} seq */
+  _acknowledge(seq) {
+    this._handledSeq = seq;
+    const send = async () => this._handledSeq && this._connection.rpc("inbox.ack", { seq: this._handledSeq });
+    this._merges.run("inbox.ack", {}, send).catch(ignore);
   }
 
   /** @param {Types.SavedRequest} saved */
@@ -202,7 +228,7 @@ export class Downpour {
         report(error);
         return false;
       }
-      if (isHandled) this._connection.rpc("inbox.ack", { seq: message.seq }).catch(ignore);
+      if (isHandled) this._acknowledge(message.seq);
       return isHandled;
     });
   }

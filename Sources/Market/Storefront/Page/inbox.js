@@ -143,4 +143,5 @@ export async function send(peer, text, requestKey) {
 }
 
 // A page of the conversation from the edge's store, newest first.
-export const history = async (peer, before, count) => (await rpc("dm.history", { with: peer, before, count })).messages;
+export const history = async (peer, before, count) =>
+  (await withEdge((client) => client.call("dm.history", { with: peer, before, count }))).messages;

@@ -12,7 +12,7 @@ import { button, make, nameOf } from "./ui.js";
 
 addChat(stage, { write: openConversation });
 addRains(stage);
-addGifts(stage, { topUp });
+addGifts(stage, { topUp, hasWelcomeMoney: true });
 addSales(stage, shop);
 
 // The demo's back end publishes this event.

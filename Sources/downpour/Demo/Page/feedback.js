@@ -12,10 +12,12 @@ const CHINESE = {
 export const NO_MONEY = t("Not enough money in your wallet", "余额不足");
 export const BUSY = t("It is very busy. Trying again…", "当前人数较多，正在自动重试…");
 
+export const isShed = ({ code, message, waitMs }) => waitMs > 0 && (code === 503 || /overloaded/.test(message));
+
 export function describe({ code, message = "", waitMs, temporary, unconfirmed }) {
   if (temporary && unconfirmed) return t("Not confirmed yet. Try again: it will count only once", "结果尚未确认，请重试，不会重复提交");
   if (code === REPEATED_TAP) return t("Your last tap is still waiting", "正在排队，无需重复点击");
-  if (code === 503 && waitMs) return t("It is too busy. Please try again later", "人太多了，请稍后再试");
+  if (isShed({ code, message, waitMs })) return t("It is too busy. Please try again later", "人太多了，请稍后再试");
   const seconds = Math.ceil(message.match(/slow mode; wait (\d+)/)?.[1] / 1000);
   if (seconds) return t(`Slow mode: wait ${seconds} s`, `慢速发言中，请 ${seconds} 秒后再发`);
   if (code === 111 || code === 429) return t("Not so fast", "操作太快了，歇一歇吧");

@@ -1,5 +1,6 @@
 // The room's chat, its pinned message, and moderation.
 
+import { isShed } from "./feedback.js";
 import { t, time } from "./text.js";
 import { button, make, nameOf, picture, prizeOf } from "./ui.js";
 
@@ -10,6 +11,7 @@ const KEPT_DELETIONS = 200;
 const KEPT_NAMES = 1000;
 const MUTE_SECONDS = 300;
 const MUTED = 1002;
+const NOT_SENT = t("Chat is very busy. Please send your message again in a moment", "评论的人太多了，请稍后再发一次");
 const ROLES = { host: t("Host", "主播"), mod: t("Moderator", "房管") };
 const SANCTIONS = {
   mute: t("was muted", "被禁言"), unmute: t("was unmuted", "已解除禁言"),
@@ -51,10 +53,14 @@ function addLines(stage, openUser) {
     addLine(message.role === "host" ? "host" : message.user === stage.user ? "own" : "", message.text, message, next);
   }
 
-  // The chat works without its history, so a failure is not shown.
-  async function loadRecent() {
-    const page = await stage.client.call("room.messages", { room: stage.id, count: RECENT_CHAT }, { retry: false }).catch(() => {});
-    for (const message of page?.messages.reverse() ?? []) onChat(message, lines().find((line) => line.dataset.at > message.at));
+  // The chat works without its history, so a failure is not shown. The history lags, so the first
+  // read may lack what was said just before the subscription.
+  let nextRead;
+  async function loadRecent(isFirst) {
+    clearTimeout(nextRead);
+    const { messages = [], waitMs } = await stage.client.call("room.messages", { room: stage.id, count: RECENT_CHAT }, { retry: false }).catch((error) => error);
+    for (const message of messages.reverse()) onChat(message, lines().find((line) => line.dataset.at > message.at));
+    if (isFirst || waitMs) nextRead = stage.after(HISTORY_LAG_MS + (waitMs ?? 0), () => loadRecent(false));
   }
 
   stage.on("chat", onChat);
@@ -70,8 +76,7 @@ function addLines(stage, openUser) {
     if (deleted.push(id) > KEPT_DELETIONS) deleted.shift();
     lines().find((line) => line.dataset.id === id)?.remove();
   });
-  // The history lags, so the first read may lack what was said just before the subscription.
-  stage.on(":subscribed", () => loadRecent().then(() => setTimeout(loadRecent, HISTORY_LAG_MS)));
+  stage.on(":subscribed", () => loadRecent(true));
   stage.on(":gap", () => {
     // Deletions may be among the missed events, so the chat is read again from the history.
     for (const line of lines()) if (line.dataset.id) line.remove();
@@ -104,7 +109,8 @@ function addComposer(stage) {
     input.value = "";
     stage.room.say(text).catch((error) => {
       input.value ||= text;
-      if (error.code !== MUTED || !mutedUntil) stage.showError(error);
+      if (isShed(error)) stage.toast(NOT_SENT);
+      else if (error.code !== MUTED || !mutedUntil) stage.showError(error);
     });
   };
 }

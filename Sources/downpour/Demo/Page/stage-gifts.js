@@ -18,23 +18,27 @@ const DOUBLE_TAP_MS = 600;
 export const giftPicture = (id) => picture(PICTURES.includes(id) ? id : "box");
 export const giftName = ({ id, name }) => (isChinese && CHINESE_NAMES.get(name)) || name || id;
 
-// `topUp()` lets the viewer add money to the wallet.
-export function addGifts(stage, { topUp }) {
+// `topUp()` lets the viewer add money to the wallet. `hasWelcomeMoney` says that the first sign-in adds some.
+export function addGifts(stage, { topUp, hasWelcomeMoney = false }) {
   const names = new Map(); // The catalogue's names, by id.
   addLeaderboard(stage);
-  addSheet(stage, names, topUp);
+  addSheet(stage, names, topUp, hasWelcomeMoney);
   addFeed(stage, names);
 }
 
-function addSheet(stage, names, topUp) {
+function addSheet(stage, names, topUp, hasWelcomeMoney) {
   const balances = [make("b", { id: "balance" }, "…"), make("b", { id: "sheet-balance" }, "…")];
-  const wallet = watchBalance(stage, balances);
+  const wallet = watchBalance(stage, balances, hasWelcomeMoney);
+  const startTopUp = () => {
+    wallet.expectCredit(1); // The amount is not known here, so any rise counts.
+    topUp();
+  };
   const catalogue = make("div", { id: "catalogue" });
   const packet = button({ id: "send-packet", onclick: () => sendPacket().catch(stage.showError) }, picture("packet"),
     make("span", {}, make("b", {}, t("Send a red packet", "发红包")), make("small", {},
       t(`${money(PACKET.amount)}, split at random among ${PACKET.count} viewers`, `${money(PACKET.amount)}，${PACKET.count} 人拼手气`))));
   const sheet = stage.sheet(t("Send a gift", "送礼物"), catalogue, packet);
-  sheet.querySelector("h2").after(make("span", {}, t("Balance ", "余额 "), balances[1]), button({ id: "top-up", onclick: topUp }, t("Top up", "充值")));
+  sheet.querySelector("h2").after(make("span", {}, t("Balance ", "余额 "), balances[1]), button({ id: "top-up", onclick: startTopUp }, t("Top up", "充值")));
 
   // The sheet covers the button that opens it, and a double tap on that must not spend money.
   function onclick() {
@@ -52,7 +56,9 @@ function addSheet(stage, names, topUp) {
     catalogue.replaceChildren(...gifts.map(({ id, price }) =>
       button({ onclick: () => send(id, price) }, giftPicture(id), make("b", {}, names.get(id)), make("small", {}, money(price)))));
   }
-  stage.on(":subscribed", () => load().catch(() => {}));
+  // An overload can outlast the client's retries.
+  const loadQuietly = () => load().catch(({ waitMs }) => waitMs && stage.after(waitMs, loadQuietly));
+  stage.on(":subscribed", loadQuietly);
 
   // With the price, the node rejects a gift that no longer costs what the viewer saw.
   async function send(gift, price) {
@@ -64,15 +70,15 @@ function addSheet(stage, names, topUp) {
       if (outcome === "repeat") stage.toast(t("Your gift has arrived, and was paid once", "礼物已送达，只扣款一次"));
     } catch (error) {
       stage.showError(error);
-      if (error.code === PRICE_CHANGED) load().catch(() => {});
+      if (error.unconfirmed) wallet.read();
+      if (error.code === PRICE_CHANGED) loadQuietly();
     }
   }
 
   async function sendPacket() {
     stage.closeSheets();
-    await stage.call("rain.send", PACKET);
+    await stage.call("rain.send", PACKET).finally(wallet.read);
     stage.toast(t("Your red packet is in the room", "红包已发出"));
-    wallet.read();
   }
 }
 

@@ -1,49 +1,67 @@
-// The viewer's balance. No event announces a credit, so the page reads the balance: soon after a win,
-// then after ever longer pauses until the win has arrived, and rarely otherwise.
+// The viewer's balance, which the page reads only when it may have changed. A credit arrives a moment
+// after its cause and has no event, so the page reads a few times while it expects one.
 
 import { money } from "./ui.js";
 
-const FAST_MS = 500;
-const EMPTY_MS = 2000;
-const SLOW_MS = 10_000;
+const CHECK_MS = 250;
+const PAUSES_MS = [500, 1500, 4500, 13_500, 40_000];
+const UNKNOWN_FEN = Number.MAX_SAFE_INTEGER; // No rise of the balance ends the reads early.
 
-// Keeps the balance in `elements`.
-export function watchBalance(stage, elements) {
-  let pauseMs = SLOW_MS;
-  let dueAt = Date.now() + SLOW_MS;
-  let shownFen = 0;
-  let awaitedFen = 0;
-  let version = 0; // Lets a read detect that a newer balance was shown while it was in flight.
+// Keeps the balance in `elements`. With `hasWelcomeMoney`, a new viewer expects a credit.
+export function watchBalance(stage, elements, hasWelcomeMoney) {
+  // The tab remembers what it expects, because a top-up leaves the page.
+  const key = `wallet ${stage.user}`;
+  let { knownFen, awaitedFen = 0 } = JSON.parse(sessionStorage[key] ?? "null") ?? (hasWelcomeMoney ? { knownFen: 0, awaitedFen: 1 } : {});
+  const save = () => (sessionStorage[key] = JSON.stringify({ knownFen, awaitedFen }));
+  let pauses = 0; // How many of PAUSES_MS have been used.
+  let dueAt = Infinity;
+  let isReading = false;
+  let version = 0; // Lets a read detect that a gift's balance was shown while it was under way.
 
-  function readIn(ms) {
-    pauseMs = Math.min(ms, SLOW_MS);
-    dueAt = Date.now() + pauseMs;
-    if (pauseMs === SLOW_MS) awaitedFen = 0;
-  }
+  const readIn = (ms) => (dueAt = Math.min(dueAt, Date.now() + ms));
 
   function show(fen) {
-    // A top-up may still be on its way at the first read.
-    if (!version && !fen && !awaitedFen) readIn(EMPTY_MS);
-    if (version && fen > shownFen && (awaitedFen -= fen - shownFen) <= 0) readIn(SLOW_MS);
+    if (fen > knownFen) awaitedFen = Math.max(awaitedFen - (fen - knownFen), 0);
     version++;
-    shownFen = fen;
+    knownFen = fen;
+    save();
     for (const element of elements) element.textContent = money(fen);
   }
 
-  // A failure is not shown, because another read follows.
-  async function read() {
-    const before = version;
-    readIn(2 * pauseMs);
-    const wallet = await stage.client.call("wallet.info", {}, { retry: false }).catch(() => {});
-    if (!wallet && !version) readIn(EMPTY_MS);
-    if (wallet && version === before) show(wallet.balance);
+  function expectCredit(fen) {
+    awaitedFen += fen;
+    save();
+    pauses = 0;
+    readIn(PAUSES_MS[pauses++]);
   }
 
+  // The client waits and retries, so a failure is not shown.
+  async function readIfDue() {
+    if (isReading || document.hidden || Date.now() < dueAt) return;
+    const before = version;
+    [isReading, dueAt] = [true, Infinity];
+    const { balance, temporary } = await stage.client.call("wallet.info").catch((error) => error);
+    isReading = false;
+    if (temporary || version !== before) return readIn(PAUSES_MS[1]);
+    if (balance === undefined) return;
+    // A rain that is not funded never pays into the wallet.
+    if (pauses === PAUSES_MS.length) awaitedFen = 0;
+    show(balance);
+    if (awaitedFen) readIn(PAUSES_MS[pauses++]);
+  }
+
+  function read() {
+    pauses = 0;
+    readIn(0);
+    readIfDue();
+  }
+
+  let isHost = false;
+  stage.on("room", ({ host }) => (isHost = host ? host === stage.user : isHost));
+  stage.on("gifts", () => isHost && expectCredit(UNKNOWN_FEN));
+  stage.on(":credited", expectCredit);
   stage.on(":subscribed", read);
-  stage.on(":credited", (fen) => {
-    awaitedFen += fen;
-    readIn(FAST_MS);
-  });
-  stage.every(FAST_MS, () => !document.hidden && Date.now() >= dueAt && read());
-  return { show, read };
+  document.addEventListener("visibilitychange", read, { signal: stage.signal });
+  stage.every(CHECK_MS, readIfDue);
+  return { show, read, expectCredit };
 }

@@ -56,6 +56,10 @@ export class Stage {
     const timer = setInterval(() => (this.signal?.aborted ? clearInterval(timer) : step()), ms);
   }
 
+  after(ms, step) {
+    return setTimeout(() => this.signal?.aborted || step(), ms);
+  }
+
   // Calls a method that is about this room.
   call(method, data) {
     return this.client.call(method, { room: this.id, ...data });
@@ -134,7 +138,7 @@ export class Stage {
     });
   }
 
-  // Taps are counted here and sent twice a second.
+  // Taps are counted here and sent twice a second. The client adds up those that have to wait.
   #addLikes() {
     const hearts = this.element.appendChild(make("div", { id: "hearts", ariaHidden: "true" }));
     let unsent = 0;
