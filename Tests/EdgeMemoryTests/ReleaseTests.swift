@@ -67,16 +67,19 @@ struct ReleaseTests {
 
     @Test("the pages of a large block are discarded, and no byte around it")
     func pages() {
-        let all = UnsafeMutableRawBufferPointer.allocate(byteCount: 6 << 20, alignment: 4_096)
+        let page = Int(getpagesize())
+        let all = UnsafeMutableRawBufferPointer.allocate(byteCount: 6 << 20, alignment: page)
         defer { all.deallocate() }
         all.initializeMemory(as: UInt8.self, repeating: 1)
-        let block = 100..<(5 << 20) + 10_000
+        let block = 100..<(5 << 20) + 2 * page + 1_000
         UnsafeRawBufferPointer(rebasing: all[block]).discardPages()
         #expect(all[block.lowerBound - 1] == 1 && all[block.upperBound] == 1)
-        #expect((0...5).allSatisfy { all[($0 << 20) + 5_000] == 0 })
+        #expect((0...5).allSatisfy { all[($0 << 20) + page + 900] == 0 })
     }
 
-    @Test("what a log gives back, the system has")
+    @Test(
+        "what a log gives back, the system has",
+        .enabled(if: getpagesize() <= 8_192, "a chunk must have many pages"))
     func resident() async {
         // In a process of its own: what other tests take and give back is none of it.
         await #expect(processExitsWith: .success) {
@@ -100,6 +103,6 @@ struct ReleaseTests {
 
     private static func residentBytes() throws -> Int {
         let text = try String(contentsOfFile: "/proc/self/statm", encoding: .utf8)
-        return Int(text.split(separator: " ")[1]).map { $0 * 4_096 } ?? 0
+        return Int(text.split(separator: " ")[1]).map { $0 * Int(getpagesize()) } ?? 0
     }
 }

@@ -29,7 +29,7 @@ func residentBytes() -> Int {
     var line = [CChar](repeating: 0, count: 256)
     guard fgets(&line, 256, file) != nil else { return 0 }
     let text = String(decoding: line.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
-    return (Int(text.split(separator: " ")[1]) ?? 0) * 4_096
+    return (Int(text.split(separator: " ")[1]) ?? 0) * Int(getpagesize())
 }
 
 func peakBytes() -> Int {

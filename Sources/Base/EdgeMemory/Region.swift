@@ -8,7 +8,7 @@ import Glibc
 enum Region {
     /// From here on a region is mapped rather than taken from the heap.
     private static let mappedFromBytes = 128 * 1_024
-    /// How much is given back at a time: 64 pages, some microseconds.
+    /// How much is given back at a time, which takes some microseconds.
     static let pieceBytes = 256 * 1_024
 
     static func allocate(_ sizeBytes: Int) -> UnsafeMutableRawPointer {
@@ -27,10 +27,11 @@ enum Region {
         if sizeBytes >= mappedFromBytes { munmap(base, sizeBytes) } else { Glibc.free(base) }
     }
 
-    /// Gives the whole pages inside a block of the heap back to the system, before the block is
-    /// freed: the heap itself would keep them.
+    /// Gives the whole pages inside a block back to the system. The heap would keep them after
+    /// the block is freed.
     static func discard(_ base: UnsafeMutableRawPointer, _ sizeBytes: Int) {
-        let page = 4_096
+        // The kernel rounds a length up to its own pages, which have 64 KiB on some systems.
+        let page = Int(getpagesize())
         let first = (UInt(bitPattern: base) + UInt(page - 1)) & ~UInt(page - 1)
         let end = (UInt(bitPattern: base) + UInt(sizeBytes)) & ~UInt(page - 1)
         guard first < end, let start = UnsafeMutableRawPointer(bitPattern: first) else { return }
@@ -42,8 +43,7 @@ enum Region {
     /// Gives one piece of a large region back to the system; nobody reads it any more.
     static func release(_ base: UnsafeMutableRawPointer, _ sizeBytes: Int, at offset: Int) {
         guard sizeBytes >= mappedFromBytes, offset + pieceBytes <= sizeBytes else { return }
-        // SAFETY: the piece lies inside the mapping, on page bounds.
-        madvise(base + offset, pieceBytes, MADV_DONTNEED)
+        discard(base + offset, pieceBytes)
     }
 }
 
