@@ -1,6 +1,9 @@
 """Events to Kafka, against librdkafka's mock cluster, read back with kcat."""
 
+import ctypes
 import json
+import socketserver
+import struct
 import threading
 
 import pytest
@@ -241,3 +244,42 @@ def test_claims_are_keyed_by_user_at_the_newer_level(start_node, kafka, level):
     assert {record.key for record in records} == (set(users) if level == "0.5" else {"r"})
     assert (len({record.partition for record in records}) > 1) == (level == "0.5")
     assert ("go to one partition" in node.log()) == (level == "0.4")
+
+
+class RejectingBroker(socketserver.StreamRequestHandler):
+    """Offers SASL, and rejects every sign-in."""
+
+    def handle(self):
+        versions, handshake, authenticate, text = 18, 17, 36, b"invalid credentials"
+        offered = [(versions, 3), (handshake, 1), (authenticate, 0)]
+        replies = {
+            versions: b"\0\0\4" + b"".join(
+                struct.pack(">hhhx", key, 0, newest) for key, newest in offered) + bytes(5),
+            handshake: bytes(6),
+            authenticate: struct.pack(">hh", 58, len(text)) + text + bytes(4)}
+        while size := self.rfile.read(4):
+            request = self.rfile.read(int.from_bytes(size, "big"))
+            reply = request[4:8] + replies[request[1]]
+            self.wfile.write(struct.pack(">i", len(reply)) + reply)
+
+
+def test_a_failed_scram_sign_in_names_the_version_that_kafka_4_needs(start_node, request):
+    broker = socketserver.ThreadingTCPServer(("127.0.0.1", 0), RejectingBroker)
+    broker.daemon_threads = True
+    threading.Thread(target=broker.serve_forever, daemon=True).start()
+    request.addfinalizer(broker.server_close)
+    request.addfinalizer(broker.shutdown)
+    node = start_node(
+        "--kafka-brokers", f"127.0.0.1:{broker.server_address[1]}", "--sink-timeout", "1s",
+        "--sink-start", "oldest", *QUICK, env={"DOWNPOUR_KAFKA_PROPERTIES": (
+            "security.protocol=sasl_plaintext\nsasl.mechanism=SCRAM-SHA-512\n"
+            "sasl.username=a\nsasl.password=b")})
+    open_sale(node)
+    shop(node, [1])
+
+    def rejection():
+        error = breaker(node, "kafka")["error"] or ""
+        assert "invalid credentials" in error
+        return error
+    is_old = ctypes.CDLL("librdkafka.so.1").rd_kafka_version() < 0x02060100
+    assert ("install 2.6.1 or later" in eventually(rejection, 60)) == is_old

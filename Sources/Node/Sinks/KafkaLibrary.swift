@@ -13,6 +13,9 @@ struct KafkaLibrary: @unchecked Sendable {
         () throws(SinkOptions.Problem) -> KafkaLibrary in try KafkaLibrary()
     }
 
+    /// One byte each for the major, minor and patch numbers, and one for a pre-release.
+    let version: @convention(c) () -> Int32
+    let versionText: @convention(c) () -> Text
     let confNew: @convention(c) () -> Handle
     let confDestroy: @convention(c) (Handle) -> Void
     let confSet: @convention(c) (Handle, Text, Text, Buffer, Int) -> Int32
@@ -39,6 +42,8 @@ struct KafkaLibrary: @unchecked Sendable {
         guard let library = dlopen("librdkafka.so.1", RTLD_NOW | RTLD_LOCAL) else {
             throw Self.missing()
         }
+        version = try Self.function("version", library)
+        versionText = try Self.function("version_str", library)
         confNew = try Self.function("conf_new", library)
         confDestroy = try Self.function("conf_destroy", library)
         confSet = try Self.function("conf_set", library)
@@ -60,6 +65,14 @@ struct KafkaLibrary: @unchecked Sendable {
         eventErrorText = try Self.function("event_error_string", library)
         eventNextMessage = try Self.function("event_message_next", library)
         eventDestroy = try Self.function("event_destroy", library)
+    }
+
+    /// What to add to a failed SCRAM sign-in; empty if this version sends a correct nonce.
+    var scramAdvice: String {
+        guard version() < 0x0206_0100 else { return "" }
+        return "; if the password is right, note that Kafka 4 rejects SCRAM from librdkafka "
+            + "\(String(cString: versionText())): install 2.6.1 or later, from Debian 13, "
+            + "Confluent's package repository or conda-forge"
     }
 
     private static func function<Function>(

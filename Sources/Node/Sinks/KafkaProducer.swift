@@ -6,12 +6,14 @@ final class KafkaProducer {
     private static let deliveryEvent: Int32 = 0x1
     private static let errorEvent: Int32 = 0x8
     private static let allBrokersDown: Code = -187
+    private static let authenticationFailed: Code = -169
     private static let contentType = "application/cloudevents+json; charset=UTF-8"
 
     private let library: KafkaLibrary
     private let handle: KafkaLibrary.Handle
     private let queue: KafkaLibrary.Handle
     private let topic: String
+    private let usesSCRAM: Bool
     /// The latest error about connections or the producer as a whole.
     var lastError: String?
 
@@ -40,6 +42,7 @@ final class KafkaProducer {
         self.library = library
         self.handle = handle
         self.topic = topic
+        usesSCRAM = properties.contains { $0.hasPrefix("sasl.mechanism") && $1.hasPrefix("SCRAM") }
         queue = library.mainQueue(handle)
     }
 
@@ -103,6 +106,9 @@ final class KafkaProducer {
             lastError == nil || library.eventError(event) != Self.allBrokersDown
         {
             lastError = String(cString: library.eventErrorText(event))
+            if usesSCRAM, library.eventError(event) == Self.authenticationFailed {
+                lastError? += library.scramAdvice
+            }
         }
         var reports: [(tag: Int, code: Code)] = []
         while type == Self.deliveryEvent, let message = library.eventNextMessage(event) {
