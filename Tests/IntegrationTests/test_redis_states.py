@@ -146,7 +146,7 @@ def test_a_backlog_passes_through_a_redis_that_is_too_small_for_it(start_redis, 
     node = start_node(env={"DOWNPOUR_REDIS_URL": server.url})
     for first in range(0, 7_000, 1_000):
         reserve(node, range(first, first + 1_000))
-    eventually(lambda: "no memory left" in node.log(), 60, "the warning")
+    eventually(lambda: "maxmemory" in node.log(), 60, "the warning")
     seen, used = set(), []
 
     def acknowledge():

@@ -25,6 +25,9 @@ extension MetricsText {
         gauge(
             "stream_full", "1 while events wait in the outbox for room.",
             redis.streamIsFull ? 1 : 0)
+        gauge(
+            "memory_used_ratio", "The used share of maxmemory; 0 without one.",
+            redis.memoryUsedRatio)
         gauge("dead_letters", "Entries of downpour:dead.", Double(redis.deadLetters))
         counter("failures", "Failures of Redis.", redis.failures)
         counter("mirrored_rows", "Rows of slices sent.", redis.mirroredRows)

@@ -45,7 +45,8 @@ extension NodeRunner {
             found.append(
                 BreakerStatus(
                     target: "redis", state: CircuitBreaker.State(failures: failures),
-                    failures: failures, error: redis.currentError, lagMs: redis.lagMs, sink: counts)
+                    failures: failures, error: redis.currentError ?? redis.pauseReason,
+                    lagMs: redis.lagMs, sink: options.redisSettings.hasEventStream ? counts : nil)
             )
         }
         for worker in sinks.workers { found.append(await worker.status) }

@@ -15,6 +15,7 @@ extension NodeRunner {
         guard let address = options.redis, let store = try storeURL(options) else { return nil }
         let placement = Placement(shards: options.shards, cores: 1)
         var settings = options.redisSettings
+        settings.nodeCount = max(1, options.cluster?.nodes.count ?? 1)
         // Every node compares all shards, so in a large cluster each does it less often.
         if let nodes = options.cluster?.nodes.count, nodes > 8 {
             settings.lookMs = min(settings.lookMs * nodes / 8, 30_000)
@@ -25,6 +26,7 @@ extension NodeRunner {
             + String(options.name.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" })
         settings.home = { placement.home(of: $0) }
         settings.forgettingTimeMs = { time.forgettingTimeMs(retentionMs: $0) }
+        settings.warn = { log.warning("\($0)") }
         settings.report = { problem in
             if let problem {
                 log.warning("Redis does not follow the store", metadata: ["error": "\(problem)"])

@@ -64,6 +64,15 @@ final class ClusterRoute: RedisRoute {
         for session in sessions.values { try session.check() }
     }
 
+    func memory() throws(RedisError) -> RedisMemory? {
+        var found: [RedisMemory] = []
+        for key in [RedisKeys.events, RedisKeys.invalidations] {
+            guard let owner = slots[RedisSlots.slot(ofKey: ArraySlice(key.utf8))] else { continue }
+            if let memory = try session(owner).memory() { found.append(memory) }
+        }
+        return found.max { $0.usedRatio < $1.usedRatio }
+    }
+
     /// Connects to exactly the primaries of the map.
     ///
     /// - Returns: their generation.

@@ -35,6 +35,8 @@ protocol RedisRoute: AnyObject {
     func send(_ commands: [RedisCommand]) throws(RedisError) -> [RedisValue]
     /// As `RedisLink.check`.
     func check() throws(RedisError)
+    /// As `RedisLink.memory`.
+    func memory() throws(RedisError) -> RedisMemory?
     func close()
 }
 
@@ -110,6 +112,23 @@ package final class RedisConnection: RedisLink {
     package func close() { route.close() }
 
     package func check() throws(RedisError) { try route.check() }
+
+    package func memory() throws(RedisError) -> RedisMemory? { try route.memory() }
+
+    /// Checks that this account may run a script that writes. It changes no key.
+    package func checkScripts() throws(RedisError) {
+        let source = "redis.call('TIME') return redis.call('XTRIM', KEYS[1], 'MINID', '0')"
+        let probe = Evaluation(
+            script: LuaScript(source), keys: [RedisKeys.invalidations], arguments: RedisCommand())
+        let replies = try send([true, false].map(probe.command(withSource:)))
+        for case .error(let text) in replies where !text.hasPrefix("NOSCRIPT") {
+            let error = RedisError(answer: text)
+            guard case .refused = error else { throw error }
+            throw .unsupported(
+                "this Redis does not run Downpour's scripts; use a primary that allows EVAL, "
+                    + "EVALSHA, TIME and the commands of streams (\(text))")
+        }
+    }
 
     package func send(_ commands: [RedisCommand]) throws(RedisError) -> [RedisValue] {
         try route.send(commands)

@@ -21,6 +21,7 @@ final class RedisSession: RedisRoute {
     private let transport: any RedisTransport
     private let reader = RedisReplyReader()
     private var buffer = [UInt8](repeating: 0, count: readBytes)
+    private var hasMemoryLimit = false
 
     /// Connects with the address's account, or with one that has replaced it.
     static func open(
@@ -105,12 +106,23 @@ final class RedisSession: RedisRoute {
 
     func check() throws(RedisError) {
         let memory = Self.facts(try call("INFO", "memory").text ?? "")
+        hasMemoryLimit = memory["maxmemory"] != "0"
         guard memory["maxmemory"] == "0" || memory["maxmemory_policy"]?.hasPrefix("allkeys") != true
         else {
             throw .unsupported(
                 "this Redis evicts any key once its memory is full (maxmemory-policy allkeys-…); "
                     + "set the policy to noeviction or volatile-…")
         }
+    }
+
+    func memory() throws(RedisError) -> RedisMemory? {
+        guard hasMemoryLimit else { return nil }
+        let facts = Self.facts(try call("INFO", "memory").text ?? "")
+        func bytes(_ name: String) -> Int { max(0, facts[name].flatMap { Int($0) } ?? 0) }
+        guard bytes("maxmemory") > 0 else { return nil }
+        return RedisMemory(
+            usedBytes: max(0, bytes("used_memory") - bytes("mem_not_counted_for_evict")),
+            maxBytes: bytes("maxmemory"))
     }
 
     /// Reads `INFO replication`.

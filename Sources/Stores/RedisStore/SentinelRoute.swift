@@ -33,6 +33,8 @@ final class SentinelRoute: RedisRoute {
         try primary.check()
     }
 
+    func memory() throws(RedisError) -> RedisMemory? { try primary.memory() }
+
     func close() {
         primary.close()
         sentinels.close()

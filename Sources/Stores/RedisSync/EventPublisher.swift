@@ -39,6 +39,7 @@ package struct EventPublisher {
     private let connection: any RedisLink
     private let streamLimit: Int
     private let eventsAtOnce: Int
+    private var isEnabled = true
 
     package init(_ connection: any RedisLink, streamLimit: Int, eventsAtOnce: Int = 500) {
         precondition(streamLimit > 0 && eventsAtOnce > 0)
@@ -46,6 +47,16 @@ package struct EventPublisher {
         self.streamLimit = streamLimit
         self.eventsAtOnce = eventsAtOnce
     }
+
+    /// With the stream off, it only moves marks of its own. They tell which orders in the outbox
+    /// have not been invalidated yet.
+    init(_ connection: any RedisLink, _ settings: RedisSettings) {
+        self.init(connection, streamLimit: settings.streamLimit)
+        isEnabled = settings.hasEventStream
+    }
+
+    /// The key of the shards' marks.
+    var marksKey: String { isEnabled ? connection.layout.published : connection.layout.skipped }
 
     package func publish(_ runs: [Run]) throws(RedisError) -> Outcome {
         var outcome = Outcome()
@@ -83,6 +94,9 @@ package struct EventPublisher {
 
     /// One script takes so many events and no more.
     private func pieces(of run: Run) -> [Run] {
+        guard isEnabled else {
+            return [Run(shard: run.shard, from: run.from, to: run.to, events: [])]
+        }
         guard run.events.count > eventsAtOnce else { return [run] }
         var pieces: [Run] = []
         var from = run.from
@@ -99,9 +113,13 @@ package struct EventPublisher {
     private func send(
         _ shards: Int, _ arguments: RedisCommand, _ outcome: inout Outcome
     ) throws(RedisError) {
-        var all = RedisCommand("\(streamLimit)", "\(shards)")
+        var limit = streamLimit
+        if isEnabled, let memory = try connection.memory(), memory.isTight {
+            limit = min(limit, memory.reservedEntries)
+        }
+        var all = RedisCommand("\(limit)", "\(shards)")
         all.append(contentsOf: arguments)
-        let keys = [RedisKeys.events, connection.layout.published, connection.layout.groups]
+        let keys = [RedisKeys.events, marksKey, connection.layout.groups]
         let answer = try connection.run(.publish, keys: keys, all).array
         guard answer.count == 3 else { throw .malformed("an answer of \(answer.count) parts") }
         outcome.published += Int(answer[0].integer ?? 0)

@@ -49,16 +49,27 @@ package struct Invalidations {
             self.key = key
             self.versions = versions
         }
+
+        /// Invalidates everything on a shard.
+        init(shard: ShardID, mark: Watermark) {
+            self.init(key: "shard:\(shard)", versions: [(shard: shard, mark: mark)])
+        }
+
+        var isOrder: Bool { key.hasPrefix("order:") }
     }
 
     private let connection: any RedisLink
     private let delayMs: Int
     private let cacheKeys: [CacheKey]
-    private static let kept = 100_000
+    private let kept: Int
     private static let rememberedMs = 60_000
-    private static let itemsAtOnce = 500
+    static let itemsAtOnce = 500
 
-    package init(_ connection: any RedisLink, delayMs: Int, cacheKeys: [CacheKey] = []) {
+    package init(
+        _ connection: any RedisLink, delayMs: Int, cacheKeys: [CacheKey] = [],
+        memory: RedisMemory? = nil
+    ) {
+        kept = min(100_000, memory?.keptInvalidations ?? .max)
         self.connection = connection
         self.delayMs = delayMs
         self.cacheKeys = cacheKeys
@@ -69,7 +80,7 @@ package struct Invalidations {
         for start in stride(from: 0, to: items.count, by: Self.itemsAtOnce) {
             let part = items[start..<min(start + Self.itemsAtOnce, items.count)]
             var arguments = RedisCommand(
-                "\(Self.kept)", "\(part.count)", "\(Self.rememberedMs + 2 * delayMs)", "\(delayMs)")
+                "\(kept)", "\(part.count)", "\(Self.rememberedMs + 2 * delayMs)", "\(delayMs)")
             for item in part {
                 arguments.append(item.key)
                 arguments.append(item.versions.count)
@@ -98,7 +109,7 @@ package struct Invalidations {
         guard !subjects.isEmpty else { return 0 }
         // Before the script: the subjects stay due if this node dies in between.
         if connection.layout.isCluster { try deleteCached(subjects) }
-        var arguments = RedisCommand("\(Self.kept)", "\(subjects.count)")
+        var arguments = RedisCommand("\(kept)", "\(subjects.count)")
         for subject in subjects { arguments.append(subject) }
         let reply = try connection.run(.invalidateAgain, keys: keys(subjects), arguments)
         return Int(reply.integer ?? 0)

@@ -83,7 +83,7 @@ extension RedisCycle {
 
     private mutating func publishEvents(_ connection: any RedisLink) throws {
         for shard in changes.runs.keys { eventLag[shard] = nil }
-        let publisher = EventPublisher(connection, streamLimit: settings.streamLimit)
+        let publisher = EventPublisher(connection, settings)
         let runs = changes.ranges.filter { !changes.broken.contains($0.shard) }.map { run in
             EventPublisher.Run(
                 shard: run.shard, from: run.from.sequence, to: run.to.sequence,
@@ -100,7 +100,7 @@ extension RedisCycle {
 
     // MARK: Invalidations
 
-    private func invalidate(_ connection: any RedisLink) throws {
+    private mutating func invalidate(_ connection: any RedisLink) throws {
         var items: [String: [ShardID: Watermark]] = [:]
         for row in changes.slices {
             guard let pool = facts[row.key.pool]?.name, let run = changes.runs[row.shard] else {
@@ -132,18 +132,27 @@ extension RedisCycle {
             })
     }
 
-    func invalidate(_ connection: any RedisLink, _ items: [Invalidations.Item]) throws {
-        guard !items.isEmpty else { return }
-        try Invalidations(
-            connection, delayMs: settings.invalidationDelayMs, cacheKeys: settings.cacheKeys
-        ).send(items)
-        publish { $0.invalidations += UInt64(items.count) }
+    mutating func invalidate(_ connection: any RedisLink, _ items: [Invalidations.Item]) throws {
+        for start in stride(from: 0, to: items.count, by: Invalidations.itemsAtOnce) {
+            memory = try connection.memory()
+            let part = Array(items[start...].prefix(Invalidations.itemsAtOnce))
+            let sent = affordable(part)
+            try invalidations(connection).send(sent)
+            if !sent.contains(where: \.isOrder) {
+                try invalidations(connection).deleteCached(part.filter(\.isOrder).map(\.key))
+            }
+            publish { $0.invalidations += UInt64(sent.count) }
+        }
     }
 
     func invalidateAgain(_ connection: any RedisLink) throws {
-        let count = try Invalidations(
-            connection, delayMs: settings.invalidationDelayMs, cacheKeys: settings.cacheKeys
-        ).sendDue()
+        let count = try invalidations(connection).sendDue()
         if count > 0 { publish { $0.invalidations += UInt64(count) } }
+    }
+
+    private func invalidations(_ connection: any RedisLink) -> Invalidations {
+        Invalidations(
+            connection, delayMs: settings.invalidationDelayMs, cacheKeys: settings.cacheKeys,
+            memory: memory)
     }
 }

@@ -46,7 +46,7 @@ extension RedisCycle {
         var present = Set(answers[0].array.compactMap { $0.pairs["name"]?.text })
         // A group that went with a deleted stream was not destroyed.
         if !isStreamChecked, !known.isSubset(of: present) {
-            try EventPublisher(connection, streamLimit: settings.streamLimit).noticeDeletion()
+            try EventPublisher(connection, settings).noticeDeletion()
             return try keepGroups(connection, isStreamChecked: true)
         }
         let new = present.subtracting(kept).sorted()

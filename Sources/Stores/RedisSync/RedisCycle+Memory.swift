@@ -20,7 +20,7 @@ extension RedisCycle {
         isShortOfMemory = true
         guard let connection else { return false }
         try invalidateAgain(connection)
-        let trimmed = try sweep(connection)
+        let trimmed = settings.hasEventStream ? try sweep(connection) : 0
         let length = try connection.call("XLEN", RedisKeys.events).integer ?? 0
         publish { $0.streamLength = length }
         guard trimmed == 0, length == 0 else { return trimmed > 0 }

@@ -17,13 +17,14 @@ extension RedisCycle {
     /// store's since the last look, has lost something: nobody is about to send it.
     mutating func look(_ connection: any RedisLink) throws {
         try connection.check()
+        memory = try connection.memory()
         try claim(connection)
         try ClusterMirror(connection)?.inspect()
         let store = try opened().watermarks()
         let layout = connection.layout
         let answers = try connection.send([
             RedisCommand("HGETALL", layout.marks),
-            RedisCommand("HGETALL", layout.published),
+            RedisCommand("HGETALL", EventPublisher(connection, settings).marksKey),
             RedisCommand("XLEN", RedisKeys.events), RedisCommand("XLEN", layout.dead),
         ])
         for case .error(let text) in answers { throw RedisError(answer: text) }
@@ -51,10 +52,12 @@ extension RedisCycle {
         let (events, dead) = (answers[2].integer ?? 0, answers[3].integer ?? 0)
         // The next look finds the marks gone.
         if events == 0, answers[1].pairs[EventPublisher.filledField] != nil {
-            try EventPublisher(connection, streamLimit: settings.streamLimit).noticeDeletion()
+            try EventPublisher(connection, settings).noticeDeletion()
         }
-        if events < Int64(settings.streamLimit) { streamIsFull = false }
+        let capacity = streamCapacity(length: Int(events))
+        if events < capacity { streamIsFull = false }
         publish { status in
+            status.streamCapacity = capacity
             status.ahead = ahead
             status.streamLength = events
             status.deadLetters = dead
@@ -154,10 +157,7 @@ extension RedisCycle {
         // Nobody knows what has changed: what caches hold of these shards may be old.
         try invalidate(
             connection,
-            shards.map {
-                Invalidations.Item(
-                    key: "shard:\($0)", versions: [(shard: $0, mark: found.watermarks[$0])])
-            })
+            shards.map { Invalidations.Item(shard: $0, mark: found.watermarks[$0]) })
         var rows: [ShardID: [SliceRow]] = [:]
         for row in found.rows { rows[row.shard, default: []].append(row) }
         let outcome = try mirror(
@@ -175,15 +175,19 @@ extension RedisCycle {
     /// Publishes from the outbox what is after each shard's mark, some shards a turn.
     mutating func feed(_ connection: any RedisLink) throws {
         guard !unpublished.isEmpty, !streamIsFull else { return }
+        var room = min(
+            try roomForEvents(connection), isShortOfMemory ? Self.eventsInShortage : .max)
+        streamIsFull = room == 0
+        if streamIsFull { return }
+        let publisher = EventPublisher(connection, settings)
         let source = try opened()
         let shards = Array(unpublished.sorted().prefix(Self.shardsAtOnce))
-        var command = RedisCommand("HMGET", connection.layout.published)
+        var command = RedisCommand("HMGET", publisher.marksKey)
         for shard in shards { command.append(shard) }
         let marks = try connection.call(command).array
         let store = try source.watermarks()
         var runs: [EventPublisher.Run] = []
         var done: Set<ShardID> = []
-        var room = isShortOfMemory ? Self.eventsInShortage : Int.max
         let starts = zip(shards, marks).map {
             EntryID.of(
                 shard: $0, sequence: min(UInt64(clamping: $1.integer ?? 0), store[$0].sequence))
@@ -211,7 +215,6 @@ extension RedisCycle {
         let after = try source.watermarks()
         guard shards.allSatisfy({ after[$0].sequence >= store[$0].sequence }) else { return }
         try invalidateOrders(connection, runs, store)
-        let publisher = EventPublisher(connection, streamLimit: settings.streamLimit)
         let outcome = try publisher.publish(runs)
         unpublished.subtract(done)
         for shard in done { eventLag[shard] = nil }
@@ -221,7 +224,7 @@ extension RedisCycle {
 
     /// Events that come from the outbox tell of orders whose changes may never have come from the
     /// store.
-    private func invalidateOrders(
+    private mutating func invalidateOrders(
         _ connection: any RedisLink, _ runs: [EventPublisher.Run], _ store: WatermarkTable
     ) throws {
         var items: [String: Invalidations.Item] = [:]

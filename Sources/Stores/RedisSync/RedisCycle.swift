@@ -36,6 +36,9 @@ package struct RedisCycle {
     var streamIsFull = false
     /// True from a write that Redis had no memory for until all events are published.
     var isShortOfMemory = false
+    /// As last measured; nil without `maxmemory`.
+    var memory: RedisMemory?
+    var minute = TightMinute()
     /// Entries that shards lagged behind at the last look: their rows, and their events.
     var lagging: [ShardID: UInt64] = [:]
     var eventLag: [ShardID: UInt64] = [:]
@@ -94,6 +97,15 @@ package struct RedisCycle {
             }
             report(nowMs)
             return isMore ? .more : .idle
+        } catch StoreError.olderSchema {
+            // Redis has replied. The reconciler is about to make the tables, and reports if it cannot.
+            (failures, lastError) = (0, nil)
+            publish { status in
+                status.state = .idle
+                status.connected = true
+                status.consecutiveFailures = 0
+            }
+            return .failed(waitMs: min(1_000, settings.longestBackoffMs))
         } catch {
             // Once there is room, the next attempt need not wait long.
             if case RedisError.outOfMemory = error, (try? freeMemory(nowMs: nowMs)) == true {
@@ -116,6 +128,7 @@ package struct RedisCycle {
 
     private mutating func round(nowMs: Int64, take: () -> GatheredChanges) throws -> Bool {
         let connection = try connected()
+        if isDue(minute.startMs, nowMs, 60_000) { minute = TightMinute(startMs: nowMs) }
         if changes.isEmpty { changes = take() }
         try send(connection)
         try rebuild(connection)
@@ -126,12 +139,12 @@ package struct RedisCycle {
             try look(connection)
             lookedMs = nowMs
         }
-        if isDue(sweptMs, nowMs, settings.sweepMs) {
+        if settings.hasEventStream, isDue(sweptMs, nowMs, settings.sweepMs) {
             try sweep(connection)
             try DeadLetterCopy(connection)?.update()
             sweptMs = nowMs
         }
-        if isDue(cleanedMs, nowMs, settings.cleanMs) {
+        if settings.hasEventStream, isDue(cleanedMs, nowMs, settings.cleanMs) {
             try clean(connection, nowMs)
             try DeadLetterCopy(connection)?.update(comparingAll: true)
             cleanedMs = nowMs
@@ -198,9 +211,7 @@ package struct RedisCycle {
             source = nil
         }
         let text = "\(error)"
-        // The store's reconciler is about to make its tables, and says so where it cannot.
-        let isEarly = if case StoreError.olderSchema = error { true } else { false }
-        if text != lastError, !isEarly { settings.report(text) }
+        if text != lastError { settings.report(text) }
         lastError = text
         let (failures, isConnected) = (failures, connection != nil)
         publish { status in
@@ -213,14 +224,19 @@ package struct RedisCycle {
         }
     }
 
-    private func report(_ nowMs: Int64) {
+    private mutating func report(_ nowMs: Int64) {
         // Rows and events of a shard lag for the same entries.
         let behind = lagging.merging(eventLag, uniquingKeysWith: max)
         let unknown = stale.union(unpublished).subtracting(behind.keys).count
         let entries = changes.entries &+ behind.values.reduce(UInt64(unknown), &+)
         let since = changes.sinceMs
         let (stale, unpublished, isFull) = (stale.count, unpublished.count, streamIsFull)
+        let pauseReason = isFull && memory?.isTight == true ? Self.pauseWarning : nil
+        if let pauseReason { warn(pauseReason) }
+        let usedRatio = memory?.usedRatio ?? 0
         publish { status in
+            status.pauseReason = pauseReason
+            status.memoryUsedRatio = usedRatio
             status.lagEntries = entries
             status.lagMs = since.map { max(0, nowMs - $0) } ?? 0
             status.rebuilding = stale

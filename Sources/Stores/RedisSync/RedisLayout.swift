@@ -16,6 +16,8 @@ package struct RedisLayout: Hashable, Sendable {
 
     package var groups: String { tagged(RedisKeys.groups, RedisKeys.events) }
     package var published: String { tagged(RedisKeys.published, RedisKeys.events) }
+    /// Replaces `published` while the stream is off, so that no event counts as published.
+    package var skipped: String { tagged("downpour:skipped", RedisKeys.events) }
     package var trimmed: String { tagged(RedisKeys.trimmed, RedisKeys.events) }
     package var kept: String { tagged(RedisKeys.kept, RedisKeys.events) }
     /// On a cluster, `downpour:dead` is a copy of this stream: see `DeadLetterCopy`.

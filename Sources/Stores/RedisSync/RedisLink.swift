@@ -19,6 +19,11 @@ package protocol RedisLink: AnyObject {
     /// - Throws: `unsupported`; `notReady` after a failover.
     func check() throws(RedisError)
 
+    /// Measures the fullest server that has one of the two streams.
+    ///
+    /// - Returns: nil, without a round trip, if the last `check` found no `maxmemory`.
+    func memory() throws(RedisError) -> RedisMemory?
+
     /// Idempotent.
     func close()
 }

@@ -16,6 +16,10 @@ public struct RedisSettings: Sendable {
     public var lookMs = 2_000
     /// How often the stream is swept and trimmed.
     public var sweepMs = 1_000
+    /// False: Redis gets totals and invalidations, but no events.
+    public var hasEventStream = true
+    /// The nodes that write to this Redis. They share what it takes while its memory is tight.
+    public var nodeCount = 1
     /// Most entries of `downpour:events`: events beyond wait in the outbox.
     public var streamLimit = 1_000_000
     /// Most dead letters: entries beyond stay pending.
@@ -37,6 +41,8 @@ public struct RedisSettings: Sendable {
 
     /// Is told, in the follower's thread, what has begun to fail, and nil once it does no more.
     public var report: @Sendable (String?) -> Void = { _ in }
+    /// Gets, in the follower's thread, what is held back to spare Redis' memory.
+    public var warn: @Sendable (String) -> Void = { _ in }
 
     public init() {}
 }
@@ -74,6 +80,12 @@ public struct RedisStatus: Sendable {
     public var deadLetters: Int64 = 0
     /// The stream is at its limit: events wait in the outbox.
     public var streamIsFull = false
+    /// The length to which the stream may grow, by its limit and by Redis' memory.
+    public var streamCapacity = Int.max
+    /// The used share of `maxmemory`; 0 without one.
+    public var memoryUsedRatio = 0.0
+    /// Set while events wait because Redis' memory is tight.
+    public var pauseReason: String?
     /// What failed last. Stays after it has recovered.
     public var lastError: String?
     public var lastErrorMs: UnixMs = 0

@@ -1,5 +1,6 @@
 import EdgeServer
 import NodeRuntime
+import RedisSync
 
 extension NodeSettings {
     static func closingIntervalMs(_ text: String) throws -> Int64 {
@@ -19,6 +20,8 @@ extension NodeSettings {
             }
             return durationMs
         }
+        // Otherwise the stream's acknowledgements prune the outbox.
+        if !options.redisSettings.hasEventStream { options.retention.eventsMs = 7 * 86_400_000 }
         try take("event-retention") { options.retention.eventsMs = try retentionMs($0) }
         try take("ledger-retention") { options.retention.ledgerMs = try retentionMs($0) }
         try take("timer-retention") { options.retention.timersMs = try retentionMs($0) }

@@ -24,7 +24,7 @@ struct NodeSettings {
     static let names = Set(Setting.all.filter { !$0.isSecret }.map(\.name)).subtracting(["config"])
     /// Of no use without a Redis.
     private static let redisNames: Set<String> = [
-        "cache-keys", "event-stream-limit", "event-deliveries",
+        "cache-keys", "event-stream", "event-stream-limit", "event-deliveries",
         "event-backoff", "invalidation-delay",
     ]
     /// Never by flag and never in a file: `DOWNPOUR_…`, or the path of a file in `DOWNPOUR_…_FILE`.
@@ -297,6 +297,7 @@ struct NodeSettings {
                 throw Complaint("\(error)")
             }
         }
+        try take("event-stream") { settings.hasEventStream = try Self.flag($0) }
         try take("event-stream-limit") {
             settings.streamLimit = try Self.integer($0, 1_000...100_000_000)
         }

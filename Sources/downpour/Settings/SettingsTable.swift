@@ -358,7 +358,7 @@ enum JournalSection: SettingSection {
             "open-red-packets", "n", default: "`off`",
             "The most red packets of one user that are not sold out, on one event loop, or `off`."),
         .value(
-            "event-retention", "duration", default: "`off`",
+            "event-retention", "duration", default: "`off`; `7d` with `--event-stream off`",
             "How long the store keeps [events and dead letters](DataLifecycle.md#events), or `off`."
         ),
         .value(
@@ -423,6 +423,10 @@ enum EventSection: SettingSection {
         .value(
             "sink-start", "start", default: "`next`",
             "Where a [new sink](EventSinks.md#adding-and-removing-a-sink) starts: `next` or `oldest`."
+        ),
+        .value(
+            "event-stream", "mode", default: "`on`",
+            "`off` if no service reads the [events in Redis](../../topology/deploy/redis/README.md#without-the-stream)."
         ),
         .value(
             "event-stream-limit", "n", default: "1000000",

@@ -42,5 +42,7 @@ final class FaultyRedisLink: RedisLink {
 
     func check() throws(RedisError) { try link.check() }
 
+    func memory() throws(RedisError) -> RedisMemory? { try link.memory() }
+
     func close() { link.close() }
 }

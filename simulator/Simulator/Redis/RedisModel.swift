@@ -213,5 +213,7 @@ private final class RedisModelLink: RedisLink {
     /// It has memory without end.
     func check() {}
 
+    func memory() -> RedisMemory? { nil }
+
     func close() { isBroken = true }
 }

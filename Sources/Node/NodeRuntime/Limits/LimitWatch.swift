@@ -87,8 +87,8 @@ package final class LimitWatch: Sendable {
             let age = Int(shared.time.now().wallMs / 1_000) - validity.lowerBound
             use.note("certificate", age, of: validity.count)
         }
-        if let redis = runner.follower?.status {
-            use.note("event_stream", Int(redis.streamLength), of: options.redisSettings.streamLimit)
+        if let redis = runner.follower?.status, options.redisSettings.hasEventStream {
+            use.note("event_stream", Int(redis.streamLength), of: redis.streamCapacity)
         }
         for sink in await runner.breakers().compactMap(\.sink) {
             use.note("dead_letters", Int(sink.deadLetters), of: options.sinks.deadLimit)

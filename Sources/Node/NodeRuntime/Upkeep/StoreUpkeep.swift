@@ -55,10 +55,10 @@ struct StoreUpkeep {
                 }
             })
         if let eventsMs = options.retention.eventsMs {
-            let hasRedis = options.redis != nil
+            let hasStream = options.redis != nil && options.redisSettings.hasEventStream
             jobs.append(
                 Job("expired events are deleted later", everyMs: eventsMs / 4, log) {
-                    try EventRetention.prune(store, retentionMs: eventsMs, keepsOutbox: hasRedis) {
+                    try EventRetention.prune(store, retentionMs: eventsMs, keepsOutbox: hasStream) {
                         time.forgettingTimeMs(retentionMs: eventsMs)
                     }
                 })
