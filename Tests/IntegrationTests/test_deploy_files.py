@@ -120,6 +120,8 @@ def test_urls_and_their_files_reach_the_nodes_and_the_operator(directory):
     ({"store": "mysql://downpour:secret@127.0.0.1/downpour"}, "cannot reach 127.0.0.1"),
     ({"store": STORE + "?ca=/missing.pem"}, "/missing.pem"),
     (["--redis", "http://:secret@10.0.0.32"], "--redis"),
+    (["--etcd", "10.0.0.41"], "--etcd"),
+    (["--etcd", "http://127.0.0.1:2379"], "cannot reach 127.0.0.1"),
     (["--balancers", "lb"], "'lb' is not an address"),
 ])
 def test_a_wrong_option_is_named_and_no_file_is_written(directory, wrong, message):
@@ -127,6 +129,40 @@ def test_a_wrong_option_is_named_and_no_file_is_written(directory, wrong, messag
     result = init(home, **wrong) if isinstance(wrong, dict) else init(home, *wrong)
     assert result.returncode == 64 and message in result.stderr, result.stderr
     assert "secret" not in result.stderr and not home.exists()
+
+
+def test_repeated_lists_add_up(directory):
+    made = init(directory, "--hosts", "b", "--hosts=c", "--cores", "2,1", "--zones", "x",
+                "--zones", "y", "--balancers", "10.0.0.8", "--balancers", "10.0.0.9", hosts="a")
+    assert (made.returncode, made.stderr) == (0, "")
+    nodes = yaml.safe_load((directory / "topology.yaml").read_text())["regions"][0]["nodes"]
+    assert [(node["host"], node["zone"], node.get("cores")) for node in nodes] == [
+        ("a", "x", None), ("b", "y", 2), ("c", "x", 1)]
+    assert settings_in(directory / "secrets.env")["DOWNPOUR_TRUSTED_PROXIES"] == "10.0.0.8,10.0.0.9"
+    checked = downpour("node", "--check-config", "--trusted-proxies", "first",
+                       "--trusted-proxies", "127.0.0.1")
+    assert checked.returncode == 78 and "first is not a network" in checked.stderr
+
+
+def test_a_space_in_a_list_is_an_error_and_a_single_copy_gets_a_warning(directory):
+    home = directory / "b"
+    split = downpour("init", "--offline", "--cores", 1, "--store", STORE, "--hosts", "a,", home)
+    assert split.returncode == 64 and "without spaces" in split.stderr and not home.exists()
+    single = init(home, hosts="a")
+    assert single.returncode == 0 and "a single copy" in single.stderr
+
+
+def test_windows_line_ends_in_the_secrets_are_named(directory):
+    assert downpour("init", directory).returncode == 0
+    # As a shell reads them from a file with CRLF.
+    settings = {name: value + "\r"
+                for name, value in settings_in(directory / "secrets.env").items()}
+    result = downpour("node", "--check-config", env=settings)
+    assert result.returncode == 78 and "Windows line ends (CRLF)" in result.stderr
+    assert r"accounts.txt\r" in result.stderr
+    secret = downpour("node", "--check-config",
+                      env={"DOWNPOUR_ADMIN_TOKEN": settings["DOWNPOUR_ADMIN_TOKEN"]})
+    assert secret.returncode == 0 and "CRLF" in secret.stderr
 
 
 def test_a_folder_with_one_of_the_files_is_left_as_it_is(directory):

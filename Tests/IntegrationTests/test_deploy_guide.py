@@ -138,7 +138,7 @@ def test_the_guide_leads_to_a_local_grab_a_load_test_and_a_fourth_node(site):
     count = "SELECT count(*) FROM claims"
     eventually(lambda: maria.sql(count, "downpour") == [[str(claims)]])
     assert "journals of 4 of 4 nodes" in output_of(shell, f"downpour audit {admin}")
-    assert redis.client.keys("downpour:*")
+    assert redis.client.keys("downpour:*") and not redis.client.exists("downpour:events")
 
     kept = output_of(shell, f"ssh -- root@{NGINX} 'cat /etc/nginx/nginx-nodes.conf~'")
     assert "# n3" in kept and "# n4" not in kept

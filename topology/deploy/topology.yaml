@@ -10,8 +10,8 @@ cores: 4
 # Each loop has an HTTP port of its own, from this one up, to which balancers send its users.
 loop-ports: 7610
 replicas: 2
-# With a managed database, write `arbiter: etcd` and set DOWNPOUR_ETCD_URLS. Otherwise
-# each switchover of the database suspends failover until an operator accepts it.
+# What decides failovers: `store`, or `etcd` with DOWNPOUR_ETCD_URLS. Only etcd replaces
+# a dead node while the database is down or switches servers.
 arbiter: store
 # The region with the database's primary server, or with most of etcd's members. It gets
 # shard 0, whose revocations all regions need, and keeps it when you add regions.

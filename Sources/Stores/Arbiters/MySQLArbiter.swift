@@ -269,8 +269,7 @@ extension MySQLArbiter.Session {
         }
         (state.connection, state.sameServer) = (engine.connections, facts.conditions)
         Self.identify(facts, &state)
-        let flush = facts.variables["innodb_flush_log_at_trx_commit"] ?? ""
-        guard flush == "1" else { throw StoreError.arbiterNotDurable(engine.address, flush: flush) }
+        try facts.requireDurable(engine.address)
         guard state.current.identifiesServer else {
             throw StoreError.arbiterUnidentified(engine.address)
         }

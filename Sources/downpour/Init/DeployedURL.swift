@@ -4,12 +4,14 @@ import Foundation
 import NodeBasics
 import RedisStore
 
-/// The URL of a deployment's database or Redis, with copies of the certificates and keys that it names.
+/// The URL of a deployment's database, Redis or etcd, with copies of the certificates and keys that it names.
 struct DeployedURL {
     enum Server: String {
-        case store, redis
+        case store, redis, etcd
 
-        var variable: String { "DOWNPOUR_\(rawValue.uppercased())_URL" }
+        var variable: String {
+            self == .etcd ? "DOWNPOUR_ETCD_URLS" : "DOWNPOUR_\(rawValue.uppercased())_URL"
+        }
 
         /// The paths are those of the parameters `ca`, `cert` and `key`.
         fileprivate func parts(of url: String) throws -> (hosts: [String], paths: [String?]) {
@@ -20,6 +22,12 @@ struct DeployedURL {
                     return (
                         [address.host] + address.otherEndpoints.map(\.host),
                         [address.caFile, address.certificateFile, address.keyFile]
+                    )
+                case .etcd:
+                    let address = try EtcdAddress(url)
+                    return (
+                        address.members.compactMap { URL(string: $0)?.host },
+                        [address.authorityFile, address.certificateFile, address.keyFile]
                     )
                 case .store:
                     guard case .mysql(let address) = try StoreURL(url), address.socket == nil else {
@@ -60,9 +68,15 @@ struct DeployedURL {
 
     /// The URL for a machine that has the copies in this folder.
     func text(withFilesIn folder: String) -> String {
+        let urls = server == .etcd ? given.components(separatedBy: ",") : [given]
+        return urls.map { moveFiles(of: $0.trimmingCharacters(in: .whitespaces), to: folder) }
+            .joined(separator: ",")
+    }
+
+    private func moveFiles(of url: String, to folder: String) -> String {
         let plain = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "/._-"))
         let base = folder.addingPercentEncoding(withAllowedCharacters: plain) ?? folder
-        return given.components(separatedBy: "&").map { part in
+        return url.components(separatedBy: "&").map { part in
             let paths = [part, part.removingPercentEncoding ?? part]
             guard let equals = part.lastIndex(of: "="),
                 let copy = copies.first(where: { copy in

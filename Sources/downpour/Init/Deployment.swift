@@ -14,6 +14,7 @@ struct Deployment {
     private let cores: [Int]
     private let balancers: [String]
     private let urls: [DeployedURL]
+    private let omitsEventStream: Bool
     private let topologyText: String
     private let source: TopologyFile
 
@@ -26,17 +27,21 @@ struct Deployment {
             throw ValidationError("--hosts needs --store mysql://USER:PASSWORD@HOST/DATABASE")
         }
         let redis = try options.redis ?? Secret.read("REDIS_URL")
-        urls =
-            try [DeployedURL(.store, store)] + (redis.map { [try DeployedURL(.redis, $0)] } ?? [])
+        let given: [(DeployedURL.Server, String?)] = [
+            (.store, store), (.redis, redis), (.etcd, options.etcd),
+        ]
+        urls = try given.compactMap { server, text in try text.map { try DeployedURL(server, $0) } }
+        omitsEventStream = options.noEventStream && redis != nil
         for url in urls { try options.requireReachable(url.hosts, of: "--\(url.server)") }
         topologyText = StarterFiles.topology(
-            hosts: hosts, cores: self.cores, zones: options.zones?.items ?? ["a", "b", "c"])
+            hosts: hosts, cores: self.cores, zones: options.zones?.items ?? ["a", "b", "c"],
+            usesEtcd: options.etcd != nil)
         do { source = try .read(topologyText, file: "topology.yaml") } catch {
             throw ValidationError("--hosts and --zones give no valid topology: \(error)")
         }
     }
 
-    /// Connects to each host, the database and Redis, and changes none of them.
+    /// Connects to each host and server, and changes none of them.
     func checkServers() throws {
         for address in source.addresses {
             guard let problem = HostProbe.problem(of: address.host, port: address.admin) else {
@@ -48,6 +53,7 @@ struct Deployment {
         try EmptyStores.require(
             store: urls.first { $0.server == .store }?.given,
             redis: urls.first { $0.server == .redis }?.given, command: "init")
+        try ServerChecks.run(urls)
     }
 
     /// - Parameter folder: the absolute path at which they will be.
@@ -56,6 +62,7 @@ struct Deployment {
         if !balancers.isEmpty {
             settings["DOWNPOUR_TRUSTED_PROXIES"] = balancers.joined(separator: ",")
         }
+        if omitsEventStream { settings["DOWNPOUR_EVENT_STREAM"] = "off" }
         var files = [
             NewFile("topology.yaml", topologyText),
             NewFile("operator.env", operatorSettings(in: folder), mode: 0o600),

@@ -12,7 +12,7 @@ struct WordList<Element: LosslessStringConvertible>: ExpressibleByArgument {
     let items: [Element]
 
     init?(argument: String) {
-        let words = argument.split { ",，、".contains($0) || $0.isWhitespace }
+        let words = argument.split { ListOptions.commas.contains($0) || $0.isWhitespace }
         items = words.compactMap { Element(String($0)) }
         guard !items.isEmpty, items.count == words.count else { return nil }
     }
@@ -35,14 +35,24 @@ struct DeploymentOptions: ParsableArguments {
     var store: String?
     @Option(help: "The URL of a Redis, if you use one. The default is DOWNPOUR_REDIS_URL.")
     var redis: String?
-    @Flag(help: "Do not connect to the hosts, the database or Redis to check them.")
+    @Flag(help: "Publish no events to Redis. Use it unless a service reads downpour:events.")
+    var noEventStream = false
+    @Option(
+        help:
+            "The URLs of etcd's members, with commas. etcd then decides failovers, instead of the database."
+    )
+    var etcd: String?
+    @Flag(help: "Do not connect to the hosts or to any server to check them.")
     var offline = false
 
     func validate() throws {
         guard let hosts = hosts?.items else {
-            guard zones == nil, balancers == nil, store == nil, redis == nil, !offline else {
+            guard zones == nil, balancers == nil, store == nil, redis == nil, etcd == nil,
+                !noEventStream, !offline
+            else {
                 throw ValidationError(
-                    "--zones, --balancers, --store, --redis and --offline need --hosts")
+                    "--zones, --balancers, --store, --redis, --no-event-stream, --etcd and --offline need --hosts"
+                )
             }
             return
         }

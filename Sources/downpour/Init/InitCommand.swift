@@ -13,7 +13,7 @@ struct InitCommand: ParsableCommand {
             (for the staff), pools.yaml and scenario.yaml, and prints the commands to run next. \
             A file that exists is never changed.
 
-            With --hosts, it first checks the hosts, the database and Redis. It also writes the \
+            With --hosts, it first checks the hosts, the database, Redis and etcd. It also writes the \
             files of nginx, HAProxy and Prometheus, and a script that installs nodes and nginx \
             over SSH. If a check fails or one of the files exists, it writes none.
             """)
@@ -94,7 +94,7 @@ struct InitCommand: ParsableCommand {
     private func writeDeployment(_ hosts: [String]) throws -> Result {
         let deployment = try Deployment(hosts: hosts, cores: loops, machines)
         do { if !machines.offline { try deployment.checkServers() } } catch {
-            // A port or a store that is in use may be a running cluster's, so skipping is no remedy.
+            // Skipping the checks is no remedy for a server that is in use or cannot serve nodes.
             let advice =
                 (error as? ExitCode) == Exit.configuration
                 ? "" : " If only the nodes can reach that server, add --offline."
@@ -103,6 +103,11 @@ struct InitCommand: ParsableCommand {
         }
         let files = try deployment.files(in: folder.standardized.path) + exampleFiles
         try NewFile.createAll(files, in: folder)
+        if hosts.count == 1 {
+            Console.note(
+                "downpour init: warning: one host keeps a single copy of each shard, and cannot "
+                    + "fail over; give --hosts several machines, with commas between them")
+        }
         return Result(written: files.map(\.path), next: deployment.nextSteps(in: directory))
     }
 

@@ -20,7 +20,7 @@ enum StarterFiles {
     }
 
     /// - Parameter cores: by host.
-    static func topology(hosts: [String], cores: [Int], zones: [String]) -> String {
+    static func topology(hosts: [String], cores: [Int], zones: [String], usesEtcd: Bool) -> String {
         let rows = hosts.enumerated().map { index, host -> String in
             let own = cores[index] == cores[0] ? "" : ", cores: \(cores[index])"
             let address = host.contains(":") ? "\"\(host)\"" : host
@@ -33,11 +33,12 @@ enum StarterFiles {
             loop-ports: 7610
             """
         return "# Written by `downpour init`. Each node has it as /etc/downpour/topology.yaml.\n"
-            + topology("live", cores: cores, afterCores: loopPorts, rows: rows)
+            + topology("live", cores: cores, afterCores: loopPorts, usesEtcd: usesEtcd, rows: rows)
     }
 
     private static func topology(
-        _ name: String, cores: [Int], afterCores: String = "", rows: [String]
+        _ name: String, cores: [Int], afterCores: String = "", usesEtcd: Bool = false,
+        rows: [String]
     ) -> String {
         """
         version: 1
@@ -49,9 +50,9 @@ enum StarterFiles {
         # The event loops of each node, at most one for each CPU. A node may have its own `cores`.
         cores: \(cores[0])\(afterCores)
         replicas: \(min(rows.count, 2))
-        # With a managed database, write `arbiter: etcd` and set DOWNPOUR_ETCD_URLS. Otherwise
-        # each switchover of the database suspends failover until an operator accepts it.
-        arbiter: store
+        # What decides failovers: `store`, or `etcd` with DOWNPOUR_ETCD_URLS. Only etcd replaces
+        # a dead node while the database is down or switches servers.
+        arbiter: \(usesEtcd ? "etcd" : "store")
         # The region with the database's primary server, or with most of etcd's members. It gets
         # shard 0, whose revocations all regions need, and keeps it when you add regions.
         arbiter-region: here

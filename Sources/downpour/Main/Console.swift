@@ -3,7 +3,11 @@ import Glibc
 /// Where words go: results to stdout, everything else to stderr.
 enum Console {
     static func say(_ text: String) { write(text + "\n", to: 1) }
-    static func note(_ text: String) { write(text + "\n", to: 2) }
+
+    /// A carriage return in a quoted value is spelt out, or the terminal would overwrite the line.
+    static func note(_ text: String) {
+        write(text.map { $0 == "\r" ? #"\r"# : String($0) }.joined() + "\n", to: 2)
+    }
 
     static var isTerminal: Bool { isatty(2) == 1 }
 

@@ -48,7 +48,11 @@ struct Downpour: AsyncParsableCommand {
         ParentWatch.start()
         // A start that fails exits while event loops still run, so OpenSSL must not free itself then.
         OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
-        let words = Array(CommandLine.arguments.dropFirst())
+        LineEnds.warnAboutEnvironment()
+        let words: [String]
+        do { words = try ListOptions.merged(Array(CommandLine.arguments.dropFirst())) } catch {
+            exit(withError: error)
+        }
         if let suggestion = Spelling.suggestion(for: words, under: self) {
             exit(withError: ValidationError(suggestion))
         }

@@ -128,7 +128,7 @@ package final class MySQLEngine: SQLEngine {
 
     /// Settings of the server that break what a store promises: after a crash it may lack batches
     /// that it has acknowledged. The journal feeds it again, as long as it reaches back so far.
-    func weaknesses() throws -> [String] {
+    package func weaknesses() throws -> [String] {
         var found: [String] = []
         try read(
             """
