@@ -6,6 +6,7 @@ import EventQueues
 import Foundation
 import Logging
 import NodeBasics
+import RedisSync
 import Rooms
 import StoreRetention
 import Synchronization
