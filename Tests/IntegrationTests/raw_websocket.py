@@ -50,14 +50,13 @@ def frame(opcode, payload=b"", final=True, masked=True, reserved=0, length=None)
 class WebSocket:
     """A connection to a node. A header whose value is None is left out.
 
-    `certificate` turns TLS on. A browser replies to ping frames, and the node then drops its chat
-    when it falls behind. Tests read only now and then, so that needs `confirms`.
+    `certificate` turns TLS on.
     """
 
     def __init__(self, port, path="/v1/ws", headers=None, certificate=None, receive_buffer=None,
-                 host="127.0.0.1", timeout=PATIENCE_SECONDS, confirms=False):
+                 host="127.0.0.1", timeout=PATIENCE_SECONDS):
         self.socket, self.buffer = socket.socket(), bytearray()
-        self.saved_bytes, self.confirms = 0, confirms
+        self.saved_bytes = 0
         if receive_buffer:
             self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -108,7 +107,7 @@ class WebSocket:
         return data
 
     def receive(self):
-        """The next message or pong as (opcode, payload). A close frame raises Ended."""
+        """The next message or control frame as (opcode, payload). A close frame raises Ended."""
         opcode, message = None, b""
         while True:
             first, length = self._take(2)
@@ -125,10 +124,6 @@ class WebSocket:
                 # 1005 stands for a close frame without a code.
                 code = int.from_bytes(payload[:2], "big") if payload else 1005
                 raise Ended(code, payload[2:].decode())
-            if first & 0xF == PING:
-                if self.confirms:
-                    self.send(frame(PONG, payload))
-                continue
             opcode, message = opcode or first & 0xF, message + payload
             if first & 0x80:
                 return opcode, message

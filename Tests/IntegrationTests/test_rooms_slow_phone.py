@@ -1,7 +1,6 @@
 """A phone that reads more slowly than its room chats: direct, and behind both balancers."""
 
 import contextlib
-import functools
 
 import front
 import rooms
@@ -15,7 +14,6 @@ MOST_BYTES_AHEAD = 32_000
 
 
 def test_a_slow_phone_loses_chat_but_not_the_rain(start_node, directory, join, room):
-    join = functools.partial(join, confirms=True)
     host = f"{front.own_network()}.11"
     node = start_node("--http", f"{host}:7600", "--room-sample-rate", 10_000, env=rooms.UNLIMITED)
     topology = directory / "one-node.yaml"
