@@ -10,6 +10,7 @@ public struct ArbiterFailure: Hashable, Sendable {
         case locked
         case denied
         case otherServer = "other_server"
+        case switchover
         case unidentified
         case notDurable = "not_durable"
         case awaitsReports = "awaits_reports"
@@ -42,6 +43,10 @@ public struct ArbiterFailure: Hashable, Sendable {
         case .denied: "correct the account or its rights, and send SIGHUP if a URL's file changed"
         case .otherServer:
             "make sure that the previous server will not return, then run: "
+                + "downpour cluster arbiter accept"
+        case .switchover:
+            "wait a few seconds. If it lasts, start the nodes that have not agreed, and read their "
+                + "logs. Or make sure that the previous server will not return, then run: "
                 + "downpour cluster arbiter accept"
         case .unidentified: "give the database server a network interface, or use `arbiter: etcd`"
         case .notDurable: "set innodb_flush_log_at_trx_commit = 1, or use `arbiter: etcd`"

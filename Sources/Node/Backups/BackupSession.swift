@@ -66,6 +66,7 @@ package final class BackupSession: RunningBackup {
         let session = BackupSession(runner, id: id, lease: lease)
         let options = runner.options
         let hasArbiter = runner.replicas != nil
+        let generation = runner.replicas?.arbiterGeneration
         do {
             try await runner.backups.claim(for: session)
             // This reads all keys, so that only changes are left to read during the pause.
@@ -74,7 +75,7 @@ package final class BackupSession: RunningBackup {
             }
             let dump = try await onThread {
                 try NodeRunner.storeURL(options).map {
-                    try StoreDump($0, hasArbiter: hasArbiter && etcd == nil)
+                    try StoreDump($0, hasArbiter: hasArbiter && etcd == nil, generation: generation)
                 }
             }
             session.state.withLock { ($0.dump, $0.etcd) = (dump, etcd) }

@@ -8,7 +8,13 @@ import NodeRuntime
 enum AdminHealth {
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
         let plain = APIOperation.Content.text(mediaType: "text/plain")
-        routes.get("/healthz", "The process runs.", reply: plain) { _, _ in text("ok\n") }
+        routes.get("/healthz", "The process runs.", reply: plain) { _, _ in
+            var response = text("ok\n")
+            if let header = runner.replicas?.arbiterHeader, let name = HTTPField.Name(header.name) {
+                response.headers[name] = header.value
+            }
+            return response
+        }
         routes.get("/readyz", "The node may get traffic; otherwise 503.", reply: plain) { _, _ in
             guard runner.shared.isReadyNow else {
                 throw AdminProblem(

@@ -44,6 +44,12 @@ extension MetricsText {
             "Shards that cannot commit, or that this node cannot reach.", "",
             Double(cluster.unservedShards(reach: numbers.reach).count))
         if let failover = cluster.replicas?.failover { addFailover(failover, &page) }
+        if let generation = cluster.replicas?.parts.arbiterGeneration {
+            page.add(
+                "downpour_arbiter_generation", "gauge",
+                "The earliest generation of the arbiter that this node may use.", "",
+                Double(generation))
+        }
         let loops = numbers.loops
         page.add(
             "downpour_grabs_forwarded_total", "counter",

@@ -84,7 +84,7 @@ extension ReplicaNode {
             return .read(nil)
         case .pollFailed(let failure):
             note(failure)
-            if failure.reason == .otherServer { raiseRows() }
+            if failure.reason == .otherServer || failure.reason == .switchover { raiseRows() }
             run { $0.read(nil, revision: 0, nowNs: $1, into: &$2) }
             return .read(failure)
         case .recorded(let change, let facts):

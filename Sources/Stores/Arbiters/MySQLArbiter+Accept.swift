@@ -42,8 +42,25 @@ public struct ArbiterStanding: Hashable, Sendable {
 extension MySQLArbiter.Session {
     mutating func accept(without absent: [String]) throws -> ArbiterAcceptance {
         let held = try snapshot()
-        let (state, position) = (held.state, held.state.position.acceptedNow())
-        var (content, pin) = (held.content, state.current)
+        let state = held.state
+        let (write, awaited) = try held.acceptance(
+            at: state.position.acceptedNow(), without: absent)
+        try write.send(on: engine)
+        memory.forgetPosition()
+        admitted = nil
+        return ArbiterAcceptance(
+            before: ArbiterIdentity(text: "\(state.identity) on \(state.accepted)"),
+            now: ArbiterIdentity(text: "\(state.identity) on \(state.current.server)"),
+            awaited: awaited)
+    }
+}
+
+extension MySQLArbiterSnapshot {
+    /// The write that accepts this server, and the nodes that must report afterwards.
+    func acceptance(
+        at position: ArbiterPosition, without absent: [String]
+    ) throws -> (write: MySQLArbiterWrite, awaited: [String]) {
+        var (content, pin) = (content, state.current)
         try content.accept(without: absent)
         pin.generation = position.generation
 
@@ -67,12 +84,7 @@ extension MySQLArbiter.Session {
                 where: "number IN (\(MySQLArbiterWrite.marks(excused.count)))",
                 [.integer(position.generation)] + excused.map { SQLValue.integer(Int64($0)) })
         }
-        try write.send(on: engine)
-        memory.forgetPosition()
-        admitted = nil
-        return ArbiterAcceptance(
-            before: ArbiterIdentity(text: "\(state.identity) on \(state.accepted)"),
-            now: ArbiterIdentity(text: "\(state.identity) on \(pin.server)"),
-            awaited: content.awaited)
+        SwitchoverRows.clear(&write)
+        return (write, content.awaited)
     }
 }

@@ -39,11 +39,16 @@ struct MySQLArbiterSnapshot {
 
 extension MySQLArbiter.Session {
     /// Reads the tables of whichever server replies, in one round trip.
-    func snapshot(withConfigurations: Bool = true) throws -> MySQLArbiterSnapshot {
+    ///
+    /// - Parameter reads: queues further queries.
+    func snapshot(
+        withConfigurations: Bool = true, reads: () throws -> Void = {}
+    ) throws -> MySQLArbiterSnapshot {
         var (record, nodes) = (ArbiterRecord(), [UInt16: ClusterNode]())
         var (unreported, text) = (Set<UInt16>(), "")
         var cluster: (name: String, shards: Int)?
         let state = try readState {
+            try reads()
             try Self.queueNodes(after: -1, engine) { nodes[$0] = $1 }
             try Self.queueTarget(after: 0, engine) { record.target = $0 }
             try Self.queueFacts(engine) { text += $0 }

@@ -4,7 +4,9 @@ import EdgeStores
 extension MySQLArbiter {
     /// It needs the rights and the locks that a failover needs. The server commits each statement
     /// without waiting for this node, so a node that dies during a probe holds up no failover.
-    public func probe() throws(StoreError) {
+    public func probe() throws(StoreError) { try votingOnFailure { try writeProbe() } }
+
+    private func writeProbe() throws(StoreError) {
         try use(attempts: 1) { session in
             let state = try session.ask {}
             if state.hasUnreportedNodes { try session.requireReports() }

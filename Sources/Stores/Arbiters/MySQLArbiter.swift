@@ -11,8 +11,8 @@ import Synchronization
 /// are in the order of commits. No lock is held across a round trip: see `MySQLArbiterWrite`. Every call
 /// checks which server replies. Tables on another server than the accepted one may come from an
 /// asynchronous replica or a backup, which can lack the last decisions: nothing is changed through
-/// them until an operator accepts them (`accept`). A server that restarts with its data under a new
-/// name is the same server: see `ServerPin`.
+/// them until an operator accepts them (`accept`), or all nodes do (`SwitchoverRule`). A server that
+/// restarts with its data under a new name is the same server: see `ServerPin`.
 ///
 /// Not noticed is a server that keeps its own name and has forgotten since this process began, or
 /// one that was given up and comes back with its old tables: whoever accepts another server takes
@@ -39,6 +39,13 @@ public final class MySQLArbiter: Arbiter, Sendable {
         var admitted: ArbiterState?
         /// Of the last read, unless a call has failed since.
         var summary: ArbiterSummary?
+        /// Nil in a tool, and in a node that has never run with `--accept-switchover`.
+        var voter: SwitchoverVoter?
+        /// A floor that does not come from `voter`.
+        var requiredGeneration: Int64 = 0
+
+        /// Makes the next call check the server afresh.
+        mutating func forgetChecks() { (summary, admitted) = (nil, nil) }
     }
 
     /// Connects, and makes the tables where there are none.
@@ -117,7 +124,7 @@ public final class MySQLArbiter: Arbiter, Sendable {
                 return try session.repeatAfterConflicts(body)
             }
         } catch {
-            session.withLock { ($0.summary, $0.admitted) = (nil, nil) }
+            session.withLock { $0.forgetChecks() }
             if case StoreError.otherIdentity = error {
                 // Tried again at the next call if it fails.
                 session.withLock { session in
@@ -196,6 +203,7 @@ extension MySQLArbiter.Session {
     /// - Returns: false if this process had to report first. The caller then reads again.
     mutating func admit(_ state: ArbiterState) throws -> Bool {
         try check(state)
+        voter?.use(identity: state.identity, generation: state.generation)
         guard !memory.owesReport(at: state.position) else {
             let held = try snapshot()
             try check(held.state)
@@ -291,7 +299,7 @@ extension MySQLArbiter.Session {
         }
     }
 
-    private func check(_ state: ArbiterState) throws {
+    func check(_ state: ArbiterState) throws {
         guard state.found == state.accepted else {
             throw StoreError.otherIdentity(
                 accepted: state.accepted, found: "\(state.found) (\(state.place))")
@@ -300,6 +308,11 @@ extension MySQLArbiter.Session {
             throw StoreError.otherIdentity(
                 accepted: "\(state.accepted) at revision \(memory.seen?.revision ?? 0)",
                 found: "\(state.found) (\(state.place)) at revision \(state.revision)")
+        }
+        guard state.generation >= floor else {
+            throw StoreError.otherIdentity(
+                accepted: "generation \(floor)",
+                found: "\(state.found) (\(state.place)) at generation \(state.generation)")
         }
     }
 

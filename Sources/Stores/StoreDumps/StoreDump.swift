@@ -28,8 +28,9 @@ public final class StoreDump: @unchecked Sendable {
 
     /// Connects, so that `freeze` is quick.
     ///
+    /// - Parameter generation: the earliest generation of the arbiter that the node may use.
     /// - Throws: `StoreError`; also if the schema is not this release's, or the server is read-only.
-    public init(_ store: StoreURL, hasArbiter: Bool) throws {
+    public init(_ store: StoreURL, hasArbiter: Bool, generation: Int64? = nil) throws {
         let parts = hasArbiter ? StorePart.allCases : [.store]
         let sources: [Source]
         switch store {
@@ -43,7 +44,8 @@ public final class StoreDump: @unchecked Sendable {
                 return Source(part: part, version: version, connection: connection)
             }
         case .mysql(let address):
-            let connection = try Self.connect(address, hasArbiter: hasArbiter)
+            let connection = try Self.connect(
+                address, hasArbiter: hasArbiter, generation: generation)
             sources = try parts.map { part in
                 let found = try connection.texts(
                     "SELECT max(number) FROM `\(part.mysqlSchema.ledger)`")
@@ -64,7 +66,7 @@ public final class StoreDump: @unchecked Sendable {
     /// A replica, or a server that was not accepted, may lack decisions of the arbiter. A restore
     /// would make that state the valid one.
     private static func connect(
-        _ address: MySQLAddress, hasArbiter: Bool
+        _ address: MySQLAddress, hasArbiter: Bool, generation: Int64?
     ) throws -> MySQLConnection {
         var options = MySQLOptions()
         // Such a connection may be idle within a transaction, and may read slowly.
@@ -76,6 +78,7 @@ public final class StoreDump: @unchecked Sendable {
         guard hasArbiter else { return connection }
         let arbiter = try MySQLArbiter(address)
         defer { arbiter.close() }
+        if let generation { try arbiter.require(generation: generation) }
         guard try arbiter.standing().awaited.isEmpty else {
             throw StoreError.notForThis(
                 "the arbiter waits for nodes to report; see `downpour cluster arbiter status`")

@@ -22,7 +22,7 @@ extension ArbiterCommand {
             try ArbiterCommand.reporting {
                 let etcd = try ArbiterCommand.etcd()
                 try ArbiterMove(from: StoreURL(ArbiterCommand.url()), to: etcd).run(
-                    without: without)
+                    without: without, asksPeers: ArbiterCommand.asksPeers())
                 Console.say("the arbiter is in etcd, under \(etcd); the store's arbiter is closed")
             }
         }

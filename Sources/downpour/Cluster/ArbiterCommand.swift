@@ -25,10 +25,14 @@ struct ArbiterCommand: AsyncParsableCommand {
         @Flag(help: "Print one JSON document.") var json = false
 
         func run() async throws {
+            let asksPeers = try ArbiterCommand.asksPeers()
             let (standing, failure) = try ArbiterCommand.ask {
                 arbiter -> (ArbiterStanding, String?) in
                 let standing = try arbiter.standing()
-                do { try arbiter.probe() } catch { return (standing, "\(error)") }
+                do {
+                    if asksPeers { try (arbiter as? MySQLArbiter)?.requirePeersGeneration() }
+                    try arbiter.probe()
+                } catch { return (standing, "\(error)") }
                 return (standing, nil)
             }
             if json {
@@ -144,6 +148,17 @@ struct ArbiterCommand: AsyncParsableCommand {
             case .locked: throw Exit.tryLater
             default: throw Exit.failed
             }
+        }
+    }
+
+    /// True if the nodes accept switchovers, so that only they know which server is the current one.
+    static func asksPeers() throws -> Bool {
+        guard let text = try Secret.read("ACCEPT_SWITCHOVER") else { return false }
+        do { return try NodeSettings.flag(text) } catch {
+            Console.note(
+                "downpour cluster arbiter: DOWNPOUR_ACCEPT_SWITCHOVER is \(text); expected true or false"
+            )
+            throw Exit.configuration
         }
     }
 

@@ -218,6 +218,13 @@ enum ClusterSection: SettingSection {
             Give up entries that were lost with a disk, and continue the shards that wait for \
             them. Use it for one start.
             """),
+        .toggle(
+            "accept-switchover",
+            """
+            Accept the new server after a \
+            [switchover](../../topology/deploy/stores/README.md#switchovers) of the database, \
+            once all nodes agree.
+            """),
     ]
 }
 

@@ -23,6 +23,16 @@ package struct ReplicaParts: Sendable {
     package var protocolFloor: UInt16 = 0
     /// True if the node has run before, and now starts with an empty data directory.
     package var isDiskReplaced = false
+    /// Nil unless the arbiter is in MySQL, and the node has run with `--accept-switchover`.
+    package var voter: SwitchoverVoter?
+
+    /// The earliest generation of the arbiter that this node may use.
+    package var arbiterGeneration: Int64? { voter?.floor }
+
+    /// The HTTP header that gives this generation to starting nodes and to tools.
+    package var arbiterHeader: (name: String, value: String)? {
+        voter?.announcement.map { (PeerGenerations.header, $0) }
+    }
 
     package struct Registration: Sendable {
         package var own: ClusterNode
@@ -66,6 +76,14 @@ package struct ReplicaParts: Sendable {
         start.held = recovery.held
         // An empty journal says nothing of how it ended.
         if !report.wasClean || report.lanes == 0 { start.cleanBoot = nil }
+        guard let voter else { return }
+        let held = HeldAtStart(
+            start.held, records: start.records, unreadable: start.lost, acceptsLoss: false)
+        // An unreadable log may have had any epoch.
+        guard held.lost.isEmpty else { return }
+        var epochs: [ShardID: UInt32] = [:]
+        for (shard, log) in held.logs.enumerated() { epochs[ShardID(shard)] = log?.logEpoch }
+        voter.setJournalEpochs(epochs)
     }
 
     /// Persists this boot before any other node learns of it.

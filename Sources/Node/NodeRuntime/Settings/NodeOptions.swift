@@ -40,6 +40,8 @@ public struct NodeOptions: Sendable {
     public var unknownVariables: [String] = []
     /// Whether a start goes on without shards whose only copy cannot be read.
     public var acceptsLoss = false
+    /// Whether the node votes to accept the database's new server after a switchover.
+    public var acceptsSwitchover = false
     public var tokenKeys: String?
     /// A URL, a path, or the PEM or JWKS itself.
     public var tokenPublicKeys: String?

@@ -24,8 +24,9 @@ extension ReplicaParts {
         let own = cluster.nodes[cluster.own]
         let kept = ArbiterCopyFile.read(in: directory, log)
         let founding = cluster.founding(plan, kept: kept, nowMs: SystemClock.now().wallMs)
+        let voter = try SwitchoverVoter.open(options, directory, log)
         let (asked, known, isCopy) = try await Self.reach(
-            store, own, founding, kept, options, directory, log)
+            store, own, founding, kept, voter, options, directory, log)
         cluster.nodes = known.nodes
         let target = known.target
         guard let number = cluster.nodes.firstIndex(where: { $0.name == own.name }) else {
@@ -53,6 +54,7 @@ extension ReplicaParts {
             start: start, arbiter: asked, store: store, disk: DiskThread(directory, sole, log),
             shipping: ShippingTable(shards: plan.shards), cluster: cluster,
             registers: isCopy ? Registration(own: own, founding: founding) : nil)
+        if case .mysql = store, !asked.isInEtcd { self.voter = voter }
         protocolFloor = news?.facts?.protocolFloor ?? 0
         // A floor shows that all nodes have run, and a node that joins has no planned shard yet.
         let hasRun =
@@ -71,7 +73,8 @@ extension ReplicaParts {
 
     private static func reach(
         _ store: StoreURL, _ own: ClusterNode, _ founding: ClusterFounding,
-        _ kept: ArbiterRecord?, _ options: NodeOptions, _ directory: JournalDirectory, _ log: Logger
+        _ kept: ArbiterRecord?, _ voter: SwitchoverVoter?, _ options: NodeOptions,
+        _ directory: JournalDirectory, _ log: Logger
     ) async throws -> (arbiter: any Arbiter, known: ArbiterCopy, isCopy: Bool) {
         var told: StoreError?
         while true {
@@ -79,6 +82,7 @@ extension ReplicaParts {
                 let arbiter =
                     try options.etcd.map { try ArbiterMove(from: store, to: $0).open() }
                     ?? store.openArbiter(mustBeAccepted: false)
+                if let voter { try arbiter.follow(voter) }
                 // Where its name lived last: registering would lead all others here.
                 if let last = try lastPlace(of: own.name, arbiter),
                     (last.host, last.bus) != (own.host, own.bus)
@@ -129,7 +133,7 @@ extension ReplicaParts {
             guard case .otherIdentity = error else { throw error }
             guard let copy = try arbiter.attend(own, kept: kept) else { throw error }
             log.warning(
-                "this node serves nothing until an operator has accepted the arbiter's server",
+                "this node serves nothing until the arbiter's server has been accepted",
                 metadata: ["error": "\(error)"])
             return (arbiter, copy, true)
         }

@@ -63,10 +63,12 @@ public struct ArbiterMove: Sendable {
     /// Moves a cluster's arbiter. It may be repeated, also after an interruption.
     ///
     /// - Parameter absent: nodes that need not be ready, because they are stopped.
-    public func run(without absent: [String]) throws {
+    /// - Parameter asksPeers: true if the nodes may have renounced the server that replies.
+    public func run(without absent: [String], asksPeers: Bool = false) throws {
         // Connects before the store is locked.
         _ = try etcd.exists()
         try hand { old, cluster in
+            if asksPeers { try (old as? MySQLArbiter)?.requirePeersGeneration() }
             guard let cluster, let target = try old.target(after: 0) else {
                 throw StoreError.notForThis("the store has no cluster; check DOWNPOUR_STORE_URL")
             }

@@ -24,6 +24,7 @@ final class MovingArbiter: Arbiter, @unchecked Sendable {
     }
 
     var hasMoved: Bool { lock.withLock { old == nil } }
+    var inStore: (any Arbiter)? { lock.withLock { old } }
 
     private func use<T>(_ body: (any Arbiter) throws -> T) throws(StoreError) -> T {
         lock.lock()

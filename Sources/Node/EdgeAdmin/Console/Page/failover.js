@@ -13,6 +13,7 @@ const ADVICE = {
   locked: () => rich("The arbiter is locked. End the transaction that holds the lock."),
   denied: () => rich("The arbiter denies access. Correct the account or its rights."),
   other_server: () => rich("Another server replies. Make sure that the previous one will not return, then run `downpour cluster arbiter accept`."),
+  switchover: () => rich("The nodes are accepting the database's new server. If this lasts, run `downpour cluster status`."),
   unidentified: () => rich("The database server cannot be identified. Use another server, or etcd."),
   not_durable: () => rich("The database could lose decisions. Set `innodb_flush_log_at_trx_commit = 1`."),
   awaits_reports: () => rich("Some nodes have not reported. Start them, or run `downpour cluster arbiter accept --without NAME`."),

@@ -198,6 +198,7 @@ export const PHRASES = {
   "The arbiter is locked. End the transaction that holds the lock.": "仲裁被锁住了。请结束持有锁的事务。",
   "The arbiter denies access. Correct the account or its rights.": "仲裁拒绝访问。请修正账号或权限。",
   "Another server replies. Make sure that the previous one will not return, then run `downpour cluster arbiter accept`.": "应答的是另一台服务器。确认原服务器不会再上线后，运行 `downpour cluster arbiter accept`。",
+  "The nodes are accepting the database's new server. If this lasts, run `downpour cluster status`.": "各节点正在接受数据库的新服务器。如果一直如此，请运行 `downpour cluster status`。",
   "The database server cannot be identified. Use another server, or etcd.": "无法识别这台数据库服务器。请换一台，或改用 etcd。",
   "The database could lose decisions. Set `innodb_flush_log_at_trx_commit = 1`.": "数据库可能丢失已作出的决定。请设置 `innodb_flush_log_at_trx_commit = 1`。",
   "Some nodes have not reported. Start them, or run `downpour cluster arbiter accept --without NAME`.": "还有节点没有上报。请启动它们，或运行 `downpour cluster arbiter accept --without NAME`。",

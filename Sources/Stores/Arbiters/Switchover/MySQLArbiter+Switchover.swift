@@ -1,0 +1,136 @@
+import EdgeCluster
+import EdgeReconciler
+import EdgeStores
+import EdgeTypes
+
+/// Performs the steps of `SwitchoverRule` on the server that replies.
+extension MySQLArbiter {
+    /// Runs one of a node's regular calls. If another server replies, the node votes there, and the
+    /// error says how far the switchover has come.
+    func votingOnFailure<T>(_ call: () throws -> T) throws(StoreError) -> T {
+        do { return try call() } catch {
+            let failure = StoreError.of(error)
+            guard case .otherIdentity = failure else { throw failure }
+            throw try use { try $0.vote() } ?? failure
+        }
+    }
+}
+
+/// A vote is a row of `arbiter_targets` with a version that earlier releases overlook. With a new table
+/// they could not back the arbiter up. `members` has the server, and `bytes_per_second` the generation.
+enum SwitchoverRows {
+    /// The version of node 0's row. The other nodes count down from it.
+    private static let first: Int64 = -1_000
+    private static let all = "version <= \(first)"
+
+    /// SQL for the greatest generation that a node has voted for.
+    static let highestVote =
+        "(SELECT coalesce(max(bytes_per_second), 0) FROM arbiter_targets WHERE \(all))"
+
+    static func queueRead(
+        _ engine: MySQLEngine, _ take: @escaping (UInt16, SwitchoverRule.Vote) -> Void
+    ) throws {
+        try engine.queueRead(
+            "SELECT version, members, bytes_per_second FROM arbiter_targets WHERE \(all)", []
+        ) { row in
+            guard let node = UInt16(exactly: first - row.integer(0)) else { return }
+            take(node, SwitchoverRule.Vote(server: row.text(1), generation: row.integer(2)))
+        }
+    }
+
+    static func put(_ vote: SwitchoverRule.Vote, of node: UInt16, _ write: inout MySQLArbiterWrite)
+    {
+        let version = first - Int64(node)
+        write.change("DELETE FROM arbiter_targets", where: "version = \(version)")
+        write.insert(
+            into: "arbiter_targets",
+            [
+                .integer(version), .integer(0), .integer(0), .integer(vote.generation),
+                .text(vote.server), .text(""), .text(""),
+            ])
+    }
+
+    static func clear(_ write: inout MySQLArbiterWrite) {
+        write.change("DELETE FROM arbiter_targets", where: all)
+    }
+}
+
+extension MySQLArbiter.Session {
+    /// An offer, a promise, a vote and the acceptance.
+    private static let stepsPerCall = 4
+
+    /// Takes the steps that need no other node.
+    ///
+    /// - Returns: why failover is suspended meanwhile; nil if this process does not vote.
+    mutating func vote() throws -> StoreError? {
+        guard let voter, voter.votes, let name = memory.own?.name,
+            let own = memory.known.number(of: name)
+        else { return nil }
+        for _ in 0..<Self.stepsPerCall {
+            guard let rule = voter.rule else { return nil }
+            var votes: [UInt16: SwitchoverRule.Vote] = [:]
+            let held = try snapshot { try SwitchoverRows.queueRead(engine) { votes[$0] = $1 } }
+            let state = held.state
+            // Another node may have accepted the server since the last read.
+            let hasBallot = votes.values.contains { $0.generation > state.generation }
+            if !hasBallot, (try? check(state)) != nil { break }
+
+            switch rule.step(at: try candidate(held, votes, voter), own: own) {
+            case .needsOperator(let obstacle): return obstacle.error(at: state.place)
+            case .wait(let nodes):
+                let names = nodes.map { held.content.record.nodes[Int($0)].name }
+                return .arbiter(
+                    .switchover,
+                    "the database has switched to \(state.place), and these nodes have not agreed "
+                        + "to that yet: \(names.joined(separator: ", "))")
+            case .vote(let vote):
+                var write = MySQLArbiterWrite(after: state, raisesRevision: false)
+                SwitchoverRows.put(vote, of: own, &write)
+                try write.send(on: engine)
+            case .renounce(let promise):
+                forgetChecks()
+                try voter.renounce(for: promise)
+                voter.report(.renounced(generation: promise.generation, server: state.place))
+            case .accept(let generation):
+                let position = state.position.accepted(nowMs: generation)
+                precondition(position.generation == generation)
+                var write = try held.acceptance(at: position, without: []).write
+                write.require("revision = ?", [.integer(state.revision)])
+                write.require(targetVersion: held.content.record.target?.version ?? 0)
+                try write.send(on: engine)
+                voter.report(.accepted(generation: generation, server: state.place))
+            }
+        }
+        return .arbiter(.switchover, "the nodes are accepting the database's new server")
+    }
+
+    private func candidate(
+        _ held: MySQLArbiterSnapshot, _ votes: [UInt16: SwitchoverRule.Vote],
+        _ voter: SwitchoverVoter
+    ) throws -> SwitchoverRule.Candidate {
+        var content = held.content
+        try content.accept(without: [])
+        let (state, record) = (held.state, content.record)
+        return SwitchoverRule.Candidate(
+            server: "\(state.current.server) \(state.current.files)", identity: state.identity,
+            generation: state.generation, hasValidPin: state.pinned?.identifiesServer == true,
+            lacksDecisions: memory.isAhead(of: state.position)
+                || !voter.isComplete(record, known: memory.known),
+            voters: content.awaited.compactMap(record.number), votes: votes)
+    }
+}
+
+extension SwitchoverRule.Obstacle {
+    fileprivate func error(at place: String) -> StoreError {
+        let cause =
+            switch self {
+            case .otherArbiter: "it has the arbiter of another cluster"
+            case .invalidPin: "its arbiter was rolled back or closed"
+            case .olderCopy: "it may lack decisions that this node knows"
+            }
+        return .arbiter(
+            .otherServer,
+            "the nodes do not accept the database at \(place) by themselves, because \(cause). "
+                + "Check that DOWNPOUR_STORE_URL leads to the most recent copy")
+    }
+}

@@ -1,0 +1,106 @@
+/// The rule by which nodes accept another database server without an operator. It has no I/O.
+///
+/// The previous server still accepts itself if it returns, so only the nodes can fence it. They vote
+/// in the tables of the server that replies, which also proves that it is writable:
+///
+/// 1. A node *offers* to switch if that server has every decision that the node knows. An offer binds
+///    no node, so a short visit to another server changes nothing while a node is missing.
+/// 2. Once all have offered, each *renounces* on its disk all generations before a new one, which it
+///    promises to that server alone. It then votes for that generation.
+/// 3. Once all have voted for the same generation, any node accepts the server, and all report.
+///
+/// A promise is never withdrawn. If the address moves again, even back to the previous server, the
+/// nodes repeat the steps there with a greater generation.
+struct SwitchoverRule: Equatable, Codable, Sendable {
+    struct Promise: Equatable, Codable, Sendable {
+        var generation: Int64
+        var server: String
+    }
+
+    struct Vote: Equatable, Sendable {
+        /// Replication copies votes to other servers, where they must not count.
+        var server: String
+        /// 0 in an offer.
+        var generation: Int64 = 0
+    }
+
+    /// The server that replies, as one node sees it at one moment.
+    struct Candidate {
+        var server: String
+        var identity: String
+        /// The generation of the last acceptance in its tables.
+        var generation: Int64
+        var hasValidPin: Bool
+        /// True if the node knows of a decision or a node that the tables lack.
+        var lacksDecisions: Bool
+        /// The nodes that would have to report after an acceptance.
+        var voters: [UInt16]
+        var votes: [UInt16: Vote]
+    }
+
+    /// Why only an operator may accept a server.
+    enum Obstacle: Equatable {
+        case otherArbiter, invalidPin, olderCopy
+    }
+
+    enum Step: Equatable {
+        case needsOperator(Obstacle)
+        /// Write this node's vote to the candidate.
+        case vote(Vote)
+        /// Call `renounce`, and make the result durable before the next step.
+        case renounce(Promise)
+        case wait(for: [UInt16])
+        /// Accept the candidate, unless its tables have changed since they were read.
+        case accept(generation: Int64)
+    }
+
+    /// The identity and the generation of the arbiter that the node has used last.
+    private(set) var identity: String
+    private(set) var used: Int64
+    private(set) var promise: Promise?
+
+    init(identity: String, used: Int64) {
+        self.identity = identity
+        self.used = used
+    }
+
+    /// The node must not use an arbiter of an earlier generation. It never falls.
+    var floor: Int64 { promise?.generation ?? used }
+
+    func step(at candidate: Candidate, own: UInt16) -> Step {
+        guard candidate.identity == identity else { return .needsOperator(.otherArbiter) }
+        guard candidate.generation >= used, !candidate.lacksDecisions else {
+            return .needsOperator(.olderCopy)
+        }
+        guard candidate.hasValidPin else { return .needsOperator(.invalidPin) }
+
+        let server = candidate.server
+        let votes = candidate.votes.filter { $0.value.server == server }
+        guard candidate.voters.contains(own) else { return .wait(for: candidate.voters) }
+        if promise == nil {
+            guard votes[own] != nil else { return .vote(Vote(server: server)) }
+            let silent = candidate.voters.filter { votes[$0] == nil }
+            guard silent.isEmpty else { return .wait(for: silent) }
+        }
+        let least = max(candidate.generation + 1, votes.values.map(\.generation).max() ?? 0)
+        guard let promise, promise.server == server, promise.generation >= least else {
+            return .renounce(Promise(generation: max(least, floor + 1), server: server))
+        }
+        precondition(promise.generation > used)
+        let vote = Vote(server: server, generation: promise.generation)
+        guard votes[own] == vote else { return .vote(vote) }
+        let missing = candidate.voters.filter { votes[$0] != vote }
+        return missing.isEmpty ? .accept(generation: vote.generation) : .wait(for: missing)
+    }
+
+    mutating func renounce(for next: Promise) {
+        precondition(next.generation > floor, "a generation is promised to one server only")
+        promise = next
+    }
+
+    /// The node uses an accepted arbiter, which ends its promise.
+    mutating func use(identity: String, generation: Int64) {
+        precondition(generation >= floor, "a renounced arbiter is never used")
+        self = SwitchoverRule(identity: identity, used: generation)
+    }
+}

@@ -1,0 +1,118 @@
+import EdgeCluster
+import EdgeReconciler
+import EdgeTypes
+import Synchronization
+import TestRun
+import Testing
+
+@testable import Arbiters
+
+@Suite("Switchover rule")
+struct SwitchoverRuleTests {
+    private let rule = SwitchoverRule(identity: "a", used: 4)
+    private let candidate = SwitchoverRule.Candidate(
+        server: "new", identity: "a", generation: 4, hasValidPin: true, lacksDecisions: false,
+        voters: [0, 1], votes: [0: .init(server: "new")])
+
+    @Test("One arbiter decides while servers return, the address flaps and nodes die")
+    func simulated() {
+        var (acceptances, returns, deaths) = (0, 0, 0)
+        for offset in UInt64(0)..<200 {
+            let seed = testSeed &+ offset
+            var world = SwitchoverWorld(seed: seed)
+            do { try world.run() } catch { Issue.record("seed \(seed): \(error)") }
+            acceptances += world.acceptances.count - 1
+            returns += world.returns
+            deaths += world.deathsWithPromise
+        }
+        #expect(min(acceptances, returns, deaths) > 100)
+    }
+
+    @Test(
+        "The simulation catches a faulty node",
+        arguments: [
+            (.ignoresDeadNodes, 82, .twoArbiters),
+            (.ignoresDeadNodes, 246, .generationAcceptedTwice),
+            (.forgetsPromise, 103, .twoArbiters),
+            (.usesRenouncedServer, 19, .twoArbiters),
+            (.trustsOlderCopy, 202, .epochDecidedTwice),
+            (.neverVotesAgain, 1, .stuck),
+        ] as [(SwitchoverWorld.Fault, UInt64, SwitchoverWorld.Violation)])
+    func faulty(fault: SwitchoverWorld.Fault, seed: UInt64, violation: SwitchoverWorld.Violation) {
+        #expect(throws: violation) {
+            var world = SwitchoverWorld(seed: seed, fault: fault)
+            try world.run()
+        }
+    }
+
+    private func step(_ change: (inout SwitchoverRule.Candidate) -> Void) -> SwitchoverRule.Step {
+        var changed = candidate
+        change(&changed)
+        return rule.step(at: changed, own: 0)
+    }
+
+    @Test("A node renounces only after all have offered at the same server")
+    func offers() {
+        #expect(step { _ in } == .wait(for: [1]))
+        #expect(step { $0.votes[1] = .init(server: "third") } == .wait(for: [1]))
+        let promise = SwitchoverRule.Promise(generation: 5, server: "new")
+        #expect(step { $0.votes[1] = .init(server: "new") } == .renounce(promise))
+    }
+
+    @Test("A restore, a revoked pin and another cluster's arbiter need an operator")
+    func obstacles() {
+        #expect(step { $0.generation = 3 } == .needsOperator(.olderCopy))
+        #expect(step { $0.lacksDecisions = true } == .needsOperator(.olderCopy))
+        #expect(step { $0.hasValidPin = false } == .needsOperator(.invalidPin))
+        #expect(step { $0.identity = "b" } == .needsOperator(.otherArbiter))
+    }
+
+    private func voter(
+        _ file: [UInt8]? = nil, write: @escaping @Sendable ([UInt8]) throws -> Void = { _ in }
+    ) throws -> SwitchoverVoter {
+        try SwitchoverVoter(file: file, votes: true, write: write, report: { _ in })
+    }
+
+    @Test("A promise counts only once it is on the disk, and a damaged file is rejected")
+    func durability() throws {
+        let disk = Mutex<[UInt8]>([])
+        let first = try voter { bytes in disk.withLock { $0 = bytes } }
+        first.use(identity: "a", generation: 4)
+        try first.renounce(for: .init(generation: 5, server: "new"))
+        let file = disk.withLock { $0 }
+
+        let full = try voter(file) { _ in throw StoreError.notForThis("no space") }
+        #expect(full.rule == first.rule)
+        #expect(throws: StoreError.self) {
+            try full.renounce(for: .init(generation: 6, server: "third"))
+        }
+        #expect(full.floor == 5)
+        #expect(throws: StoreError.self) { try voter(Array(file.dropLast())) }
+    }
+
+    @Test("A copy must have the nodes, the target and the epochs that a node or its journal knows")
+    func completeness() throws {
+        let member = ReplicaID(node: 0, boot: 1)
+        let row = ShardConfiguration(shard: 0, epoch: 2, primary: member, members: [member])
+        let nodes = ["x", "y"].map {
+            ClusterNode(
+                name: $0, region: "here", zone: "a", host: "127.0.0.1", http: 1, resp: 2, bus: 3,
+                admin: 4)
+        }
+        let target = PlacementTarget(members: [[0]], previous: [[0]]).decided
+        let copy = ArbiterRecord(nodes: [nodes[0]], target: target, configurations: [row])
+        let voter = try voter()
+        #expect(!voter.isComplete(copy, known: copy))
+        voter.setJournalEpochs([0: 3])
+        #expect(!voter.isComplete(copy, known: copy))
+        voter.setJournalEpochs([0: 2])
+        #expect(voter.isComplete(copy, known: copy))
+
+        var later = [copy, copy, copy, copy, ArbiterRecord()]
+        later[0].nodes = nodes
+        later[1].target = target.decided
+        later[2].remember([row.next(primary: member, members: [member])])
+        later[3].forgotten = [0: 1]
+        for known in later { #expect(!voter.isComplete(copy, known: known)) }
+    }
+}

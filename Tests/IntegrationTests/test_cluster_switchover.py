@@ -1,0 +1,178 @@
+"""A managed database moves its address to a replica, and the nodes accept that by themselves."""
+
+import contextlib
+import re
+
+import pytest
+
+import wallets
+from backups import succeeds
+from cluster import Cluster, free_ports
+from failover import reading, wait_suspended, wait_works
+from node import downpour, eventually, never
+from servers import MariaDB, wait_for_lag
+from store_fixtures import Relay
+
+USERS = [f"user:{number}" for number in range(1, 61)]
+
+
+class ManagedDatabase:
+    """A primary and its replica behind one address."""
+
+    def __init__(self, old, new, relay):
+        self.old, self.new, self.relay = old, new, relay
+        self.url = f"mysql://dp:secret@127.0.0.1:{relay.port}/dp"
+
+    def promote(self):
+        """Loses nothing. Afterwards both servers take writes, and the old one accepts itself."""
+        self.old.sql("SET GLOBAL read_only = 1")
+        self.detach_replica()
+        self.lead_to(self.new)
+        self.old.sql("SET GLOBAL read_only = 0")
+
+    def detach_replica(self):
+        [[position]] = self.old.sql("SELECT @@gtid_binlog_pos")
+        assert self.new.sql(f"SELECT master_gtid_wait('{position}', 100)") == [["0"]]
+        self.new.sql("STOP SLAVE; SET GLOBAL read_only = 0")
+
+    def lead_to(self, server):
+        """Moves the address, and ends the connections to the other server."""
+        self.relay.target = server.port
+        other = self.old if server is self.new else self.new
+        other.sql("KILL USER dp")
+
+
+@pytest.fixture
+def database(directory):
+    with contextlib.ExitStack() as stack:
+        old, new = (MariaDB(directory / f"maria-{number}", port, number)
+                    for number, port in enumerate(free_ports(2), 1))
+        for server in (old, new):
+            stack.callback(server.kill)
+            server.start()
+        new.follow(old)
+        yield ManagedDatabase(old, new, stack.enter_context(Relay(old.port)))
+
+
+@pytest.fixture
+def cluster(database, directory, make_node):
+    made = Cluster(directory, make_node, cores=1, replicas=2, shards=8, store=database.url,
+                   env={"DOWNPOUR_ACCEPT_SWITCHOVER": "true"}, spare=["n4"]).start()
+    wait_works(made.nodes["n1"])
+    wallets.fund(made.nodes["n1"], 100, *USERS)
+    wait_for_lag(made.nodes.values())
+    return made
+
+
+def generation(node):
+    text = node.request("GET", "/metrics", listener="admin").body.decode()
+    return float(re.search(r"^downpour_arbiter_generation (\S+)$", text, re.MULTILINE)[1])
+
+
+def accepted_generation(server):
+    return server.number_of("SELECT generation FROM arbiter_state")
+
+
+def decisions(server):
+    return (server.sql("SELECT * FROM arbiter_configurations ORDER BY shard", "dp"),
+            server.sql("SELECT * FROM arbiter_nodes ORDER BY number", "dp"))
+
+
+def wait_accepted(cluster, server):
+    eventually(lambda: accepted_generation(server) > 0, 60, "the acceptance")
+    wait_works(cluster.nodes["n1"])
+
+
+def wait_blamed(node, name):
+    eventually(lambda: (reading(node)["lastError"] or "").endswith(f"yet: {name}"), 60, name)
+    assert f"yet: {name}" in wait_suspended(node, "switchover", "start the nodes")
+
+
+def all_pay(node):
+    wallets.retried(node, [["WALLET.TRANSFER", user, "merchant:m", 10, "pay"] for user in USERS])
+    wallets.await_balances(node, {"merchant:m": 600, **dict.fromkeys(USERS, 90)})
+
+
+def test_a_node_can_stop_after_a_switchover(database, cluster):
+    database.promote()
+    before = decisions(database.old)
+    wait_accepted(cluster, database.new)
+    nodes = cluster.nodes.values()
+    assert [generation(node) for node in nodes] == [1, 1, 1]
+    assert all("has renounced the database's previous server" in node.log() for node in nodes)
+    assert any("have accepted the database's new server" in node.log() for node in nodes)
+    assert cluster.nodes["n3"].stop(60) == 0
+    all_pay(cluster.nodes["n1"])
+    assert decisions(database.old) == before
+
+
+@pytest.mark.long
+def test_starting_nodes_and_tools_reject_the_old_primary(database, cluster, directory):
+    database.promote()
+    wait_accepted(cluster, database.new)
+    before = decisions(database.old)
+    # The running nodes keep their connections to the new server.
+    database.relay.target = database.old.port
+    done = downpour("cluster", "arbiter", "status", env=cluster.env)
+    assert done.returncode == 1 and "have renounced generation 0" in done.stdout
+    done = downpour("backup", directory / "backup", "--admin", cluster.nodes["n1"].ready["admin"])
+    assert done.returncode != 0 and "have renounced generation 0" in done.stderr
+    cluster.file = cluster.file_of([*cluster.names, "n4"])
+    joining = cluster.make("n4", cores=1)
+    joining.launch()
+    eventually(lambda: "have renounced generation 0" in joining.log(), 60, "the peers' reply")
+    joining.kill()
+
+    # Now only the disks know.
+    for node in cluster.nodes.values():
+        node.kill()
+    for node in cluster.nodes.values():
+        node.start()
+    wait_suspended(cluster.nodes["n1"], "other_server", "accept")
+    never(lambda: decisions(database.old) != before, 3)
+    database.lead_to(database.new)
+    cluster.wait_settled()
+    all_pay(cluster.nodes["n1"])
+
+
+@pytest.mark.long
+def test_a_switchover_waits_for_a_node_that_has_died(database, cluster):
+    first, _, third = cluster.nodes.values()
+    database.old.sql("SET GLOBAL read_only = 1")
+    third.kill()
+    database.promote()
+    wait_blamed(first, "n3")
+    assert generation(first) == accepted_generation(database.new) == 0
+    third.start()
+    wait_accepted(cluster, database.new)
+    all_pay(third)
+
+
+@pytest.mark.long
+def test_a_node_without_the_setting_leaves_it_to_the_operator(database, cluster):
+    first = cluster.nodes["n1"]
+    assert cluster.nodes["n3"].stop(60) == 0
+    cluster.env["DOWNPOUR_ACCEPT_SWITCHOVER"] = "false"
+    cluster.nodes["n3"] = cluster.make("n3", cores=1).start()
+    wait_works(first)
+    database.promote()
+    wait_blamed(first, "n3")
+    never(lambda: accepted_generation(database.new) > 0, 3)
+    succeeds("cluster", "arbiter", "accept", env=cluster.env)
+    wait_works(first)
+    assert generation(first) == accepted_generation(database.new)
+
+
+@pytest.mark.long
+def test_a_replica_that_lacks_a_failover_is_left_to_the_operator(database, cluster):
+    first, _, third = cluster.nodes.values()
+    database.detach_replica()
+    assert third.stop(60) == 0
+    third.start()
+    wait_works(first)
+    database.lead_to(database.new)
+    assert "may lack decisions" in wait_suspended(first, "other_server", "accept")
+    never(lambda: accepted_generation(database.new) > 0, 3)
+    database.lead_to(database.old)
+    wait_works(first)
+    assert generation(first) == 0
