@@ -551,7 +551,7 @@ if !coreOnly {
                 "Admission", "HTTPCalls", "Authentication", "Backups", "Checkpoints", "EdgeBus",
                 "EventQueues", "NodeBasics", "NodeRuntime", "OutboundHTTP", "PersonalData",
                 "Procedures", "RedisStore", "RedisSync", "Sinks", "StoreQueries", "UserRequests",
-                "StrictYAML", "TopologyFiles", "EdgeReplica",
+                "StrictYAML", "TopologyFiles", "EdgeReplica", "ChildNodes",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),

@@ -17,9 +17,20 @@ public final class ChildProcess: Sendable {
     /// Nil until the process has been reaped. Its id is its own until then.
     private let ending = Mutex<Int32?>(nil)
 
-    /// The path of the running program.
+    /// The path that starts the running program again.
     public static var ownExecutable: String {
-        URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().path
+        launcher ?? URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().path
+    }
+
+    /// The tarball's `bin/downpour`, or nil in other installations. That script runs the program
+    /// through the tarball's loader, so `/proc/self/exe` is the loader.
+    public static var launcher: String? {
+        let folder = "/lib/downpour/glibc/"
+        guard
+            let path = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe"),
+            let found = path.range(of: folder, options: .backwards)
+        else { return nil }
+        return "\(path[..<found.lowerBound])/bin/downpour"
     }
 
     /// Starts a program. It inherits no open files but the three standard ones.

@@ -72,13 +72,13 @@ package final class CurlHandle: @unchecked Sendable {
         self.timeoutMs = timeoutMs
         self.replyLimitBytes = replyLimitBytes
         set(CURLOPT_URL, url)
-        set(CURLOPT_PROTOCOLS_STR, protocols)
+        downpour_curl_set_protocols(curl, protocols)
         set(CURLOPT_NOSIGNAL, 1)
         set(CURLOPT_TIMEOUT_MS, max(timeoutMs, 1))
         set(CURLOPT_SSLVERSION, Int(CURL_SSLVERSION_TLSv1_2))
         // Otherwise a transfer that has timed out still waits for the resolver.
-        set(CURLOPT_QUICK_EXIT, 1)
-        set(CURLOPT_CA_CACHE_TIMEOUT, 10)
+        downpour_curl_set_quick_exit(curl)
+        downpour_curl_set_ca_cache_seconds(curl, 10)
         if !Self.authorities.isEmpty { set(CURLOPT_CAINFO, Self.authorities) }
         setCallbacks()
     }

@@ -68,7 +68,7 @@ final class Curl: Sendable {
             handle.set(CURLOPT_UPLOAD, 1)
             handle.set(CURLOPT_MAIL_FROM, "<\(from)>")
             handle.set(CURLOPT_MAIL_RCPT, list: ["<\(to)>"])
-            if requiresTLS { handle.set(CURLOPT_USE_SSL, Int(CURLUSESSL_ALL.rawValue)) }
+            if requiresTLS { handle.set(CURLOPT_USE_SSL, downpour_curl_use_ssl_all()) }
             let code = handle.perform()
             guard code != CURLE_OK else { return }
             throw mailError(handle, status: handle.status)

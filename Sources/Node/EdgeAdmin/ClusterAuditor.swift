@@ -1,3 +1,4 @@
+import ChildNodes
 import EdgeServer
 import EdgeStores
 import EdgeTypes
@@ -59,7 +60,7 @@ actor ClusterAuditor {
             folder.appendingPathComponent("out"), folder.appendingPathComponent("err")
         )
         let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/proc/self/exe")
+        process.executableURL = URL(fileURLWithPath: ChildProcess.launcher ?? "/proc/self/exe")
         process.arguments = ["audit", "--json", "--admin", address] + (isFull ? ["--full"] : [])
         process.environment = environment(runner.options, ticket: ticket, folder: folder.path)
         process.standardInput = FileHandle.nullDevice

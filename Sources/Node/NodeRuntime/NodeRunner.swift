@@ -404,7 +404,11 @@ public final class NodeRunner: Sendable {
         reportConsumers()
         try await join()
         try await followAccess()
-        if mayLackTables { await reconciler?.awaitStore(within: .seconds(10)) }
+        if mayLackTables, let error = await reconciler?.awaitStore(within: .seconds(10)),
+            try Self.storeURL(options)?.failsStart(error, isFirstUse: true) == true
+        {
+            throw error
+        }
         let started = try await ClientListeners.start(
             group: group, loops: loops, resp: options.resp, http: options.http,
             loopPorts: options.cluster?.loopPorts ?? 0..<0, tls: tls)

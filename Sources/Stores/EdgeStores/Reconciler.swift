@@ -17,8 +17,11 @@ public final class Reconciler: Sendable {
         var wantsRestart = false
         /// True until the store's connections have been counted for `countConnections`.
         var wantsCount = false
-        /// True until the store has opened, or has failed for another reason than a lock.
+        /// True until the store has opened, cannot be reached, or has failed twice in a row for
+        /// another reason than a lock.
         var isOpening = true
+        /// The error of the latest attempt to open the store, unless that was an outage.
+        var openingError: StoreError?
     }
 
     private let configuration: ReconcilerConfiguration
@@ -165,18 +168,28 @@ public final class Reconciler: Sendable {
     }
 
     private func open() throws -> any LedgerStore {
-        var isLocked = false
-        defer { if !isLocked { shared.withLock { $0.isOpening = false } } }
-        do { return try openStore() } catch {
-            // Another node may be making the tables.
-            if case StoreError.locked = error { isLocked = true }
+        do {
+            let opened = try openStore()
+            shared.withLock { ($0.isOpening, $0.openingError) = (false, nil) }
+            return opened
+        } catch {
+            let failure = StoreError.of(error)
+            shared.withLock { shared in
+                defer { shared.openingError = failure.isOutage ? nil : failure }
+                // Another node may be making the tables.
+                if case .locked = failure { return }
+                if failure.isOutage || shared.openingError != nil { shared.isOpening = false }
+            }
             throw error
         }
     }
 
     /// Waits until the store has its tables, or has failed.
-    public func awaitStore(within limit: Duration) async {
+    ///
+    /// - Returns: the error that keeps the store from opening, unless it is an outage.
+    public func awaitStore(within limit: Duration) async -> StoreError? {
         await wait(within: limit) { !$0.isOpening }
+        return shared.withLock { $0.isOpening ? nil : $0.openingError }
     }
 
     /// Brings `status.connections` up to date, if the store is a server that replies in time.

@@ -64,6 +64,20 @@ extension StoreURL {
         return error.isTransientOnMySQL
     }
 
+    /// Whether a node must not start after `error` has kept the store from opening.
+    ///
+    /// - Parameter isFirstUse: true if the node or the store has no data yet. Otherwise the node
+    ///   serves through errors that can be corrected at the server, such as a missing right.
+    package func failsStart(_ error: StoreError, isFirstUse: Bool) -> Bool {
+        if isTransient(error) { return false }
+        switch (self, error) {
+        // A node starts on a full disk, so that it can make room.
+        case (_, .full), (_, .io): return false
+        case (.sqlite, _), (.mysql, .newerSchema): return true
+        case (.mysql, _): return isFirstUse
+        }
+    }
+
     /// The same database at each of its hosts.
     public var places: [StoreURL] {
         guard case .mysql(let address) = self, address.endpoints.count > 1 else { return [self] }

@@ -1,3 +1,4 @@
+import ChildNodes
 import ArgumentParser
 import EdgeTypes
 import Foundation
@@ -66,7 +67,7 @@ final class WorkerProcess {
     private var lines: LineReader
 
     static var executable: URL {
-        URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
+        URL(fileURLWithPath: ChildProcess.ownExecutable)
     }
 
     /// - Parameter hearsBundles: whether `send` is going to be called.

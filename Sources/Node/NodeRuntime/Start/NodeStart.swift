@@ -5,6 +5,7 @@ import EdgeJournal
 import EdgeLedger
 import EdgeMachine
 import EdgeMemory
+import EdgeReconciler
 import EdgeRecovery
 import EdgeServer
 import EdgeStores
@@ -48,6 +49,12 @@ final class NodeStart: RecoveryHost {
         try RestoreFile.rejectUnrestored(options, directory)
         let start = try NodeStart(options, directory, parts, log)
         let checked = try CheckedRecovery(start.setup, directory, losses, start)
+        let isNew = checked.facts.ends.allSatisfy { $0.sequence == 0 }
+        if checked.facts.marks == nil, let error = start.reading?.failure,
+            start.store?.failsStart(error, isFirstUse: isNew) == true
+        {
+            throw error
+        }
         parts = start.parts
         let recovery = checked.recovery
         var highest: UInt64 = 0
@@ -137,7 +144,7 @@ final class NodeStart: RecoveryHost {
                     "this node waits for the store to confirm its logs, or for other replicas to take its shards over",
                     metadata: unproven.map { ["shards": "\($0)"] })
             }
-            if reading.hasFailed { reading = StoreMarks(store) }
+            if reading.failure != nil { reading = StoreMarks(store) }
             Thread.sleep(forTimeInterval: 1)
             guard let marks = reading.wait(seconds: 0) else { continue }
             try RestoreFile.rejectUnrestored(options, directory)

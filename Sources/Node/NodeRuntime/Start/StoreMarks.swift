@@ -8,19 +8,22 @@ import Synchronization
 /// The store's watermarks, read in a thread of its own while the node replays its journal.
 final class StoreMarks: Sendable {
     private let marks = Mutex<WatermarkTable?>(nil)
-    private let failed = Atomic(false)
+    private let failed = Mutex<StoreError?>(nil)
     private let done = MonotonicSemaphore()
 
     init(_ store: StoreURL) {
         Thread { [self] in
-            let found = try? Self.read(store)
-            marks.withLock { $0 = found }
-            failed.store(found == nil, ordering: .relaxed)
+            do {
+                let found = try Self.readWithRetry(store)
+                marks.withLock { $0 = found }
+            } catch {
+                failed.withLock { $0 = StoreError.of(error) }
+            }
             done.signal()
         }.start()
     }
 
-    var hasFailed: Bool { failed.load(ordering: .relaxed) }
+    var failure: StoreError? { failed.withLock { $0 } }
 
     /// Blocks until the store has replied. A second call may block for all of its time.
     ///
@@ -30,9 +33,20 @@ final class StoreMarks: Sendable {
         return marks.withLock { $0 }
     }
 
-    static func read(_ store: StoreURL) throws -> WatermarkTable {
-        if case .sqlite(let path) = store, !FileManager.default.fileExists(atPath: path) {
-            return WatermarkTable()
+    /// One failure must not end a start, because another node may be changing the schema.
+    private static func readWithRetry(_ store: StoreURL) throws -> WatermarkTable {
+        do { return try read(store) } catch let error as StoreError where !error.isOutage {
+            Thread.sleep(forTimeInterval: 0.1)
+            return try read(store)
+        }
+    }
+
+    private static func read(_ store: StoreURL) throws -> WatermarkTable {
+        if case .sqlite(let path) = store {
+            guard FileManager.default.fileExists(atPath: path) else { return WatermarkTable() }
+            guard faccessat(AT_FDCWD, path, W_OK, AT_EACCESS) == 0 else {
+                throw StoreError.readOnly("\(path): let the node's user write to this file")
+            }
         }
         do {
             return try StoreAudit.watermarks(store: store)

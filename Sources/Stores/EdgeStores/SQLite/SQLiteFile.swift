@@ -159,6 +159,13 @@ package enum SQLiteFile {
     private static func open(
         _ path: String, _ configuration: Configuration
     ) throws(StoreError) -> DatabaseQueue {
+        // STRICT tables came with 3.37. An older library would report our files as damaged.
+        guard sqlite3_libversion_number() >= 3_037_000 else {
+            throw .cannotOpen(
+                "\(path) needs SQLite 3.37 or later, but this system has "
+                    + String(cString: sqlite3_libversion())
+                    + "; use Downpour's tarball or image, which bring their own")
+        }
         do {
             return try DatabaseQueue(path: path, configuration: configuration)
         } catch {
@@ -241,7 +248,7 @@ package enum SQLiteFile {
         let number = DeferredSchema.recorded(migration.number, found: found)
         let name = (migration.isAdditive ? "+" : "") + migration.name.replacing("'", with: "''")
         let record = DeferredSchema.recording(
-            number, in: "schema_migrations", name: name, now: "unixepoch() * 1000")
+            number, in: "schema_migrations", name: name, now: "strftime('%s', 'now') * 1000")
         let sql = migration.sql.trimmingCharacters(in: CharacterSet(charactersIn: "; \n"))
         return """
             PRAGMA application_id = \(applicationID);
