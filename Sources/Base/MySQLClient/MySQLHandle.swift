@@ -85,9 +85,11 @@ public final class MySQLHandle {
         let kind = target.socket == nil ? MYSQL_PROTOCOL_TCP : MYSQL_PROTOCOL_SOCKET
         set(MYSQL_OPT_PROTOCOL, kind.rawValue)
         mysql_options4(pointer, MYSQL_OPT_CONNECT_ATTR_ADD, "program_name", "downpour")
+        // Since 3.4, libmariadb may verify by default, and then rejects a server without TLS.
+        let verifies = target.usesTLS && target.verifiesServer
+        set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, UInt8(verifies ? 1 : 0))
         if target.usesTLS {
             set(MYSQL_OPT_SSL_ENFORCE, UInt8(1))
-            set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, UInt8(target.verifiesServer ? 1 : 0))
             set(MYSQL_OPT_SSL_CA, text: target.authorityFile)
             set(MYSQL_OPT_SSL_CERT, text: target.certificateFile)
             set(MYSQL_OPT_SSL_KEY, text: target.keyFile)
