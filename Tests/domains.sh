@@ -48,7 +48,7 @@ select_domain() {
             domain_units=(EdgeStoresTests EdgeLedgerTests)
             domain_files=(
                 stores 'redis*' database_states 'archive*' remote_audit event_groups 'sinks_*'
-                'backup*' store_schema store_migrate retention
+                'backup*' store_schema store_migrate store_start retention
             )
             ;;
         journal)
@@ -89,6 +89,7 @@ select_domain() {
             domain_units=()
             domain_files=(
                 'front*' 'packages*' 'deploy*' build_progress container_health manual without_checkout
+                systems
             )
             ;;
         *) return 1 ;;

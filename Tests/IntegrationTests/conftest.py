@@ -11,8 +11,9 @@ from pathlib import Path
 import pytest
 
 import node as nodes
+import servers
 
-pytest_plugins = ["selection", "room_fixtures", "market_fixtures"]
+pytest_plugins = ["selection", "missing_tools", "room_fixtures", "market_fixtures"]
 
 _numbers = itertools.count(1)
 
@@ -94,19 +95,12 @@ def name():
     return f"t{next(_numbers)}"
 
 
-def _tool(program):
-    found = shutil.which(program, path="/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin")
-    if not found:
-        pytest.fail(f"{program} is not installed: ./topology/install-packages test bench")
-    return found
-
-
 @pytest.fixture
 def run_tool():
-    """Runs a program to its end; the test fails when it is missing or too slow."""
+    """Runs a program to its end; the test fails when it is too slow."""
     def run(program, *arguments, timeout=60, stdin=None, check=True):
         result = subprocess.run(
-            [_tool(program), *map(str, arguments)], input=stdin, capture_output=True,
+            [servers.program(program), *map(str, arguments)], input=stdin, capture_output=True,
             text=True, timeout=timeout)
         if check:
             assert result.returncode == 0, f"{program}: {result.stdout}{result.stderr}"

@@ -1,52 +1,22 @@
 """Servers for the tests of valuations, comments and the detail page."""
 
-import fcntl
 import json
 import os
-import shutil
 import socket
-import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.parse import parse_qsl, urlsplit
 
-import pytest
 
-from node import ROOT, eventually
+from conda_forge import conda_file
+from node import eventually
 from servers import Server
 
 
 def mongod():
     """DOWNPOUR_TEST_MONGOD, or else conda-forge's, because Debian has no MongoDB."""
-    if named := os.environ.get("DOWNPOUR_TEST_MONGOD"):
-        return named
-    home = ROOT / ".build/mongodb"
-    home.parent.mkdir(exist_ok=True)
-    with open(home.with_suffix(".lock"), "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (home / "bin/mongod").exists():
-            if not shutil.which("micromamba"):
-                pytest.skip(
-                    "micromamba would install MongoDB, or DOWNPOUR_TEST_MONGOD names a mongod"
-                )
-            shutil.rmtree(home, ignore_errors=True)
-            subprocess.run(
-                [
-                    "micromamba",
-                    "create",
-                    "--yes",
-                    "--quiet",
-                    "--prefix",
-                    home,
-                    "--channel",
-                    "conda-forge",
-                    "mongodb",
-                ],
-                check=True,
-                timeout=900,
-            )
-    return home / "bin/mongod"
+    return os.environ.get("DOWNPOUR_TEST_MONGOD") or conda_file("mongodb", "bin/mongod")
 
 
 class MongoDB(Server):

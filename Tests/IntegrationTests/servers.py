@@ -3,6 +3,7 @@
 import atexit
 import itertools
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -20,11 +21,24 @@ ORACLE = os.environ.get("DOWNPOUR_TEST_MYSQLD")
 OCEANBASE = os.environ.get("DOWNPOUR_TEST_OCEANBASE")
 
 
+class MissingTool(Exception):
+    """This machine lacks a tool of the test. See missing_tools.py."""
+
+
 def program(*names):
     for name in names:
         if found := shutil.which(name, path=PATH):
             return found
-    raise AssertionError(f"{names[0]} is not installed: ./topology/install-packages test")
+    raise MissingTool(f"{names[0]} is not installed: ./topology/install-packages test")
+
+
+def need_jdk() -> None:
+    if not shutil.which("javac"):
+        raise MissingTool("javac is not installed: ./topology/install-packages test")
+    version = subprocess.check_output(["javac", "-version"], stderr=subprocess.STDOUT, text=True)
+    major = int(re.search(r"javac (\d+)", version)[1])
+    if major < 17:
+        raise MissingTool(f"needs JDK 17 or later, but javac is version {major}")
 
 
 class Server:

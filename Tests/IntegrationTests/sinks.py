@@ -11,6 +11,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from types import SimpleNamespace
 
 from node import downpour, eventually
+from servers import program
 from test_replicas import insist
 
 PAST_MS = 1_700_000_000_000
@@ -123,6 +124,7 @@ class Kafka:
     BROKERS = (1, 2, 3)
 
     def __init__(self):
+        self.kcat = program("kcat")
         self.library = ctypes.CDLL("librdkafka.so.1")
         configuration = self.pointer("conf_new")
         self.library.rd_kafka_conf_set_log_cb(configuration, None)
@@ -172,7 +174,7 @@ class Kafka:
     def records(self):
         """All records of the topic, in order within each partition."""
         result = subprocess.run(
-            ["kcat", "-C", "-b", self.brokers, "-t", self.TOPIC, "-o", "beginning", "-e", "-q",
+            [self.kcat, "-C", "-b", self.brokers, "-t", self.TOPIC, "-o", "beginning", "-e", "-q",
              "-J", "-X", "fetch.wait.max.ms=10"],
             capture_output=True, text=True, timeout=30, check=True)
         records = [SimpleNamespace(**json.loads(line)) for line in result.stdout.splitlines()]

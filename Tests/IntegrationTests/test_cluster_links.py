@@ -1,8 +1,6 @@
 """Links that fail between running nodes: large packets are dropped, or those of one sender."""
 
 import contextlib
-import os
-import shutil
 import subprocess
 import time
 
@@ -11,11 +9,10 @@ import pytest
 from front import with_rain
 from node import downpour, eventually
 from resp import Closed, Failure, encode
+from servers import program
 from test_namespaces import NAMES, Cluster, crowd, inside, maria, network  # noqa: F401
 from test_replicas import insist
 
-NFT = shutil.which("nft", path=os.environ["PATH"] + ":/usr/sbin:/sbin")
-pytestmark = pytest.mark.skipif(not NFT, reason="needs nft: ./topology/install-packages test")
 # The simulator checks the bound of 5 s exactly. Here a busy machine may add to it.
 SERVES_SECONDS = 15
 
@@ -25,7 +22,7 @@ def dropping(cluster, name, match, hooks=("input",)):
     """The node's firewall drops the packets that match, except on loopback."""
     def nft(rules):
         with inside(cluster.network.space[name]):
-            subprocess.run([NFT, "-f", "-"], input=rules, text=True, check=True)
+            subprocess.run([program("nft"), "-f", "-"], input=rules, text=True, check=True)
 
     side = {"input": "iifname", "output": "oifname"}
     nft("table ip fault {\n" + "".join(

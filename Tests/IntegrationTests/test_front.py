@@ -5,7 +5,6 @@ import http.client
 import json
 import random
 import re
-import shutil
 import socket
 import ssl
 import struct
@@ -20,6 +19,7 @@ from front import is_replaced, own_network, substituted, with_rain
 from node import BINARY, ROOT, Response, clean_environment, downpour, eventually
 from resp import Closed, Connection, Failure
 from cluster import KEY, free_ports
+from servers import program
 
 # A request that was on its way to a node over another one when it stopped: perhaps applied.
 UNKNOWN = {"504 unknown", "UNKNOWN"}
@@ -422,8 +422,6 @@ def test_nothing_but_the_api_is_reachable_through_proxies(cluster, proxies):
 @pytest.fixture
 def unbound(directory):
     """unbound with the deploy folder's records; the port to ask, and the network they are in."""
-    program = shutil.which("unbound", path="/usr/sbin:/usr/bin")
-    assert program, "unbound is not installed: ./topology/install-packages test"
     network, [port] = own_network(), free_ports(1)
     text = substituted("unbound.conf", network, {
         "interface: 10.0.0.2": f'interface: 127.0.0.1@{port}\n    username: ""\n    chroot: ""\n'
@@ -432,7 +430,7 @@ def unbound(directory):
         "10.0.0.0/8": "127.0.0.0/8"})
     (directory / "unbound.conf").write_text(text)
     with open(directory / "unbound.log", "ab") as log:
-        process = subprocess.Popen([program, "-d", "-c", directory / "unbound.conf"],
+        process = subprocess.Popen([program("unbound"), "-d", "-c", directory / "unbound.conf"],
                                    stdin=subprocess.DEVNULL, stdout=log, stderr=log)
     try:
         eventually(lambda: resolve(port, "n1.downpour.internal"), what="unbound")

@@ -14,6 +14,7 @@ import pytest
 import tokens
 from front import DEPLOY, PACKETS, Crowd, Load, Nginx
 from node import Response, eventually
+from servers import program
 from test_namespaces import Cluster, inside, ip, network  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.long
@@ -44,13 +45,11 @@ class Balancer(Nginx):
             return super().start()
 
     def start_keepalived(self):
-        program = shutil.which("keepalived", path="/usr/sbin:/usr/bin")
-        assert program, "keepalived is not installed: ./topology/install-packages test"
         d = self.directory
         with inside(self.space), open(d / "keepalived.log", "ab") as log:
             self.keepalived = subprocess.Popen(
-                [program, "--use-file", d / "keepalived.conf", "--dont-fork", "--vrrp",
-                 "--log-console", "--no-syslog",
+                [program("keepalived"), "--use-file", d / "keepalived.conf", "--dont-fork",
+                 "--vrrp", "--log-console", "--no-syslog",
                  "--pid", d / "keepalived.pid", "--vrrp_pid", d / "vrrp.pid"],
                 env={}, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 

@@ -10,6 +10,7 @@ from node import Node
 from raw_http import Client, request
 from releases import find_release, released
 from resp import Failure
+from servers import need_jdk
 
 USER = "X-User: 7"
 QUANTITY = b'{"qty":1}'
@@ -241,8 +242,8 @@ class Calls {
 """
 
 
-@pytest.mark.skipif(not shutil.which("javac"), reason="needs a JDK")
 def test_the_http_client_of_java(node, sku, run_tool, directory):
+    need_jdk()
     (directory / "Calls.java").write_text(JAVA)
     arguments = []
     for listener in ("http", "admin"):

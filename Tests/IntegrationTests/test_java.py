@@ -1,7 +1,6 @@
 """The Java client, built with the JDK alone. Its tests are the programs in Tests/JavaClient."""
 
 import re
-import shutil
 import subprocess
 import sys
 
@@ -9,6 +8,7 @@ import pytest
 
 from cluster import Cluster
 from node import BINARY, ROOT, downpour, eventually
+from servers import need_jdk
 from test_proxies_tls import certificate
 from test_retired import metric
 
@@ -37,7 +37,7 @@ def examples(page):
 @pytest.fixture(scope="module")
 def java(tmp_path_factory):
     """The command that runs a program, once the jar, the guide and the programs are compiled."""
-    assert shutil.which("javac"), "javac is not installed: ./topology/install-packages test"
+    need_jdk()
     folder = tmp_path_factory.mktemp("java")
     jar = folder / "downpour-client.jar"
     run(CLIENT / "build", jar)

@@ -9,10 +9,11 @@ from contextlib import closing
 import pytest
 
 from cluster import free_ports
+from conda_forge import conda_file
 from market import CAR, DAY_MS
 from market_fixtures import Marketplace
 from market_pictures import png, properties, vips
-from node import ROOT, _die_with_parent, eventually
+from node import _die_with_parent, eventually
 
 
 @pytest.fixture(scope="module")
@@ -106,13 +107,7 @@ def test_used_photos_stay_and_others_are_removed(marketplace):
 @pytest.fixture
 def minio(directory):
     """The address of a MinIO server with the bucket `shop`."""
-    prefix = ROOT / ".build/minio"
-    program = shutil.which("minio") or prefix / "bin/minio"
-    if not shutil.which(program):
-        if not shutil.which("micromamba"):
-            pytest.skip("needs minio, or micromamba to install it")
-        subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", prefix,
-                        "--channel", "conda-forge", "minio-server"], check=True)
+    program = shutil.which("minio") or conda_file("minio-server", "bin/minio")
     address = f"127.0.0.1:{free_ports(71)[-1]}"
     (directory / "s3/shop").mkdir(parents=True)
     server = subprocess.Popen(

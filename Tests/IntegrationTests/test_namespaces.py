@@ -6,7 +6,6 @@ import http.client
 import json
 import os
 import select
-import shutil
 import subprocess
 import time
 
@@ -17,7 +16,7 @@ from front import Crowd, Load, is_replaced, with_rain
 from node import Response, downpour, eventually
 from resp import Closed, Connection, Failure, encode
 from cluster import KEY
-from servers import MariaDB
+from servers import MariaDB, program
 from test_replicas import insist
 
 NAMES = ["n1", "n2", "n3"]
@@ -114,8 +113,7 @@ class Network:
 def network():
     if os.geteuid() != 0:
         pytest.skip("network namespaces need root")
-    if not shutil.which("ip", path="/usr/sbin:/sbin:/usr/bin:/bin"):
-        pytest.skip("network namespaces need ip: ./topology/install-packages test")
+    program("ip")
     network = Network()
     try:
         network.build()

@@ -201,8 +201,8 @@ def test_the_tarball_runs_with_what_its_readme_names(packages, debian):
     with tarfile.open(packages["tar.xz"]) as archive:
         member = next(one for one in archive if one.name.endswith("/README"))
         readme = archive.extractfile(member).read().decode()
-    unpack, libraries = re.findall(r"^    sudo (.*)", readme, re.MULTILINE)
-    debian.shell(f"apt-get update; {libraries} xz-utils -y; {unpack}", online=True)
+    [unpack] = re.findall(r"^    sudo (.*)", readme, re.MULTILINE)
+    debian.shell(f"apt-get update; apt-get install xz-utils -y; {unpack}", online=True)
     assert debian.shell("dpkg -l 'libhiredis*'", check=False).returncode == 1
     assert_demo_passed(debian.shell(f"downpour {SMALL_DEMO}"))
 

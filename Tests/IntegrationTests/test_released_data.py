@@ -2,7 +2,7 @@
 
 import json
 import sqlite3
-import tarfile
+import subprocess
 import time
 from contextlib import closing
 
@@ -34,8 +34,9 @@ def check_replies(resp, replies):
 
 def test_released_data_opens_complete_and_its_due_refunds_can_be_settled(make_node):
     node = make_node("--shards", SHARDS, env={"DOWNPOUR_RETENTION": "3650d"})
-    with tarfile.open(FIXTURE) as archive:
-        archive.extractall(node.directory, filter="data")
+    # Debian 12's Python lacks the filters of tarfile.
+    node.directory.mkdir()
+    subprocess.run(["tar", "--no-same-owner", "-xf", FIXTURE, "-C", node.directory], check=True)
     recorded = json.loads((node.directory / "replies.json").read_text())
     orders = recorded["orders"]
     assert any((node.data / "snapshots").iterdir())

@@ -28,7 +28,7 @@ describe_image_packages() {
 
 fill_image_root() {
     local libraries plugins linked
-    libraries=/usr/lib/$(dpkg-architecture --query DEB_HOST_MULTIARCH)
+    libraries=$(library_folder)
     mkdir -p "$image_root"/{etc/ssl/certs,etc/downpour,usr/lib/ssl,usr/share/doc,tmp,var/tmp}
     chmod 1777 "$image_root"/{tmp,var/tmp}
     ln -s usr/lib "$image_root/lib"
@@ -38,20 +38,16 @@ fill_image_root() {
     # Loaded at run time, so ldd does not list them: Kafka's client, and the database's ways to
     # sign in, of which MySQL needs caching_sha2_password.
     plugins=("$libraries/librdkafka.so.1" "$libraries"/libmariadb3/plugin/*.so)
-    ldd "$binary" "${plugins[@]}" >"$work/ldd"
-    if grep 'not found' "$work/ldd" >&2; then fail 69 "this machine lacks a library for the image"; fi
-    mapfile -t linked < <(grep -oP '/\S+(?= \(0x)' "$work/ldd" | sort -u)
+    linked_libraries "$binary" "${plugins[@]}" >"$work/linked"
+    mapfile -t linked <"$work/linked"
     copy_into_image "${plugins[@]}" "${linked[@]}"
     # For the encodings of providers' bills.
     copy_into_image "$libraries"/gconv/{GB18030,UTF-16}.so "$libraries/gconv/gconv-modules.cache"
 
-    # Only Debian's public authorities: this machine's own bundle may have private ones too.
-    awk 1 /usr/share/ca-certificates/mozilla/*.crt >"$image_root/etc/ssl/certs/ca-certificates.crt"
+    public_authorities >"$image_root/etc/ssl/certs/ca-certificates.crt"
     ln -s /etc/ssl/certs/ca-certificates.crt "$image_root/usr/lib/ssl/cert.pem"
     ln -s /etc/ssl/certs "$image_root/usr/lib/ssl/certs"
-    # For TZ, and for timers if these rules are newer than the executable's.
-    cp -a /usr/share/zoneinfo "$image_root/usr/share/"
-    rm -rf "$image_root"/usr/share/zoneinfo/{right,posix,localtime}
+    copy_time_zones "$image_root/usr/share"
     ln -s /usr/share/zoneinfo/Etc/UTC "$image_root/etc/localtime"
     printf '%s\n' ca-certificates tzdata >>"$work/image-packages"
 

@@ -7,6 +7,8 @@
 source "$root/topology/swift.sh"
 
 uses_apt=1
+# 1 if the result brings all libraries of the executable, so that Swift's may be among them.
+bundles_swift=0
 
 say() { echo "==> $*" >&2; }
 
@@ -29,6 +31,7 @@ provide_binary() {
     if [[ -z ${DOWNPOUR_BINARY:-} ]]; then
         need_swift
         need_packages build install
+        "$root/topology/check-system"
         say "Building Downpour, fully optimised"
         production_build --product downpour >&2
         binary=$production_folder/downpour
@@ -38,7 +41,7 @@ provide_binary() {
         fail 78 "DOWNPOUR_BINARY: $DOWNPOUR_BINARY is not an executable file"
     binary=$(realpath "$DOWNPOUR_BINARY")
     need_packages install
-    if [[ $(needed_libraries "$binary") == *libswiftCore* ]]; then
+    if ((!bundles_swift)) && [[ $(needed_libraries "$binary") == *libswiftCore* ]]; then
         fail 78 "DOWNPOUR_BINARY: $binary needs Swift's shared libraries." \
             "Build it with --static-swift-stdlib, or unset DOWNPOUR_BINARY."
     fi

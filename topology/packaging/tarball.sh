@@ -1,23 +1,76 @@
 # shellcheck shell=bash
-# Sourced by topology/package: turns the staged files in $work/tree into a tarball in $work/out.
+# Sourced by topology/package: turns the staged files in $work/tree into a tarball in $work/out,
+# with the loader and the libraries of this machine in lib/downpour.
 # shellcheck disable=SC2154
 
+# copy_into_tarball FOLDER FILE...: also notes the files' Debian packages.
+copy_into_tarball() {
+    local file
+    for file in "${@:2}"; do
+        install -D -m 644 -t "$1" "$file"
+        # Swift's shared libraries belong to no package.
+        package_of "$file" >>"$work/tarball-packages" 2>/dev/null || true
+    done
+}
+
+# bundle_runtime FOLDER
+bundle_runtime() {
+    local home=$1 libraries loader loaded file
+    libraries=$(library_folder)
+    loader=$(patchelf --print-interpreter "$binary")
+    # ChildProcess.launcher recognises the tarball by this folder.
+    install -D -m 755 "$loader" "$home/glibc/downpour"
+
+    # Libraries of an older host, such as its resolver's modules, ask for these parts of glibc.
+    loaded=("$libraries"/lib{pthread.so.0,dl.so.2,rt.so.1,util.so.1,resolv.so.2})
+    loaded+=("$libraries/librdkafka.so.1")
+    local plugins=("$libraries"/libmariadb3/plugin/*.so)
+    linked_libraries "$binary" "${loaded[@]}" "${plugins[@]}" >"$work/linked"
+    printf '%s\n' "${loaded[@]}" >>"$work/linked"
+    dpkg-query --listfiles "libc6:$architecture" | sed 's,.*/,,' >"$work/glibc"
+    while read -r file; do
+        if [[ $file -ef $loader ]]; then
+            continue
+        elif grep -qxF "${file##*/}" "$work/glibc"; then
+            copy_into_tarball "$home/glibc" "$file"
+        else
+            copy_into_tarball "$home" "$file"
+        fi
+    done <"$work/linked"
+    copy_into_tarball "$home/mariadb" "${plugins[@]}"
+    copy_into_tarball "$home/ossl-modules" "$libraries/ossl-modules/legacy.so"
+
+    # For the encodings of providers' bills.
+    copy_into_tarball "$home/gconv" "$libraries"/gconv/{GB18030,UTF-16}.so
+    grep -rhE '^module\s.*\s(GB18030|UTF-16)\s+[0-9]+$' "$libraries"/gconv/gconv-modules{,.d} |
+        sort >"$home/gconv/gconv-modules"
+
+    public_authorities >"$home/ca-certificates.crt"
+    copy_time_zones "$home"
+    printf '%s\n' ca-certificates tzdata >>"$work/tarball-packages"
+}
+
+# describe_tarball_packages FOLDER: lists the bundled Debian packages, and adds their licences.
+describe_tarball_packages() {
+    local package
+    sort -u "$work/tarball-packages" | while read -r package; do
+        dpkg-query --show "$package" >>"$1/bundled-packages"
+        if [[ -f /usr/share/doc/$package/copyright ]]; then
+            install -D -m 644 "/usr/share/doc/$package/copyright" "$1/licences/$package"
+        fi
+    done
+    cp -a /usr/share/common-licenses "$1/"
+}
+
 build_tarball() {
-    local name=downpour-$version-linux-$architecture library file glibc
+    local name=downpour-$version-linux-$architecture
     local tree=$work/$name
     cp -a "$work/tree" "$tree"
+    bundle_runtime "$tree/lib/downpour"
+    describe_tarball_packages "$tree/share/doc/downpour"
+    mv "$tree/bin/downpour" "$tree/lib/downpour/"
+    install -m 755 "$root/topology/packaging/launcher" "$tree/bin/downpour"
 
-    # The file name of hiredis differs between current distributions, and many servers lack libyaml.
-    for library in hiredis yaml; do
-        file=$(ldd "$binary" | awk -v name="^lib${library}[.-]" '$1 ~ name { print $3 }')
-        install -D -m 644 -t "$tree/lib/downpour" "$file"
-        install -m 644 "/usr/share/doc/$(package_of "$file")/copyright" \
-            "$tree/share/doc/downpour/copyright.$library"
-    done
-    # shellcheck disable=SC2016
-    patchelf --set-rpath '$ORIGIN/../lib/downpour' "$tree/bin/downpour"
-
-    glibc=$(objdump -p "$binary" | grep -oP '\bGLIBC_\K[0-9.]+' | sort -V | tail -n 1)
     cat >"$tree/share/doc/downpour/README" <<README
 Downpour $version for Linux on $architecture
 
@@ -25,15 +78,10 @@ Run bin/downpour where it is, or install everything:
 
     sudo tar -xf $name.tar.xz -C /usr/local --strip-components=1 --no-overwrite-dir
 
-It needs no Swift. It needs glibc $glibc or later, and these libraries:
-
-$(needed_libraries "$binary" | grep -vE '^(libhiredis|libyaml|ld-linux|lib[cm]\.)' | sort | sed 's/^/    /')
-
-On Debian and Ubuntu:
-
-    sudo apt install libcurl4 libmariadb3 libsqlite3-0 ca-certificates
-
-Sending events to Kafka also needs librdkafka.so.1 (librdkafka1).
+It needs only /bin/sh and readlink. Its loader and libraries are in lib/downpour, and the host's
+updates do not reach them: install a new tarball for their security updates. They are unchanged
+files of $(sed -n 's/^PRETTY_NAME="\(.*\)"/\1/p' /etc/os-release), which has their sources.
+The file bundled-packages lists their versions.
 README
     tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" \
         -cf - "$name" | xz --threads=0 >"$work/out/$name.tar.xz"

@@ -1,5 +1,5 @@
-import ChildNodes
 import ArgumentParser
+import ChildNodes
 import EdgeTypes
 import Foundation
 import Simulator
