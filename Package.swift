@@ -117,8 +117,9 @@ var targets: [Target] = [
             "EdgeMachine", "EdgeMemory", "EdgeTypes", "Procedures", "Quantities", "Wallets",
         ], swiftSettings: strict),
     // Who waits and who is shed under overload, in the server and in the capacity simulator.
-    .target(name: "Admission", swiftSettings: strict),
-    .testTarget(name: "AdmissionTests", dependencies: ["Admission"], swiftSettings: strict),
+    .target(name: "Admission", dependencies: ["EdgeMachine"], swiftSettings: strict),
+    .testTarget(
+        name: "AdmissionTests", dependencies: ["Admission", "EdgeMachine"], swiftSettings: strict),
     domain("Locks"),
     domain("Timers", uses: ["Quantities", "JSON"]),
     domain("RateLimits"),
@@ -618,7 +619,7 @@ if !coreOnly {
             name: "CapacitySimulator",
             dependencies: [
                 "Simulator", "EdgeCore", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
-                "EdgeReconciler", "EdgeMachine", "Admission",
+                "EdgeReconciler", "EdgeMachine", "Admission", "Rooms", "ViewerProtocol",
                 .product(name: "Histogram", package: "hdrhistogram-swift"),
             ],
             path: "simulator/Capacity", swiftSettings: strict),

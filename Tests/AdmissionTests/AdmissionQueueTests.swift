@@ -1,4 +1,5 @@
 import Admission
+import EdgeMachine
 import Testing
 
 /// One event loop under virtual time. Clients arrive on schedule, whatever it replies.
@@ -43,7 +44,8 @@ private struct Loop {
             guard let turn = queue.next(nowNs: nowNs) else { continue }
             let isServed = turn.shedCause == nil
             let costNs = isServed ? arrivals[Int(turn.client)].stream.costUs * 1_000 : 1_000
-            let retryMs = queue.retryAfterMs(nowNs: nowNs, random: turn.client &* 7_919)
+            let retryMs = queue.retryAfterMs(
+                for: turn.lane, nowNs: nowNs, random: turn.client &* 7_919)
             outcomes.append(
                 Outcome(turn: turn, waitMs: (nowNs - turn.queuedNs) / 1_000_000, retryMs: retryMs))
             nowNs += costNs + Self.socketNs
@@ -119,6 +121,48 @@ private struct Loop {
             .init(lane: flooded, costUs: 500, count: 40_000, perSecond: 10_000),
             .init(lane: .phones, costUs: 92, count: 4_000, perSecond: 1_000))
         #expect(loop.served(.phones).filter { $0.waitMs <= 10 }.count == 4_000)
+    }
+
+    @Test(
+        "grabs do not notice a flood of chat, and some chat is still served",
+        arguments: [2, 4] as [UInt64])
+    func classes(times: UInt64) {
+        let loop = Loop(
+            .init(
+                lane: .phonesLow, costUs: 92, count: Int(times) * 20_000, perSecond: times * 10_000),
+            .init(lane: .phonesNormal, costUs: 92, count: 1_000, perSecond: 500),
+            .init(lane: .phones, costUs: 92, count: 6_000, perSecond: 3_000))
+        #expect(loop.served(.phones).count { $0.waitMs <= 5 } == 6_000)
+        #expect(loop.served(.phonesNormal).count == 1_000)
+        #expect(loop.served(.phonesLow).count > 2_000)
+        #expect(loop.served(.phonesLow).allSatisfy { $0.waitMs <= 500 })
+    }
+
+    @Test("a flood of grabs starves no class", arguments: [Lane.phonesNormal, .phonesLow])
+    func lowerClassesGoOn(lane: Lane) {
+        let loop = Loop(
+            .init(lane: .phones, costUs: 92, count: 60_000, perSecond: 20_000),
+            .init(lane: lane, costUs: 92, count: 600, perSecond: 200))
+        #expect(loop.served(lane).count == 600)
+    }
+
+    @Test(
+        "a like in a grab's turn is shed only while likes are behind, and a grab in a like's turn never"
+    )
+    func mixedInput() {
+        var queue = AdmissionQueue(maxWaitNs: 1_600)
+        queue.add(1, to: .phones, nowNs: 0)
+        #expect(!queue.letsPass(.phonesLow) && !queue.letsPass(.phonesNormal))
+        let grab = queue.next(nowNs: 0)
+        queue.add(2, to: .phonesLow, nowNs: 0)
+        #expect(queue.letsPass(.phones) && queue.letsPass(.phonesNormal))
+        func shed(in turn: Turn?, atNs: UInt64) -> [Importance] {
+            Importance.allCases.filter { queue.causeToShed($0, in: turn, nowNs: atNs) != nil }
+        }
+        #expect(shed(in: grab, atNs: 50) == [])
+        #expect(shed(in: grab, atNs: 200) == [.low])
+        let like = queue.next(nowNs: 500)
+        #expect(shed(in: like, atNs: 500) == [.low])
     }
 
     @Test("a herd of handshakes is served newest first, and none after its client would give up")

@@ -1,7 +1,10 @@
+import EdgeMachine
+import EdgeTypes
 import StrictYAML
 import Testing
 
 @testable import CapacitySimulator
+@testable import EdgeServer
 @testable import ScenarioFiles
 
 @Suite("Capacity of a show")
@@ -73,6 +76,26 @@ struct CapacityShowTests {
         let flooded = CapacityDiagnosis(chat, run(chat, costs: ["chat/home": 20_000_000]))
         #expect(flooded.judgement.objectives.contains { $0.name == "requests" && !$0.holds })
         #expect(flooded.causes(flooded.judgement).first?.contains("several rooms") == true)
+    }
+
+    @Test("likes that need four times the CPU are shed, and no grab is")
+    func classes() throws {
+        let likes = "mix: {room.like: {share: 100%, every: 100ms, from: 1500ms}}"
+        let scenario = try read(show: Self.show + likes)
+        let result = run(scenario, costs: ["room.like": 2_000_000 * UInt64(scenario.loops)])
+        #expect((0.5..<0.95).contains(result.show?.requests["room.like"]?.unservedPart ?? 0))
+        #expect(result.pools.map(\.granted) == [400, 5])
+        // A shed grab would have waited for at least a second.
+        #expect(result.percentileNs(99) < 500_000_000)
+    }
+
+    @Test("the model's HTTP requests have the classes of the node's routes")
+    func routes() {
+        let routes: [Audience.Call: HTTPRoute] = [
+            .stock: .stock(Text64()), .drawResult: .claims(Text64()),
+            .order: .order(OrderID(rawValue: 0)),
+        ]
+        for (call, route) in routes { #expect(call.importance == route.importance) }
     }
 
     @Test("the viewers of a lost zone subscribe again", arguments: ["a", "b", "c"], [1, 2])

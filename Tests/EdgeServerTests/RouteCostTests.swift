@@ -17,7 +17,7 @@ extension ServerTests {
         }
 
         /// The manual's table of routes.
-        private static func documented() throws -> [(target: String, cost: String)] {
+        private static func documented() throws -> [(target: String, cells: [String])] {
             let order = OrderID(shard: 1, number: 5).text
             return try source("Manual.docc/HTTP.md").components(separatedBy: "\n")
                 .filter { $0.hasPrefix("| `GET ") || $0.hasPrefix("| `POST ") }
@@ -26,7 +26,7 @@ extension ServerTests {
                     return cells[0].split { "` ?".contains($0) }.filter { $0.hasPrefix("/") }.map {
                         (
                             $0.replacing("{order}", with: order).filter { !"{}".contains($0) },
-                            cells[1]
+                            cells
                         )
                     }
                 }
@@ -46,10 +46,10 @@ extension ServerTests {
             return try users.map { _ in try client.response() }
         }
 
-        @Test("the manual has every route, with its declared cost")
+        @Test("the manual has every route, with its declared cost and class")
         func declarations() throws {
             var names: Set<Substring> = ["unknown", "badID"]
-            for (target, cost) in try Self.documented() {
+            for (target, cells) in try Self.documented() {
                 let route = HTTPRoute(target: target)
                 names.insert("\(route)".prefix(while: \.isLetter))
                 let declared =
@@ -59,7 +59,8 @@ extension ServerTests {
                     case .shared: "shared"
                     case .limited(let rate): "\(rate)/s"
                     }
-                #expect(cost.filter { $0 != "," } == declared, "\(target)")
+                #expect(cells[1].filter { $0 != "," } == declared, "\(target)")
+                #expect(cells[2] == route.importance.name, "\(target)")
             }
             let cases = try Self.source("Node/EdgeServer/HTTP/HTTPRoute.swift")
                 .components(separatedBy: "\n    case ").dropFirst()

@@ -17,6 +17,7 @@ from test_observability_prometheus import Prometheus
 ADDED = ["n4", "n5"]
 # They count what has happened in the last minutes, or measure the machine that runs this test.
 TRUE_ON_A_BUSY_MACHINE = {"DownpourSlowReplies", "DownpourLongWait", "DownpourShedding",
+                          "DownpourSheddingChat",
                           "DownpourRequestsTimeOut", "DownpourManyErrors"}
 
 

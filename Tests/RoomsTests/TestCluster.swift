@@ -99,12 +99,14 @@ final class TestCluster {
         for node in nodes { node.core.regions = KnownRegions(spoken: version) }
     }
 
-    func send(_ json: String, _ node: Int, slot: Int = 0) {
+    func send(_ json: String, _ node: Int, slot: Int = 0, shed: RoomCore.Shedding = { _ in nil }) {
         let now = now
         Array(json.utf8).withUnsafeBytes {
-            nodes[node].core.receive($0, slot: UInt32(slot), now: now)
+            nodes[node].core.receive($0, slot: UInt32(slot), now: now, shed: shed)
         }
     }
+
+    func didSend(bytes: Int, _ node: Int) { nodes[node].core.didSend(bytes: bytes, slot: 0) }
 
     func isRushing(_ node: Int) -> Bool { nodes[node].core.rushingRooms(now: now) == [Self.room] }
 
@@ -173,7 +175,7 @@ final class TestCluster {
             let keys = words.indices.filter { words[$0] == "key" }.map { words[$0 + 2] }
             nodes[node].core.reviewed(id, refused: Set(keys.filter(refuses)), now: now)
         }
-        for (id, query) in effects.storeQueries {
+        for (id, query, _) in effects.storeQueries {
             // The store has only those chat messages that are asked for by id.
             let rows: [[Projection.Cell]] = query.conditions.filter {
                 $0.column == "id" && $0.relation == .equal

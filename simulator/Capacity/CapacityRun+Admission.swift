@@ -1,4 +1,5 @@
 import Admission
+import EdgeMachine
 import EdgeMemory
 import Histogram
 import Simulator
@@ -15,13 +16,13 @@ extension CapacityRun where Queue: ~Copyable {
     }
 
     /// Queues a client, unless its input may be decoded at once: the poll has time, the input
-    /// overtakes no one in its lane, and it is not a ClientHello.
+    /// overtakes no one, and it is not a ClientHello.
     @inline(__always)
     mutating func defers(_ slot: UInt32, _ flight: InFlight, atNs: UInt64, isLate: Bool) -> Bool {
         let loop = Int(flight.node)
         let mustWait = isLate || flight.step == .clientHello
         guard mustWait || servers[loop].deferred > 0, let lane = lane(of: flight),
-            mustWait || admissions[loop].count(in: lane) > 0
+            mustWait || !admissions[loop].letsPass(lane)
         else { return false }
         admissions[loop].add(UInt64(slot), to: lane, nowNs: atNs)
         servers[loop].deferred &+= 1
@@ -32,6 +33,7 @@ extension CapacityRun where Queue: ~Copyable {
     /// first, and whose pipelines get backpressure instead of rejections.
     private func lane(of flight: InFlight) -> Lane? {
         if flight.isPayment { return nil }
+        if let call = flight.call { return Lane(ofPhones: call.importance) }
         if scenario.entrance.via == .resp, !flight.isReturning {
             return connections > 0 ? nil : flight.step == .request ? .backEnds : .callbacks
         }
@@ -100,14 +102,15 @@ extension CapacityRun where Queue: ~Copyable {
     /// Rejects a client, without any signature.
     ///
     /// - Returns: the time that this takes.
-    mutating func shed(_ slot: UInt32, atNs: UInt64) -> UInt64 {
+    mutating func shed(_ slot: UInt32, from lane: Lane, atNs: UInt64) -> UInt64 {
         let flight = flights[Int(slot)]
         if flight.step == .request { admission.shedRequests += 1 } else { admission.shedDials += 1 }
         // A ClientHello gets no reply, and so no time to come back.
         let hasReply = flight.step != .clientHello
         let costNs = hasReply ? service.shedNs + service.writeNs : 0
         let word = random.word(.retries, ~flight.entity, atNs)
-        let afterMs = admissions[Int(flight.entry)].retryAfterMs(nowNs: atNs, random: word)
+        let afterMs = admissions[Int(flight.entry)].retryAfterMs(
+            for: lane, nowNs: atNs, random: word)
         freeConnection(of: slot, atNs: atNs + costNs)
         tryAgain(
             slot, failedNs: atNs + costNs + delayNs(of: flight),

@@ -136,7 +136,7 @@ extension CapacityRun where Queue: ~Copyable {
             if hangsUp(slot, byNs: clockNs) { continue }
             let costNs =
                 turn.shedCause == nil
-                ? decode(slot, loop, atNs: clockNs) : shed(slot, atNs: clockNs)
+                ? decode(slot, loop, atNs: clockNs) : shed(slot, from: turn.lane, atNs: clockNs)
             clockNs += costNs
             admissions[loop].charge(turn, costNs: costNs, nowNs: clockNs)
         }

@@ -118,11 +118,13 @@ struct RoomContext: ~Copyable {
 
     /// Starts a query of the store. Returns false if too many are under way.
     mutating func read(_ query: RowQuery, for purpose: StoreRead) -> Bool {
-        guard storeReads.count < RoomLimits.storeReads else { return false }
+        guard storeReads.count < purpose.importance.share(of: RoomLimits.storeReads) else {
+            return false
+        }
         let id = random()
         storeReads[id] = purpose
         counters.storeQueries += 1
-        effects.storeQueries.append((id, query))
+        effects.storeQueries.append((id, query, purpose.importance))
         return true
     }
 

@@ -1,4 +1,4 @@
-import EdgeMachine
+public import EdgeMachine
 public import EdgeTypes
 import RoomTypes
 public import ViewerProtocol
@@ -50,10 +50,23 @@ public struct RoomCore: ~Copyable {
         hub.open(Int(slot), format: format, mayNameUser: mayNameUser, &context)
     }
 
+    /// Returns the error text if a command of this class must give way now.
+    public typealias Shedding = (Importance) -> String?
+
     /// A viewer has sent a complete WebSocket message.
-    public mutating func receive(_ message: UnsafeRawBufferPointer, slot: UInt32, now: Instant) {
+    ///
+    /// - Parameter shed: is asked for each command below the critical class. The shell itself
+    ///   sheds critical calls of pools.
+    public mutating func receive(
+        _ message: UnsafeRawBufferPointer, slot: UInt32, now: Instant, shed: Shedding = { _ in nil }
+    ) {
         context.setTime(now)
-        if hub.isOpen(Int(slot)) { hub.receive(message, Int(slot), &context) }
+        if hub.isOpen(Int(slot)) { hub.receive(message, Int(slot), shed: shed, &context) }
+    }
+
+    /// The class by which a viewer's message waits.
+    public func importance(of message: UnsafeRawBufferPointer, slot: UInt32) -> Importance {
+        hub.isOpen(Int(slot)) ? hub.importance(of: message, Int(slot)) : .low
     }
 
     /// The result of `RoomEffects.Output.verify`.
@@ -64,6 +77,11 @@ public struct RoomCore: ~Copyable {
     /// A viewer's socket has become full, or takes bytes again.
     public mutating func setBlocked(_ isBlocked: Bool, slot: UInt32) {
         if hub.isOpen(Int(slot)) { hub[Int(slot)].queuedBytes = isBlocked ? 0 : nil }
+    }
+
+    /// The shell has written so many bytes to a viewer, after compression. Check `hasWork` next.
+    public mutating func didSend(bytes count: Int, slot: UInt32) {
+        if hub.isOpen(Int(slot)) { hub[Int(slot)].didSend(count, &context) }
     }
 
     public mutating func closed(slot: UInt32) {
@@ -159,8 +177,12 @@ public struct RoomCore: ~Copyable {
 
     /// Delivers messages, runs what is due, and sends one slice of fan-out.
     ///
-    /// - Parameter leader: nil for a shard that no node serves.
-    public mutating func run(now: Instant, leader: (ShardID) -> ShardLeader?) {
+    /// - Parameters:
+    ///   - givesWay: true while critical work waits for the event loop.
+    ///   - leader: nil for a shard that no node serves.
+    public mutating func run(
+        now: Instant, givesWay: Bool = false, leader: (ShardID) -> ShardLeader?
+    ) {
         context.setTime(now)
         if context.nowMs - housekeptMs >= RoomTimes.housekeepingMs { housekeep(leader) }
         for message in takeovers.release(nowMs: context.nowMs) { dispatch(message, leader) }
@@ -181,7 +203,7 @@ public struct RoomCore: ~Copyable {
         }
         courier.runDue(directory, &context)
         settle(leader)
-        hub.replyToReaders(&context)
+        hub.replyToReaders(givesWay: givesWay, &context)
         hub.fanOut(&context)
         settle(leader)
     }

@@ -57,7 +57,7 @@ public struct RoomEffects: ~Copyable {
     /// For this event loop's core, in order. Pass its signals to `RoomCore.signalled`.
     public var logCalls: [LocalCall] = []
     /// Run these and call `RoomCore.storeReplied`, once for each.
-    public var storeQueries: [(id: UInt64, query: RowQuery)] = []
+    public var storeQueries: [(id: UInt64, query: RowQuery, importance: Importance)] = []
     /// Post these to the review service and call `RoomCore.reviewed`, once for each. A patient
     /// request may take `ReviewPolicy.longestRequestMs`, and the others `ReviewPolicy.timeoutMs`.
     public var reviews: [(id: UInt64, body: [UInt8], isPatient: Bool)] = []
@@ -94,6 +94,8 @@ public struct RoomCounters: Sendable {
     public var rooms = 0
     /// Publications that were written to viewers.
     public var deliveries: UInt64 = 0
+    /// The frames of all messages to viewers. The shell counts them, since it compresses them.
+    public var sentBytes: UInt64 = 0
     public var events: UInt64 = 0
     public var chatAccepted: UInt64 = 0
     /// Accepted chat messages that only their sender saw.

@@ -18,6 +18,8 @@ public struct RoomSettings: Sendable {
     public var callRate = RateLimit(perSecond: 10, burst: 20)
     /// The chat messages of one room that reach everyone.
     public var sampleRate = RateLimit(perSecond: 100, burst: 100)
+    /// The bytes that one room may send each viewer in a second; nil for no limit.
+    public var viewerBytesPerSecond: Int?
     public var pingIntervalMs: Int64 = 25_000
     public var pongTimeoutMs: Int64 = 8_000
     /// The events that may wait for a viewer whose socket is full.
@@ -92,7 +94,7 @@ public enum RoomLimits {
     /// The most messages in a page of history.
     static let historyPage = 100
     /// Queries of one event loop that wait for the store.
-    static let storeReads = 128
+    static let storeReads = 256
     /// Messages of one event loop that wait for a room to be read from the log.
     static let heldMessages = 262_144
     /// What an event counts beyond its payload: its framing in a reply.

@@ -1,11 +1,15 @@
+public import EdgeMachine
+
 /// Decides whose input an overloaded event loop decodes next, and whom it rejects.
 ///
 /// A short burst waits, for at most `maxWaitNs`. If the phones' queue stays long for that time, it is
 /// a standing queue, and phones wait only an eighth as long until it is short again (CoDel, RFC 8289).
+/// Each class of phones' requests has such a queue, and the low class waits a quarter as long.
 /// Rejections are turns too, with a small weight, so that they cannot crowd out useful work.
 ///
 /// It does no I/O and reads no clock: the server and the capacity simulator both use it. The caller
-/// adds a client at most once, so its limit on connections also limits this queue.
+/// adds a waiting client again only for a higher class, and ignores the earlier turn. So its limit on
+/// connections also limits this queue.
 public struct AdmissionQueue {
     /// What reading a request and writing its reply cost, which a turn's own time does not show.
     static let socketCostNs: UInt64 = 8_000
@@ -15,19 +19,14 @@ public struct AdmissionQueue {
     static let longestRetryMs: UInt64 = 10_000
 
     public let maxWaitNs: UInt64
-    /// By `Lane`, and then the rejections of all lanes.
-    private var lines = [TurnLine](repeating: TurnLine(), count: Lane.allCases.count + 1)
+    /// By `Lane`, and then the two lines of rejections.
+    private var lines = [TurnLine](repeating: TurnLine(), count: Lane.allCases.count + 2)
     private static let rejections = Lane.allCases.count
+    /// Apart from the others, so that a shed grab learns of it before a crowd's likes do.
+    private static let lowRejections = rejections + 1
     /// The `usedNs` of the line that was served last. An idle line saves up no time.
     private var servedNs: UInt64 = 0
     public private(set) var count = 0
-
-    /// Since when phones have waited longer than `shortWaitNs`.
-    private var longSinceNs: UInt64?
-    /// The work that was turned away, less the time that has passed since.
-    private var backlog: (ns: UInt64, atNs: UInt64) = (0, 0)
-
-    private var shortWaitNs: UInt64 { maxWaitNs / 8 }
 
     public init(maxWaitNs: UInt64) {
         precondition(maxWaitNs > 0)
@@ -46,7 +45,54 @@ public struct AdmissionQueue {
 
     /// True while phones wait noticeably.
     public func arePhonesBehind(nowNs: UInt64) -> Bool {
-        waitNs(in: .phones, nowNs: nowNs) > shortWaitNs / 2
+        isBehind(.phones, nowNs: nowNs)
+    }
+
+    /// True if new input for this lane may be served at once. It then overtakes no one in its lane,
+    /// and no phone or provider of a higher class.
+    public func letsPass(_ lane: Lane) -> Bool {
+        guard count(in: lane) == 0 else { return false }
+        return switch lane {
+        case .phonesNormal: letsPass(.phones) && letsPass(.callbacks)
+        case .phonesLow: letsPass(.phonesNormal) && lines[Self.lowRejections].isEmpty
+        case .backEnds, .backEndPipelines, .callbacks, .phones, .phonePipelines, .joins,
+            .handshakes:
+            true
+        }
+    }
+
+    /// Why one request in a phone's input is rejected; nil if it is served.
+    ///
+    /// Input waits by its highest class. A request of a lower class in it cannot wait, since the
+    /// connection keeps its order. It is rejected if its own class is behind.
+    ///
+    /// - Parameter turn: nil if the input has not waited.
+    public func causeToShed(_ importance: Importance, in turn: Turn?, nowNs: UInt64) -> ShedCause? {
+        if let turn {
+            if importance > turn.lane.importance { return nil }
+            if importance == turn.lane.importance || turn.shedCause != nil { return turn.shedCause }
+        }
+        let mustGiveWay =
+            switch importance {
+            case .critical: false
+            case .normal: isBehind(.phonesNormal, nowNs: nowNs)
+            case .low:
+                !lines[Self.lowRejections].isEmpty || isBehind(.phonesLow, nowNs: nowNs)
+                    || isBehind(.phones, nowNs: nowNs)
+            }
+        return mustGiveWay ? .queueFull : nil
+    }
+
+    private func isBehind(_ lane: Lane, nowNs: UInt64) -> Bool {
+        waitNs(in: lane, nowNs: nowNs) > maxWaitNs / 16
+    }
+
+    private func longestWaitNs(in lane: Lane) -> UInt64 {
+        lane == .phonesLow ? maxWaitNs / 4 : maxWaitNs
+    }
+
+    private static func rejections(of lane: Lane) -> Int {
+        lane == .phonesLow ? lowRejections : rejections
     }
 
     /// Queues a client. One that could not be served in time is queued for its rejection.
@@ -55,7 +101,8 @@ public struct AdmissionQueue {
         let line = lane.rawValue
         let isHopeless =
             switch lane {
-            case .phones, .callbacks: UInt64(lines[line].count) * lines[line].meanCostNs > maxWaitNs
+            case .phones, .phonesNormal, .phonesLow, .callbacks:
+                UInt64(lines[line].count) * lines[line].meanCostNs > longestWaitNs(in: lane)
             case .backEnds, .backEndPipelines, .phonePipelines, .joins, .handshakes: false
             }
         count += 1
@@ -81,7 +128,7 @@ public struct AdmissionQueue {
         }
         var turn = lines[line].removeOldest()
         if turn.lane.isShedInPlace, waitNs > maxWaitNs { turn.shedCause = .overdue }
-        if lines[Lane.phones.rawValue].isEmpty { longSinceNs = nil }
+        if count(in: turn.lane) == 0 { lines[turn.lane.rawValue].longSinceNs = nil }
         return turn
     }
 
@@ -93,31 +140,39 @@ public struct AdmissionQueue {
         }
         // A rejection, too, must arrive before the client gives up.
         let isUrgent = nowNs - min(nowNs, turn.queuedNs) > maxWaitNs / 2
-        lines[Self.rejections].charge(costNs, weight: isUrgent ? Lane.phones.weight : 1)
+        let urgentLane = turn.lane == .phonesLow ? Lane.phonesNormal : .phones
+        lines[Self.rejections(of: turn.lane)].charge(
+            costNs, weight: isUrgent ? urgentLane.weight : 2)
     }
 
     /// When a rejected client should come back: at least 1 s from now, and spread over the time
     /// that the waiting and rejected work needs.
-    public func retryAfterMs(nowNs: UInt64, random: UInt64) -> Int64 {
-        let spreadMs = (backlogNs(nowNs: nowNs) + maxWaitNs) / 1_000_000
+    public func retryAfterMs(for lane: Lane, nowNs: UInt64, random: UInt64) -> Int64 {
+        let backlogNs = lines[Self.rejections(of: lane)].backlogNs(nowNs: nowNs)
+        let spreadMs = (backlogNs + maxWaitNs) / 1_000_000
         return Int64(1_000 + random % min(max(1_000, spreadMs), Self.longestRetryMs - 1_000))
     }
 
     private mutating func shedOverdue(nowNs: UInt64) {
-        let waitNs = waitNs(in: .phones, nowNs: nowNs)
-        // Shedding holds the wait just below `shortWaitNs`, so the queue is short only well below that.
-        if waitNs <= shortWaitNs / 2 {
-            longSinceNs = nil
-        } else if waitNs > shortWaitNs, longSinceNs == nil {
-            longSinceNs = nowNs
-        }
-        let isStanding = longSinceNs.map { nowNs - min(nowNs, $0) >= maxWaitNs } ?? false
-        shed(.phones, .overdue, afterNs: maxWaitNs, nowNs: nowNs)
-        if isStanding { shed(.phones, .standingQueue, afterNs: shortWaitNs, nowNs: nowNs) }
+        shedOverduePhones(in: .phones, nowNs: nowNs)
+        shedOverduePhones(in: .phonesNormal, nowNs: nowNs)
+        shedOverduePhones(in: .phonesLow, nowNs: nowNs)
         shed(.joins, .overdue, afterNs: maxWaitNs, nowNs: nowNs)
         // Nothing has been spent on these, and their clients wait about 5 s.
         shed(.handshakes, .overdue, afterNs: 2 * maxWaitNs, nowNs: nowNs)
         shed(.callbacks, .overdue, afterNs: 2 * maxWaitNs, nowNs: nowNs)
+    }
+
+    private mutating func shedOverduePhones(in lane: Lane, nowNs: UInt64) {
+        let (line, longestNs) = (lane.rawValue, longestWaitNs(in: lane))
+        let (waitNs, shortNs) = (waitNs(in: lane, nowNs: nowNs), longestNs / 8)
+        // Shedding holds the wait just below `shortNs`, so the queue is short only well below that.
+        guard waitNs > shortNs / 2 else { return lines[line].longSinceNs = nil }
+        if waitNs > shortNs, lines[line].longSinceNs == nil { lines[line].longSinceNs = nowNs }
+        let isStanding =
+            lines[line].longSinceNs.map { nowNs - min(nowNs, $0) >= longestNs } ?? false
+        shed(lane, .overdue, afterNs: longestNs, nowNs: nowNs)
+        if isStanding { shed(lane, .standingQueue, afterNs: shortNs, nowNs: nowNs) }
     }
 
     private mutating func shed(_ lane: Lane, _ cause: ShedCause, afterNs: UInt64, nowNs: UInt64) {
@@ -129,13 +184,10 @@ public struct AdmissionQueue {
     private mutating func shed(_ turn: Turn, _ cause: ShedCause, nowNs: UInt64) {
         var turn = turn
         turn.shedCause = cause
-        append(turn, to: Self.rejections)
-        let ns = backlogNs(nowNs: nowNs) + lines[turn.lane.rawValue].meanCostNs
-        backlog = (min(ns, Self.longestRetryMs * 1_000_000), nowNs)
-    }
-
-    private func backlogNs(nowNs: UInt64) -> UInt64 {
-        backlog.ns - min(backlog.ns, nowNs - min(nowNs, backlog.atNs))
+        let line = Self.rejections(of: turn.lane)
+        append(turn, to: line)
+        let ns = lines[line].backlogNs(nowNs: nowNs) + lines[turn.lane.rawValue].meanCostNs
+        lines[line].backlog = (min(ns, Self.longestRetryMs * 1_000_000), nowNs)
     }
 
     private mutating func append(_ turn: Turn, to line: Int) {

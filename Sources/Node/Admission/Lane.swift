@@ -1,3 +1,5 @@
+public import EdgeMachine
+
 /// A kind of client work that waits for an event loop's time.
 ///
 /// Lanes that have work share the loop by their weights. A lane with a large weight is served almost
@@ -9,7 +11,7 @@ public enum Lane: Int, CaseIterable, Sendable {
     case backEndPipelines
     /// Payment providers' notifications, health checks, and the TLS handshakes of back ends.
     case callbacks
-    /// HTTP requests, and the messages of connected viewers.
+    /// The critical HTTP requests and messages of viewers, and input whose class is not known yet.
     case phones
     /// HTTP and WebSocket connections that have more input after their turn.
     case phonePipelines
@@ -17,6 +19,26 @@ public enum Lane: Int, CaseIterable, Sendable {
     case joins
     /// The first step of a phone's connection: its dial or ClientHello, or its upgrade without TLS.
     case handshakes
+    /// The HTTP requests and viewers' messages of the two lower classes.
+    case phonesNormal, phonesLow
+
+    /// The lane for a phone's request of this class.
+    public init(ofPhones importance: Importance) {
+        switch importance {
+        case .critical: self = .phones
+        case .normal: self = .phonesNormal
+        case .low: self = .phonesLow
+        }
+    }
+
+    /// The highest class that waits in this lane.
+    public var importance: Importance {
+        switch self {
+        case .backEnds, .backEndPipelines, .callbacks, .phones, .phonePipelines: .critical
+        case .joins, .handshakes, .phonesNormal: .normal
+        case .phonesLow: .low
+        }
+    }
 
     /// As metrics and logs spell it.
     public var name: String {
@@ -28,6 +50,8 @@ public enum Lane: Int, CaseIterable, Sendable {
         case .phonePipelines: "phone_pipelines"
         case .joins: "joins"
         case .handshakes: "handshakes"
+        case .phonesNormal: "phones_normal"
+        case .phonesLow: "phones_low"
         }
     }
 
@@ -36,13 +60,15 @@ public enum Lane: Int, CaseIterable, Sendable {
 
     var weight: UInt64 {
         switch self {
-        case .backEnds: 32
-        case .backEndPipelines: 16
+        case .backEnds: 64
+        case .backEndPipelines: 32
         // Anyone can send what looks like a notification, so a flood of them gets only half.
-        case .callbacks, .phones: 8
+        case .callbacks, .phones: 16
         // More than `handshakes`, so that what was begun is finished first.
-        case .joins: 4
-        case .phonePipelines, .handshakes: 2
+        case .joins: 8
+        case .phonePipelines, .handshakes, .phonesNormal: 4
+        // Most of the cost of chat and reads comes after their turns, and is not charged.
+        case .phonesLow: 1
         }
     }
 }

@@ -31,10 +31,18 @@ public enum ShedCause: Int, CaseIterable, Sendable {
 struct TurnLine {
     private var turns: [Turn] = []
     private var head = 0
-    /// The time that the line has used, divided by its weight. The lowest goes next.
+    /// Grows with the time that the line has used, divided by its weight. The lowest goes next.
     var usedNs: UInt64 = 0
     /// A moving average of the cost of one turn.
     private(set) var meanCostNs: UInt64 = 0
+    /// Since when the oldest turn has waited for longer than a standing queue allows.
+    var longSinceNs: UInt64?
+    /// In a line of rejections: the work that was turned away, less the time that has passed since.
+    var backlog: (ns: UInt64, atNs: UInt64) = (0, 0)
+
+    func backlogNs(nowNs: UInt64) -> UInt64 {
+        backlog.ns - min(backlog.ns, nowNs - min(nowNs, backlog.atNs))
+    }
 
     var count: Int { turns.count - head }
     var isEmpty: Bool { turns.count == head }
@@ -61,7 +69,7 @@ struct TurnLine {
     }
 
     mutating func charge(_ costNs: UInt64, weight: UInt64) {
-        usedNs += costNs / weight
+        usedNs += 2 * costNs / weight
         // It starts from 0 and moves slowly, so one turn during which the thread was not running
         // does not make a burst look hopeless.
         meanCostNs = meanCostNs - meanCostNs / 256 + min(costNs, 8 * meanCostNs + 1_000_000) / 256

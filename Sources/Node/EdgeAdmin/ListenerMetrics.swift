@@ -1,4 +1,5 @@
 import Admission
+import EdgeMachine
 import EdgeServer
 import NIOCore
 import NodeRuntime
@@ -53,6 +54,11 @@ extension MetricsText {
                 "Requests that had no result within --request-timeout.", "listener=\"\(name)\"",
                 Double(count))
         }
+        for (name, count) in shared.spareConnections {
+            text.add(
+                "downpour_spare_connections", "gauge", "Open connections beyond --max-connections.",
+                "listener=\"\(name)\"", Double(count))
+        }
         text.add(
             "downpour_admin_connections", "gauge", "Open connections of the admin listener.", "",
             Double(shared.adminConnections.load(ordering: .relaxed)))
@@ -83,6 +89,20 @@ extension MetricsText {
                     "\(label),cause=\"\(cause.name)\"", Double(numbers[lane].shed[cause.rawValue]))
             }
         }
+        for importance in Importance.allCases {
+            text.add(
+                "downpour_admission_shed_by_class_total", "counter",
+                "Requests and handshakes that were shed, by their importance.",
+                "\(core),class=\"\(importance.name)\"", Double(numbers.shed(of: importance)))
+        }
+        text.add(
+            "downpour_payment_callbacks_running", "gauge",
+            "Providers' callbacks that are being booked.",
+            core, Double(numbers.callbacks.running))
+        text.add(
+            "downpour_payment_callbacks_waiting", "gauge",
+            "Providers' callbacks that wait for a place.",
+            core, Double(numbers.callbacks.waiting))
         text.add(
             "downpour_admission_hung_up_total", "counter",
             "Clients that left while they waited for their turn.", core, Double(numbers.hungUp))

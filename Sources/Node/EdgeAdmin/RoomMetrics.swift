@@ -9,7 +9,7 @@ extension MetricsText {
         var loops: [(core: RoomCounters, bus: RoomBusCounters)] = []
         for loop in runner.loops {
             let counted = loop.eventLoop.submit {
-                loop.startedRooms.map { ($0.core.counters, $0.bus) }
+                loop.startedRooms.map { ($0.counters, $0.bus) }
             }
             if let counted = try await counted.get() { loops.append(counted) }
         }
@@ -28,6 +28,9 @@ extension MetricsText {
             "downpour_room_subscriptions", "Subscriptions of this node's viewers.", \.subscriptions)
         counter(
             "downpour_room_deliveries_total", "Publications written to viewers.", \.core.deliveries)
+        counter(
+            "downpour_room_sent_bytes_total", "Bytes of messages to viewers, after compression.",
+            \.core.sentBytes)
         counter("downpour_room_events_total", "Events of the rooms of this node.", \.core.events)
         counter(
             "downpour_room_chat_total", "Chat messages accepted by the rooms of this node.",

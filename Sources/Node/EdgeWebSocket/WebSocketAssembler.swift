@@ -15,7 +15,7 @@ public struct WebSocketAssembler {
         case close(UInt16, reason: String)
     }
 
-    private let maximumBytes: Int
+    var maximumBytes: Int
     /// Nil unless the connection has agreed on compression.
     public let codec: MessageDeflate?
     private var window = ClientWindow()

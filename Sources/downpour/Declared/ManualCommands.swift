@@ -85,11 +85,11 @@ struct ManualCommands: ParsableCommand {
     }
 
     private static var methodBlock: String {
-        let columns = MethodSpec.manualColumns
+        let columns = ViewerMethod.manualColumns
         let head = [
             start(["methods"]), "", row(columns), "|" + columns.map { _ in "---|" }.joined(),
         ]
-        let rows = ViewerMethod.allCases.map { row($0.spec.manualCells) }
+        let rows = ViewerMethod.allCases.map { row($0.manualCells) }
         return (head + rows + ["", end]).joined(separator: "\n")
     }
 

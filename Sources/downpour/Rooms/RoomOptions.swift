@@ -29,6 +29,9 @@ extension NodeSettings {
         try take("room-dm-rate") { rooms.directRate = try Self.rate($0) }
         try take("room-call-rate") { rooms.callRate = try Self.rate($0) }
         try take("room-sample-rate") { rooms.sampleRate = try Self.rate($0) }
+        try take("room-viewer-bytes") {
+            rooms.viewerBytesPerSecond = $0 == "off" ? nil : try Self.bytes($0, 512...(64 << 20))
+        }
         try take("room-ping-interval") { rooms.pingIntervalMs = try Self.heartbeatMs($0) }
         try take("room-pong-timeout") { rooms.pongTimeoutMs = try Self.heartbeatMs($0) }
         try take("message-retention") {

@@ -237,7 +237,8 @@ enum LimitSection: SettingSection {
         ),
         .value(
             "max-connections", "n", default: "100000",
-            "Client connections of all kinds together."),
+            "Client connections of all kinds together. Back ends and payments have [some more](Overload.md#other-shared-limits)."
+        ),
         .value(
             "max-buffered-bytes", "n", default: "268435456",
             "Unfinished requests and unread replies of all client connections together."),
@@ -327,6 +328,10 @@ enum ViewerSection: SettingSection {
         .value(
             "room-sample-rate", "rate", default: "`100`",
             "Chat messages of one room that reach everyone. Only their senders see the rest."),
+        .value(
+            "room-viewer-bytes", "bytes", default: "`off`",
+            "The bytes that a room [may send each viewer](Overload.md#a-rooms-budget-of-bytes) in a second, from 512. Chat is sampled to fit. `init` writes 2800."
+        ),
         .value(
             "room-ping-interval", "duration", default: "`25s`",
             "The time between pings, `100ms` to `1h`."),

@@ -1,3 +1,7 @@
+public import EdgeMachine
+import Rooms
+import ViewerProtocol
+
 /// The viewers of one live room, and what they send besides their taps on pools.
 public struct Audience: Sendable, Hashable {
     /// A kind of request, named as in the report of `downpour load`.
@@ -15,6 +19,26 @@ public struct Audience: Sendable, Hashable {
         case ping, subscribe
         case drawResult = "draw.result"
         case order = "order.info"
+
+        /// The class that the node declares for it.
+        public var importance: Importance {
+            switch self {
+            case .like: ViewerMethod.like.importance
+            case .gift: ViewerMethod.giftSend.importance
+            case .topFans: ViewerMethod.giftTop.importance
+            case .winners: ViewerMethod.rainTop.importance
+            case .history: ViewerMethod.messages.importance
+            case .catalogue: ViewerMethod.giftList.importance
+            case .balance: ViewerMethod.walletInfo.importance
+            case .chat: ClientCommand.Kind.publish.importance
+            case .members: ClientCommand.Kind.presenceStats.importance
+            case .ping: ClientCommand.Kind.ping.importance
+            case .subscribe: ClientCommand.Kind.subscribe.importance
+            // The HTTP routes are in the server's module. A test compares these with them.
+            case .stock: .low
+            case .drawResult, .order: .critical
+            }
+        }
 
         /// True if a pool's home replies, after it has asked the pool's slices.
         var readsPool: Bool { self == .winners || self == .stock }

@@ -411,9 +411,11 @@ tests:
   - name: DownpourShedding
     interval: 15s
     input_series:
-      # n1 sheds one burst. n2 sheds for 6 minutes, first for one cause and then for another.
+      # n1 sheds one burst, and then only chat. n2 sheds for 6 minutes, first for one cause and then for another.
       - series: 'downpour_admission_shed_total{job="other",instance="n1",core="0",lane="phones",cause="queue_full"}'
         values: 0 4000 9000x40
+      - series: 'downpour_admission_shed_total{job="other",instance="n1",core="0",lane="phones_low",cause="overdue"}'
+        values: 0+100x40
       - series: 'downpour_admission_shed_total{job="downpour",instance="n2",core="0",lane="phones",cause="overdue"}'
         values: 0+100x6 600x35
       - series: 'downpour_admission_shed_total{job="downpour",instance="n2",core="1",lane="phones",cause="standing_queue"}'
@@ -428,6 +430,22 @@ tests:
               summary: "n2 is overloaded, and keeps telling clients to come back later."
               description: "Add cores or nodes. If only this node sheds, check its CPU and how the balancer spreads clients."
       - {alertname: DownpourShedding, eval_time: 8m, exp_alerts: []}
+
+  - name: DownpourSheddingChat
+    interval: 15s
+    input_series:
+      - series: 'downpour_admission_shed_by_class_total{job="other",instance="n1",core="0",class="low"}'
+        values: 0 4000 9000x40
+      - series: 'downpour_admission_shed_by_class_total{job="downpour",instance="n2",core="0",class="low"}'
+        values: 0+100x40
+    alert_rule_test:
+      - {alertname: DownpourSheddingChat, eval_time: 165s, exp_alerts: []}
+      - alertname: DownpourSheddingChat
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations:
+              summary: "n2 keeps shedding chat, likes and reads."
 
   - name: DownpourLongWait
     interval: 30s

@@ -184,17 +184,24 @@ groups:
         annotations:
           summary: "Over 1 % of {{ $labels.command }} on {{ $labels.instance }} take more than 250 ms."
 
-      # One burst, such as the start of a rain, shows in these two for a minute, and fires neither.
+      # One burst, such as the start of a rain, shows in these three for a minute, and fires none.
       - alert: DownpourShedding
-        expr: sum by (job, instance) (rate(downpour_admission_shed_total[1m])) > 0
+        expr: sum by (job, instance) (rate(downpour_admission_shed_total{lane!="phones_low"}[1m])) > 0
         for: 3m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is overloaded, and keeps telling clients to come back later."
           description: "Add cores or nodes. If only this node sheds, check its CPU and how the balancer spreads clients."
 
+      - alert: DownpourSheddingChat
+        expr: sum by (job, instance) (rate(downpour_admission_shed_by_class_total{class="low"}[1m])) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps shedding chat, likes and reads."
+
       - alert: DownpourLongWait
-        expr: max by (job, instance) (downpour_admission_wait_seconds) > 0.5
+        expr: max by (job, instance) (downpour_admission_wait_seconds{lane!="phones_low"}) > 0.5
         for: 3m
         labels: {severity: warning}
         annotations:

@@ -18,8 +18,7 @@ struct CrowdLimit {
 
     /// Tokens that host or moderate the room are counted apart, so that a crowd cannot silence them.
     static func target(_ room: RoomID, for viewer: ViewerIdentity) -> UInt64 {
-        let isStaff = viewer.participant(in: room).isModerator || viewer.hosted.contains(room)
-        return room.requestKey(isStaff ? 2 : 1)
+        room.requestKey(viewer.isStaff(of: room) ? 2 : 1)
     }
 
     /// Counts a call, and returns the error text if it is shed.

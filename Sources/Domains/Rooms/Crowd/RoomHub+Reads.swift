@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import RoomTypes
@@ -9,7 +10,11 @@ extension RoomHub {
         _ call: RoomCall, as key: CrowdReads.Key, _ purpose: PendingCalls.Purpose,
         _ context: inout RoomContext
     ) {
-        guard !calls.isFull, reads.readerCount < RoomLimits.readersPerCore else {
+        let hasRoom =
+            purpose.isForPhones
+            ? calls.hasRoom(for: .low) && reads.readerCount < RoomLimits.readersPerCore
+            : calls.hasRoom(for: .normal)
+        guard hasRoom else {
             context.counters.shedCalls += 1
             return finish(purpose, .busy, &context)
         }
@@ -72,9 +77,10 @@ extension RoomHub {
     }
 
     /// Writes one slice of the replies, so that a large result for a crowd does not stall the loop.
-    mutating func replyToReaders(_ context: inout RoomContext) {
-        let endBytes = context.effects.encoder.sink.count + RoomLimits.replySliceBytes
-        for _ in 0..<RoomLimits.replySliceReaders {
+    mutating func replyToReaders(givesWay: Bool, _ context: inout RoomContext) {
+        let divisor = givesWay ? 16 : 1
+        let endBytes = context.effects.encoder.sink.count + RoomLimits.replySliceBytes / divisor
+        for _ in 0..<(RoomLimits.replySliceReaders / divisor) {
             guard context.effects.encoder.sink.count < endBytes,
                 let (reader, result) = reads.popReady()
             else { return }

@@ -35,6 +35,7 @@ struct RoomHome {
     /// True while the room is in `RoomHomes`' queue of flushes.
     var isQueued = false
     private var sampler: TokenBucket
+    private var budget: ByteBudget?
     private var entries = EntrySampler()
     /// The number in the id of the last chat message.
     private var chatNumber: UInt64 = 0
@@ -53,6 +54,9 @@ struct RoomHome {
         self.state = state
         sentOffset = state.position.offset
         sampler = TokenBucket(Self.sampleRate(state, context.settings), nowMs: context.nowMs)
+        if let bytes = context.settings.viewerBytesPerSecond {
+            budget = ByteBudget(bytesPerSecond: bytes, nowMs: context.nowMs)
+        }
         (usedMs, touchedMs) = (context.nowMs, context.nowMs)
     }
 
@@ -107,6 +111,9 @@ struct RoomHome {
             bar([user], &context)
         case .muted(let user, _, _): bar([user], &context)
         case .shielded: renewShield(&context)
+        case .giftsShown:
+            guard let ms = budget?.giftPauseMs(afterJSONBytes: record.event.count) else { break }
+            if ms > RoomGifts.eventMs { context.ask(.pauseGifts(id, ms: ms), shard) }
         case .configured: slowed = [:]
         case .opened(let broadcast), .retitled(let broadcast), .closed(let broadcast):
             let data = JSONObject.make { [isLive = state.isLive] in
@@ -199,7 +206,9 @@ struct RoomHome {
         let rate = Self.sampleRate(state, context.settings)
         if chat.role != nil {
             if context.speaksLiveShop { item.lane = .priority }
-        } else if !rate.isOff, sampler.take(rate, nowMs: context.nowMs) > 0 {
+        } else if budget?.admitsChat(nowMs: context.nowMs) == false
+            || (!rate.isOff && sampler.take(rate, nowMs: context.nowMs) > 0)
+        {
             item.lane = .senderOnly
             context.counters.chatSampled += 1
         }
@@ -216,6 +225,7 @@ struct RoomHome {
     /// Tells the viewers that a user has arrived. A muted user's name is not shown either.
     mutating func announce(_ profile: Profile, _ context: inout RoomContext) {
         guard sanction(of: profile.user, nowMs: context.wallMs) == nil,
+            budget?.admitsArrival(nowMs: context.nowMs) != false,
             entries.admits(perSecond: state.display.entries, nowMs: context.nowMs)
         else { return }
         let data = JSONObject.make {
@@ -318,6 +328,9 @@ struct RoomHome {
     var flushDueMs: Int64? { unsent.isEmpty ? nil : flushedMs + RoomTimes.homeGatherMs }
 
     private mutating func enqueue(_ item: LaneItem, _ context: inout RoomContext) {
+        if item.lane != .senderOnly {
+            budget?.charge(jsonBytes: item.data.count, nowMs: context.nowMs)
+        }
         unsent.append(item)
         unsentBytes += item.size
         if unsentBytes >= RoomLimits.batchBytes { flush(&context) }

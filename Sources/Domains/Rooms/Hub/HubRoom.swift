@@ -6,7 +6,7 @@ import ViewerProtocol
 ///
 /// Messages leave in rounds. A round writes once to each member, however many messages it has.
 struct HubRoom {
-    static let encodings = 4
+    static let encodings = 8
 
     struct Member {
         var slot: UInt32
@@ -17,16 +17,49 @@ struct HubRoom {
     }
 
     struct Round {
+        /// The public items.
         var batch: RoomBatch
         var end: StreamPosition
-        /// The number of items that every member gets.
-        var publicCount: Int
-        /// The slots of viewers that have an item of their own.
-        var senders: Set<UInt32>
+        /// How many of them a slow member does not get.
+        var chatCount = 0
+        /// By a viewer's slot: its private items, each with the number of public ones before it.
+        var own: [UInt32: [(position: Int, item: LaneItem)]] = [:]
+        /// The slots of the senders of public chat. It may have those of other event loops too.
+        var speakers: Set<UInt32> = []
         /// The public items as one WebSocket message, by `Viewer.encoding`.
         var encoded = [[UInt8]?](repeating: nil, count: HubRoom.encodings)
         /// The members from this index on have been dealt with.
         var cursor: Int
+
+        init(_ all: RoomBatch, members: Int) {
+            (batch, end, cursor) = (all, all.end, members)
+            batch.items = []
+            for item in all.items {
+                if item.lane == .senderOnly {
+                    guard let slot = item.sender?.slot else { continue }
+                    own[slot, default: []].append((batch.items.count, item))
+                    continue
+                }
+                batch.items.append(item)
+                guard item.lane == .chat else { continue }
+                chatCount += 1
+                if let slot = item.sender?.slot { speakers.insert(slot) }
+            }
+        }
+
+        /// True if the viewer needs an item that the shared message for its encoding lacks.
+        func hasOwnItem(for slot: UInt32, isBehind: Bool) -> Bool {
+            (!own.isEmpty && own[slot] != nil) || (isBehind && speakers.contains(slot))
+        }
+
+        /// The public items with the viewer's private ones among them.
+        func batch(for slot: UInt32) -> RoomBatch {
+            var merged = batch
+            for (index, own) in (own[slot] ?? []).enumerated() {
+                merged.items.insert(own.item, at: own.position + index)
+            }
+            return merged
+        }
     }
 
     let channel: String
@@ -120,10 +153,7 @@ struct HubRoom {
         pending.start = batch.end
         pendingBytes -= batch.items.reduce(0) { $0 + $1.size }
         hasGap = false
-        let own = batch.items.filter { $0.lane == .senderOnly }
-        round = Round(
-            batch: batch, end: pending.start, publicCount: count - own.count,
-            senders: Set(own.compactMap { $0.sender?.slot }), cursor: members.count)
+        round = Round(batch, members: members.count)
         roundNumber &+= 1
         roundStartMs = nowMs
     }

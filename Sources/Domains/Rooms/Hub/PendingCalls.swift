@@ -1,3 +1,4 @@
+import EdgeMachine
 import RoomTypes
 
 /// The calls of one hub that wait for their result.
@@ -44,7 +45,10 @@ struct PendingCalls {
     init(firstID: UInt64) { nextID = firstID }
 
     var isEmpty: Bool { deadlines.nextDueMs == .max }
-    var isFull: Bool { purposes.count >= RoomLimits.callsPerCore }
+
+    func hasRoom(for importance: Importance) -> Bool {
+        purposes.count < importance.share(of: RoomLimits.callsPerCore)
+    }
 
     mutating func add(_ purpose: Purpose, timeoutMs: Int64, _ context: borrowing RoomContext)
         -> Caller

@@ -10,13 +10,14 @@ import WordFilter
 extension RoomHub {
     /// Runs the commands of one message in order. Those behind an unfinished one wait.
     mutating func receive(
-        _ frame: UnsafeRawBufferPointer, _ slot: Int, _ context: inout RoomContext
+        _ frame: UnsafeRawBufferPointer, _ slot: Int, shed: RoomCore.Shedding,
+        _ context: inout RoomContext
     ) {
         var reader = CommandReader(frame, format: self[slot].format)
         do {
             while self[slot].wait == nil {
                 guard let command = try reader.next() else { return }
-                run(command, slot, &context)
+                run(command, slot, shed: shed, &context)
                 guard isOpen(slot) else { return }
             }
         } catch {
@@ -35,10 +36,12 @@ extension RoomHub {
         guard isOpen(slot), self[slot].wait == nil, !self[slot].backlog.isEmpty else { return }
         let backlog = self[slot].backlog
         self[slot].backlog = []
-        backlog.withUnsafeBytes { receive($0, slot, &context) }
+        backlog.withUnsafeBytes { receive($0, slot, shed: { _ in nil }, &context) }
     }
 
-    private mutating func run(_ command: ClientCommand, _ slot: Int, _ context: inout RoomContext) {
+    private mutating func run(
+        _ command: ClientCommand, _ slot: Int, shed: RoomCore.Shedding, _ context: inout RoomContext
+    ) {
         guard command.id != 0 else {
             // Without an id there is no reply: it is a pong, or a `send`, which has no use here.
             if command.kind == .none { return pong(slot, &context) }
@@ -51,7 +54,7 @@ extension RoomHub {
         case (.new, _), (.connected, .connect): close(slot, .badRequest, &context)
         case (.connected, _):
             do {
-                try serve(command, slot, &context)
+                try serve(command, slot, shed: shed, &context)
             } catch {
                 self[slot].fail(command.id, error, &context)
             }
@@ -59,10 +62,15 @@ extension RoomHub {
     }
 
     private mutating func serve(
-        _ command: ClientCommand, _ slot: Int, _ context: inout RoomContext
+        _ command: ClientCommand, _ slot: Int, shed: RoomCore.Shedding, _ context: inout RoomContext
     ) throws(ReplyError) {
+        let entry = method(of: command)
+        let importance = importance(of: command, entry, slot)
+        if importance != .critical, let text = shed(importance) {
+            throw command.kind == .rpc ? .http(503, text) : .tooFast(text)
+        }
         switch command.kind {
-        case .rpc: try rpc(command, slot, &context)
+        case .rpc: try rpc(command, entry, slot, &context)
         case .publish: try publish(command, slot, &context)
         case .unsubscribe:
             if let id = RoomID(channel: command.channel), let room = subscription(id, of: slot) {

@@ -61,16 +61,15 @@ extension RoomHub {
                 context.counters.slowReaders += 1
                 lost.append(slot)
             } else if member.position == start, self[slot].queuedBytes == nil,
-                !self[slot].isTooSlow, round.senders.isEmpty || !round.senders.contains(member.slot)
+                !self[slot].isTooSlow,
+                !round.hasOwnItem(for: member.slot, isBehind: self[slot].isBehind)
             {
                 shared[self[slot].encoding].append(member.slot)
             } else {
                 sendAlone(round, to: member, channel: rooms[room].channel, &context)
             }
         }
-        for slots in shared where round.publicCount > 0 {
-            sendShared(round, room, to: slots, &context)
-        }
+        for slots in shared { sendShared(round, room, to: slots, &context) }
         for slot in lost { evict(room, slot, .positionLost, &context) }
         return budget == 0 && rooms.isUsed(room)
     }
@@ -81,13 +80,17 @@ extension RoomHub {
     ) {
         guard let slot = slots.first.map(Int.init) else { return }
         let (format, encoding) = (self[slot].format, self[slot].encoding)
+        let dropped = self[slot].isBehind ? round.chatCount : 0
+        let written = round.batch.items.count - dropped
+        context.counters.chatDropped += UInt64(slots.count * dropped)
+        guard written > 0 else { return }
         var payload = round.encoded[encoding] ?? []
         if payload.isEmpty {
             context.effects.encoder.begin(format)
             _ = context.effects.encoder.publications(
                 of: round.batch, channel: rooms[room].channel,
                 repeatsOffsets: self[slot].repeatsOffsets
-            ) { item, _ in item.lane != .senderOnly
+            ) { item, _ in dropped == 0 || item.lane != .chat
             }
             payload = context.effects.encoder.takeBytes()
             rooms[room].round?.encoded[encoding] = payload
@@ -96,7 +99,7 @@ extension RoomHub {
         context.effects.recipients += slots
         context.effects.outputs.append(
             .fanOut(payload, format, slots: first..<(first + slots.count)))
-        context.counters.deliveries += UInt64(slots.count * round.publicCount)
+        context.counters.deliveries += UInt64(slots.count * written)
     }
 
     /// For a member that joined during the batch, has a message of its own in it, or is slow.
@@ -105,12 +108,12 @@ extension RoomHub {
         _ context: inout RoomContext
     ) {
         let slot = Int(member.slot)
-        let (ref, isSlow) = (self[slot].ref, self[slot].queuedBytes != nil)
+        let (ref, isSlow) = (self[slot].ref, self[slot].queuedBytes != nil || self[slot].isBehind)
         let repeatsOffsets = self[slot].repeatsOffsets
         var (written, dropped) = (0, 0)
         self[slot].write(&context) {
             written = $0.publications(
-                of: round.batch, channel: channel, repeatsOffsets: repeatsOffsets
+                of: round.batch(for: member.slot), channel: channel, repeatsOffsets: repeatsOffsets
             ) { item, offset in
                 switch item.lane {
                 case .event: return offset > member.position.offset

@@ -7,9 +7,9 @@ import ViewerProtocol
 /// What each `ViewerMethod` does. An error's code is an HTTP status.
 extension RoomHub {
     mutating func rpc(
-        _ command: ClientCommand, _ slot: Int, _ context: inout RoomContext
+        _ command: ClientCommand, _ entry: MethodTable.Entry?, _ slot: Int,
+        _ context: inout RoomContext
     ) throws(ReplyError) {
-        let entry = methods[command.method]
         if !acknowledgesDelivery(entry?.method, slot),
             let text = throttle(slot, entry?.method == .like ? .like : .other, context)
         {

@@ -30,7 +30,7 @@ extension RoomHub {
         if case .viewer = purpose, context.speaksSharedReads, let (room, read) = call.sharedRead {
             return share(call, as: .room(room, read), purpose, &context)
         }
-        guard !calls.isFull else { return finish(purpose, .busy, &context) }
+        guard calls.hasRoom(for: call.importance) else { return finish(purpose, .busy, &context) }
         send(call, purpose, &context)
     }
 

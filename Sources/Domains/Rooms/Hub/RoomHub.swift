@@ -216,10 +216,13 @@ struct RoomHub {
     mutating func ping(_ slot: Int, _ context: inout RoomContext) {
         self[slot].awaitsPong = true
         self[slot].heartbeatMs = context.nowMs + context.settings.pongTimeoutMs
-        self[slot].write(&context) { $0.ping() }
+        self[slot].ping(&context)
     }
 
     mutating func pong(_ slot: Int, _ context: inout RoomContext) {
+        self[slot].isPinged = false
+        self[slot].link.didReceivePong(nowMs: context.nowMs)
+        self[slot].checkLink(&context)
         guard self[slot].awaitsPong else { return }
         self[slot].awaitsPong = false
         // The next ping counts from the last one.

@@ -65,6 +65,13 @@ public struct ViewerIdentity: Sendable {
         Participant(user: user, isModerator: moderated?.contains(room) ?? true)
     }
 
+    var hasStaffClaims: Bool { moderated?.isEmpty != true || !hosted.isEmpty }
+
+    /// True if the token hosts or moderates the room.
+    func isStaff(of room: RoomID) -> Bool {
+        participant(in: room).isModerator || hosted.contains(room)
+    }
+
     func ttlSeconds(nowMs: UnixMs) -> UInt32? {
         expiresMs == .max ? nil : UInt32(clamping: max(1, (expiresMs - nowMs) / 1_000))
     }
@@ -104,7 +111,11 @@ struct Viewer {
     /// True if `connect.data` may name the user instead of a token.
     let mayNameUser: Bool
     var phase = Phase.new
+    /// True while a pong is due by `heartbeatMs`.
     var awaitsPong = false
+    /// Pongs have no id, so the heartbeat and the link share the one ping that is under way.
+    var isPinged = false
+    var link = PhoneLink()
     /// True if a publication without an offset gets that of the last event.
     var repeatsOffsets = false
     /// True once so much was written to a full socket that the connection must close.
@@ -128,9 +139,11 @@ struct Viewer {
     var drainMs = Int64.max
     /// The bytes written since the socket became full; nil while it takes what is written.
     var queuedBytes: Int?
+    /// True while the viewer's link is behind, so that it gets no chat of others.
+    var isBehind = false
 
     /// Viewers with the same encoding get the same bytes. It is below `HubRoom.encodings`.
-    var encoding: Int { Int(format.rawValue) + (repeatsOffsets ? 2 : 0) }
+    var encoding: Int { Int(format.rawValue) + (repeatsOffsets ? 2 : 0) + (isBehind ? 4 : 0) }
 
     /// Sends one WebSocket message, unless `body` writes nothing.
     mutating func write(_ context: inout RoomContext, _ body: (inout ReplyEncoder) -> Void) {
@@ -143,6 +156,22 @@ struct Viewer {
         guard let queued = queuedBytes else { return }
         queuedBytes = queued + range.count
         isTooSlow = queued > 2 * context.settings.queueBytes + RoomLimits.batchBytes
+    }
+
+    mutating func ping(_ context: inout RoomContext) {
+        if !isPinged { write(&context) { $0.ping() } }
+        isPinged = true
+    }
+
+    /// Follows each change of `link`.
+    mutating func checkLink(_ context: inout RoomContext) {
+        if phase == .connected, link.takePing(nowMs: context.nowMs) { ping(&context) }
+        isBehind = link.isBehind(nowMs: context.nowMs)
+    }
+
+    mutating func didSend(_ count: Int, _ context: inout RoomContext) {
+        link.didWrite(count, nowMs: context.nowMs)
+        checkLink(&context)
     }
 
     mutating func fail(_ id: UInt32, _ error: ReplyError, _ context: inout RoomContext) {

@@ -13,6 +13,8 @@ struct RoomGifts: NamedRow {
 
     let name: RoomID
     private(set) var lastEventMs: UnixMs = 0
+    /// The time from the last event to the next. Only the primary knows of a longer one.
+    var pauseMs = eventMs
     private(set) var waiting: [GiftNote] = []
     private var waitingBytes = 0
     var board = Leaderboard()
@@ -34,7 +36,7 @@ struct RoomGifts: NamedRow {
     }
 
     mutating func didShow(atMs timeMs: UnixMs) {
-        (waiting, waitingBytes, lastEventMs) = ([], 0, timeMs)
+        (waiting, waitingBytes, lastEventMs, pauseMs) = ([], 0, timeMs, Self.eventMs)
     }
 
     /// The same money can be given again and again, so a sum stops at its limit.
@@ -132,7 +134,7 @@ struct GiftBook: ~Copyable {
     }
 
     private func dueMs(_ slot: Int, _ step: ShardStep) -> UnixMs {
-        step.origin(ofStampMs: rooms[slot].lastEventMs) + RoomGifts.eventMs
+        step.origin(ofStampMs: rooms[slot].lastEventMs) + rooms[slot].pauseMs
     }
 
     mutating func roleChanged(isPrimary: Bool, _ step: ShardStep) {
@@ -149,7 +151,7 @@ struct GiftBook: ~Copyable {
             if dueMs(slot, step) <= step.timeMs {
                 return (rooms[slot].name, rooms[slot].event(profiles))
             }
-            // The deadline was set while the time was set back, and the time has returned since.
+            // Since the deadline was set, the pause has grown, or a time that was set back has returned.
             watch(slot, step)
         }
         return nil

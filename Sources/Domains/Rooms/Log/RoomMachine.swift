@@ -84,6 +84,8 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
             serve(action, room, epoch: epoch, &step)
         case .touch(let room): if let slot = rooms.find(room) { touch(slot, step) }
         case .giver(let profile): profiles.put(profile.info, for: profile.user)
+        case .pauseGifts(let room, let ms):
+            if let slot = gifts.rooms.find(room) { gifts.rooms.update(slot) { $0.pauseMs = ms } }
         case .top(let caller, let room, let count):
             step.signal(RoomSignal.result(caller, .json(top(of: room, count: count))))
         case .chat(var chat):

@@ -22,6 +22,8 @@ enum RoomRequest: Sendable {
     case touch(RoomID)
     case chat(ChatRecord)
     case giver(Profile)
+    /// The room's next `gifts` event must come this long after its last one.
+    case pauseGifts(RoomID, ms: Int64)
     case top(Caller, RoomID, count: Int)
     /// For the shard of the live list. The reply repeats `countsVersion`, which `knownVersion` includes.
     case list(Caller, cursor: UInt64, count: Int, knownVersion: UInt64, countsVersion: UInt64)
@@ -32,7 +34,7 @@ enum RoomRequest: Sendable {
             .room(_, _, .edit(let caller, _, _)), .list(let caller, _, _, _, _),
             .top(let caller, _, _):
             caller
-        case .room, .touch, .chat, .giver: nil
+        case .room, .touch, .chat, .giver, .pauseGifts: nil
         }
     }
 }

@@ -14,10 +14,18 @@ import Wallets
 extension HTTPConnection {
     func takeNotification(from name: String, _ provider: any PaymentProvider, _ body: [UInt8]) {
         current.shape = .verbatim
-        loop.notify(name, provider, headers: fields.providerHeaders, body: body) {
-            [loop, ticket] problem in
+        let reply = { [loop, ticket] (problem: HTTPProblem?) in
             loop.deliver(
                 Self.verbatim(problem?.status ?? .ok, provider.reply(to: problem)), to: ticket)
+        }
+        loop.callbacks.add(from: name, bodyBytes: body.count, arrivalNs: times.readNs) {
+            [loop, headers = fields.providerHeaders] done in
+            loop.notify(name, provider, headers: headers, body: body) {
+                reply($0)
+                done()
+            }
+        } reject: {
+            reply(.overloaded(waitMs: $0))
         }
         awaitReply()
     }

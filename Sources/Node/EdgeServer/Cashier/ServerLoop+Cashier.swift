@@ -34,14 +34,13 @@ struct CashierWork {
     /// The work for one account. Each has its own limits, so that an outage stays with its provider.
     struct Lane {
         var calls = 0
-        var notifications = 0
         var checks = 0
         var queue: ArraySlice<String> = []
         /// The trades that are queued, or are being checked.
         var due: Set<String> = []
     }
 
-    /// The most calls, and the most notifications, that are under way outside the loop.
+    /// The most calls that are under way outside the loop.
     static let taskLimit = 256
     static let checkLimit = 32
     /// Further due trades are dropped, since their shards name them again.
@@ -165,10 +164,6 @@ extension ServerLoop {
         _ name: String, _ provider: any PaymentProvider, headers: [String: String], body: [UInt8],
         then: @escaping (HTTPProblem?) -> Void
     ) {
-        let lane = lane(of: name)
-        guard cashierWork[lane].notifications < CashierWork.taskLimit else {
-            return then(HTTPProblem(.tryAgain, "too many notifications are being checked"))
-        }
         func finish(_ answer: CoreAnswer) {
             if case .error(let code, let text) = answer {
                 then(HTTPProblem(code, text))
@@ -176,13 +171,11 @@ extension ServerLoop {
                 then(nil)
             }
         }
-        cashierWork[lane].notifications += 1
         let nowMs = shared.settings.clock().wallMs
         eventLoop.makeFutureWithTask {
             try await provider.read(headers: headers, body: body, nowMs: nowMs)
         }
         .assumeIsolated().whenComplete { [self] result in
-            cashierWork[lane].notifications -= 1
             switch result {
             case .success(.paid(let report)): run(cashier.notified(report), then: finish)
             case .success(.pretended(let id)): run(cashier.pretendPaid(id, at: name), then: finish)

@@ -12,13 +12,18 @@ final class AcceptLimiter: ChannelDuplexHandler {
     typealias OutboundIn = Never
 
     private let shared: ServerShared
+    private let kind: ClientListeners.Kind
     private let limit: Int
     /// The last accept failed, for want of descriptors or memory. Trying again at once would spin.
     private var hasFailed = false
 
-    init(_ shared: ServerShared) {
+    init(_ shared: ServerShared, _ kind: ClientListeners.Kind) {
         self.shared = shared
-        limit = shared.settings.limits.connections + DescriptorBudget.rejectedSockets
+        let limits = shared.settings.limits
+        // Phones stop earlier, so that their dials never keep the RESP listener from accepting.
+        let spare = limits.spareConnections * (kind == .resp ? 2 : 1)
+        limit = limits.connections + spare + DescriptorBudget.rejectedSockets
+        self.kind = kind
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -42,7 +47,10 @@ final class AcceptLimiter: ChannelDuplexHandler {
     }
 
     func read(context: ChannelHandlerContext) {
-        guard shared.sockets.load(ordering: .relaxed) >= limit else { return context.read() }
+        let exempt = kind == .resp ? 0 : shared.spareBackEnds.load(ordering: .relaxed)
+        guard shared.sockets.load(ordering: .relaxed) - exempt >= limit else {
+            return context.read()
+        }
         let channel = context.channel
         context.eventLoop.scheduleTask(in: .milliseconds(1)) {
             if channel.isActive { channel.read() }

@@ -1,4 +1,5 @@
 public import Admission
+public import EdgeMachine
 
 /// Who waits for one event loop, and whom it has rejected since it started.
 public struct AdmissionStatistics: Sendable {
@@ -14,7 +15,15 @@ public struct AdmissionStatistics: Sendable {
     /// Clients that left while they waited.
     public var hungUp: UInt64 = 0
 
+    /// Providers' callbacks whose procedures run, and those that wait for a place.
+    public var callbacks = (running: 0, waiting: 0)
+
     public init() {}
+
+    /// A rejection counts in a lane of its own class, wherever the request has waited.
+    public func shed(of importance: Importance) -> UInt64 {
+        Lane.allCases.filter { $0.importance == importance }.flatMap { self[$0].shed }.reduce(0, &+)
+    }
 
     public subscript(lane: Lane) -> LaneNumbers {
         get { lanes[lane.rawValue] }

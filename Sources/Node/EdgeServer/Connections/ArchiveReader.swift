@@ -1,3 +1,4 @@
+import Admission
 public import EdgeLedger
 public import EdgeMachine
 import EdgeReconciler
@@ -14,6 +15,9 @@ import Synchronization
 /// At most `mostOpen` wait at once, none of them longer than `patience`: whoever comes when the
 /// store cannot keep up hears so, and the loops never wait. While one has waited longer than that,
 /// since no thread has come to it, nobody is taken at all.
+///
+/// The two lower classes wait in queues of their own, so only a few of their queries are ever ahead
+/// of a payment's or an operator's.
 public final class ArchiveReader: Sendable {
     /// How questions ended, since the start.
     public struct Counters: Sendable, Equatable {
@@ -50,6 +54,9 @@ public final class ArchiveReader: Sendable {
     private let told = Mutex(Counters())
     /// When those asked that no thread has come to yet, oldest first.
     private let waiting = Mutex<[ContinuousClock.Instant]>([])
+    /// By `Importance.rawValue`. The low class always leaves a thread free.
+    private let limiters = Mutex(
+        [threadCount - 1, 2 * threadCount].map { WorkLimiter<Job>(places: $0, capacity: mostOpen) })
     private let silence = Mutex(StoreSilence())
 
     /// The pool lets eight ask at once: half are left to operators.
@@ -68,7 +75,7 @@ public final class ArchiveReader: Sendable {
 
     /// Queries the store as `read` does.
     func ask(
-        _ question: StoreQuestion, urgentOn loop: (any EventLoop)? = nil,
+        _ question: StoreQuestion, importance: Importance, urgentOn loop: (any EventLoop)? = nil,
         then: @escaping @Sendable (Found) -> Void
     ) {
         let query: Query = { history in
@@ -80,7 +87,7 @@ public final class ArchiveReader: Sendable {
                     asOf: try history.watermarks()[EntryID.shard(of: question.last)].sequence)
             }
         }
-        read(seen: [question.last], urgentOn: loop, query, then: then)
+        read(seen: [question.last], importance: importance, urgentOn: loop, query, then: then)
     }
 
     typealias Query = @Sendable (StoreHistory) throws -> Found
@@ -92,9 +99,13 @@ public final class ArchiveReader: Sendable {
     ///     silent store.
     ///   - then: is called once, on any thread.
     func read(
-        seen: [Int64], urgentOn loop: (any EventLoop)? = nil, _ query: @escaping Query,
+        seen: [Int64], importance: Importance = .critical, urgentOn loop: (any EventLoop)? = nil,
+        _ query: @escaping Query,
         then: @escaping @Sendable (Found) -> Void
     ) {
+        guard importance == .critical else {
+            return limit(Job(seen: seen, query: query, then: then), importance)
+        }
         guard let loop else { return submit(seen, query, then: then) }
         let isBusy = open.load(ordering: .relaxed) > 0
         if silence.withLock({ $0.isSilent(hasOpenQueries: isBusy, now: .now) }) {
@@ -113,6 +124,43 @@ public final class ArchiveReader: Sendable {
             then($0)
         }
         submit(seen, query) { found.succeed($0) }
+    }
+
+    private struct Job: Sendable {
+        let seen: [Int64]
+        let query: Query
+        let then: @Sendable (Found) -> Void
+    }
+
+    private static var nowMs: Int64 { Int64(monotonicNowNs() / 1_000_000) }
+
+    private func limit(_ job: Job, _ importance: Importance) {
+        let nowMs = Self.nowMs
+        let deadlineMs = nowMs + 1_000 * Self.patience.components.seconds
+        let verdict = limiters.withLock {
+            $0[importance.rawValue].add(job, deadlineMs: deadlineMs, nowMs: nowMs)
+        }
+        switch verdict {
+        case .start: start(job, importance)
+        case .wait: break
+        case .reject: reject(job)
+        }
+    }
+
+    private func start(_ job: Job, _ importance: Importance) {
+        submit(job.seen, job.query) { [self] found in
+            job.then(found)
+            let (next, overdue) = limiters.withLock {
+                $0[importance.rawValue].finish(nowMs: Self.nowMs)
+            }
+            for job in overdue { reject(job) }
+            if let next { start(next, importance) }
+        }
+    }
+
+    private func reject(_ job: Job) {
+        told.withLock { $0.refused += 1 }
+        job.then(.nothing(Self.tooLong))
     }
 
     private func submit(

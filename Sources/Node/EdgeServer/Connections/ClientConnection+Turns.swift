@@ -1,4 +1,5 @@
 import Admission
+import EdgeMachine
 import NIOCore
 
 /// Waiting in the loop's `TurnQueue`, and waiting after a wrong password.
@@ -7,16 +8,22 @@ extension ClientConnection {
     final func waitForTurn(in lane: Lane? = nil) {
         pauses.insert(.turn)
         // Otherwise the end of the other pause brings it here again.
-        guard pauses == .turn, !isQueued, context != nil else { return }
-        isQueued = true
-        loop.turns.add(self, to: lane ?? self.lane(for: gate?.held))
+        guard pauses == .turn, queuedLane == nil || mayMoveUp, context != nil else { return }
+        let lane = lane ?? self.lane(for: gate?.held)
+        if let queuedLane, lane.importance <= queuedLane.importance { return }
+        queuedLane = lane
+        turnNumber &+= 1
+        loop.turns.add(self, to: lane)
     }
+
+    /// True if further input, such as a grab behind a like, can move it to a higher lane.
+    final var mayMoveUp: Bool { queuedLane == .phonesLow || queuedLane == .phonesNormal }
 
     /// Decodes one quantum of input.
     ///
     /// - Returns: false if the client has gone.
     final func take(_ given: Turn, waitedMs: Int64) -> Bool {
-        isQueued = false
+        queuedLane = nil
         guard pauses == .turn, context != nil, !isFinishing else { return true }
         if gate?.holdsEnd == true, given.lane == .handshakes || isJoiningViewer {
             closeNow()
@@ -37,7 +44,7 @@ extension ClientConnection {
         if given.lane != .backEnds, given.lane != .backEndPipelines { backdate(byMs: waitedMs) }
         let isWithinRequest = nextIn == first && gate?.heldBytes ?? 0 > 0
         if !isWithinRequest { turn = nil }
-        guard pauses == .turn, let gate, !isFinishing, !isQueued else { return true }
+        guard pauses == .turn, let gate, !isFinishing, queuedLane == nil else { return true }
         if gate.heldBytes > 0 {
             waitForTurn(in: Self.lane(after: given.lane, isWithinRequest: isWithinRequest))
             return true
@@ -54,11 +61,12 @@ extension ClientConnection {
         case .backEnds, .backEndPipelines: .backEndPipelines
         case .phones, .phonePipelines: .phonePipelines
         // What follows such a request has not waited with the phones yet.
-        case .callbacks, .joins, .handshakes: isWithinRequest ? lane : .phones
+        case .callbacks, .joins, .handshakes, .phonesNormal, .phonesLow:
+            isWithinRequest ? lane : .phones
         }
     }
 
-    /// Decides on the request that has begun.
+    /// Decides on a request that has waited in a lane for its own kind.
     ///
     /// - Returns: when the client should come back, in ms; nil if the request is served.
     final func shedIfOverdue() -> Int64? {
@@ -66,7 +74,13 @@ extension ClientConnection {
         return loop.turns.shed(turn.lane, cause)
     }
 
-    /// True if a phone's request that is served now would overtake phones that wait, because it has
+    /// The same for a phone's request, which may have waited with input of another class.
+    @inline(__always)
+    final func shedIfBehind(_ importance: Importance) -> Int64? {
+        turn == nil && importance == .critical ? nil : loop.turns.shedIfBehind(importance, in: turn)
+    }
+
+    /// True if a phone's critical request that is served now would overtake phones that wait, because it has
     /// come behind something that waits in another lane, such as a health check or a `connect`.
     @inline(__always)
     final var wouldOvertakePhones: Bool {

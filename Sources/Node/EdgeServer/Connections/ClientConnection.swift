@@ -52,8 +52,11 @@ class ClientConnection {
     final var pauses: Pauses = []
     private final var isReadingSocket = true
     private final var isResumable = false
-    /// True while it is in the loop's `TurnQueue`.
-    final var isQueued = false
+    /// Its lane while it is in the loop's `TurnQueue`.
+    final var queuedLane: Lane?
+    /// Tells its latest turn from one that it has left behind in a lower lane.
+    final var turnNumber: UInt16 = 0
+    final var place = ConnectionPlace.regular
     /// The turn in which the input that is being decoded was admitted; nil if it did not wait.
     final var turn: Turn? { didSet { turnChanged() } }
     /// Nothing more is decoded; it closes after the last answer.
@@ -554,7 +557,8 @@ class ClientConnection {
 
     // MARK: the end
 
-    final func opened(_ context: ChannelHandlerContext) {
+    final func opened(_ context: ChannelHandlerContext, in place: ConnectionPlace) {
+        self.place = place
         self.context = context
         loop.add(self)
     }
@@ -569,7 +573,7 @@ class ClientConnection {
         parked = 0
         marks = []
         out = ByteBuffer()
-        loop.shared.leave()
+        loop.shared.leave(place)
     }
 
     /// Reads nothing more, and closes once every answer has left.

@@ -98,7 +98,8 @@ public final class ClientListeners: Sendable {
             )
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(AcceptLimiter(table.shared))
+                    try channel.pipeline.syncOperations.addHandler(
+                        AcceptLimiter(table.shared, kind))
                 }
             }
             .childChannelInitializer { admit($0, kind, table.loop(of: $0.eventLoop), tls) }

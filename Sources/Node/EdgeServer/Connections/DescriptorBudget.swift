@@ -15,6 +15,8 @@ package struct DescriptorBudget {
     let reserved: Int
     let admin: Int
     let clients: Int
+    /// See `ServerLimits.spareConnections`.
+    let spare: Int
 
     /// - Parameters:
     ///   - nodes: of the cluster; 0 for a node on its own.
@@ -27,8 +29,9 @@ package struct DescriptorBudget {
         let rejected = 2 * Self.rejectedSockets + (2 + loopPorts) * Self.acceptsAtOnce
         // Links in both directions, unfinished handshakes and gossip streams.
         let bus = nodes == 0 ? 0 : 128 + nodes * (2 * cores + 6)
+        spare = min(wanted.spareConnections, descriptors / 128)
         // The last share is for nodes that join later.
-        reserved = own + rejected + bus + descriptors / 32
+        reserved = own + rejected + bus + 2 * spare + descriptors / 32
         let free = descriptors - reserved
         admin = min(wanted.adminConnections, max(8, free / 8))
         clients = min(wanted.connections, max(16, free - admin))
@@ -51,6 +54,7 @@ package struct DescriptorBudget {
                 ])
         }
         limits.connections = budget.clients
+        limits.mostSpareConnections = budget.spare
         limits.adminConnections = budget.admin
     }
 

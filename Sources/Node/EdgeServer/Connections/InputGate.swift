@@ -1,3 +1,4 @@
+import Admission
 import NIOCore
 import NIOTLS
 
@@ -64,16 +65,19 @@ final class InputGate: ChannelInboundHandler {
         let nowNs = monotonicNowNs()
         if held == nil { connection.times.didRead(atNs: nowNs) }
         turns.didBuffer(size)
-        if connection.pauses.isEmpty, size <= quantumBytes,
-            turns.admits(nowNs: nowNs, in: connection.lane(for: buffer))
-        {
-            connection.unparsedBytes &+= size
-            return connection.receive(buffer, through: context)
+        var lane: Lane?
+        if connection.pauses.isEmpty, size <= quantumBytes, budget.mayDecode(nowNs: nowNs) {
+            lane = turns.laneIfOccupied(connection.lane(for: buffer))
+            if lane == nil {
+                connection.unparsedBytes &+= size
+                return connection.receive(buffer, through: context)
+            }
         }
-        let isEnough = held != nil || size >= Self.longReadBytes
+        // A grab may yet follow what waits in a lower lane.
+        let awaitsMore = held == nil || (connection.mayMoveUp && heldBytes < quantumBytes)
         held.setOrWriteImmutableBuffer(buffer)
-        if isEnough { connection.pause(.turn) }
-        connection.waitForTurn()
+        if !awaitsMore || size >= Self.longReadBytes { connection.pause(.turn) }
+        connection.waitForTurn(in: lane)
     }
 
     /// No handler behind the gate needs this event.

@@ -6,6 +6,9 @@ public import EdgeWire
 public struct ServerLimits: Sendable {
     /// Client connections of the whole node, RESP and HTTP together.
     public var connections = 100_000
+    /// Further connections for back ends, and as many for single critical HTTP requests.
+    public var spareConnections: Int { min(mostSpareConnections, connections / 2) }
+    var mostSpareConnections = 512
     /// Connections of the admin listener.
     public var adminConnections = 256
     /// Unfinished requests and unread replies of all client connections together.

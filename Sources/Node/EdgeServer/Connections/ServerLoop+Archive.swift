@@ -30,7 +30,10 @@ extension ServerLoop {
         guard let archive = shared.settings.archive, let body,
             let question = StoreQuestion(body)
         else { return answerArchived(reply, nil, .nothing(RESPEncoder.archivedDetail)) }
-        archive.ask(question, urgentOn: loopIfUrgent(reply.ticket)) { [self] found in
+        archive.ask(
+            question, importance: storeImportance(of: reply.ticket),
+            urgentOn: loopIfUrgent(reply.ticket)
+        ) { [self] found in
             eventLoop.execute { [self] in answerArchived(reply, question, found) }
         }
     }
@@ -41,6 +44,14 @@ extension ServerLoop {
             let connection = table[Int(ticket.connection)] as? RESPConnection
         else { return nil }
         return connection.order.running == .take ? eventLoop : nil
+    }
+
+    /// A whole crowd may ask for its old claims and orders, so those give way to back ends and payments.
+    final func storeImportance(of ticket: Ticket) -> Importance {
+        guard ticket.connection < table.count else {
+            return ticket.generation == Self.phonesLookGeneration ? .low : .critical
+        }
+        return table[Int(ticket.connection)] is RESPConnection ? .critical : .normal
     }
 
     /// Phones have a rate, over HTTP and WebSocket alike. Back ends and shared reads have none.

@@ -13,6 +13,8 @@ struct HeldAnswer {
 extension ServerLoop {
     /// A connection slot that no connection ever has.
     static let askSlot = UInt32.max
+    /// With `askSlot`, this generation marks the tickets of phones' shared looks at pools.
+    static let phonesLookGeneration: UInt16 = 2
     /// Questions that one loop keeps open at once.
     static let askLimit = 65_536
 
@@ -28,7 +30,10 @@ extension ServerLoop {
     }
 
     /// The same on this loop. `then` is called once, on this loop.
-    final func ask(_ request: Request, payload: Payload?, then: @escaping (CoreAnswer) -> Void) {
+    final func ask(
+        _ request: Request, payload: Payload?, generation: UInt16 = 0,
+        then: @escaping (CoreAnswer) -> Void
+    ) {
         precondition(request.operation.takes(payload))
         guard !isHalted else { return then(.error(.tryAgain, "the node stops")) }
         guard asks.count < Self.askLimit else {
@@ -38,7 +43,7 @@ extension ServerLoop {
         asks[nextAsk] = then
         var request = request
         request.ticket = Ticket(
-            core: index, generation: 0, connection: Self.askSlot, position: nextAsk)
+            core: index, generation: generation, connection: Self.askSlot, position: nextAsk)
         nextAsk &+= 1
         if let payload {
             batch.append(request, payload: payload)

@@ -14,6 +14,7 @@ extension ServerLoop {
         closeRun()
         if !isHalted { sweepStalls() }
         looks.sweep()
+        callbacks.sweep()
         startedRooms?.catalogue.sweep()
         winners.reads.sweep()
         var expired = 0

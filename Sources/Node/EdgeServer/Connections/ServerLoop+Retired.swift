@@ -22,7 +22,9 @@ extension ServerLoop {
             return finish(ticket, .error(.tryAgain, Self.noStore))
         }
         let seen = [question.last] + (question.marks ?? [])
-        archive.read(seen: seen, urgentOn: loopIfUrgent(ticket)) { history in
+        archive.read(
+            seen: seen, importance: storeImportance(of: ticket), urgentOn: loopIfUrgent(ticket)
+        ) { history in
             try history.checkGaps(ofRetired: question.pool, on: EntryID.shard(of: question.last))
             let visits = try question.survey(ticket, history)
             guard visits.isEmpty else { return .survey(visits) }

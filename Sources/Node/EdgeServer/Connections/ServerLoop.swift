@@ -142,7 +142,9 @@ public class ServerLoop: @unchecked Sendable {
     final lazy var winners = WinnerLists(self)
     final lazy var winnerScans = WinnerScans(self)
     final lazy var looks = LoopReads<PoolLook>(self) { [unowned self] in
-        ask($0.request, payload: nil, then: $1)
+        ask(
+            $0.request, payload: nil, generation: $0.isOfPhone ? Self.phonesLookGeneration : 0,
+            then: $1)
     }
     /// The last `INFO` that was written as JSON. The callers of a shared read get the same.
     final var lastTotals: (fields: [Value.Field], json: [UInt8]) = ([], [])
@@ -192,6 +194,7 @@ public class ServerLoop: @unchecked Sendable {
             || shared.cluster.map { $0.agreedProtocol == spoken } ?? true
     }
     final var cashierWork = CashierWork()
+    final lazy var callbacks = CallbackQueue(self)
     /// The regions that names may carry. The bus keeps it up to date.
     final var homeRegions: [HomeRegion] = []
     /// The layout that users are routed by; nil on a lone node. The bus keeps it up to date.

@@ -93,7 +93,10 @@ public final class ServerShared: Sendable {
 
     private let told = Mutex(Addresses())
     private let seen = Mutex<ClusterView?>(nil)
+    // The open connections in each `ConnectionPlace`.
     let connections = Atomic<Int>(0)
+    let spareBackEnds = Atomic<Int>(0)
+    let spareRequests = Atomic<Int>(0)
     /// Open sockets of the client listeners, including those that are being rejected.
     let sockets = Atomic<Int>(0)
     package let adminConnections = Atomic<Int>(0)
@@ -185,20 +188,6 @@ public final class ServerShared: Sendable {
     var isClosingNow: Bool { isClosing.load(ordering: .relaxed) }
     func setClosing() { isClosing.store(true, ordering: .sequentiallyConsistent) }
 
-    /// Counts a connection in.
-    ///
-    /// - Returns: whether there was room. Where there was, `leave` counts it out.
-    func enter() -> Bool {
-        let before = connections.wrappingAdd(1, ordering: .relaxed).oldValue
-        guard before < settings.limits.connections else {
-            connections.wrappingSubtract(1, ordering: .relaxed)
-            rejectedClients.wrappingAdd(1, ordering: .relaxed)
-            logRejection(listener: "client", limit: settings.limits.connections)
-            return false
-        }
-        return true
-    }
-
     package func logRejection(listener: String, limit: Int) {
         guard rejectionLog.admits(nowMs: nowMs) else { return }
         settings.log?.warning(
@@ -206,12 +195,12 @@ public final class ServerShared: Sendable {
             metadata: ["listener": "\(listener)", "limit": "\(limit)"])
     }
 
-    func leave() { connections.wrappingSubtract(1, ordering: .relaxed) }
-
     func makeConnectionID() -> UInt64 {
         nextConnectionID.wrappingAdd(1, ordering: .relaxed).oldValue
     }
 
     /// Connections open now, on all loops.
-    public var connectionCount: Int { connections.load(ordering: .relaxed) }
+    public var connectionCount: Int {
+        spareConnections.reduce(connections.load(ordering: .relaxed)) { $0 + $1.count }
+    }
 }

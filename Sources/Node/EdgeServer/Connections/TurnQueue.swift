@@ -1,5 +1,6 @@
 import Admission
 import EdgeBus
+import EdgeMachine
 import EdgeMemory
 import Logging
 import NIOCore
@@ -39,10 +40,12 @@ final class TurnQueue {
 
     var hasWaitingHandshakes: Bool { queue.count(in: .handshakes) > 0 }
 
-    /// True if input may be decoded at once: the poll has time, and it overtakes no one in its lane.
+    /// The lane of new input if it has to wait behind others; nil if it may be decoded at once.
     @inline(__always)
-    func admits(nowNs: UInt64, in lane: @autoclosure () -> Lane) -> Bool {
-        loop.budget.mayDecode(nowNs: nowNs) && (queue.isEmpty || queue.count(in: lane()) == 0)
+    func laneIfOccupied(_ lane: @autoclosure () -> Lane) -> Lane? {
+        if queue.isEmpty { return nil }
+        let lane = lane()
+        return queue.letsPass(lane) ? nil : lane
     }
 
     /// Has the loop count its buffers early, if they may have grown by much.
@@ -54,9 +57,15 @@ final class TurnQueue {
 
     /// The queue names connections by their slots, so it keeps nothing of those that close.
     func add(_ connection: ClientConnection, to lane: Lane, forHandshake: Bool = false) {
-        let name = UInt64(connection.generation) << 32 | UInt64(connection.slot)
-        queue.add(name | (forHandshake ? Self.handshakeBit : 0), to: lane, nowNs: monotonicNowNs())
+        queue.add(
+            Self.name(of: connection) | (forHandshake ? Self.handshakeBit : 0), to: lane,
+            nowNs: monotonicNowNs())
         loop.scheduleTick()
+    }
+
+    private static func name(of connection: ClientConnection) -> UInt64 {
+        ((UInt64(connection.turnNumber) << 49) & ~dialBit) | (UInt64(connection.generation) << 32)
+            | UInt64(connection.slot)
     }
 
     func add(_ dial: Dial) {
@@ -115,6 +124,8 @@ final class TurnQueue {
         guard turn.client & Self.handshakeBit == 0 else {
             return connection.handshake?.take(turn) ?? false
         }
+        // The connection has moved to a higher lane since.
+        guard turn.client == Self.name(of: connection) else { return true }
         return connection.take(turn, waitedMs: Int64(waitNs / 1_000_000))
     }
 
@@ -140,6 +151,25 @@ final class TurnQueue {
 
     var arePhonesBehind: Bool { queue.arePhonesBehind(nowNs: monotonicNowNs()) }
 
+    /// True while phones' critical requests, providers or back ends wait.
+    var hasCriticalWork: Bool {
+        hasWaitingPhones || queue.count(in: .callbacks) > 0 || queue.count(in: .backEnds) > 0
+    }
+
+    /// Decides on one request of a phone.
+    ///
+    /// - Returns: when the client should come back, in ms; nil if the request is served.
+    func shedIfBehind(_ importance: Importance, in turn: Turn?) -> Int64? {
+        let cause = queue.causeToShed(importance, in: turn, nowNs: monotonicNowNs())
+        if importance == .critical { return cause.map { shed(turn?.lane ?? .phones, $0) } }
+        // While a shard is slow, reads must not take all places for requests that wait for it.
+        let hasRoom =
+            loop.asks.count < importance.share(of: ServerLoop.askLimit)
+            && loop.forwardsInFlight < importance.share(of: loop.limits.forwardsPerLoop)
+        if cause == nil, hasRoom { return nil }
+        return shed(Lane(ofPhones: importance), cause ?? .queueFull)
+    }
+
     /// Counts one rejection.
     ///
     /// - Returns: when the client should come back, in ms.
@@ -155,7 +185,8 @@ final class TurnQueue {
             )
         }
         let nowNs = monotonicNowNs()
-        return queue.retryAfterMs(nowNs: nowNs, random: Hash64.mix(nowNs, loop.statistics.turns))
+        return queue.retryAfterMs(
+            for: lane, nowNs: nowNs, random: Hash64.mix(nowNs, loop.statistics.turns))
     }
 
     /// What every listener says to a client that it sheds. Clients read the time from it.
@@ -169,6 +200,7 @@ final class TurnQueue {
         let nowNs = monotonicNowNs()
         advanceWindow(nowNs: nowNs)
         var statistics = numbers
+        statistics.callbacks = loop.callbacks.counts
         for lane in Lane.allCases {
             let longest = longestWaitsNs[lane.rawValue]
             statistics[lane].waiting = queue.count(in: lane)

@@ -14,17 +14,23 @@ import Wallets
 /// Runs commands that take several steps or read the store. Everything here runs on the loop, so that
 /// the gifts of one connection keep their order.
 extension ServerLoop {
-    /// Runs any domain's command but a listing.
+    /// Runs any domain's command but a listing. `importance` is for its query of a wallet's history.
     package final func run(
-        _ command: DeclaredCommand, _ given: [String: [UInt8]], then: @escaping (CoreAnswer) -> Void
+        _ command: DeclaredCommand, _ given: [String: [UInt8]], importance: Importance = .critical,
+        then: @escaping (CoreAnswer) -> Void
     ) {
-        do { run(command, try CommandArguments(command.spec, named: given), then: then) } catch {
+        do {
+            run(
+                command, try CommandArguments(command.spec, named: given), importance: importance,
+                then: then)
+        } catch {
             then(.error(.badArgument, error.description))
         }
     }
 
     final func run(
-        _ command: DeclaredCommand, _ given: CommandArguments, then: @escaping (CoreAnswer) -> Void
+        _ command: DeclaredCommand, _ given: CommandArguments, importance: Importance = .critical,
+        then: @escaping (CoreAnswer) -> Void
     ) {
         do throws(ArgumentError) {
             switch command.inListener {
@@ -68,7 +74,9 @@ extension ServerLoop {
                 read(seen: [], statement.rows, reply: { .body(statement.reply($0)) }, then: then)
             case .walletHistory:
                 let history = try HistoryQuery(given)
-                read(history.query, reply: { .body(history.reply($0)) }, then: then)
+                read(
+                    history.query, importance: importance, reply: { .body(history.reply($0)) },
+                    then: then)
             case .events:
                 runEventCommand(command.spec, given, then: then)
             }
@@ -127,16 +135,17 @@ extension ServerLoop {
     }
 
     private final func read(
-        _ query: RowQuery, reply: @escaping ([[Projection.Cell]]) -> CoreAnswer,
+        _ query: RowQuery, importance: Importance = .critical,
+        reply: @escaping ([[Projection.Cell]]) -> CoreAnswer,
         then: @escaping (CoreAnswer) -> Void
     ) {
         let seen = query.seen.map { [EntryID.of(shard: $0.shard, sequence: $0.sequence)] } ?? []
-        read(seen: seen, { try $0.rows(query) }, reply: reply, then: then)
+        read(seen: seen, importance: importance, { try $0.rows(query) }, reply: reply, then: then)
     }
 
     /// A store that lacks the entries `seen` gets about two seconds to catch up.
     private final func read(
-        seen: [Int64], pauseMs: Int64 = 30,
+        seen: [Int64], importance: Importance = .critical, pauseMs: Int64 = 30,
         _ rows: @escaping @Sendable (StoreHistory) throws -> [[Projection.Cell]],
         reply: @escaping ([[Projection.Cell]]) -> CoreAnswer, then: @escaping (CoreAnswer) -> Void
     ) {
@@ -151,10 +160,14 @@ extension ServerLoop {
                 return then(.storeIsDown)
             }
             eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(pauseMs)) { [self] in
-                read(seen: seen, pauseMs: 2 * pauseMs, rows, reply: reply, then: then)
+                read(
+                    seen: seen, importance: importance, pauseMs: 2 * pauseMs, rows, reply: reply,
+                    then: then)
             }
         }
-        archive.read(seen: seen, { .rows(try rows($0)) }) { found.succeed($0) }
+        archive.read(seen: seen, importance: importance, { .rows(try rows($0)) }) {
+            found.succeed($0)
+        }
     }
 }
 

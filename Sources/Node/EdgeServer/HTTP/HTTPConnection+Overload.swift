@@ -1,30 +1,55 @@
 import Admission
+import EdgeMachine
 import EdgeTypes
 import NIOCore
 import NodeBasics
 
 /// Which lane an HTTP request waits in, and its rejection when the node is overloaded.
 extension HTTPConnection {
-    /// Looks only at how the target begins. A request that hides its kind waits with the phones.
-    func lane(ofTarget target: UnsafeRawBufferPointer) -> Lane {
-        func begins(with text: StaticString) -> Bool {
-            text.withUTF8Buffer { target.starts(with: $0) }
+    /// How long a connection in a spare place may take to send its one request.
+    static let spareMs: Int64 = 2_000
+
+    func lane(of route: HTTPRoute) -> Lane {
+        switch route {
+        case .webSocket: isEncrypted ? .joins : .handshakes
+        case .payment, .paymentPage, .health, .ready, .serving: .callbacks
+        // It may be a grab in an unusual spelling.
+        case .unknown, .badID: .phones
+        default: Lane(ofPhones: route.importance)
         }
-        if begins(with: "/v1/ws") || begins(with: "/connection/websocket") {
-            return isEncrypted ? .joins : .handshakes
-        }
-        let isUrgent =
-            begins(with: "/v1/payments/") || begins(with: "/healthz") || begins(with: "/readyz")
-            || begins(with: "/servingz")
-        return isUrgent ? .callbacks : .phones
     }
 
     /// - Parameter input: begins with a request line.
     func lane(ofRequest input: ByteBuffer) -> Lane {
         input.withUnsafeReadableBytes { bytes in
-            guard let space = bytes.prefix(8).firstIndex(of: 0x20) else { return .phones }
-            return lane(ofTarget: UnsafeRawBufferPointer(rebasing: bytes[(space + 1)...]))
+            let bytes = bytes.prefix(loop.limits.httpQuantumBytes)
+            guard let space = bytes.prefix(8).firstIndex(of: 0x20),
+                let end = bytes[(space + 1)...].firstIndex(of: 0x20)
+            else { return .phones }
+            let target = UnsafeRawBufferPointer(rebasing: bytes[(space + 1)..<end])
+            let lane = lane(of: HTTPRoute(bytes: target))
+            guard lane == .phonesLow || lane == .phonesNormal else { return lane }
+            // What follows the empty line may be a grab.
+            let isPipelined = stride(from: end, to: bytes.count - 3, by: 1).contains {
+                bytes[$0] == 0x0a && bytes[$0 + 1] == 0x0d
+            }
+            return isPipelined ? .phones : lane
         }
+    }
+
+    /// True if a connection beyond the node's limit may make this request.
+    static func maySpareConnection(call route: HTTPRoute) -> Bool {
+        switch route {
+        // A balancer should send new phones to another node.
+        case .health, .ready, .serving: false
+        default: route.importance == .critical
+        }
+    }
+
+    static var tooManyConnections: HTTPProblem {
+        .init(
+            .unavailable, "try-again", "this node has reached --max-connections; try another one",
+            retryAfterSeconds: 1)
     }
 
     /// Rejects the current request if it cannot be served now. Nothing of it has been verified yet, so
@@ -40,13 +65,11 @@ extension HTTPConnection {
             case .webSocket, .payment, .paymentPage: shedIfOverdue()
             // No honest client pipelines a grab behind a health check.
             default:
-                wouldOvertakePhones ? loop.turns.shed(.phonePipelines, .queueFull) : shedIfOverdue()
+                wouldOvertakePhones && route.importance == .critical
+                    ? loop.turns.shed(.phonePipelines, .queueFull) : shedIfBehind(route.importance)
             }
         guard let waitMs else { return false }
-        refuse(
-            .init(
-                .unavailable, "try-again", TurnQueue.overloadText(waitMs: waitMs),
-                retryAfterSeconds: (waitMs + 999) / 1_000))
+        refuse(.overloaded(waitMs: waitMs))
         return true
     }
 
@@ -67,5 +90,13 @@ extension HTTPConnection {
             + "from one user; try again in \(seconds) s"
         refuse(.init(.unavailable, "try-again", detail, retryAfterSeconds: seconds))
         return true
+    }
+}
+
+extension HTTPProblem {
+    static func overloaded(waitMs: Int64) -> HTTPProblem {
+        .init(
+            .unavailable, "try-again", TurnQueue.overloadText(waitMs: waitMs),
+            retryAfterSeconds: (waitMs + 999) / 1_000)
     }
 }

@@ -64,6 +64,13 @@ extension HTTPConnection {
     /// Serves the request that has now been read to its end.
     func dispatch(_ body: [UInt8]) {
         var route = HTTPRoute(target: fields.target)
+        if place != .regular {
+            current.keepsAlive = false
+            guard Self.maySpareConnection(call: route) else {
+                begin(.other)
+                return refuse(Self.tooManyConnections)
+            }
+        }
         switch route {
         case .unknown, .badID:
             // Few clients spell a target in any but the plainest way, so that is tried first.

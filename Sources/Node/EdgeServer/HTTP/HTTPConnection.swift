@@ -65,7 +65,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
         case .v6?: isLoopback = isLocal(context)
         case .unixDomainSocket?, nil: isLoopback = true
         }
-        guard loop.shared.enter() else {
+        guard let place = loop.shared.enter(orSpare: .spareForRequest) else {
             let text =
                 "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\nContent-Length: 0\r\n"
                 + "Downpour-Node: \(loop.shared.settings.profile.name)\r\n"
@@ -74,7 +74,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
             context.close(promise: nil)
             return
         }
-        opened(context)
+        opened(context, in: place)
         if loop.shared.isClosingNow { closeNow() }
     }
 
@@ -185,8 +185,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     override func lane(for input: ByteBuffer?) -> Lane {
         if !isReading, decoder.hasBegun { return headLane }
         guard isReading else { return input.map(lane(ofRequest:)) ?? .phones }
-        var target = fields.target
-        return target.withUTF8 { lane(ofTarget: UnsafeRawBufferPointer($0)) }
+        return lane(of: HTTPRoute(target: fields.target))
     }
 
     /// `100 Continue`, in its turn: after the answers of earlier requests.
@@ -335,6 +334,9 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
 
     override func sweepProtocol(nowMs: Int64) {
         guard !isFinishing else { return }
+        if place != .regular, !hasWaitingInput, nowMs - lastRequestMs >= Self.spareMs {
+            return refuseAndClose(Self.tooManyConnections)
+        }
         // While the node does not read, the client is not to blame for a request that is late.
         if !pauses.isEmpty, partialSinceMs != 0 { partialSinceMs = nowMs }
         if !pauses.isEmpty || isReading || !decoder.hasBegun {

@@ -5,6 +5,17 @@ extension HTTPRoute {
     /// do that for claims and orders that have left memory.
     static let archivedPerSecond = 10_000
 
+    /// The manual's table of routes must say the same.
+    @inline(__always) var importance: Importance {
+        switch self {
+        case .grab, .claims, .reserve, .orders, .order, .cancel: .critical
+        case .payment, .paymentPage, .cashier, .trade: .critical
+        case .health, .ready, .serving: .critical
+        case .webSocket, .nodes: .normal
+        case .rain, .stock, .rooms, .wallet, .walletHistory, .unknown, .badID: .low
+        }
+    }
+
     /// Why a crowd can call this route. The manual's table of routes must say the same.
     @inline(__always) var crowdCost: CrowdCost {
         switch self {

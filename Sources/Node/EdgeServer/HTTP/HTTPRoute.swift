@@ -53,7 +53,7 @@ enum HTTPRoute: Hashable {
         self = target.withUTF8 { HTTPRoute(bytes: UnsafeRawBufferPointer($0)) }
     }
 
-    private init(bytes: UnsafeRawBufferPointer) {
+    init(bytes: UnsafeRawBufferPointer) {
         let end = bytes.firstIndex { $0 == UInt8(ascii: "?") || $0 == UInt8(ascii: "#") }
         let path = UnsafeRawBufferPointer(rebasing: bytes[0..<(end ?? bytes.count)])
         if Self.equal(path, "/healthz") {

@@ -66,13 +66,13 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     // MARK: channel events
 
     func channelActive(context: ChannelHandlerContext) {
-        guard loop.shared.enter() else {
+        guard let place = loop.shared.enter(orSpare: .spareForBackEnd) else {
             let refusal = ByteBuffer(string: "-ERR max number of clients reached\r\n")
             context.writeAndFlush(NIOAny(refusal), promise: nil)
             context.close(promise: nil)
             return
         }
-        opened(context)
+        opened(context, in: place)
         if loop.shared.isClosingNow { closeNow() }
     }
 

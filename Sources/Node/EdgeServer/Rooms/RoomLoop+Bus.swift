@@ -1,4 +1,5 @@
 import EdgeBus
+import EdgeMachine
 import EdgeMemory
 import EdgeWire
 import Rooms
@@ -27,7 +28,7 @@ extension RoomLoop {
         let link = links.dataLink(to: node)
         if link == nil, links.awaitLink(to: node, { [self] in send(outbound) }) { return }
         guard let link,
-            link.outputBytes < Self.linkBytes,
+            link.outputBytes < outbound.message.importance.share(of: Self.linkBytes),
             link.append({
                 BusCodec.encodeRooms(key: outbound.key, into: &$0) {
                     outbound.message.encode(into: &$0)

@@ -25,6 +25,7 @@ package final class RoomLoop {
     unowned let loop: ServerLoop
     package var core: RoomCore
     package var bus = RoomBusCounters()
+    var sentBytes: UInt64 = 0
     /// Scratch space for the replies of pools.
     var replies = ReplyEncoder()
     lazy var frames = FanOutFrames()
@@ -78,6 +79,12 @@ package final class RoomLoop {
     /// The time for an input. The loop's own is as old as its last tick.
     var now: Instant { loop.shared.settings.clock() }
 
+    package var counters: RoomCounters {
+        var counters = core.counters
+        counters.sentBytes = sentBytes
+        return counters
+    }
+
     var readSharing: [(kind: String, counts: ReadCounts)] {
         [("room", core.readCounts), ("gifts", catalogue.counts)]
     }
@@ -96,7 +103,9 @@ package final class RoomLoop {
     func receive(_ message: UnsafeRawBufferPointer, from viewer: ViewerConnection) {
         core.isEnabled = loop.speaksRooms
         core.regions = loop.knownRegions
-        core.receive(message, slot: viewer.slot, now: now)
+        core.receive(message, slot: viewer.slot, now: now) {
+            viewer.shedIfBehind($0).map(TurnQueue.overloadText)
+        }
         // Grabs join this tick's batch, and need no run of the core.
         core.takePoolCalls { viewer.send($0) }
         loop.stepIfFull()
@@ -196,7 +205,9 @@ package final class RoomLoop {
         let now = now
         core.isEnabled = loop.speaksRooms
         core.regions = loop.knownRegions
-        core.run(now: now) { [loop] in loop.leader(of: $0, now: now) }
+        core.run(now: now, givesWay: loop.turns.hasCriticalWork) { [loop] in
+            loop.leader(of: $0, now: now)
+        }
         execute()
         if warnsOfUncleanText, core.counters.uncleanMessages > 0 {
             warnsOfUncleanText = false
@@ -216,7 +227,7 @@ package final class RoomLoop {
             loop.batch.localCalls += effects.logCalls
             loop.scheduleTick()
         }
-        for (id, query) in effects.storeQueries { read(query, id: id) }
+        for (id, query, importance) in effects.storeQueries { read(query, id: id, importance) }
         for (id, body, isPatient) in effects.reviews { review(body, id: id, isPatient: isPatient) }
         for rule in effects.skippedRules where warnedRules.insert(rule).inserted {
             loop.shared.settings.log?.warning("\(rule.warning)")
@@ -227,6 +238,7 @@ package final class RoomLoop {
         for output in effects.outputs { perform(output) }
         effects.removeAll()
         while let viewer = gathering.popLast() { viewer.writeGathered() }
+        if core.hasWork { wake() }
     }
 
     private func fanOut(_ payload: [UInt8], _ kind: ServerFrame, to slots: Range<Int>) {
@@ -238,6 +250,7 @@ package final class RoomLoop {
                 compressed = frames.compressed(payload, as: kind)
             }
             let frame = viewer.compresses ? compressed ?? plain : plain
+            didSend(bytes: frame.readableBytes, to: viewer.slot)
             if let batch = loop.writeBatch {
                 batch.add(frame, for: viewer)
             } else {
@@ -245,6 +258,11 @@ package final class RoomLoop {
             }
         }
         loop.writeBatch?.submitFrames()
+    }
+
+    func didSend(bytes count: Int, to slot: UInt32) {
+        sentBytes &+= UInt64(count)
+        core.didSend(bytes: count, slot: slot)
     }
 
     private func recordFinishedCalls() {

@@ -1,5 +1,6 @@
 import Admission
 import Authentication
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWebSocket
@@ -60,8 +61,8 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     // MARK: Channel events
 
     func handlerAdded(context: ChannelHandlerContext) {
-        guard loop.shared.enter() else { return context.close(promise: nil) }
-        opened(context)
+        guard let place = loop.shared.enter() else { return context.close(promise: nil) }
+        opened(context, in: place)
     }
 
     func channelInactive(context: ChannelHandlerContext) {
@@ -134,7 +135,15 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
 
     override var isJoiningViewer: Bool { !hasSentMessage || (unverified != nil && pass == nil) }
 
-    override func lane(for input: ByteBuffer?) -> Lane { isJoiningViewer ? .joins : .phones }
+    override func lane(for input: ByteBuffer?) -> Lane {
+        if isJoiningViewer { return .joins }
+        guard let input, unverified == nil, deferred.isEmpty else { return .phones }
+        var highest = Importance.low
+        let isKnown = assembler.preview(input, limitBytes: loop.limits.httpQuantumBytes) {
+            highest = max(highest, loop.rooms.core.importance(of: $0, slot: slot))
+        }
+        return isKnown ? Lane(ofPhones: highest) : .phones
+    }
 
     /// Has the token verified in this connection's next turn.
     func verifyInTurn(_ token: [UInt8], mayWait: Bool) {
@@ -196,7 +205,11 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         return false
     }
 
-    func writeGathered() { if let frames = gathered.take() { reply(frames) } }
+    func writeGathered() {
+        guard let frames = gathered.take() else { return }
+        if context != nil { loop.rooms.didSend(bytes: frames.readableBytes, to: slot) }
+        reply(frames)
+    }
 
     /// Writes a frame that is for this viewer alone, and stops reading if the socket is full.
     func reply(_ frame: consuming ByteBuffer) {
@@ -224,12 +237,14 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
 
     /// Appends an rpc to the loop's batch.
     func send(_ call: RoomEffects.PoolCall) {
-        if wouldOvertakePhones || !deferred.isEmpty {
+        // The hub has decided on the lower classes.
+        let isCritical = call.method.importance == .critical
+        if (isCritical && wouldOvertakePhones) || !deferred.isEmpty {
             deferred.append(call)
             return waitForTurn(in: .phones)
         }
         begin(CommandLabel(method: call.method))
-        if let waitMs = shedIfOverdue() {
+        if isCritical, let waitMs = shedIfBehind(.critical) {
             return reject(call, 503, "try-again", TurnQueue.overloadText(waitMs: waitMs))
         }
         guard loop.limits.httpUserRate.isOff || isWithinUserRate(call) else { return }
@@ -287,6 +302,8 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         } else {
             rooms.replies.rpcResult(id: id, loop.body.bytes)
         }
+        let start = sink.count
         ServerFrame(format).append(rooms.replies.sink.bytes, to: &sink)
+        rooms.sentBytes &+= UInt64(sink.count - start)
     }
 }

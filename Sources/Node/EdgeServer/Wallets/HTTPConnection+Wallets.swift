@@ -15,7 +15,7 @@ extension HTTPConnection {
         given["wallet"] = WalletName.text(user: caller.name.utf8, in: caller.walletRegion)
         let command = query.declared
         current.shape = .pool
-        loop.run(command, given) { [loop, ticket] in
+        loop.run(command, given, importance: HTTPRoute.walletHistory.importance) { [loop, ticket] in
             loop.deliver($0.ofRead.named(as: command.spec.reply), to: ticket)
         }
         awaitReply()
@@ -60,15 +60,22 @@ extension HTTPConnection {
                 report.provider, report.transaction)
         }
         let hasReceipts = !loop.knowsProtocol || loop.spoken >= ProtocolVersion.liveShop
-        let procedure: any Procedure =
-            hasReceipts ? loop.cashier.callback(report) : try callback.withoutReceipt()
+        let earlier: (any Procedure)? = hasReceipts ? nil : try callback.withoutReceipt()
         current.shape = .pool
-        loop.run(procedure) { [loop, ticket] answer in
-            if case .error(let code, let text) = answer, code == .mismatch || code == .noOrder {
-                loop.warn(
-                    "a payment fits nothing; see `downpour payment list`", report.provider, text)
+        loop.callbacks.add(from: report.provider, bodyBytes: 0, arrivalNs: times.readNs) {
+            [loop, ticket] done in
+            let procedure: any Procedure = earlier ?? loop.cashier.callback(report)
+            loop.run(procedure) { answer in
+                if case .error(let code, let text) = answer, code == .mismatch || code == .noOrder {
+                    loop.warn(
+                        "a payment fits nothing; see `downpour payment list`", report.provider, text
+                    )
+                }
+                loop.deliver(answer, to: ticket)
+                done()
             }
-            loop.deliver(answer, to: ticket)
+        } reject: { [loop, ticket] in
+            loop.deliver(.error(.tryAgain, TurnQueue.overloadText(waitMs: $0)), to: ticket)
         }
         awaitReply()
     }

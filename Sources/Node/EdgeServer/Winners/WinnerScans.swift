@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import NIOCore
@@ -89,7 +90,7 @@ final class WinnerScans {
             try scan.advance(createdMs: totals.createdMs, granted: totals.granted, in: $0)
             return .winners(scan)
         }
-        archive.read(seen: [], query) { found.succeed($0) }
+        archive.read(seen: [], importance: .normal, query) { found.succeed($0) }
     }
 
     private func keep(_ scan: WinnerScan, of round: Round) {

@@ -231,7 +231,7 @@ final class RoomHost {
         }
         for call in effects.poolCalls { send(call) }
         for pool in effects.poolQueries { query(pool) }
-        for (id, query) in effects.storeQueries { read(query, id: id) }
+        for (id, query, _) in effects.storeQueries { read(query, id: id) }
         for (token, result) in effects.results { waiters.removeValue(forKey: token)?(result) }
         for output in effects.outputs {
             switch output {

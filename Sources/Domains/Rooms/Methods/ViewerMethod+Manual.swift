@@ -1,32 +1,36 @@
 import EdgeMachine
 
-extension MethodSpec {
+extension ViewerMethod {
     /// The headings of the manual's table of methods.
-    public static let manualColumns = ["method", "data", "caller", "cost", "meaning", "result"]
+    public static let manualColumns = [
+        "method", "data", "caller", "class", "cost", "meaning", "result",
+    ]
 
     /// The method's cells in that table, in Markdown.
     public var manualCells: [String] {
         // The room may be checked last, but a reader looks for it first.
-        let ordered = fields.filter(\.isRoom) + fields.filter { !$0.isRoom }
+        let ordered = spec.fields.filter(\.isRoom) + spec.fields.filter { !$0.isRoom }
         let required = ordered.filter(\.isRequired).map(\.manualText).joined(separator: ", ")
         let optional = ordered.filter { !$0.isRequired }.map(\.manualText).joined(separator: ", ")
         let data = [required, optional.isEmpty ? "" : "optionally " + optional]
             .filter { !$0.isEmpty }.joined(separator: "; ")
         let caller =
-            switch access {
+            switch spec.access {
             case .user: "user"
             case .subscriber: "subscriber"
             case .moderator: "moderator"
             case .host: "host"
             }
         let costText =
-            switch cost {
+            switch spec.cost {
             case .local: "local"
             case .usersShard: "user's shard"
             case .shared: "shared"
             case .limited(let perSecond): "\(perSecond) a second"
             }
-        return ["`\(name)`", data, caller, costText, help, replyHelp]
+        return [
+            "`\(spec.name)`", data, caller, importance.name, costText, spec.help, spec.replyHelp,
+        ]
     }
 }
 

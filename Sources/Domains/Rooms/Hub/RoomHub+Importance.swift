@@ -1,0 +1,31 @@
+import EdgeMachine
+import RoomTypes
+import ViewerProtocol
+
+/// The class of a viewer's commands, by their names alone.
+extension RoomHub {
+    /// The highest class among the commands of a message.
+    func importance(of message: UnsafeRawBufferPointer, _ slot: Int) -> Importance {
+        var reader = CommandReader(message, format: self[slot].format)
+        var highest = Importance.low
+        while highest != .critical, let command = try? reader.next() {
+            highest = max(highest, importance(of: command, method(of: command), slot))
+        }
+        return highest
+    }
+
+    func method(of command: ClientCommand) -> MethodTable.Entry? {
+        command.kind == .rpc ? methods[command.method] : nil
+    }
+
+    func importance(of command: ClientCommand, _ entry: MethodTable.Entry?, _ slot: Int)
+        -> Importance
+    {
+        if let entry { return entry.method.importance }
+        guard command.kind == .publish, self[slot].identity?.hasStaffClaims == true,
+            let room = RoomID(channel: command.channel),
+            self[slot].identity?.isStaff(of: room) == true
+        else { return command.kind.importance }
+        return .critical
+    }
+}
