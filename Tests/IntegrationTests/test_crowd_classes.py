@@ -72,11 +72,15 @@ def test_grabs_and_bans_pass_a_crowd_of_reads_that_chat_is_shed_with(start, stac
     for act in acts:
         moderator.result(act)
     for talker, ids in zip(talkers, said, strict=True):
-        for one, code in zip(ids, (111, 503), strict=True):
+        for one, code in zip(ids, (111, 429), strict=True):
             error = talker.until(lambda talker=talker, one=one: talker.replies.get(one))["error"]
             assert (error["code"], error["temporary"]) == (code, True)
             wait_ms(error["message"])
-    statuses = [reader.read().status for reader in readers]
+    replies = [reader.read() for reader in readers]
+    statuses = [reply.status for reply in replies]
+    # After a 503 whose text ends in "wait N ms", released clients hold back their grabs.
+    rejection = replies[statuses.index(503)]
+    assert rejection.json()["detail"].endswith(f"try again in {rejection.headers['Retry-After']} s")
     assert set(statuses) == {200, 503}
     assert shed(node, "low") >= statuses.count(503) + 4
     assert shed(node, "critical") == shed(node, "normal") == 0

@@ -34,7 +34,7 @@ struct GivingWayTests {
         let cluster = room()
         cluster.send(#"{"id":3,"rpc":{"method":"\#(method.spec.name)"}}"#, 0) { "shed " + $0.name }
         cluster.pass(ms: 20)
-        let error = #""code":503,"message":"shed \#(method.importance.name)","temporary":true"#
+        let error = #""code":429,"message":"shed \#(method.importance.name)","temporary":true"#
         #expect(cluster.take(0).joined().contains(error) == (method.importance != .critical))
     }
 

@@ -9,7 +9,8 @@ extension CapacityRun where Queue: ~Copyable {
     private static var secondNs: UInt64 { 1_000_000_000 }
     /// A node fails a call that another node has not answered by then, as `RoomTimes.callMs` says.
     private static var callTimeoutNs: UInt64 { 4 * secondNs }
-    private static var balancePauseNs: UInt64 { 10 * secondNs }
+    /// When the page reads the balance after a win, until the win is there.
+    private static var balanceReadsMs: [UInt64] { [500, 2_000, 6_500, 20_000, 60_000] }
 
     mutating func openShow() {
         guard scenario.audience != nil else { return }
@@ -36,10 +37,6 @@ extension CapacityRun where Queue: ~Copyable {
         }
         for habit in audience.habits where habit.timesNs.contains(nowNs) {
             makeCalls(habit.call, perSecond: habit.perViewerAndSecond * Double(present))
-        }
-        if audience.followsPage {
-            let settled = audience.arrived(byNs: nowNs - min(nowNs, Self.balancePauseNs))
-            makeCalls(.balance, perSecond: Double(settled) * 1e9 / Double(Self.balancePauseNs))
         }
         let ticks = Int(Self.secondNs / 2 / Self.tickNs)
         for loop in stride(from: Int(nowNs / Self.tickNs) % ticks, to: scenario.loops, by: ticks) {
@@ -115,7 +112,6 @@ extension CapacityRun where Queue: ~Copyable {
         guard scenario.audience?.followsPage == true else { return }
         let reads: [(Audience.Call, afterSeconds: UInt64)] = [
             (.members, 0), (.history, 0), (.balance, 0), (.catalogue, 0), (.history, 2),
-            (.balance, 2), (.balance, 6),
         ]
         for (call, seconds) in reads {
             sendCall(call, to: loop, atNs: atNs + seconds * Self.secondNs)
@@ -135,9 +131,8 @@ extension CapacityRun where Queue: ~Copyable {
                 sendCall(.winners, pool: pool, to: loop, atNs: drawnNs + read * second + phaseNs)
             }
         } else if followsPage, tap.outcome == Outcome.granted.rawValue {
-            // The page reads the balance at doubling pauses until the win is there.
-            for read in 0..<UInt64(pools[pool].isFunded ? 1 : 4) {
-                sendCall(.balance, to: loop, atNs: atNs + (second << read) - phaseNs / 2)
+            for ms in Self.balanceReadsMs.prefix(pools[pool].isFunded ? 1 : .max) {
+                sendCall(.balance, to: loop, atNs: atNs + ms * 1_000_000 + phaseNs / 4)
             }
         } else if followsPage, tap.outcome == Outcome.reserved.rawValue {
             let paidNs = atNs + scenario.pools[pool].payments.afterNs + 2 * second

@@ -67,7 +67,8 @@ extension RoomHub {
         let entry = method(of: command)
         let importance = importance(of: command, entry, slot)
         if importance != .critical, let text = shed(importance) {
-            throw command.kind == .rpc ? .http(503, text) : .tooFast(text)
+            // Not 503: after that, released clients hold back their grabs too.
+            throw command.kind == .rpc ? .http(429, text) : .tooFast(text)
         }
         switch command.kind {
         case .rpc: try rpc(command, entry, slot, &context)

@@ -69,7 +69,7 @@ extension HTTPConnection {
                     ? loop.turns.shed(.phonePipelines, .queueFull) : shedIfBehind(route.importance)
             }
         guard let waitMs else { return false }
-        refuse(.overloaded(waitMs: waitMs))
+        refuse(.overloaded(waitMs: waitMs, isForAll: route.importance != .low))
         return true
     }
 
@@ -94,9 +94,14 @@ extension HTTPConnection {
 }
 
 extension HTTPProblem {
-    static func overloaded(waitMs: Int64) -> HTTPProblem {
-        .init(
-            .unavailable, "try-again", TurnQueue.overloadText(waitMs: waitMs),
-            retryAfterSeconds: (waitMs + 999) / 1_000)
+    /// - Parameter isForAll: false if the client may go on with more important requests. Released
+    ///   clients hold back all calls after a 503 whose text ends in "wait N ms".
+    static func overloaded(waitMs: Int64, isForAll: Bool = true) -> HTTPProblem {
+        let seconds = (waitMs + 999) / 1_000
+        let text =
+            isForAll
+            ? TurnQueue.overloadText(waitMs: waitMs)
+            : "the node is overloaded; try again in " + String(seconds) + " s"
+        return .init(.unavailable, "try-again", text, retryAfterSeconds: seconds)
     }
 }
