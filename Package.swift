@@ -28,17 +28,6 @@ let application: [SwiftSetting] = [
 ]
 let lifetimes: [SwiftSetting] = strict + [.enableExperimentalFeature("Lifetimes")]
 
-// Compiled into the executable: what `init --examples` writes.
-let exampleFiles = [
-    "default.json", "arrivals.csv", "rain-10m-16384.yaml", "rain-10m-500.yaml", "rain-1m-50.yaml",
-    "rain-journal-losses.yaml", "rain-recorded.yaml", "room-1m-50.yaml", "sold-out-50.yaml",
-    "show-6.yaml", "herd-after-loss.yaml", "overload-es256.yaml", "gala.yaml", "evening.yaml",
-    "cluster.yaml", "node.yaml", "replicas.yaml", "calm.yaml", "downpour.sysusers",
-    "downpour.service", "haproxy.cfg", "nginx.conf", "secrets.env.example", "topology.yaml",
-    "local-3.yaml", "one-machine.yaml", "two-regions.yaml", "install.sh", "prometheus.yaml",
-    "alerts.yaml", "gala-show.yaml",
-]
-
 // The folder of Sources that holds each module's own folder. Imports point down this list.
 let modulesByFolder: KeyValuePairs<String, [String]> = [
     "Market": ["downpour-market"],
@@ -441,7 +430,7 @@ if !coreOnly {
             dependencies: ["EdgeWebSocket", .product(name: "NIOPosix", package: "swift-nio")],
             path: "Tests/WebSocketEcho", swiftSettings: strict),
         .target(name: "CSendRing"),
-        // The files of the console, the storefront and the viewer's page.
+        // The files of the console, the storefront and the viewer's page, and the examples.
         .target(name: "Pages", swiftSettings: strict, plugins: ["EmbedPages"]),
         .plugin(name: "EmbedPages", capability: .buildTool()),
         .target(
@@ -579,8 +568,7 @@ if !coreOnly {
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
-            exclude: ["downpour-market", "Storefront/Page"],
-            resources: [.embedInCode("openapi.yaml")],
+            exclude: ["downpour-market", "Storefront/Page", "openapi.yaml"],
             swiftSettings: application),
         .executableTarget(name: "downpour-market", dependencies: ["Market"], swiftSettings: strict),
 
@@ -611,8 +599,7 @@ if !coreOnly {
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
-            exclude: ["Demo/Page"],
-            resources: exampleFiles.map { .embedInCode("Init/Examples/" + $0) },
+            exclude: ["Demo/Page", "Init/Examples"],
             swiftSettings: strict),
 
         .target(

@@ -13,11 +13,19 @@ optimised_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked -debug-info-
     -Xcxx -fmodules -Xcxx -fcxx-modules -Xcxx "-fmodules-cache-path=$package_root/.build/cxx-modules")
 
 # development_build demo|tests OPTION...: the build of the quickstart and the tests, in .build.
-# Package.swift says which modules it optimises. Swift's runtime is linked dynamically, since Testing
-# has no static library.
-development_build() {
+# Package.swift and development-frontend say which modules it optimises. Swift's runtime is linked
+# dynamically, since Testing has no static library.
+development_build() (
+    local toolchain scanner
+    toolchain=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
+    scanner=$toolchain/lib/swift/host/lib_InternalSwiftScan.so
+    # With a toolchain that is laid out differently, all dependencies are optimised.
+    if [[ -x $toolchain/bin/swift-frontend && -e $scanner ]]; then
+        export DOWNPOUR_SWIFT_FRONTEND=$toolchain/bin/swift-frontend SWIFT_DRIVER_SWIFTSCAN_LIB=$scanner
+        export SWIFT_DRIVER_SWIFT_FRONTEND_EXEC=$package_root/topology/development-frontend
+    fi
     DOWNPOUR_BUILD=$1 swift_build --package-path "$package_root" "${optimised_flags[@]}" "${@:2}"
-}
+)
 
 # production_build OPTION...: the fully optimised build of packages and benchmarks, with Swift's
 # runtime linked in. Its programs are in $production_folder.

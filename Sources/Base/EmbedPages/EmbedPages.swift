@@ -1,7 +1,7 @@
 import Foundation
 import PackagePlugin
 
-/// Compiles every file of the pages' folders into the module `Pages`.
+/// Compiles every file of the pages' folders, the examples and the market's API into the module `Pages`.
 ///
 /// SwiftPM's `embedInCode` needs each file listed twice, and writes array literals that are slow to
 /// compile. This writes one Base64 string a file.
@@ -9,8 +9,9 @@ import PackagePlugin
 struct EmbedPages: BuildToolPlugin {
     private static let folders = [
         "Sources/Node/EdgeAdmin/Console/Page", "Sources/Market/Storefront/Page",
-        "Sources/downpour/Demo/Page",
+        "Sources/downpour/Demo/Page", "Sources/downpour/Init/Examples",
     ]
+    private static let files = ["Sources/Market/openapi.yaml"]
 
     private static let script = """
         root=$1
@@ -27,10 +28,14 @@ struct EmbedPages: BuildToolPlugin {
 
     func createBuildCommands(context: PluginContext, target: any Target) throws -> [Command] {
         let root = context.package.directoryURL
-        let paths = try Self.folders.flatMap { folder in
-            try FileManager.default.contentsOfDirectory(atPath: root.appending(path: folder).path)
+        let paths =
+            try Self.files
+            + Self.folders.flatMap { folder in
+                try FileManager.default.contentsOfDirectory(
+                    atPath: root.appending(path: folder).path
+                )
                 .filter { !$0.hasPrefix(".") }.sorted().map { folder + "/" + $0 }
-        }
+            }
         let output = context.pluginWorkDirectoryURL.appending(path: "EmbeddedFiles.swift")
         return [
             .buildCommand(

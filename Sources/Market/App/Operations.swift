@@ -2,6 +2,7 @@ import DownpourClient
 import HTTPTypes
 import Hummingbird
 import NIOCore
+import Pages
 
 /// The routes for load balancers, operators and tools.
 struct Operations: Sendable {
@@ -26,7 +27,7 @@ struct Operations: Sendable {
         registry.routes.get("/healthz") { _ in try .json(["status": "alive"]) }
         registry.routes.get("/readyz", readiness)
         registry.routes.get("/metrics", metrics)
-        let specification = ByteBuffer(bytes: PackageResources.openapi_yaml)
+        let specification = ByteBuffer(bytes: EmbeddedFile.marketAPI)
         registry.routes.get("/openapi.yaml") { _ in .bytes(specification, type: "application/yaml")
         }
         registry.routes.get("/v1/jobs", Jobs(platform: platform).failing)

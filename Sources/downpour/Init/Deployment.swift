@@ -1,6 +1,7 @@
 import ArgumentParser
 import EdgeCluster
 import Foundation
+import Pages
 import StrictYAML
 import TopologyFiles
 
@@ -66,7 +67,7 @@ struct Deployment {
         var files = [
             NewFile("topology.yaml", topologyText),
             NewFile("operator.env", operatorSettings(in: folder), mode: 0o600),
-            NewFile("install", PackageResources.install_sh, mode: 0o755),
+            NewFile("install", EmbeddedFile.example("install.sh"), mode: 0o755),
         ]
         files += StarterFiles.common(settings: settings, cores: cores)
         files += urls.flatMap(\.copies).map(\.file)
@@ -105,10 +106,10 @@ struct Deployment {
             ("haproxy/", export.haproxyFiles), ("prometheus/", export.prometheusFiles),
         ]
         let configurations = [
-            NewFile("nginx/nginx.conf", PackageResources.nginx_conf),
-            NewFile("haproxy/haproxy.cfg", PackageResources.haproxy_cfg),
-            NewFile("prometheus/prometheus.yaml", PackageResources.prometheus_yaml),
-            NewFile("prometheus/alerts.yaml", PackageResources.alerts_yaml),
+            NewFile("nginx/nginx.conf", EmbeddedFile.example("nginx.conf")),
+            NewFile("haproxy/haproxy.cfg", EmbeddedFile.example("haproxy.cfg")),
+            NewFile("prometheus/prometheus.yaml", EmbeddedFile.example("prometheus.yaml")),
+            NewFile("prometheus/alerts.yaml", EmbeddedFile.example("alerts.yaml")),
         ]
         let exported = lists.flatMap { folder, files in
             files.map { NewFile(folder + $0.name, $0.text) }

@@ -1,6 +1,7 @@
 import EdgeCluster
 import EdgeServer
 import Foundation
+import Pages
 import Strictness
 
 /// The texts of the files that `downpour init` writes.
@@ -92,7 +93,7 @@ enum StarterFiles {
         values["DOWNPOUR_RESP_USERS"] =
             "app:\(randomHex(bytes: 16)):app,pay:\(randomHex(bytes: 16)):pay,\(account):operator"
         values["DOWNPOUR_STRICT"] = StrictLevel.newest.rawValue
-        let example = String(decoding: PackageResources.secrets_env_example, as: UTF8.self)
+        let example = String(decoding: EmbeddedFile.example("secrets.env.example"), as: UTF8.self)
         let lines = example.components(separatedBy: "\n").map { line -> String in
             let name = String(line.drop { $0 == "#" }.prefix { $0 != "=" })
             return values.removeValue(forKey: name).map { "\(name)=\(quoted($0))" } ?? line
