@@ -53,7 +53,9 @@ final class HandshakeGate: ChannelDuplexHandler, RemovableChannelHandler {
         let turns: TurnQueue = connection.loop.turns
         if beganMs == nil { beganMs = connection.loop.nowMs }
         if held == nil {
-            if hasReplied, turns.admits(nowNs: monotonicNowNs(), in: lane) {
+            if hasReplied, connection.loop.budget.mayDecode(nowNs: monotonicNowNs()),
+                turns.laneIfOccupied(lane) == nil
+            {
                 return context.fireChannelRead(data)
             }
             turns.add(connection, to: lane, forHandshake: true)
