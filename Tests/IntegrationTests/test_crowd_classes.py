@@ -136,7 +136,7 @@ def test_a_node_that_is_full_of_viewers_serves_back_ends_providers_and_buyers(st
     for data, status in [
             (callback("p"), 200), (crowd.grab("buyer", signed=signed), 200), (b"", 503),
             (request("GET", "/v1/wallet", f"Authorization: Bearer {signed}"), 503),
-            (request("GET", "/readyz"), 503)]:
+            (request("GET", "/readyz"), 503), (request("GET", "/servingz"), 200)]:
         with Client(node.port("http")) as client:
             client.send(data)
             reply = client.read()

@@ -34,7 +34,8 @@ struct GivingWayTests {
         let cluster = room()
         cluster.send(#"{"id":3,"rpc":{"method":"\#(method.spec.name)"}}"#, 0) { "shed " + $0.name }
         cluster.pass(ms: 20)
-        let error = #""code":429,"message":"shed \#(method.importance.name)","temporary":true"#
+        let code = method.importance == .low ? 429 : 503
+        let error = #""code":\#(code),"message":"shed \#(method.importance.name)","temporary":true"#
         #expect(cluster.take(0).joined().contains(error) == (method.importance != .critical))
     }
 
@@ -95,6 +96,19 @@ struct GivingWayTests {
         #expect(chatCount(cluster.take(1)) == 1)
     }
 
+    @Test("two senders of the longest messages do not silence a calm room")
+    func longMessages() {
+        var budget = ByteBudget(bytesPerSecond: 2_800, nowMs: 0)
+        var shown = 0
+        for step in Int64(0)..<500 {
+            let (bytes, nowMs) = (step % 5 < 2 ? 2_400 : 150, 200 * step)
+            guard budget.admitsChat(jsonBytes: bytes, nowMs: nowMs) else { continue }
+            budget.charge(jsonBytes: bytes, nowMs: nowMs)
+            if bytes == 150 { shown += 1 }
+        }
+        #expect(shown > 280)
+    }
+
     /// A minute of rounds over a link with a round trip of 80 ms and an endless buffer.
     private func play(offered: Int, carried: Int) -> (sent: Int, pings: Int, delayMs: Int64) {
         var link = PhoneLink()
@@ -123,7 +137,7 @@ struct GivingWayTests {
         let slow = play(offered: offered, carried: 16_000)
         #expect(slow.delayMs < 1_500 && slow.sent > 11_000)
         let fast = play(offered: offered, carried: 1_000_000)
-        #expect(fast.sent == offered && fast.pings <= 240)
+        #expect(fast.sent == offered && fast.pings <= 65)
         #expect(play(offered: 3_000, carried: 16_000).pings == 0)
     }
 }

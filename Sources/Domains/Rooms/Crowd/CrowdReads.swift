@@ -36,7 +36,7 @@ struct CrowdReads {
     }
 
     mutating func add(_ reader: Reader, to key: Key, isPaced: Bool) {
-        precondition(readerCount < RoomLimits.readersPerCore)
+        precondition(!isPaced || readerCount < RoomLimits.readersPerCore)
         shared.add(reader, to: key, isPaced: isPaced)
         if let user = reader.call.reader { users[key, default: []].append(user.key) }
     }

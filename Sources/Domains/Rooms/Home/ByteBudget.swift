@@ -4,6 +4,9 @@
 struct ByteBudget {
     /// A message that is compressed alone is about this much longer than its JSON.
     private static let overheadBytes = 60
+    /// Messages up to this size have equal chances. A longer one needs savings, so that a few
+    /// senders cannot keep the room in debt.
+    private static let usualBytes = 512
     /// The budget of this time can be saved up, or owed.
     private static let burstMs: Int64 = 2_000
     /// However many events a room has, it shows a chat message this often.
@@ -22,11 +25,9 @@ struct ByteBudget {
         (filledMs, lastChatMs) = (nowMs, nowMs)
     }
 
-    /// It does not ask for the size, so that a long message has the same chance as a short one.
-    mutating func admitsChat(nowMs: Int64) -> Bool {
-        guard balance(nowMs: nowMs) > 0 || nowMs - lastChatMs >= Self.longestSilenceMs else {
-            return false
-        }
+    mutating func admitsChat(jsonBytes: Int, nowMs: Int64) -> Bool {
+        let fits = balance(nowMs: nowMs) > 1_000 * Int64(max(0, jsonBytes - Self.usualBytes))
+        guard fits || nowMs - lastChatMs >= Self.longestSilenceMs else { return false }
         lastChatMs = nowMs
         return true
     }

@@ -206,7 +206,7 @@ struct RoomHome {
         let rate = Self.sampleRate(state, context.settings)
         if chat.role != nil {
             if context.speaksLiveShop { item.lane = .priority }
-        } else if budget?.admitsChat(nowMs: context.nowMs) == false
+        } else if budget?.admitsChat(jsonBytes: item.data.count, nowMs: context.nowMs) == false
             || (!rate.isOff && sampler.take(rate, nowMs: context.nowMs) > 0)
         {
             item.lane = .senderOnly

@@ -11,6 +11,7 @@ struct PhoneLink {
     private static let windowBytes = 12 * 1_024
     /// A link that confirms within this time keeps up, however much it is sent.
     private static let promptMs: Int64 = 250
+    private static let longestPauseMs: Int64 = 1_000
 
     private enum Pace {
         /// No pong has come yet. An app that is still starting up loses no chat.
@@ -23,6 +24,8 @@ struct PhoneLink {
     private var bytesBeforePing = 0
     private var bytesAfterPing = 0
     private var pingedMs = Int64.min / 2
+    /// The least time between two pings. It grows while the link keeps up.
+    private var pauseMs: Int64 = 0
     private var countedMs: Int64 = 0
 
     /// Counts bytes as they go to the socket.
@@ -38,7 +41,7 @@ struct PhoneLink {
     /// True if the caller must write a ping now.
     mutating func takePing(nowMs: Int64) -> Bool {
         guard bytesBeforePing == 0, bytesAfterPing >= Self.bytesPerPing,
-            nowMs - pingedMs >= Self.promptMs
+            nowMs - pingedMs >= pauseMs
         else { return false }
         (bytesBeforePing, bytesAfterPing, pingedMs) = (bytesAfterPing, 0, nowMs)
         return true
@@ -47,6 +50,7 @@ struct PhoneLink {
     mutating func didReceivePong(nowMs: Int64) {
         guard bytesBeforePing > 0 else { return }
         pace = nowMs - pingedMs < Self.promptMs ? .prompt : .slow
+        pauseMs = pace == .slow ? 0 : min(pauseMs + Self.promptMs, Self.longestPauseMs)
         (bytesBeforePing, countedMs) = (0, nowMs)
     }
 

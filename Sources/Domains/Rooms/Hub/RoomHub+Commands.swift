@@ -67,8 +67,9 @@ extension RoomHub {
         let entry = method(of: command)
         let importance = importance(of: command, entry, slot)
         if importance != .critical, let text = shed(importance) {
-            // Not 503: after that, released clients hold back their grabs too.
-            throw command.kind == .rpc ? .http(429, text) : .tooFast(text)
+            // After a 503, released clients hold back their grabs too. A like must not cause that.
+            throw command.kind == .rpc
+                ? .http(importance == .low ? 429 : 503, text) : .tooFast(text)
         }
         switch command.kind {
         case .rpc: try rpc(command, entry, slot, &context)

@@ -22,6 +22,8 @@ extension RoomHub {
         -> Importance
     {
         if let entry { return entry.method.importance }
+        // A whole room replies to the pings of `PhoneLink` at once, and only chat depends on them.
+        if command.kind == .none, !self[slot].awaitsPong { return .low }
         guard command.kind == .publish, self[slot].identity?.hasStaffClaims == true,
             let room = RoomID(channel: command.channel),
             self[slot].identity?.isStaff(of: room) == true

@@ -45,8 +45,10 @@ extension RoomCall {
 extension RoomResult {
     fileprivate var importance: Importance {
         switch self {
-        case .ok, .failure, .published, .connections, .chatPage, .sanctions: .critical
-        case .info, .sent, .userInfo, .muted, .refused: .normal
+        // These are short, and their calls may have been applied.
+        case .ok, .failure, .published, .connections, .info, .sent, .userInfo, .muted, .refused:
+            .critical
+        case .chatPage, .sanctions: .critical
         case .history, .members, .presence, .messages, .list, .json, .summary, .shared: .low
         }
     }

@@ -17,7 +17,7 @@ final class CallbackQueue {
 
     private static let places = 128
     private static let waitingBytes = 16 << 20
-    /// What a waiting callback counts beyond its body.
+    /// What a waiting callback counts beyond the body and headers that it holds.
     private static let overheadBytes = 2_048
 
     private unowned let loop: ServerLoop
@@ -33,14 +33,14 @@ final class CallbackQueue {
     /// Calls either `start` or `reject`. A callback waits for half of its timeout at most, which
     /// leaves the other half for its procedure.
     func add(
-        from provider: String, bodyBytes: Int, arrivalNs: UInt64, start: @escaping Start,
+        from provider: String, heldBytes: Int, arrivalNs: UInt64, start: @escaping Start,
         reject: @escaping (_ waitMs: Int64) -> Void
     ) {
         let job = Job(start: start, reject: reject)
         let deadlineMs = Int64(arrivalNs / 1_000_000) + loop.limits.requestTimeout.ms / 2
         let verdict = limiters[
             provider, default: WorkLimiter(places: Self.places, capacity: Self.waitingBytes)
-        ].add(job, size: bodyBytes + Self.overheadBytes, deadlineMs: deadlineMs, nowMs: nowMs)
+        ].add(job, size: heldBytes + Self.overheadBytes, deadlineMs: deadlineMs, nowMs: nowMs)
         switch verdict {
         case .start: begin(job, of: provider)
         case .wait: break

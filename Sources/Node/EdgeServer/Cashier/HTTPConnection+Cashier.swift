@@ -18,7 +18,10 @@ extension HTTPConnection {
             loop.deliver(
                 Self.verbatim(problem?.status ?? .ok, provider.reply(to: problem)), to: ticket)
         }
-        loop.callbacks.add(from: name, bodyBytes: body.count, arrivalNs: times.readNs) {
+        let bytes = fields.providerHeaders.reduce(body.count) {
+            $0 + $1.key.utf8.count + $1.value.utf8.count
+        }
+        loop.callbacks.add(from: name, heldBytes: bytes, arrivalNs: times.readNs) {
             [loop, headers = fields.providerHeaders] done in
             loop.notify(name, provider, headers: headers, body: body) {
                 reply($0)

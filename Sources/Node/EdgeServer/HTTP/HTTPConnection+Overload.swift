@@ -39,11 +39,8 @@ extension HTTPConnection {
 
     /// True if a connection beyond the node's limit may make this request.
     static func maySpareConnection(call route: HTTPRoute) -> Bool {
-        switch route {
-        // A balancer should send new phones to another node.
-        case .health, .ready, .serving: false
-        default: route.importance == .critical
-        }
+        // The node still serves back ends and payments, but is not ready for more phones.
+        route.importance == .critical && route != .ready
     }
 
     static var tooManyConnections: HTTPProblem {

@@ -62,7 +62,7 @@ extension HTTPConnection {
         let hasReceipts = !loop.knowsProtocol || loop.spoken >= ProtocolVersion.liveShop
         let earlier: (any Procedure)? = hasReceipts ? nil : try callback.withoutReceipt()
         current.shape = .pool
-        loop.callbacks.add(from: report.provider, bodyBytes: 0, arrivalNs: times.readNs) {
+        loop.callbacks.add(from: report.provider, heldBytes: 0, arrivalNs: times.readNs) {
             [loop, ticket] done in
             let procedure: any Procedure = earlier ?? loop.cashier.callback(report)
             loop.run(procedure) { answer in
