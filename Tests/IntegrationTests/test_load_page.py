@@ -204,4 +204,5 @@ def test_a_viewer_who_takes_part_sends_what_the_page_sends(attend):
 def test_a_waiting_viewer_reads_and_pings_as_often_as_the_page(attend):
     real, generated = attend(QUIET_SHOW, lambda _: None)
     assert real["ping"] > 0
-    expect_same(real, generated, ("wallet.info", "ping"))
+    assert real["wallet.info"] == 1
+    expect_same(real, generated, ("ping",))

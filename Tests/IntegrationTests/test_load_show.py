@@ -1,6 +1,13 @@
 """`downpour load` plays a show: at a node, behind the guide's nginx, and through a crash."""
 
+import contextlib
 import json
+import re
+import select
+import socket
+import socketserver
+import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -8,7 +15,7 @@ import pytest
 import front
 import rooms
 from cluster import free_ports
-from node import downpour, eventually
+from node import Node, downpour, eventually
 from test_load_entrances import certificate
 
 SHOW = """
@@ -79,6 +86,58 @@ def test_the_report_agrees_with_the_node(start_node, directory):
     with node.resp() as connection:
         eventually(lambda: gifts_fen == sum(
             fen for _, fen in connection.call("GIFT.TOP t-room COUNT 100")))
+
+
+class Shedder(socketserver.ThreadingTCPServer):
+    """Relays to a node, but sheds the first like. The generator's masks are 0."""
+
+    daemon_threads = True
+    LIKE = re.compile(rb'\x81.\0{4}{"id":(\d+),"rpc":{"method":"room.like".*?"count":(\d+)}}}')
+
+    def __init__(self, node: Node, wait_ms: int) -> None:
+        super().__init__(("127.0.0.1", 0), None)
+        self.node, self.wait_ms, self.likes = node, wait_ms, []
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, client: socket.socket, _: object) -> None:
+        def shed_first(like: re.Match) -> bytes:
+            self.likes.append((time.monotonic(), int(like[2])))
+            if len(self.likes) > 1:
+                return like[0]
+            reply = (b'{"id":%s,"error":{"code":503,"temporary":true,"message":'
+                     b'"the node is overloaded; wait %d ms"}}' % (like[1], self.wait_ms))
+            client.sendall(bytes([0x81, len(reply)]) + reply)
+            return b""
+
+        with (socket.create_connection(("127.0.0.1", self.node.port("http"))) as node,
+              contextlib.suppress(ConnectionError)):
+            while data := (source := select.select([client, node], [], [])[0][0]).recv(65536):
+                if source is client:
+                    node.sendall(self.LIKE.sub(shed_first, data))
+                else:
+                    client.sendall(data)
+
+
+@pytest.mark.long
+def test_a_phone_adds_up_its_shed_likes_and_grabs_meanwhile(start_node, directory):
+    node, path = start_node(env=rooms.SIGNED), directory / "show.yaml"
+    path.write_text("""
+kind: show
+name: room
+viewers: 1
+duration: 8s
+mix: {room.like: {share: 1, every: 1s}}
+pools: [{name: rain, kind: rain, opens: 3s, packets: 1, amount: 100, reaction: 50ms}]
+""")
+    with Shedder(node, 8000) as shedder:
+        requests = play(path, "--resp", node.ready["resp"],
+                        "--http", f"127.0.0.1:{shedder.server_address[1]}")["requests"]
+        shedder.shutdown()
+    (shed_at, _), (again_at, likes) = shedder.likes
+    assert again_at - shed_at >= 8
+    assert likes == 1 + requests["room.like"]["merged"] > 1
+    assert requests["room.like"]["errors"] == {}
+    assert (requests["rain.grab"]["served"], requests["rain.grab"]["retries"]) == (1, 0)
 
 
 def test_mistakes_end_the_run_with_advice(start_node, directory):

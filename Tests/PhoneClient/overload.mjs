@@ -6,6 +6,9 @@ import { Edge, pass, runInTurn } from "./simulation.mjs";
 
 const WAIT_MS = 2000;
 const SHED = `the node is overloaded; wait ${WAIT_MS} ms`;
+const LOW_ERRORS = {
+  "room.like": { code: 429 }, "wallet.info": { code: 429 }, "/v1/wallet": { message: "the node is overloaded; try again in 2 s" },
+};
 
 // A phone in a room. `reject` makes the node reject the next requests of one name.
 async function inRoom() {
@@ -47,7 +50,7 @@ await runInTurn({
     for (const [shed, shedRank, first] of CALLS) {
       for (const [name, rank, second] of CALLS) {
         const phone = await inRoom();
-        phone.reject(shed);
+        phone.reject(shed, 1, LOW_ERRORS[shed]);
         first(phone).catch(() => {});
         await pass(100);
         second(phone).catch(() => {});

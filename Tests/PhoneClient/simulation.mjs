@@ -106,7 +106,7 @@ export class Edge {
 
   #fetch({ host, pathname }, { body, headers }, timeoutMs) {
     const error = this.errorOf(pathname);
-    if (error) return Promise.resolve({ status: error.code, text: JSON.stringify({ detail: error.message }) });
+    if (error) return Promise.resolve({ status: error.code, retryAfter: "2", text: JSON.stringify({ detail: error.message }) });
     const fault = this.faults[host];
     const turn = Math.floor(Math.random() * this.names.length);
     const nodes = [...new Set([this.usersNode, ...this.names.slice(turn), ...this.names])].map((name) => ({ url: `http://${name}`, region: "here" }));

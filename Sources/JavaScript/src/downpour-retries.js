@@ -4,7 +4,7 @@ import { DownpourError, notify } from "./downpour-errors.js";
 import { rankOf } from "./downpour-ranks.js";
 import { backOffMs } from "./downpour-time.js";
 
-const SHED = /overloaded; wait \d+ ms$/; // Other waits have the same codes.
+const SHED = /^the node is overloaded;/; // Other waits have the same codes.
 const LONGEST_ATTEMPT_MS = 15000; // If one takes longer, the phone has slept.
 
 // A request id needs to be unique, not secret.

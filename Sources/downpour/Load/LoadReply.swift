@@ -167,7 +167,7 @@ struct ReplyReader {
     // MARK: Pieces
 
     private static func error(status: Int64) -> LoadReply {
-        .error("\(status)", isTemporary: [100, 429, 503, 504].contains(status))
+        .error("\(status)", isTemporary: [100, 111, 429, 503, 504].contains(status))
     }
 
     private func json(_ range: Range<Int>) -> LoadReply {

@@ -23,8 +23,14 @@ final class Phone {
     private var failures = 0
     private var heardNs: UInt64 = 0
     private var ticks = (live: 0, quiet: 0, busy: 0, probe: 0)
-    /// Until when calls are held back, by their name; the empty name stands for all.
-    private var holds: [String: (untilNs: UInt64, failure: ShowFailure)] = [:]
+    private var holds = CallHolds()
+    /// The requests that wait for their next attempt and take in equal calls, by their name.
+    private var batches: [String: Batch] = [:]
+
+    private final class Batch {
+        static let mostLikes = 100
+        var likes = 0
+    }
 
     // These are the constants of downpour-connection.js and downpour-nodes.js. A tick is a second.
     private static let quietTicks = 3
@@ -58,8 +64,46 @@ final class Phone {
         _ method: String, _ data: String = "", as name: String? = nil, retries: Bool = false,
         then finish: ShowReply.Handler? = nil
     ) {
-        let fields = #""rpc":{"method":"\#(method)","data":{\#(data)}}"#
+        let fields = Self.rpc(method, data)
         request(name ?? method, retries: retries, send: { self.send(fields, $0) }, then: finish)
+    }
+
+    /// The fields of the command that calls a method.
+    static func rpc(_ method: String, _ data: String = "") -> String {
+        #""rpc":{"method":"\#(method)","data":{\#(data)}}"#
+    }
+
+    /// Sends a chat message once, unless an overloaded node has asked for a wait.
+    func say(_ fields: String) {
+        request("chat", retries: false, send: { self.send(fields, $0) }, then: nil)
+    }
+
+    /// Sends a like, a read or an acknowledgement, and again after each wait that the node names. During
+    /// a wait, later calls of that name become part of it, as in downpour-merges.js.
+    ///
+    /// - Parameter fields: makes the command from the sum of the likes.
+    func merge(
+        _ name: String, likes: Int = 0, retries: Bool = false, fields: @escaping (Int) -> String
+    ) {
+        if let batch = batches[name], batch.likes + likes <= Batch.mostLikes {
+            batch.likes += likes
+            show.tallies[name]?.merged += 1
+            return
+        }
+        let batch = Batch()
+        batch.likes = likes
+        let stopWaiting = { [self] in if batches[name] === batch { batches[name] = nil } }
+        show.request(name, retries: retries, waits: true) { [self] handler in
+            stopWaiting()
+            attempt(name) {
+                send(fields(batch.likes), $0)
+            } then: { [self] result in
+                if case .failure(let failure) = result, failure.waitMs > 0 { batches[name] = batch }
+                handler(result)
+            }
+        } then: { _ in
+            stopWaiting()
+        }
     }
 
     /// Sends a `GET`, or with a body a `POST`, which is retried.
@@ -76,22 +120,24 @@ final class Phone {
         _ name: String, retries: Bool, send: @escaping (@escaping ShowReply.Handler) -> Void,
         then finish: ShowReply.Handler?
     ) {
-        func attempt(_ handler: @escaping ShowReply.Handler) {
-            let nowNs = show.loop.nowNs
-            if !holds.isEmpty { holds = holds.filter { $0.value.untilNs > nowNs } }
-            if var hold = holds[""] ?? holds[name] {
-                hold.failure.waitMs = Int((hold.untilNs - nowNs) / 1_000_000)
-                return handler(.failure(hold.failure))
-            }
-            send { [self] result in
-                if case .failure(let failure) = result, failure.waitMs > 0 {
-                    let isOverload = failure.code == "503" && RetryHint.waitMs(in: failure.text) > 0
-                    holds[isOverload ? "" : name] = (show.loop.time(inMs: failure.waitMs), failure)
-                }
-                handler(result)
-            }
+        show.request(
+            name, retries: retries, send: { self.attempt(name, send: send, then: $0) }, then: finish
+        )
+    }
+
+    private func attempt(
+        _ name: String, send: (@escaping ShowReply.Handler) -> Void,
+        then handler: @escaping ShowReply.Handler
+    ) {
+        if let failure = holds.failure(of: name, nowNs: show.loop.nowNs) {
+            return handler(.failure(failure))
         }
-        show.request(name, retries: retries, send: attempt, then: finish)
+        send { [self] result in
+            if case .failure(let failure) = result {
+                holds.note(failure, of: name, nowNs: show.loop.nowNs)
+            }
+            handler(result)
+        }
     }
 
     private func send(_ fields: String, _ handler: @escaping ShowReply.Handler) {

@@ -77,7 +77,7 @@ final class PoolVisit {
             guard let reply = try? result.get().data, let outcome = reply.string("outcome") else {
                 return
             }
-            if outcome == "granted" { viewer.expectCredit(reply.integer("amount") ?? 0) }
+            if outcome == "granted" { viewer.balance.expectCredit(reply.integer("amount") ?? 0) }
             switch outcome {
             case "entered": awaitDraw(reply, key: key, isNew: !isForResult)
             case "early" where reply.ms(until: "opensAt") ?? .max < 500:

@@ -4,6 +4,8 @@ import Histogram
 final class RequestTally {
     var count = 0
     var retries = 0
+    /// Calls that became part of a waiting request. They are not in `count`.
+    var merged = 0
     private(set) var served = 0
     /// Final errors, by their code.
     private(set) var errors: [String: Int] = [:]

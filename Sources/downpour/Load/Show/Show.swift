@@ -55,9 +55,10 @@ final class Show {
     }
 
     /// Counts and times a request. With `retries`, temporary errors are followed by further attempts
-    /// for 90 s, as in the JavaScript client.
+    /// for 90 s, as in the JavaScript client. With `waits`, only errors that name a wait are.
     func request(
-        _ name: String, retries: Bool, send: @escaping (@escaping ShowReply.Handler) -> Void,
+        _ name: String, retries: Bool, waits: Bool = false,
+        send: @escaping (@escaping ShowReply.Handler) -> Void,
         then finish: ShowReply.Handler?
     ) {
         let tally = tallies[name] ?? RequestTally()
@@ -67,7 +68,8 @@ final class Show {
         unfinished += 1
         func attempt(_ number: Int) {
             send { [self] result in
-                if retries, case .failure(let failure) = result, failure.isTemporary,
+                if case .failure(let failure) = result, failure.isTemporary,
+                    retries || (waits && failure.waitMs > 0),
                     case let dueNs = loop.time(inMs: failure.waitMs + backOffMs(number)),
                     dueNs < lastNs
                 {

@@ -9,6 +9,9 @@ struct ShowFailure: Error {
     /// How long the node asks the caller to wait.
     var waitMs = 0
 
+    /// True if the node has shed the request; false for a rate limit, which may have the same code.
+    var isOverload: Bool { text.hasPrefix("the node is overloaded;") }
+
     static func offline(_ text: String) -> ShowFailure {
         ShowFailure(code: "offline", text: text, isTemporary: true)
     }

@@ -9,6 +9,7 @@ struct ShowReport: Encodable {
         let count: Int
         let served: Int
         let retries: Int
+        let merged: Int
         let errors: [String: Int]
         let rejection: String?
         let latency: LoadReport.Latency
@@ -55,8 +56,8 @@ struct ShowReport: Encodable {
         pushes = show.pushes
         requests = show.tallies.mapValues {
             Request(
-                count: $0.count, served: $0.served, retries: $0.retries, errors: $0.errors,
-                rejection: $0.rejection, latency: .init($0.latencies))
+                count: $0.count, served: $0.served, retries: $0.retries, merged: $0.merged,
+                errors: $0.errors, rejection: $0.rejection, latency: .init($0.latencies))
         }
         pools = show.pools.map {
             Pool(
@@ -139,6 +140,8 @@ struct ShowReport: Encodable {
             let reason = one.rejection.map { " (\($0))" } ?? ""
             lines.append("  errors of \(name): \(list(one.errors))\(reason)")
         }
+        let merged = requests.mapValues(\.merged).filter { $0.value > 0 }
+        if !merged.isEmpty { lines.append("  merged into waiting requests: \(list(merged))") }
         if let hops {
             lines.append(
                 String(format: "  %.1f %%", 100 * hops.share)

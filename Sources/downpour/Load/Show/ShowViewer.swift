@@ -8,6 +8,7 @@ final class ShowViewer {
     let number: Int
     let user: String
     let phone: Phone
+    let balance: BalanceWatch
     private(set) var hasJoined = false
     /// What the wallet must hold in the end; nil if the viewer has had no money.
     var expectedFen: Int64?
@@ -20,10 +21,7 @@ final class ShowViewer {
     private var position: (epoch: String, offset: Int)?
     private var subscriptions = 0
     private var keys = 0
-    private var balancePauseMs = ShowViewer.slowMs
-    private var balanceDueNs: UInt64 = 0
-    private var shownFen: Int?
-    private var awaitedFen = 0
+    private var inboxSequence = 0
     private var isLeaderboardStale = true
 
     init(_ number: Int, user: String, phone: Phone, of show: Show) {
@@ -31,6 +29,7 @@ final class ShowViewer {
         self.user = user
         self.phone = phone
         self.show = show
+        balance = BalanceWatch(phone, of: show)
     }
 
     func arrive(backEnd: ShowBackEnd) {
@@ -84,13 +83,13 @@ final class ShowViewer {
         result?["data"]?["pools"]?.elements.forEach(announce)
         if show.scenario.followsPage {
             perform(.members)
-            readHistory { [self] _ in show.loop.after(ms: 2_000) { self.perform(.history) } }
-            perform(.balance)
+            perform(.history)
+            show.loop.after(ms: 2_000) { self.perform(.history) }
+            balance.read()
             perform(.catalogue)
         }
         guard !hasJoined else { return }
         hasJoined = true
-        if show.scenario.followsPage { show.loop.after(ms: 500, watchBalance) }
         for activity in ShowScenario.Activity.allCases {
             guard let habit = habit(activity) else { continue }
             let phaseNs = UInt64(chance("phase " + activity.rawValue) * Double(habit.everyNs))
@@ -123,7 +122,9 @@ final class ShowViewer {
         case "rain", "stock": announce(data)
         case "notice", "dm", "live":
             guard let sequence = data.integer("seq") else { return }
-            phone.call("inbox.ack", #""seq":\#(sequence)"#)
+            inboxSequence = sequence
+            phone.merge("inbox.ack") { _ in Phone.rpc("inbox.ack", #""seq":\#(self.inboxSequence)"#)
+            }
             guard let win = data["data"], win.string("type") == "won" else { return }
             visit(win.string("rain") ?? win.string("sku"))?.askForResult()
         default: break
@@ -148,10 +149,13 @@ final class ShowViewer {
         guard !show.isOver else { return }
         let name = activity.rawValue
         switch activity {
-        case .like: phone.call(name, #"\#(room),"count":\#(1 + number % 3)"#)
+        case .like:
+            phone.merge(name, likes: 1 + number % 3) { [room] likes in
+                Phone.rpc(name, #"\#(room),"count":\#(likes)"#)
+            }
         case .chat:
             let text = "主播好，这个多少钱？\(Int(show.jitter() * 1_000))"
-            phone.command(name, #""publish":{\#(channel),"data":{"text":"\#(text)"}}"#)
+            phone.say(#""publish":{\#(channel),"data":{"text":"\#(text)"}}"#)
         case .gift: sendGift()
         case .topFans:
             guard isLeaderboardStale || !show.scenario.followsPage else { return }
@@ -164,10 +168,9 @@ final class ShowViewer {
             phone.call(name, #""id":"\#(rain.id)","count":10"#)
         case .stock:
             if let sale = current(\.isSale) { phone.fetch(name, "/v1/stock/\(sale.id)") }
-        case .history: readHistory()
-        case .members: phone.command(name, #""presence_stats":{\#(channel)}"#)
-        case .catalogue: phone.call(name, retries: true)
-        case .balance: readBalance()
+        case .history: phone.merge(name) { [room] _ in Phone.rpc(name, #"\#(room),"count":30"#) }
+        case .members: phone.merge(name) { [channel] _ in #""presence_stats":{\#(channel)}"# }
+        case .catalogue, .balance: phone.merge(name, retries: true) { _ in Phone.rpc(name) }
         case .ping: phone.command(name, #""ping":{}"#)
         }
     }
@@ -178,10 +181,6 @@ final class ShowViewer {
         return pools.last { show.startNs + $0.plan.opensNs <= show.loop.nowNs } ?? pools.first
     }
 
-    private func readHistory(then finish: ShowReply.Handler? = nil) {
-        phone.call("room.messages", #"\#(room),"count":30"#, then: finish)
-    }
-
     // MARK: The wallet
 
     private func sendGift() {
@@ -190,47 +189,12 @@ final class ShowViewer {
         undecided += 1
         phone.call("gift.send", #"\#(room),\#(gift),"key":"\#(newKey())""#, retries: true) {
             [self] in
-            guard case .success = $0 else { return }
+            guard case .success(let reply) = $0 else { return }
             // The room is live and the wallet covers every gift, so the check of the wallets fails
             // after any other outcome than a payment.
             undecided -= 1
             expectedFen? -= Show.giftFen
-            showBalance($0)
+            balance.note(reply)
         }
-    }
-
-    private static let slowMs = 10_000
-
-    /// No event announces a credit, so the page reads the balance until the win has arrived.
-    func expectCredit(_ fen: Int) {
-        awaitedFen &+= fen
-        readBalance(inMs: 500)
-    }
-
-    private func readBalance(inMs ms: Int) {
-        balancePauseMs = min(ms, Self.slowMs)
-        balanceDueNs = show.loop.time(inMs: balancePauseMs)
-        if balancePauseMs == Self.slowMs { awaitedFen = 0 }
-    }
-
-    private func readBalance() {
-        readBalance(inMs: 2 * balancePauseMs)
-        phone.call("wallet.info", then: showBalance)
-    }
-
-    private func showBalance(_ result: Result<ShowReply, ShowFailure>) {
-        let fen = (try? result.get())?.data?.integer("balance")
-        if shownFen == nil, fen ?? 0 == 0, awaitedFen == 0 { readBalance(inMs: 2_000) }
-        if let fen, let shownFen, fen > shownFen {
-            awaitedFen &-= fen &- shownFen
-            if awaitedFen <= 0 { readBalance(inMs: Self.slowMs) }
-        }
-        shownFen = fen ?? shownFen
-    }
-
-    private func watchBalance() {
-        guard !show.isOver else { return }
-        if show.loop.nowNs >= balanceDueNs { readBalance() }
-        show.loop.after(ms: 500, watchBalance)
     }
 }
