@@ -16,13 +16,14 @@ optimised_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked -debug-info-
 # Package.swift and development-frontend say which modules it optimises. Swift's runtime is linked
 # dynamically, since Testing has no static library.
 development_build() (
-    local toolchain scanner
+    local toolchain
     toolchain=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
-    scanner=$toolchain/lib/swift/host/lib_InternalSwiftScan.so
     # With a toolchain that is laid out differently, all dependencies are optimised.
-    if [[ -x $toolchain/bin/swift-frontend && -e $scanner ]]; then
-        export DOWNPOUR_SWIFT_FRONTEND=$toolchain/bin/swift-frontend SWIFT_DRIVER_SWIFTSCAN_LIB=$scanner
+    if [[ -x $toolchain/bin/swift-frontend ]]; then
+        export DOWNPOUR_SWIFT_FRONTEND=$toolchain/bin/swift-frontend
         export SWIFT_DRIVER_SWIFT_FRONTEND_EXEC=$package_root/topology/development-frontend
+        # Otherwise the driver looks for the toolchain's libraries beside that script.
+        export ADDITIONAL_SWIFT_DRIVER_FLAGS=-nonlib-dependency-scanner
     fi
     DOWNPOUR_BUILD=$1 swift_build --package-path "$package_root" "${optimised_flags[@]}" "${@:2}"
 )
