@@ -131,7 +131,7 @@ def test_host_names_and_the_sign_in_plugins_of_the_database(request, host, name_
     host.write("etc/nsswitch.conf", "hosts: files dns myhostname\n")
     url = database.url.replace("127.0.0.1", "db.test")
     migrate = ("store", "migrate", "--store", url)
-    assert "plugin" in host.run(*migrate, check=False, MARIADB_PLUGIN_DIR="/tmp").stderr
+    assert "Plugin" in host.run(*migrate, check=False, MARIADB_PLUGIN_DIR="/tmp").stderr
     host.run(*migrate)
     assert database.number_of("SELECT count(*) FROM schema_migrations")
 
@@ -177,7 +177,7 @@ def test_time_zones_kafka_and_the_encodings_of_bills(host):
     text = "".join(bills.wechat("2026-03-04", [])).removeprefix("\ufeff")
     for encoding in ("gbk", "utf-16"):
         (host.root / "bill").write_bytes(text.encode(encoding))
-        host.run("reconcile", "acme", "/bill", "--data", "/tmp/data")
+        host.run("reconcile", "acme", "/bill", "--data", "/tmp/data", "--date", "2026-03-04")
 
 
 def test_a_launcher_that_was_copied_alone_says_what_is_missing(unpacked, directory):
