@@ -23,7 +23,8 @@ def test_archiving_discards_only_its_own_pages(directory, start_node):
             return [resp.read()[1:3] for _ in users]
 
         for rain in ("gone", "kept"):
-            resp.call("RAIN.CREATE", rain, "AMOUNT", 100 * USERS, "COUNT", USERS + 1, "SLICES", 1)
+            resp.call("RAIN.CREATE", rain, "AMOUNT", 100 * USERS, "COUNT", USERS + 1, "SLICES", 1,
+                      "DURABILITY", "memory")
         # The two rains' tables are neighbours in the heap.
         wins = {}
         for first in range(0, USERS, 1_000):

@@ -97,7 +97,7 @@ package struct RedisCycle {
             }
             report(nowMs)
             return isMore ? .more : .idle
-        } catch StoreError.olderSchema {
+        } catch let error as StoreError where awaitsTables(error) {
             // Redis has replied. The reconciler is about to make the tables, and reports if it cannot.
             (failures, lastError) = (0, nil)
             publish { status in
@@ -115,6 +115,15 @@ package struct RedisCycle {
             report(nowMs)
             let doubled = settings.firstBackoffMs << min(failures - 1, 16)
             return .failed(waitMs: max(1, min(doubled, settings.longestBackoffMs)))
+        }
+    }
+
+    /// SQLite is locked while its tables are made.
+    private func awaitsTables(_ error: StoreError) -> Bool {
+        switch error {
+        case .olderSchema: true
+        case .locked: connection == nil && seen == nil
+        default: false
         }
     }
 
