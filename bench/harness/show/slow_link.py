@@ -1,4 +1,4 @@
-"""Rains in a room that is full of chat, as phones on slow links and a fast phone see them."""
+"""Rains in a room that is full of chat and gifts, as slow phones and a fast one see them."""
 
 import asyncio
 import itertools
@@ -10,6 +10,7 @@ import time
 from argparse import Namespace
 
 from ..downpour import Downpour
+from ..process import BenchError
 from ..rows import Context
 from .balancers import PORTS, balancers
 from .links import run, slow_links
@@ -19,6 +20,7 @@ from .phone import Message, Phone, token
 KBIT, RAINS, GRACE_S = 128, 6, 7
 # More chat than the default --room-sample-rate lets through.
 SENDERS, CHAT_PER_SECOND = 40, 150
+GIFTS_PER_SECOND = 30
 # As `downpour init` writes it.
 BUDGET = ["--room-viewer-bytes", "2800"]
 CHANNEL = "room:bench"
@@ -29,13 +31,14 @@ class Watcher:
     """Grabs from each rain as soon as it is announced."""
 
     def __init__(self, phone: Phone) -> None:
-        self.phone, self.chat = phone, 0
+        self.phone, self.chat, self.has_gifts = phone, 0, False
         self.announced: dict[str, float] = {}
         self.results_s: list[float] = []
         phone.on_publication = self._on_publication
 
     def _on_publication(self, data: Message) -> None:
         self.chat += data["type"] == "chat"
+        self.has_gifts |= data["type"] == "gifts"
         if data["type"] != "rain" or data["id"] in self.announced:
             return
         began = self.announced[data["id"]] = time.monotonic()
@@ -63,6 +66,13 @@ async def _chat(senders: list[Phone], draw: random.Random) -> None:
         await asyncio.sleep(due - time.monotonic())
 
 
+async def _give(senders: list[Phone]) -> None:
+    for number, sender in enumerate(itertools.cycle(senders)):
+        sender.call("rpc", method="gift.send",
+                    data={"room": "bench", "gift": "rose", "key": f"k{number}"})
+        await asyncio.sleep(1 / GIFTS_PER_SECOND)
+
+
 def _slowest(seconds: list[float]) -> str:
     return f"{len(seconds)} of {RAINS}" + (f", {max(seconds):.2f} s" if seconds else "")
 
@@ -70,10 +80,14 @@ def _slowest(seconds: list[float]) -> str:
 async def _play(node: Downpour, links: list[tuple[socket.socket, str]], trust: ssl.SSLContext,
                 seconds: int) -> None:
     draw, users = random.Random(1), itertools.count(100_000_000, 7_654_321)
-    fast, *senders = [
-        await Phone.connect(token(next(users), info=_info(draw)), host="127.0.0.1",
-                            port=node.http_port) for _ in range(1 + SENDERS)]
-    watchers = {"fast": Watcher(fast)}
+    node.connection.call("GIFT.SET", "rose", "PRICE", 100)
+    node.connection.call("ROOM.OPEN", "bench", "HOST", "host")
+    senders = []
+    for user in itertools.islice(users, 1 + SENDERS):
+        node.connection.call("WALLET.TRANSFER", "external:bank", f"user:{user}", 100_000, user)
+        senders.append(await Phone.connect(token(user, info=_info(draw)), host="127.0.0.1",
+                                           port=node.http_port))
+    watchers = {"fast": Watcher(senders.pop())}
     for (path, port), (link, address) in zip(PORTS.items(), links):
         link.connect((address, port))
         link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -82,7 +96,7 @@ async def _play(node: Downpour, links: list[tuple[socket.socket, str]], trust: s
         watchers[f"slow, {path}"] = Watcher(phone)
     for phone in senders + [watcher.phone for watcher in watchers.values()]:
         await phone.require("subscribe", channel=CHANNEL)
-    chat = asyncio.create_task(_chat(senders, draw))
+    loads = [asyncio.create_task(load) for load in (_chat(senders, draw), _give(senders))]
     await asyncio.sleep(seconds / 2)
     for watcher in watchers.values():
         watcher.chat = watcher.phone.received_bytes = 0
@@ -96,7 +110,10 @@ async def _play(node: Downpour, links: list[tuple[socket.socket, str]], trust: s
     while time.monotonic() < deadline and any(
             len(watcher.results_s) < RAINS for watcher in watchers.values()):
         await asyncio.sleep(0.1)
-    chat.cancel()
+    for load in loads:
+        load.cancel()
+    if not watchers["fast"].has_gifts:
+        raise BenchError("no gift reached the room")
     elapsed = time.monotonic() - began
     print(f"    {'phone':15}{'announced, slowest':20}{'results, slowest':18}"
           f"{'bytes/s':>8}{'chat/s':>8}  connection")
