@@ -82,6 +82,7 @@ def test_redis_is_checked(directory, init):
         assert "ACL" in init("--redis", good.url, status=77)
 
 
+@pytest.mark.long
 def test_etcd_becomes_the_arbiter(directory, request, maria, init):
     files, home = make_certificates(directory), directory / "live"
     etcd = Etcd(directory, tls=files)

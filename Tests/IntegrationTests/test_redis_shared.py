@@ -46,7 +46,7 @@ def consume(client, count):
     eventually(acknowledge, 120, "all events")
 
 
-@pytest.mark.parametrize("stream", ["on", "off"])
+@pytest.mark.parametrize("stream", ["on", pytest.param("off", marks=pytest.mark.long)])
 def test_orders_evict_no_other_key(server, start_node, stream):
     client = server.client
     fill_with_sessions(client, 0.6)
