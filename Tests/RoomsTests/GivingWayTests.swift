@@ -39,6 +39,14 @@ struct GivingWayTests {
         #expect(cluster.take(0).joined().contains(error) == (method.importance != .critical))
     }
 
+    @Test("a grab takes a like into the lane of grabs, but a ping or a pong does not")
+    func messages() {
+        let (cluster, like) = (room(), #"{"id":3,"rpc":{"method":"room.like"}}"#)
+        let others = ["", "{}", #"{"id":4,"ping":{}}"#, #"{"id":4,"rpc":{"method":"rain.grab"}}"#]
+        let classes = others.map { cluster.importance(of: like + "\n" + $0) }
+        #expect(classes == [.low, .low, .normal, .critical])
+    }
+
     @Test("a host's chat is not shed in the host's own room, and a ping never")
     func staff() {
         let cluster = room()

@@ -106,6 +106,10 @@ final class TestCluster {
         }
     }
 
+    func importance(of json: String) -> Importance {
+        Array(json.utf8).withUnsafeBytes { nodes[0].core.importance(of: $0, slot: 0) }
+    }
+
     func didSend(bytes: Int, _ node: Int) { nodes[node].core.didSend(bytes: bytes, slot: 0) }
 
     func isRushing(_ node: Int) -> Bool { nodes[node].core.rushingRooms(now: now) == [Self.room] }

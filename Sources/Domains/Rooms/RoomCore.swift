@@ -204,7 +204,7 @@ public struct RoomCore: ~Copyable {
         courier.runDue(directory, &context)
         settle(leader)
         hub.replyToReaders(givesWay: givesWay, &context)
-        hub.fanOut(&context)
+        hub.fanOut(givesWay: givesWay, &context)
         settle(leader)
     }
 

@@ -134,6 +134,9 @@ struct HubRoom {
         pendingEnd = batch.end
     }
 
+    /// True if no event is in the round under way, or waits behind it.
+    var hasOnlyChat: Bool { round?.batch.start == pendingEnd }
+
     /// When the next round should begin; nil if there is nothing to send. A quiet room's time has
     /// already passed.
     var nextRoundMs: Int64? {

@@ -66,7 +66,7 @@ extension RoomHub {
     ) throws(ReplyError) {
         let entry = method(of: command)
         let importance = importance(of: command, entry, slot)
-        if importance != .critical, let text = shed(importance) {
+        if importance != .critical, command.kind.mayBeShed, let text = shed(importance) {
             // After a 503, released clients hold back their grabs too. A like must not cause that.
             throw command.kind == .rpc
                 ? .http(importance == .low ? 429 : 503, text) : .tooFast(text)

@@ -21,7 +21,9 @@ extension RoomHub {
     }
 
     /// Begins the rounds that are due, and sends one slice.
-    mutating func fanOut(_ context: inout RoomContext) {
+    ///
+    /// - Parameter givesWay: true to keep the slice short for a room that has only chat to send.
+    mutating func fanOut(givesWay: Bool, _ context: inout RoomContext) {
         while let id = gathering.pop(nowMs: context.nowMs) {
             // The room may have been emptied and entered again since it was queued.
             guard let room = rooms.slot(of: id), rooms[room].isQueued, rooms[room].round == nil
@@ -32,6 +34,7 @@ extension RoomHub {
         var budget = Self.sliceMembers
         while budget > 0, let id = sending.popFirst() {
             guard let room = rooms.slot(of: id), let round = rooms[room].round else { continue }
+            if givesWay, rooms[room].hasOnlyChat { budget = min(budget, Self.sliceMembers / 16) }
             if sendSlice(round, room, budget: &budget, &context) {
                 // Large rooms take turns, so that they do not hold up small ones.
                 sending.append(id)

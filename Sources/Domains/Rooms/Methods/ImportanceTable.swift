@@ -21,12 +21,13 @@ extension ClientCommand.Kind {
     /// For `rpc` this is the class of an unknown method. The chat of a room's staff is critical.
     public var importance: Importance {
         switch self {
-        // If one of these failed, the client would dial again, which costs far more.
-        case .none, .ping, .refresh, .unsubscribe: .critical
-        case .connect, .subscribe: .normal
+        case .connect, .subscribe, .none, .ping, .refresh, .unsubscribe: .normal
         case .publish, .presence, .presenceStats, .history, .send, .rpc: .low
         }
     }
+
+    /// False if a client would dial again after an error, which costs far more than the command.
+    var mayBeShed: Bool { self != .ping && self != .refresh && self != .unsubscribe }
 }
 
 extension RoomCall {
