@@ -91,18 +91,23 @@ def test_grabs_and_bans_pass_a_crowd_of_reads_that_chat_is_shed_with(start, stac
 def test_a_grab_moves_its_connection_out_of_the_lane_of_likes(start, stack, join):
     node = start("--request-timeout", "120s", "--max-wait", "60s", keys=crowd.KEYS)
     player, witness = join(node, "player", "show"), join(node, "witness")
+    greedy = join(node, "greedy", "show")
     readers = connections(stack, node)
     reads = [request("GET", "/v1/wallet", f"Authorization: Bearer {crowd.token(user)}")
              for user in range(crowd.SIZE)]
     with frozen(node):
         send_each(readers, reads)
         likes = player.send(LIKE)
+        for _ in range(60):
+            greedy.send(LIKE)
     # After each pong, the node has read what the player sent before it.
     witness.call("ping")
     likes += player.send(LIKE)
     witness.call("ping")
     assert player.rpc("rain.grab", id="rain")["outcome"] == "granted"
     assert metric(node, "downpour_admission_waiting", 'lane="phones_low"') > 0, "the grab waited"
+    greedy.until(lambda: greedy.replies)
+    assert metric(node, "downpour_admission_waiting") <= 2, "a pile of likes overtook the reads"
     for like in likes:
         with contextlib.suppress(Refused):
             player.result(like)

@@ -2,20 +2,19 @@ public import NIOCore
 import NIOWebSocket
 
 extension WebSocketAssembler {
-    private static let previewFrames = 8
+    private static let previewFrames = 16
 
-    /// Shows the messages in input that has not been decoded yet, and changes nothing.
+    /// Shows the first messages in input that has not been decoded yet, and changes nothing.
     ///
-    /// - Parameter limitBytes: for the input, and for its expanded messages together.
+    /// - Parameter limitBytes: for the expanded messages together.
     /// - Returns: false unless the input is a few complete messages and nothing else.
     public func preview(
         _ input: ByteBuffer, limitBytes: Int, _ body: (UnsafeRawBufferPointer) -> Void
     ) -> Bool {
-        guard input.readableBytes <= limitBytes else { return false }
         var (input, copy) = (input, self)
         copy.maximumBytes = limitBytes
         for _ in 0..<Self.previewFrames {
-            guard let frame = Self.readShortFrame(&input),
+            guard let frame = Self.readShortFrame(&input), frame.length <= copy.maximumBytes,
                 case .message(let message, _) = copy.take(frame)
             else { return false }
             message.withUnsafeReadableBytes(body)

@@ -8,8 +8,14 @@ extension RoomHub {
     func importance(of message: UnsafeRawBufferPointer, _ slot: Int) -> Importance {
         var reader = CommandReader(message, format: self[slot].format)
         var highest = Importance.low
-        while highest != .critical, let command = try? reader.next() {
-            highest = max(highest, importance(of: command, method(of: command), slot))
+        do {
+            while highest != .critical, let command = try reader.next() {
+                highest = max(highest, importance(of: command, method(of: command), slot))
+            }
+        } catch {
+            // Its turn closes the connection, unless it was compressed against a message that still
+            // waits. Then it may be a grab.
+            return .critical
         }
         return highest
     }

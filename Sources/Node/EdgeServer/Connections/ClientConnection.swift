@@ -148,6 +148,9 @@ class ClientConnection {
     /// The lane in which this input waits, if it has to.
     func lane(for input: ByteBuffer?) -> Lane { .phones }
 
+    /// The same for a connection that waits already, once the gate holds this input too.
+    func lane(afterAdding input: ByteBuffer) -> Lane { lane(for: gate?.held) }
+
     func turnChanged() {}
 
     /// True for a WebSocket that has not signed in yet. Nothing is done for it once it has hung up.

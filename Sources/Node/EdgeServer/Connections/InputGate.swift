@@ -77,6 +77,7 @@ final class InputGate: ChannelInboundHandler {
         let awaitsMore = held == nil || (connection.mayMoveUp && heldBytes < quantumBytes)
         held.setOrWriteImmutableBuffer(buffer)
         if !awaitsMore || size >= Self.longReadBytes { connection.pause(.turn) }
+        if connection.mayMoveUp { lane = connection.lane(afterAdding: buffer) }
         connection.waitForTurn(in: lane)
     }
 

@@ -44,6 +44,9 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     private var gathered: ByteBuffer?
     /// The frames of a message whose last frame has not come.
     private var fragmentBytes = 0
+    /// The class of input that does not begin with a short message: that of the input which it
+    /// continues. Otherwise chat that has piled up would get into the lane of grabs.
+    private var unreadableImportance = Importance.normal
 
     /// Connections share the loop's time by the bytes that they send, which compression must not multiply.
     private static let expansionBytesPerSecond = 1 << 20
@@ -138,12 +141,18 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     override func lane(for input: ByteBuffer?) -> Lane {
         if isJoiningViewer { return .joins }
         guard let input, unverified == nil, deferred.isEmpty else { return .phones }
-        var highest = Importance.low
-        let isKnown = assembler.preview(input, limitBytes: loop.limits.httpQuantumBytes) {
-            highest = max(highest, loop.rooms.core.importance(of: $0, slot: slot))
+        var highest: Importance?
+        let isComplete = assembler.preview(input, limitBytes: loop.limits.httpQuantumBytes) {
+            guard highest != .critical else { return }
+            highest = max(highest ?? .low, loop.rooms.core.importance(of: $0, slot: slot))
         }
-        return isKnown ? Lane(ofPhones: highest) : .phones
+        let importance = highest ?? unreadableImportance
+        unreadableImportance = isComplete ? .normal : importance
+        return Lane(ofPhones: importance)
     }
+
+    /// What is held has been looked at already.
+    override func lane(afterAdding input: ByteBuffer) -> Lane { lane(for: input) }
 
     /// Has the token verified in this connection's next turn.
     func verifyInTurn(_ token: [UInt8], mayWait: Bool) {
