@@ -18,6 +18,7 @@ struct MySQLSwitchoverTests {
     func addressMovesBack() throws {
         let old = try MariaServer()
         let database = try old.newDatabase()
+        try MySQLSchema.store.prepare(old.address(database))
         let relay = try CuttingProxy(to: old.port)
         let address = try MySQLAddress(old.url(database, "timeout=5", port: relay.port))
         let nodes = ["x", "y"].map {

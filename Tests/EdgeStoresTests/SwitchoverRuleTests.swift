@@ -19,7 +19,7 @@ struct SwitchoverRuleTests {
         var (acceptances, returns, deaths) = (0, 0, 0)
         for offset in UInt64(0)..<200 {
             let seed = testSeed &+ offset
-            var world = SwitchoverWorld(seed: seed)
+            var world = SwitchoverWorld(seed: seed, timePasses: seed % 2 == 0)
             do { try world.run() } catch { Issue.record("seed \(seed): \(error)") }
             acceptances += world.acceptances.count - 1
             returns += world.returns
@@ -45,6 +45,19 @@ struct SwitchoverRuleTests {
         }
     }
 
+    @Test(
+        "The simulation catches a node that trusts an older store or an old offer",
+        arguments: [(.trustsOlderStore, .votedForOlderStore), (.trustsOldOffers, .renouncedAlone)]
+            as [(SwitchoverWorld.Fault, SwitchoverWorld.Violation)])
+    func trusting(fault: SwitchoverWorld.Fault, violation: SwitchoverWorld.Violation) {
+        #expect(throws: violation) {
+            for seed in UInt64(0)..<200 {
+                var world = SwitchoverWorld(seed: seed, fault: fault, timePasses: true)
+                try world.run()
+            }
+        }
+    }
+
     private func step(_ change: (inout SwitchoverRule.Candidate) -> Void) -> SwitchoverRule.Step {
         var changed = candidate
         change(&changed)
@@ -59,10 +72,38 @@ struct SwitchoverRuleTests {
         #expect(step { $0.votes[1] = .init(server: "new") } == .renounce(promise))
     }
 
+    @Test(
+        "An offer expires unless its node renews it, and a vote does not",
+        arguments: [30, -30] as [Int64])
+    func expiry(age: Int64) {
+        var seen = candidate
+        seen.votes[1] = .init(server: "new")
+        seen.ages[1] = age
+        #expect(rule.step(at: seen, own: 0) == .wait(for: [1]))
+        seen.votes[1]?.generation = 5
+        #expect(rule.step(at: seen, own: 0) == .renounce(.init(generation: 5, server: "new")))
+        #expect(step { $0.ages[0] = 10 } == .vote(.init(server: "new")))
+    }
+
+    @Test("The required watermarks fall only after an acceptance")
+    func watermarks() throws {
+        let voter = try voter()
+        voter.use(identity: "a", generation: 4)
+        voter.watchStore { [0: 9] }
+        voter.noteStore()
+        voter.watchStore { [0: 2, 1: 3] }
+        voter.use(identity: "a", generation: 4)
+        #expect(voter.noteStore() == [0: 9, 1: 3])
+        voter.use(identity: "a", generation: 5)
+        #expect(voter.noteStore() == [0: 2, 1: 3])
+    }
+
     @Test("A restore, a revoked pin and another cluster's arbiter need an operator")
     func obstacles() {
         #expect(step { $0.generation = 3 } == .needsOperator(.olderCopy))
         #expect(step { $0.lacksDecisions = true } == .needsOperator(.olderCopy))
+        #expect(step { $0.store = .lacksEntries } == .needsOperator(.olderStore))
+        #expect(step { $0.store = .lacksTables } == .needsOperator(.partialStore))
         #expect(step { $0.hasValidPin = false } == .needsOperator(.invalidPin))
         #expect(step { $0.identity = "b" } == .needsOperator(.otherArbiter))
     }

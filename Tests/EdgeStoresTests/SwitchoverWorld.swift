@@ -10,6 +10,7 @@ struct SwitchoverWorld {
     /// A wrapper that breaks the rule or its caller's duty, to show that the oracles can fail.
     enum Fault {
         case ignoresDeadNodes, forgetsPromise, usesRenouncedServer, trustsOlderCopy, neverVotesAgain
+        case trustsOlderStore, trustsOldOffers
     }
 
     enum Violation: Error, Equatable {
@@ -18,6 +19,9 @@ struct SwitchoverWorld {
         case generationAcceptedTwice
         case epochDecidedTwice
         case stuck
+        case votedForOlderStore
+        /// A node was the first to renounce, although another had not been at that server lately.
+        case renouncedAlone
     }
 
     private struct Tables {
@@ -26,6 +30,8 @@ struct SwitchoverWorld {
         var epoch = 0
         var unreported: Set<Int> = []
         var votes: [UInt16: SwitchoverRule.Vote] = [:]
+        var voteTimes: [UInt16: Int64] = [:]
+        var watermark = 0
     }
 
     private struct Node {
@@ -37,6 +43,8 @@ struct SwitchoverWorld {
         var known = 0
         /// The epoch at which it has acknowledged writes, which its journal shows.
         var journaled = 0
+        /// The highest watermark that this process has written.
+        var stored = 0
         var pending: (step: SwitchoverRule.Step, server: Int, read: Tables)?
     }
 
@@ -46,13 +54,18 @@ struct SwitchoverWorld {
     private var nodes: [Node]
     private var address = 0
     private var lastEpoch = 0
+    /// True if the clock advances, and the nodes write entries to the store.
+    private let timePasses: Bool
+    private var now: Int64 = 0
+    private var entries = 0
     /// The server of each accepted generation.
     private(set) var acceptances: [Int64: Int] = [0: 0]
     /// How often a node met a server that accepts itself, and that the node had renounced.
     private(set) var returns = 0
     private(set) var deathsWithPromise = 0
 
-    init(seed: UInt64, fault: Fault? = nil) {
+    init(seed: UInt64, fault: Fault? = nil, timePasses: Bool = false) {
+        self.timePasses = timePasses
         self.fault = fault
         random = SplitMix(seed: seed)
         nodes = Array(repeating: Node(), count: 2 + random.below(4))
@@ -63,6 +76,7 @@ struct SwitchoverWorld {
         for _ in 0..<3 {
             for _ in 0..<150 {
                 if random.chance(faultPercent) { disturb() }
+                if timePasses, random.chance(5) { now += Int64(random.below(40)) }
                 try advance(random.below(nodes.count))
             }
             try calmDown()
@@ -122,6 +136,11 @@ struct SwitchoverWorld {
         }
         let server = nodes[node].connection ?? address
         nodes[node].connection = server
+        if timePasses, random.chance(20) {
+            // The reconciler refills whichever server replies, and adds an entry.
+            entries += 1
+            (servers[server].watermark, nodes[node].stored) = (entries, entries)
+        }
         let (tables, rule) = (servers[server], nodes[node].rule)
         let floor = fault == .usesRenouncedServer ? rule.used : rule.floor
         if tables.accepted == server, tables.generation >= floor {
@@ -132,7 +151,19 @@ struct SwitchoverWorld {
             returns += 1
         }
         let step = nodes[node].rule.step(at: candidate(server, for: node), own: UInt16(node))
+        try check(step, by: node, at: servers[server])
         nodes[node].pending = (step, server, servers[server])
+    }
+
+    private func check(_ step: SwitchoverRule.Step, by node: Int, at tables: Tables)
+        throws(Violation)
+    {
+        if case .needsOperator = step { return }
+        guard tables.watermark >= nodes[node].stored else { throw .votedForOlderStore }
+        guard case .renounce = step, nodes.allSatisfy({ $0.rule.promise == nil }) else { return }
+        for (voter, time) in tables.voteTimes where tables.votes[voter]?.generation == 0 {
+            guard now - time < 30 else { throw .renouncedAlone }
+        }
     }
 
     private func candidate(_ server: Int, for node: Int) -> SwitchoverRule.Candidate {
@@ -144,6 +175,10 @@ struct SwitchoverWorld {
             voters: nodes.indices.map { UInt16($0) }, votes: tables.votes)
         if fault == .ignoresDeadNodes { seen.voters.removeAll { !nodes[Int($0)].isAlive } }
         if fault == .trustsOlderCopy { seen.lacksDecisions = false }
+        if fault != .trustsOldOffers { seen.ages = tables.voteTimes.mapValues { now - $0 } }
+        if fault != .trustsOlderStore, tables.watermark < nodes[node].stored {
+            seen.store = .lacksEntries
+        }
         return seen
     }
 
@@ -175,7 +210,9 @@ struct SwitchoverWorld {
         switch step {
         case .needsOperator, .wait: break
         case .vote(let vote):
-            if isSameAcceptance { servers[server].votes[UInt16(node)] = vote }
+            guard isSameAcceptance else { return }
+            servers[server].votes[UInt16(node)] = vote
+            servers[server].voteTimes[UInt16(node)] = self.now
         case .renounce(let promise):
             nodes[node].rule.renounce(for: promise)
             if fault != .forgetsPromise { nodes[node].disk = nodes[node].rule }
@@ -187,7 +224,7 @@ struct SwitchoverWorld {
             acceptances[generation] = server
             servers[server] = Tables(
                 accepted: server, generation: generation, epoch: now.epoch,
-                unreported: Set(nodes.indices))
+                unreported: Set(nodes.indices), watermark: now.watermark)
         }
     }
 }

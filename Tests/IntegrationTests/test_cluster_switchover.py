@@ -2,6 +2,8 @@
 
 import contextlib
 import re
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -143,6 +145,15 @@ def test_a_switchover_waits_for_a_node_that_has_died(database, cluster):
     database.promote()
     wait_blamed(first, "n3")
     assert generation(first) == accepted_generation(database.new) == 0
+    offers = "FROM arbiter_targets WHERE version <= -1000"
+    # All offers become an hour old, and the dead node gets one too. Only the others renew theirs.
+    database.new.sql(
+        "UPDATE arbiter_targets SET shards_at_once = shards_at_once - 3600 WHERE version <= -1000;"
+        "INSERT INTO arbiter_targets SELECT -1002, 0, unix_timestamp() - 3600, 0, members, '', '' "
+        f"{offers} LIMIT 1", "dp")
+    renewed = f"SELECT count(*) {offers} AND shards_at_once > unix_timestamp() - 600"
+    eventually(lambda: database.new.number_of(renewed) == 2, 60, "the renewals")
+    never(lambda: generation(first) > 0, 3)
     third.start()
     wait_accepted(cluster, database.new)
     all_pay(third)
@@ -176,3 +187,69 @@ def test_a_replica_that_lacks_a_failover_is_left_to_the_operator(database, clust
     database.lead_to(database.old)
     wait_works(first)
     assert generation(first) == 0
+
+
+def wait_rejected(cluster, server, cause):
+    first = cluster.nodes["n1"]
+    eventually(lambda: cause in wait_suspended(first, "other_server", "accept"), 60, cause)
+    never(lambda: accepted_generation(server) > 0, 8)
+    assert generation(first) == 0
+
+
+@pytest.mark.long
+def test_a_copy_that_lacks_entries_is_accepted_only_once_it_is_refilled(database, cluster):
+    database.detach_replica()
+    database.new.sql("CREATE TRIGGER no_refill BEFORE UPDATE ON watermarks FOR EACH ROW "
+                     "SIGNAL SQLSTATE '45000'", "dp")
+    all_pay(cluster.nodes["n1"])
+    wait_for_lag(cluster.nodes.values())
+    total = "SELECT sum(sequence) FROM watermarks"
+    stored = database.old.number_of(total)
+    database.lead_to(database.new)
+    wait_rejected(cluster, database.new, "lacks entries")
+    database.new.sql("DROP TRIGGER no_refill", "dp")
+    wait_accepted(cluster, database.new)
+    assert database.new.number_of(total) >= stored
+
+
+@pytest.mark.long
+def test_a_half_loaded_dump_is_left_to_the_operator(database, cluster):
+    database.detach_replica()
+    dump = database.old.dump()
+    database.new.sql("DROP DATABASE dp; CREATE DATABASE dp")
+    database.new.restore(dump[:dump.index(b"DROP TABLE IF EXISTS `cursors`")])
+    database.lead_to(database.new)
+    wait_rejected(cluster, database.new, "store's tables")
+
+
+@pytest.mark.long
+def test_a_switchover_goes_through_under_traffic(database, cluster):
+    stop = threading.Event()
+
+    def pay():
+        count = 0
+        while not stop.wait(0.01):
+            count += 1
+            wallets.fund(cluster.nodes["n2"], 1, f"user:new-{count}")
+        return count
+
+    with ThreadPoolExecutor() as pool:
+        paid = pool.submit(pay)
+        try:
+            database.promote()
+            wait_accepted(cluster, database.new)
+        finally:
+            stop.set()
+        assert paid.result() > 0
+
+
+@pytest.mark.long
+def test_accept_warns_at_a_renounced_server(database, cluster):
+    database.promote()
+    wait_accepted(cluster, database.new)
+    for server in (database.new, database.old):
+        database.lead_to(server)
+        done = downpour("cluster", "arbiter", "accept", env=cluster.env)
+        assert done.returncode == 0
+        assert ("warning: the nodes have renounced" in done.stderr) == (server is database.old)
+        wait_works(cluster.nodes["n1"])

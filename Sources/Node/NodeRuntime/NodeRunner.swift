@@ -1,3 +1,4 @@
+import Arbiters
 import Audit
 import Authentication
 import EdgeCluster
@@ -180,10 +181,12 @@ public final class NodeRunner: Sendable {
         reconciler = try Self.reconciler(
             options, directory, writers, loops, parts?.shipping, losses, time, log,
             source: parts?.storeSource, packsLog: { [shared, options] in shared.packsLog(options) },
-            follow: {
+            follow: { [voter = parts?.voter] in
+                voter?.noteStore()
                 traces?.didStore($0.ranges)
                 follower?.take($0)
             })
+        parts?.voter?.watch(reconciler)
         sinks = try EventSinks(
             options.sinks, store: Self.storeURL(options), reconciler, node: options.name,
             isInCluster: options.cluster != nil, time: time, startedMs: settings.profile.startedMs,

@@ -48,6 +48,7 @@ extension MySQLArbiter.Session {
             : read(after: Int64(bitPattern: revision), version: version)
         // From now on `memory` has the epochs of the accepted arbiter.
         voter?.setJournalEpochs([:])
+        voter?.noteStore()
         // The read has succeeded, and the next poll repeats a failed step.
         if summary?.hasBallot == true { _ = try? vote() }
         return result

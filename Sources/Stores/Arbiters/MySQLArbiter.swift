@@ -43,6 +43,9 @@ public final class MySQLArbiter: Arbiter, Sendable {
         var voter: SwitchoverVoter?
         /// A floor that does not come from `voter`.
         var requiredGeneration: Int64 = 0
+        /// The last server that lacked tables of the store. A reconciler may create and refill them,
+        /// but the rows that are in no journal stay lost.
+        var partialCopy: ServerPin?
 
         /// Makes the next call check the server afresh.
         mutating func forgetChecks() { (summary, admitted) = (nil, nil) }

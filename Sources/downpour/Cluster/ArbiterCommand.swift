@@ -77,11 +77,26 @@ struct ArbiterCommand: AsyncParsableCommand {
                 }
             }
             let without = without
-            let answer = try ArbiterCommand.ask { try $0.accept(without: without) }
+            let answer = try ArbiterCommand.ask { arbiter in
+                ArbiterCommand.warnIfRenounced(arbiter)
+                return try arbiter.accept(without: without)
+            }
             Console.say("before  \(answer.before.text)")
             Console.say("now     \(answer.now.text)")
             ArbiterCommand.tell(awaited: answer.awaited)
         }
+    }
+
+    private static func warnIfRenounced(_ arbiter: any ServerArbiter) {
+        guard let found = try? (arbiter as? MySQLArbiter)?.generations(), found.server < found.peers
+        else { return }
+        Console.note(
+            """
+            downpour cluster arbiter: warning: the nodes have renounced generation \(found.server), \
+            which this server has, for generation \(found.peers). That is expected after a restore or \
+            an unfinished switchover. If this is a previous primary, make DOWNPOUR_STORE_URL lead \
+            to the current one, and accept again
+            """)
     }
 
     private static func tell(awaited: [String]) {

@@ -1,6 +1,9 @@
 import Arbiters
 import EdgeJournal
+import EdgeLedger
+import EdgeReconciler
 import EdgeServer
+import EdgeStores
 import Foundation
 import Logging
 
@@ -27,6 +30,13 @@ extension SwitchoverVoter {
                     + "leads to the database's current primary, then delete the file")
         }
     }
+
+    func watch(_ reconciler: Reconciler?) {
+        watchStore { [weak reconciler] in
+            guard let marks = reconciler?.status.watermarks else { return [:] }
+            return Dictionary(uniqueKeysWithValues: marks.shards.map { ($0, marks[$0].sequence) })
+        }
+    }
 }
 
 extension SwitchoverVoter.Event {
@@ -37,8 +47,8 @@ extension SwitchoverVoter.Event {
                 "this node has renounced the database's previous server",
                 metadata: ["successor": "\(server)", "generation": "\(generation)"])
         case .accepted(let generation, let server):
-            log.info(
-                "the nodes have accepted the database's new server",
+            log.warning(
+                "the nodes have accepted the database's new server; if it was restored or has lost rows, run `downpour store feed` and `downpour audit`",
                 metadata: ["server": "\(server)", "generation": "\(generation)"])
         }
     }

@@ -11,10 +11,15 @@ extension MySQLArbiter {
 
     /// The same with the generation that the running nodes announce.
     public func requirePeersGeneration() throws(StoreError) {
+        try require(generation: generations().peers)
+    }
+
+    /// The generation of the server that replies, and the earliest that the running nodes would use.
+    public func generations() throws(StoreError) -> (server: Int64, peers: Int64) {
         try use { session in
             let held = try session.snapshot(withConfigurations: false)
             let floor = PeerGenerations.floor(of: held.state.identity, at: held.content.record)
-            try session.raiseFloor(to: floor, at: held.state)
+            return (held.state.generation, floor)
         }
     }
 }

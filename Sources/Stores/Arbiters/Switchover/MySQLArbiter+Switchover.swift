@@ -17,7 +17,8 @@ extension MySQLArbiter {
 }
 
 /// A vote is a row of `arbiter_targets` with a version that earlier releases overlook. With a new table
-/// they could not back the arbiter up. `members` has the server, and `bytes_per_second` the generation.
+/// they could not back the arbiter up. `members` has the server, `bytes_per_second` the generation,
+/// and `shards_at_once` the server's Unix time.
 enum SwitchoverRows {
     /// The version of node 0's row. The other nodes count down from it.
     private static let first: Int64 = -1_000
@@ -28,13 +29,16 @@ enum SwitchoverRows {
         "(SELECT coalesce(max(bytes_per_second), 0) FROM arbiter_targets WHERE \(all))"
 
     static func queueRead(
-        _ engine: MySQLEngine, _ take: @escaping (UInt16, SwitchoverRule.Vote) -> Void
+        _ engine: MySQLEngine, _ take: @escaping (UInt16, SwitchoverRule.Vote, _ age: Int64) -> Void
     ) throws {
         try engine.queueRead(
-            "SELECT version, members, bytes_per_second FROM arbiter_targets WHERE \(all)", []
+            "SELECT version, members, bytes_per_second, CAST(unix_timestamp() AS SIGNED) "
+                + "- shards_at_once FROM arbiter_targets WHERE \(all)", []
         ) { row in
             guard let node = UInt16(exactly: first - row.integer(0)) else { return }
-            take(node, SwitchoverRule.Vote(server: row.text(1), generation: row.integer(2)))
+            take(
+                node, SwitchoverRule.Vote(server: row.text(1), generation: row.integer(2)),
+                row.integer(3))
         }
     }
 
@@ -48,6 +52,9 @@ enum SwitchoverRows {
                 .integer(version), .integer(0), .integer(0), .integer(vote.generation),
                 .text(vote.server), .text(""), .text(""),
             ])
+        write.change(
+            "UPDATE arbiter_targets SET shards_at_once = unix_timestamp()",
+            where: "version = \(version)")
     }
 
     static func clear(_ write: inout MySQLArbiterWrite) {
@@ -69,13 +76,19 @@ extension MySQLArbiter.Session {
         for _ in 0..<Self.stepsPerCall {
             guard let rule = voter.rule else { return nil }
             var votes: [UInt16: SwitchoverRule.Vote] = [:]
-            let held = try snapshot { try SwitchoverRows.queueRead(engine) { votes[$0] = $1 } }
+            var ages: [UInt16: Int64] = [:]
+            let held = try snapshot {
+                try SwitchoverRows.queueRead(engine) { (votes[$0], ages[$0]) = ($1, $2) }
+            }
             let state = held.state
             // Another node may have accepted the server since the last read.
             let hasBallot = votes.values.contains { $0.generation > state.generation }
             if !hasBallot, (try? check(state)) != nil { break }
 
-            switch rule.step(at: try candidate(held, votes, voter), own: own) {
+            var seen = try candidate(held, votes, voter)
+            seen.ages = ages
+            seen.store = try compareStore(at: state, with: voter.noteStore())
+            switch rule.step(at: seen, own: own) {
             case .needsOperator(let obstacle): return obstacle.error(at: state.place)
             case .wait(let nodes):
                 let names = nodes.map { held.content.record.nodes[Int($0)].name }
@@ -104,6 +117,30 @@ extension MySQLArbiter.Session {
         return .arbiter(.switchover, "the nodes are accepting the database's new server")
     }
 
+    /// - Parameter known: taken before this call, so that a batch in between cannot look like a loss.
+    private mutating func compareStore(
+        at state: ArbiterState, with known: [ShardID: UInt64]
+    ) throws -> SwitchoverRule.Store {
+        guard state.current != partialCopy else { return .lacksTables }
+        var missing = Set(MySQLSchema.store.tables.map(\.name))
+        try engine.read(
+            "SELECT table_name FROM information_schema.tables WHERE table_schema = database()", []
+        ) { missing.remove($0.text(0)) }
+        var found: [ShardID: UInt64] = [:]
+        if missing.isEmpty {
+            try engine.read("SELECT shard, sequence FROM watermarks", []) {
+                found[ShardID(clamping: $0.integer(0))] = UInt64(clamping: $0.integer(1))
+            }
+        }
+        guard engine.connections == state.connection else { throw MySQLArbiterWrite.Conflict() }
+        guard missing.isEmpty else {
+            partialCopy = state.current
+            return .lacksTables
+        }
+        return known.allSatisfy { found[$0.key, default: 0] >= $0.value }
+            ? .complete : .lacksEntries
+    }
+
     private func candidate(
         _ held: MySQLArbiterSnapshot, _ votes: [UInt16: SwitchoverRule.Vote],
         _ voter: SwitchoverVoter
@@ -127,6 +164,8 @@ extension SwitchoverRule.Obstacle {
             case .otherArbiter: "it has the arbiter of another cluster"
             case .invalidPin: "its arbiter was rolled back or closed"
             case .olderCopy: "it may lack decisions that this node knows"
+            case .olderStore: "it lacks entries that the store has had"
+            case .partialStore: "it lacked some of the store's tables, as during a restore"
             }
         return .arbiter(
             .otherServer,

@@ -3,8 +3,8 @@
 /// The previous server still accepts itself if it returns, so only the nodes can fence it. They vote
 /// in the tables of the server that replies, which also proves that it is writable:
 ///
-/// 1. A node *offers* to switch if that server has every decision that the node knows. An offer binds
-///    no node, so a short visit to another server changes nothing while a node is missing.
+/// 1. A node *offers* to switch if that server has every decision and entry that the node knows. An
+///    offer binds no node and expires, so visits to another server change nothing while a node is missing.
 /// 2. Once all have offered, each *renounces* on its disk all generations before a new one, which it
 ///    promises to that server alone. It then votes for that generation.
 /// 3. Once all have voted for the same generation, any node accepts the server, and all report.
@@ -36,11 +36,25 @@ struct SwitchoverRule: Equatable, Codable, Sendable {
         /// The nodes that would have to report after an acceptance.
         var voters: [UInt16]
         var votes: [UInt16: Vote]
+        /// The seconds since each vote was written, by the server's clock.
+        var ages: [UInt16: Int64] = [:]
+        var store = Store.complete
+
+        /// An offer from the future is old too, because the clock may have been set back.
+        fileprivate func hasOffer(of node: UInt16, within seconds: UInt64) -> Bool {
+            guard let vote = votes[node], vote.server == server else { return false }
+            return vote.generation > 0 || ages[node, default: 0].magnitude < seconds
+        }
+    }
+
+    /// The store's tables on a candidate, compared with what the node has written or read.
+    enum Store {
+        case complete, lacksEntries, lacksTables
     }
 
     /// Why only an operator may accept a server.
     enum Obstacle: Equatable {
-        case otherArbiter, invalidPin, olderCopy
+        case otherArbiter, invalidPin, olderCopy, olderStore, partialStore
     }
 
     enum Step: Equatable {
@@ -53,6 +67,9 @@ struct SwitchoverRule: Equatable, Codable, Sendable {
         /// Accept the candidate, unless its tables have changed since they were read.
         case accept(generation: Int64)
     }
+
+    private static let offerSeconds: UInt64 = 30
+    private static let renewalSeconds: UInt64 = 10
 
     /// The identity and the generation of the arbiter that the node has used last.
     private(set) var identity: String
@@ -73,13 +90,22 @@ struct SwitchoverRule: Equatable, Codable, Sendable {
             return .needsOperator(.olderCopy)
         }
         guard candidate.hasValidPin else { return .needsOperator(.invalidPin) }
+        switch candidate.store {
+        case .lacksTables: return .needsOperator(.partialStore)
+        case .lacksEntries: return .needsOperator(.olderStore)
+        case .complete: break
+        }
 
         let server = candidate.server
         let votes = candidate.votes.filter { $0.value.server == server }
         guard candidate.voters.contains(own) else { return .wait(for: candidate.voters) }
         if promise == nil {
-            guard votes[own] != nil else { return .vote(Vote(server: server)) }
-            let silent = candidate.voters.filter { votes[$0] == nil }
+            guard candidate.hasOffer(of: own, within: Self.renewalSeconds) else {
+                return .vote(Vote(server: server))
+            }
+            let silent = candidate.voters.filter {
+                !candidate.hasOffer(of: $0, within: Self.offerSeconds)
+            }
             guard silent.isEmpty else { return .wait(for: silent) }
         }
         let least = max(candidate.generation + 1, votes.values.map(\.generation).max() ?? 0)

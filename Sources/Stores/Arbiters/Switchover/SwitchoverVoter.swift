@@ -18,6 +18,9 @@ public final class SwitchoverVoter: Sendable {
         var written: SwitchoverRule?
         /// By shard. Nil while the node cannot tell at which epochs it has acknowledged writes.
         var journalEpochs: [ShardID: UInt32]?
+        var readStored: @Sendable () -> [ShardID: UInt64] = { [:] }
+        /// The highest sequences that `readStored` has returned since the last acceptance.
+        var stored: [ShardID: UInt64] = [:]
     }
 
     public static let fileName = "arbiter-generation"
@@ -58,6 +61,24 @@ public final class SwitchoverVoter: Sendable {
         state.withLock { $0.journalEpochs = epochs }
     }
 
+    /// - Parameter read: returns the store's watermarks as the node's reconciler knows them.
+    public func watchStore(_ read: @escaping @Sendable () -> [ShardID: UInt64]) {
+        state.withLock { $0.readStored = read }
+    }
+
+    /// Call it after each batch, because the reconciler's watermarks fall when it meets an older copy.
+    ///
+    /// - Returns: the sequences that another server must have reached.
+    @discardableResult
+    public func noteStore() -> [ShardID: UInt64] {
+        let read = state.withLock { $0.readStored }
+        let sequences = read()
+        return state.withLock {
+            $0.stored.merge(sequences, uniquingKeysWith: max)
+            return $0.stored
+        }
+    }
+
     /// True if `copy` has all that the node knows or has acted on.
     func isComplete(_ copy: ArbiterRecord, known: ArbiterRecord) -> Bool {
         guard let epochs = state.withLock({ $0.journalEpochs }), let target = known.target else {
@@ -85,6 +106,8 @@ public final class SwitchoverVoter: Sendable {
         var next = rule ?? SwitchoverRule(identity: identity, used: generation)
         next.use(identity: identity, generation: generation)
         let isWritten = state.withLock { [next] in
+            // An operator may have accepted a loss.
+            if $0.rule?.used != generation { $0.stored = [:] }
             $0.rule = next
             return $0.written == next
         }
