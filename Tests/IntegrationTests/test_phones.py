@@ -134,6 +134,17 @@ def test_calls_give_way_to_an_overloaded_node(app):
     play(app, [], "overload")
 
 
+def test_the_clients_ranks_follow_the_nodes_classes():
+    table = (ROOT / "Sources/Manual.docc/WebSocket.md").read_text()  # Generated from the node's.
+    classes = dict(re.findall(r"(?m)^\| `([\w.]+)` \|.*\| (low|normal|critical) \|", table))
+    assert len(classes) >= 30
+    ranks = run(SOURCE, "node", "--input-type=module", "--eval", f"""
+        import {{ rankOf }} from "./src/downpour-ranks.js";
+        console.log(JSON.stringify({list(classes)}.map(rankOf)));""")
+    names = ["low", "low", "normal", "critical", "critical"]
+    assert {method: names[rank] for method, rank in zip(classes, json.loads(ranks))} == classes
+
+
 def test_the_scenarios_and_the_manuals_mini_program_and_game(app, start_node):
     # Some scenarios do not retry, so a slow machine must not make the node shed.
     node = start_node("--room-guests", env=SIGNED | {"DOWNPOUR_REQUEST_TIMEOUT": "30s"})
