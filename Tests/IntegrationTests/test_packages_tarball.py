@@ -180,6 +180,14 @@ def test_time_zones_kafka_and_the_encodings_of_bills(host):
         host.run("reconcile", "acme", "/bill", "--data", "/tmp/data", "--date", "2026-03-04")
 
 
+@pytest.mark.parametrize("library", ["libmongoc-1.0.so.0", "libqrencode.so.4"])
+def test_a_library_of_the_shop_loads_without_the_host(unpacked, library):
+    home = f"/{HOME}/lib/downpour"
+    listed = run("chroot", unpacked, f"{home}/glibc/downpour", "--library-path",
+                 f"{home}/glibc:{home}", "--list", f"{home}/{library}").stdout
+    assert "libc.so.6" in listed and "not found" not in listed
+
+
 def test_a_launcher_that_was_copied_alone_says_what_is_missing(unpacked, directory):
     os.mkdir(directory / "bin")
     result = run(shutil.copy(unpacked / HOME / "bin/downpour", directory / "bin"), check=False)

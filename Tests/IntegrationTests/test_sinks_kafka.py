@@ -282,4 +282,5 @@ def test_a_failed_scram_sign_in_names_the_version_that_kafka_4_needs(start_node,
         assert "invalid credentials" in error
         return error
     is_old = ctypes.CDLL("librdkafka.so.1").rd_kafka_version() < 0x02060100
-    assert ("install 2.6.1 or later" in eventually(rejection, 60)) == is_old
+    error = eventually(rejection, 60)
+    assert ("install 2.6.1 or later" in error) == ("LD_LIBRARY_PATH" in error) == is_old

@@ -23,7 +23,8 @@ bundle_runtime() {
 
     # Libraries of an older host, such as its resolver's modules, ask for these parts of glibc.
     loaded=("$libraries"/lib{pthread.so.0,dl.so.2,rt.so.1,util.so.1,resolv.so.2})
-    loaded+=("$libraries/librdkafka.so.1")
+    # The program loads these on demand, and a newer host's copies may need a newer glibc.
+    loaded+=("$libraries"/lib{rdkafka.so.1,mongoc-1.0.so.0,qrencode.so.4})
     local plugins=("$libraries"/libmariadb3/plugin/*.so)
     linked_libraries "$binary" "${loaded[@]}" "${plugins[@]}" >"$work/linked"
     printf '%s\n' "${loaded[@]}" >>"$work/linked"

@@ -72,7 +72,8 @@ struct KafkaLibrary: @unchecked Sendable {
         guard version() < 0x0206_0100 else { return "" }
         return "; if the password is right, note that Kafka 4 rejects SCRAM from librdkafka "
             + "\(String(cString: versionText())): install 2.6.1 or later, from Debian 13, "
-            + "Confluent's package repository or conda-forge"
+            + "Confluent's package repository or conda-forge. The tarball uses its own copy, "
+            + "unless LD_LIBRARY_PATH names the folder of another, such as conda-forge's"
     }
 
     private static func function<Function>(
