@@ -1,12 +1,12 @@
 """A single node does not start with a store that can never work, but starts during an outage."""
 
 import sqlite3
-from contextlib import closing
+from contextlib import closing, suppress
 
 import pytest
 
 from cluster import free_ports
-from node import Node
+from node import Node, eventually
 from servers import MariaDB, wait_for_lag
 
 
@@ -32,25 +32,38 @@ def test_a_store_that_cannot_be_created_fails_the_start(make_node, directory):
     assert grab(node.start()) == "granted"
 
 
-def test_an_unusable_file_fails_a_restart_and_loses_nothing(start_node):
+def test_an_unusable_file_fails_the_start_of_a_new_node(make_node, directory):
+    path = directory / "store.sqlite"
+    node = make_node(env={"DOWNPOUR_STORE_URL": f"sqlite:{path}"})
+    with closing(sqlite3.connect(path)) as store:
+        store.execute("PRAGMA application_id = 1")
+    assert_start_fails(node, 78, f"{path} is not a Downpour store")
+    path.write_text("no database" * 1000)
+    assert_start_fails(node, 65, f"the store is damaged: {path}")
+    assert "move it away" in node.log()
+    path.chmod(0o400)
+    assert_start_fails(node, 78, f"cannot be written: {path}")
+    path.unlink()
+    assert grab(node.start()) == "granted"
+
+
+def test_a_node_with_data_starts_with_a_damaged_file_but_not_with_a_newer_schema(start_node):
     node = start_node()
     assert grab(node) == "granted" and node.stop() == 0
     path = node.data / "store.sqlite"
     with closing(sqlite3.connect(path)) as store:
-        store.execute("PRAGMA wal_checkpoint(TRUNCATE)")
-    intact = path.read_bytes()
-    for pragma, words in [("user_version = 999", "has schema 999"),
-                          ("application_id = 1", "not a Downpour store")]:
-        with closing(sqlite3.connect(path)) as store:
-            store.execute(f"PRAGMA {pragma}")
-        assert_start_fails(node, 78, words)
+        store.execute("PRAGMA user_version = 999")
+    assert_start_fails(node, 78, "has schema 999")
     path.write_text("no database" * 1000)
-    assert_start_fails(node, 65, "the store is damaged")
-    path.write_bytes(intact)
-    path.chmod(0o400)
-    assert_start_fails(node, 78, "cannot be written")
-    path.chmod(0o600)
     assert grab(node.start()) == "repeat"
+    path.unlink()
+
+    def is_refilled() -> bool:
+        with suppress(sqlite3.Error), closing(sqlite3.connect(f"file:{path}?mode=ro",
+                                                              uri=True)) as store:
+            return store.execute("SELECT count(*) FROM claims").fetchone() == (1,)
+        return False
+    eventually(is_refilled, 60, "the new store")
 
 
 @pytest.mark.long
@@ -73,4 +86,9 @@ def test_a_server_that_denies_access_fails_only_the_first_start(request, make_no
     wait_for_lag([node])
     assert node.stop() == 0
     maria.sql(password.format("other"))
+    assert grab(node.start()) == "repeat"
+
+    node.kill()
+    maria.sql("DROP DATABASE dp; CREATE DATABASE dp; REVOKE CREATE ON dp.* FROM dp@'127.0.0.1';"
+              + password.format("secret"))
     assert grab(node.start()) == "repeat"

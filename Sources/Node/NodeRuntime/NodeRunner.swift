@@ -397,9 +397,10 @@ public final class NodeRunner: Sendable {
     /// True if the store may be new. A server that did not reply at the start is not awaited again.
     private var mayLackTables: Bool {
         if let marks = logFacts.marks { return marks.shards.isEmpty }
-        return (try? Self.storeURL(options))?.engine == .sqlite
-            && logFacts.ends.allSatisfy { $0.sequence == 0 }
+        return (try? Self.storeURL(options))?.engine == .sqlite && isNewNode
     }
+
+    private var isNewNode: Bool { logFacts.ends.allSatisfy { $0.sequence == 0 } }
 
     /// Binds the listeners.
     public func listen() async throws -> (http: SocketAddress?, resp: SocketAddress?) {
@@ -407,10 +408,8 @@ public final class NodeRunner: Sendable {
         reportConsumers()
         try await join()
         try await followAccess()
-        if mayLackTables, let error = await reconciler?.awaitStore(within: .seconds(10)),
-            try Self.storeURL(options)?.failsStart(error, isFirstUse: true) == true
-        {
-            throw error
+        if mayLackTables, let error = await reconciler?.awaitStore(within: .seconds(10)) {
+            try Self.storeURL(options)?.checkStart(after: error, isNewNode: isNewNode)
         }
         let started = try await ClientListeners.start(
             group: group, loops: loops, resp: options.resp, http: options.http,

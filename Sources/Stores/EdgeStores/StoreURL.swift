@@ -64,17 +64,33 @@ extension StoreURL {
         return error.isTransientOnMySQL
     }
 
-    /// Whether a node must not start after `error` has kept the store from opening.
+    /// Throws if a node must not start after `error` has kept the store from opening.
     ///
-    /// - Parameter isFirstUse: true if the node or the store has no data yet. Otherwise the node
-    ///   serves through errors that can be corrected at the server, such as a missing right.
-    package func failsStart(_ error: StoreError, isFirstUse: Bool) -> Bool {
-        if isTransient(error) { return false }
+    /// - Parameter isNewNode: true if the node has no data yet. Otherwise it serves through errors
+    ///   that an operator can correct meanwhile, such as a missing right or a damaged file.
+    package func checkStart(after error: StoreError, isNewNode: Bool) throws(StoreError) {
+        if isTransient(error) { return }
         switch (self, error) {
         // A node starts on a full disk, so that it can make room.
-        case (_, .full), (_, .io): return false
-        case (.sqlite, _), (.mysql, .newerSchema): return true
-        case (.mysql, _): return isFirstUse
+        case (_, .full), (_, .io): return
+        case (_, .newerSchema): throw error
+        case (.sqlite, _) where !SQLiteFile.isLibrarySupported: throw error
+        default: if isNewNode { throw withRemedy(error) }
+        }
+    }
+
+    /// SQLite's own errors name neither the file nor a remedy.
+    private func withRemedy(_ error: StoreError) -> StoreError {
+        guard case .sqlite(let path) = self else { return error }
+        func named(_ text: String) -> String { text.contains(path) ? text : "\(path): \(text)" }
+        switch error {
+        case .corrupt(let text):
+            return .corrupt(named(text) + "; restore the file, or move it away to get a new store")
+        case .readOnly(let text):
+            return .readOnly(named(text) + "; let the node's user write to the file and its folder")
+        case .cannotOpen(let text):
+            return .cannotOpen(named(text) + "; create its folder, or correct DOWNPOUR_STORE_URL")
+        default: return error
         }
     }
 

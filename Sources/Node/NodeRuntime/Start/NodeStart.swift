@@ -50,10 +50,8 @@ final class NodeStart: RecoveryHost {
         let start = try NodeStart(options, directory, parts, log)
         let checked = try CheckedRecovery(start.setup, directory, losses, start)
         let isNew = checked.facts.ends.allSatisfy { $0.sequence == 0 }
-        if checked.facts.marks == nil, let error = start.reading?.failure,
-            start.store?.failsStart(error, isFirstUse: isNew) == true
-        {
-            throw error
+        if checked.facts.marks == nil, let error = start.reading?.failure {
+            try start.store?.checkStart(after: error, isNewNode: isNew)
         }
         parts = start.parts
         let recovery = checked.recovery

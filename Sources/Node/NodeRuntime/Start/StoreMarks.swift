@@ -45,7 +45,7 @@ final class StoreMarks: Sendable {
         if case .sqlite(let path) = store {
             guard FileManager.default.fileExists(atPath: path) else { return WatermarkTable() }
             guard faccessat(AT_FDCWD, path, W_OK, AT_EACCESS) == 0 else {
-                throw StoreError.readOnly("\(path): let the node's user write to this file")
+                throw StoreError.readOnly(path)
             }
         }
         do {

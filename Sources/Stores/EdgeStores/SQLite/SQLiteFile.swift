@@ -27,6 +27,9 @@ package enum SQLiteFile {
     /// Held while a file is created, so that no other thread has locked it when it is closed.
     private static let making = NSLock()
 
+    /// STRICT tables came with 3.37. An older library would report our files as damaged.
+    static var isLibrarySupported: Bool { sqlite3_libversion_number() >= 3_037_000 }
+
     /// Opens a connection for writing, makes the file where there is none, brings its schema up.
     package static func openForWriting(
         path: String, options: SQLiteOptions, migrations: [SchemaMigration],
@@ -159,8 +162,7 @@ package enum SQLiteFile {
     private static func open(
         _ path: String, _ configuration: Configuration
     ) throws(StoreError) -> DatabaseQueue {
-        // STRICT tables came with 3.37. An older library would report our files as damaged.
-        guard sqlite3_libversion_number() >= 3_037_000 else {
+        guard isLibrarySupported else {
             throw .cannotOpen(
                 "\(path) needs SQLite 3.37 or later, but this system has "
                     + String(cString: sqlite3_libversion())
