@@ -139,9 +139,25 @@ def test_repeated_lists_add_up(directory):
     assert [(node["host"], node["zone"], node.get("cores")) for node in nodes] == [
         ("a", "x", None), ("b", "y", 2), ("c", "x", 1)]
     assert settings_in(directory / "secrets.env")["DOWNPOUR_TRUSTED_PROXIES"] == "10.0.0.8,10.0.0.9"
-    checked = downpour("node", "--check-config", "--trusted-proxies", "first",
+
+
+def test_other_repeated_lists_keep_the_last_with_a_warning(directory):
+    checked = downpour("node", "--check-config", "--insecure", "--trusted-proxies", "no-network",
                        "--trusted-proxies", "127.0.0.1")
-    assert checked.returncode == 78 and "first is not a network" in checked.stderr
+    assert checked.returncode == 0 and "--trusted-proxies is repeated" in checked.stderr
+    once, twice = directory / "once", directory / "twice"
+    options = ("--offline", "--store", STORE, "--hosts", "a,b")
+    assert downpour("init", once, *options, "--cores", 4).returncode == 0
+    made = downpour("init", twice, *options, "--cores", 2, "--cores", 4)
+    assert made.returncode == 0 and "--cores is repeated" in made.stderr
+    first, second = (yaml.safe_load((home / "topology.yaml").read_text()) for home in (once, twice))
+    assert first | {"cluster": ""} == second | {"cluster": ""}
+
+
+def test_an_ignored_variable_of_etcd_gets_a_warning(directory):
+    made = downpour("init", directory, "--offline", "--store", STORE, "--hosts", "a,b",
+                    "--cores", 1, env={"DOWNPOUR_ETCD_URLS": "http://127.0.0.1:1"})
+    assert made.returncode == 0 and "DOWNPOUR_ETCD_URLS is ignored" in made.stderr
 
 
 def test_a_space_in_a_list_is_an_error_and_a_single_copy_gets_a_warning(directory):

@@ -78,6 +78,10 @@ def test_redis_is_checked(directory, init):
         init("--redis", good.url, "--no-event-stream")
         assert settings_in(directory / "live/secrets.env")["DOWNPOUR_EVENT_STREAM"] == "off"
         assert good.client.keys() == []
+        for command in ("xadd", "hset", "del"):
+            good.client.execute_command("ACL", "SETUSER", "default", "+@all", f"-{command}")
+            assert "hashes and streams" in init("--redis", good.url, status=78)
+            assert good.client.keys() == []
         good.client.execute_command("ACL", "SETUSER", "default", "-@scripting")
         assert "ACL" in init("--redis", good.url, status=77)
 

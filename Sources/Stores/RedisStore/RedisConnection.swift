@@ -115,18 +115,27 @@ package final class RedisConnection: RedisLink {
 
     package func memory() throws(RedisError) -> RedisMemory? { try route.memory() }
 
-    /// Checks that this account may run a script that writes. It changes no key.
+    /// Checks that this account may run a script that writes. It leaves no key.
     package func checkScripts() throws(RedisError) {
-        let source = "redis.call('TIME') return redis.call('XTRIM', KEYS[1], 'MINID', '0')"
+        // DEL comes first, so that an account without it creates nothing.
+        let source = """
+            redis.call('TIME')
+            redis.call('DEL', KEYS[1])
+            redis.call('XTRIM', KEYS[1], 'MINID', '0')
+            redis.call('XADD', KEYS[1], '*', 'check', '1')
+            redis.call('DEL', KEYS[1])
+            redis.call('HSET', KEYS[1], 'check', '1')
+            return redis.call('DEL', KEYS[1])
+            """
         let probe = Evaluation(
-            script: LuaScript(source), keys: [RedisKeys.invalidations], arguments: RedisCommand())
+            script: LuaScript(source), keys: ["downpour:check"], arguments: RedisCommand())
         let replies = try send([true, false].map(probe.command(withSource:)))
         for case .error(let text) in replies where !text.hasPrefix("NOSCRIPT") {
             let error = RedisError(answer: text)
             guard case .refused = error else { throw error }
             throw .unsupported(
                 "this Redis does not run Downpour's scripts; use a primary that allows EVAL, "
-                    + "EVALSHA, TIME and the commands of streams (\(text))")
+                    + "EVALSHA, TIME, DEL and the commands of hashes and streams (\(text))")
         }
     }
 

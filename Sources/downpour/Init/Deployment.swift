@@ -28,6 +28,13 @@ struct Deployment {
             throw ValidationError("--hosts needs --store mysql://USER:PASSWORD@HOST/DATABASE")
         }
         let redis = try options.redis ?? Secret.read("REDIS_URL")
+        let environment = ProcessInfo.processInfo.environment
+        for name in ["DOWNPOUR_ETCD_URLS", "DOWNPOUR_ETCD_URLS_FILE"]
+        where options.etcd == nil && environment[name]?.isEmpty == false {
+            Console.note(
+                "downpour init: warning: \(name) is ignored, so the database decides failovers; "
+                    + "to use etcd, give its URLs to --etcd")
+        }
         let given: [(DeployedURL.Server, String?)] = [
             (.store, store), (.redis, redis), (.etcd, options.etcd),
         ]

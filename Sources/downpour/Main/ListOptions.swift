@@ -17,11 +17,15 @@ enum ListOptions {
     ]
     static let commas = ",，、"
 
-    /// The command line with each list given once. An empty value clears the earlier ones.
+    /// The command line with each list of `init` given once; an empty value clears the earlier ones.
+    ///
+    /// Other repeated lists get a warning. A script may override a wide list of origins or roles
+    /// with a narrow one, so they must not add up.
     static func merged(_ words: [String]) throws(ValidationError) -> [String] {
         guard let names = namesByCommand[words.first ?? ""] else { return words }
         var (rest, result) = (words[...], [String]())
         var positions: [Substring: Int] = [:]
+        let repeatsHosts = words.count { $0 == "--hosts" || $0.hasPrefix("--hosts=") } > 1
         func nextValue() -> String? { rest.first.flatMap { $0.hasPrefix("-") ? nil : $0 } }
         while rest.first != "--", let word = rest.popFirst() {
             let name = word.prefix { $0 != "=" }
@@ -37,10 +41,16 @@ enum ListOptions {
                 throw ValidationError(
                     "\(name): a space beside a comma ends the list; write it without spaces")
             }
-            if let position = positions[name] {
+            let addsUp = words.first == "init" && (name != "--cores" || repeatsHosts)
+            if addsUp, let position = positions[name] {
                 let earlier = result[position]
                 result[position] = earlier.isEmpty || value.isEmpty ? value : earlier + "," + value
             } else {
+                if positions[name] != nil {
+                    Console.note(
+                        "downpour: warning: \(name) is repeated, and only the last one counts; "
+                            + "to give several values, put commas between them")
+                }
                 result += [String(name), value]
                 positions[name] = result.count - 1
             }
