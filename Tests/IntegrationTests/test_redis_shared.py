@@ -13,6 +13,7 @@ from sinks import breaker, metric, wait_for
 from test_redis_states import reserve, wait_for_total
 
 STREAM = "downpour:events"
+DELAYED = "downpour:delayed"
 SMALL = ("--maxmemory", "8mb", "--maxmemory-policy", "volatile-lru")
 
 
@@ -57,7 +58,7 @@ def test_orders_evict_no_other_key(server, start_node, stream):
         eventually(lambda: "events wait in the store" in node.log(), what="the warning")
         eventually(lambda: "maxmemory" in (breaker(node, "redis")["error"] or ""))
         eventually(lambda: metric(node, "downpour_redis_stream_full") == 1)
-    assert 0.6 < metric(node, "downpour_redis_memory_used_ratio") < 0.9
+    assert 0.6 < metric(node, "downpour_redis_memory_used_ratio") < 0.95
     assert client.info("stats")["evicted_keys"] == 0
     assert metric(node, "downpour_redis_failures_total") == 0
     client.config_set("maxmemory", "64mb")
@@ -66,7 +67,7 @@ def test_orders_evict_no_other_key(server, start_node, stream):
 
 def test_a_nearly_full_redis_still_delivers_events_and_invalidations(server, start_node):
     client = server.client
-    fill_with_sessions(client, 0.8)
+    fill_with_sessions(client, 0.85)
     node = start_node("--cache-keys", "order=o:{id}", env={"DOWNPOUR_REDIS_URL": server.url})
     orders = order(node, 500)
     consume(client, 500)
@@ -75,8 +76,27 @@ def test_a_nearly_full_redis_still_delivers_events_and_invalidations(server, sta
         for one in orders:
             resp.call("ORDER.PAY", one, f"p{one}", 100)
     eventually(lambda: not client.keys("o:*"), what="the deletion of cached orders")
+
+    # A slow reader fills the cache between the two deletes.
+    fill = "return redis.call('ZSCORE', KEYS[1], ARGV[1]) and redis.call('SET', KEYS[2], 'stale')"
+    users, watched = iter(range(500, 5_000)), []
+
+    def fill_late():
+        watched.extend(reserve(node, [next(users)]))
+        return any(client.eval(fill, 2, DELAYED, f"o:{one}", f"order:{one}") for one in watched)
+    eventually(fill_late, what="a second delete that is due")
+    eventually(lambda: not client.keys("o:*"), what="the second delete")
     assert "invalidated as shard:N" in node.log() and client.hlen("downpour:floors")
     assert client.info("stats")["evicted_keys"] == 0
+
+
+def test_a_paused_stream_leaves_invalidations_by_order(server, start_node):
+    fill_with_sessions(server.client, 0.7)
+    node = start_node(env={"DOWNPOUR_REDIS_URL": server.url})
+    order(node, 1_000)
+    wait_for_total(server, 1_000)
+    eventually(lambda: "events wait in the store" in node.log(), what="the warning")
+    assert "invalidated as shard:N" not in node.log()
 
 
 @pytest.mark.long
@@ -105,6 +125,22 @@ def test_without_the_stream_nothing_lags_and_the_outbox_is_pruned(directory, ser
     eventually(lambda: metric(node, "downpour_redis_lag_entries") == 0)
     wait_for(node, "redis", state="closed", error=None)
     assert metric(node, "downpour_redis_stream_full") == 0 and not server.client.exists(STREAM)
+
+
+@pytest.mark.long
+def test_turning_the_stream_off_deletes_old_events_but_no_dead_letter(start_node):
+    node = start_node("--event-stream", "off")
+    reserve(node, range(3))
+    path = node.data / "store.sqlite"
+    eventually(lambda: stored_events(path) == 3)
+    assert node.stop() == 0
+    with closing(sqlite3.connect(path)) as store:
+        store.executescript("UPDATE outbox SET time = time - 8 * 86400000;"
+                            "INSERT INTO sink_retries (name, entry_id, due_at, failed_at) "
+                            "VALUES ('webhook', 1, NULL, 1)")
+        node.start()
+        eventually(lambda: stored_events(path) == 0, 120, "the pruning")
+        assert store.execute("SELECT count(*) FROM sink_retries").fetchone() == (1,)
 
 
 def test_a_stream_that_is_turned_on_gets_the_stored_events(server, start_node):

@@ -11,13 +11,17 @@ public enum EventRetention {
     ///
     /// - Parameters:
     ///   - keepsOutbox: true if a Redis reads `outbox`. Its follower then deletes the rows.
+    ///   - keepsLetters: true if dead letters stay, however old they are.
     ///   - timeMs: gives the node's time, or nil while nothing may be deleted by age.
     public static func prune(
-        _ store: StoreURL, retentionMs: Int64, keepsOutbox: Bool, timeMs: () -> UnixMs?
+        _ store: StoreURL, retentionMs: Int64, keepsOutbox: Bool, keepsLetters: Bool = false,
+        timeMs: () -> UnixMs?
     ) throws {
         let connection = QueueConnection(try store.openForWriting())
         let engine = connection.engine
-        while let nowMs = timeMs(), try deleteLetters(beforeMs: nowMs - retentionMs, engine) {}
+        while !keepsLetters, let nowMs = timeMs(),
+            try deleteLetters(beforeMs: nowMs - retentionMs, engine)
+        {}
         var shards = keepsOutbox ? [] : Set(try LedgerReader(engine: engine).watermarks().shards)
         while !shards.isEmpty, let nowMs = timeMs() {
             let ranges = try passed(shards, connection)

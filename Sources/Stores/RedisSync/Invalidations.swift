@@ -77,10 +77,20 @@ package struct Invalidations {
 
     /// Phase 1, now; phase 2 will be due.
     package func send(_ items: [Item]) throws(RedisError) {
+        try send(items, rememberedMs: Self.rememberedMs)
+    }
+
+    /// Sends only the items that have cache keys, so that those are deleted twice. Their versions
+    /// expire soon after phase 2, so the caller must have invalidated their shards.
+    func sendCached(_ items: [Item]) throws(RedisError) {
+        try send(items.filter { !cached([$0.key]).isEmpty }, rememberedMs: 1_000)
+    }
+
+    private func send(_ items: [Item], rememberedMs: Int) throws(RedisError) {
         for start in stride(from: 0, to: items.count, by: Self.itemsAtOnce) {
             let part = items[start..<min(start + Self.itemsAtOnce, items.count)]
             var arguments = RedisCommand(
-                "\(kept)", "\(part.count)", "\(Self.rememberedMs + 2 * delayMs)", "\(delayMs)")
+                "\(kept)", "\(part.count)", "\(rememberedMs + 2 * delayMs)", "\(delayMs)")
             for item in part {
                 arguments.append(item.key)
                 arguments.append(item.versions.count)

@@ -139,7 +139,7 @@ extension RedisCycle {
             let sent = affordable(part)
             try invalidations(connection).send(sent)
             if !sent.contains(where: \.isOrder) {
-                try invalidations(connection).deleteCached(part.filter(\.isOrder).map(\.key))
+                try invalidations(connection).sendCached(part.filter(\.isOrder))
             }
             publish { $0.invalidations += UInt64(sent.count) }
         }

@@ -11,9 +11,9 @@ extension RedisCycle {
         var warnings: Set<String> = []
     }
 
-    private static let cause = "Redis has used \(RedisMemory.tightPercent) % of its maxmemory"
     static let pauseWarning =
-        "\(cause), so events wait in the store; let consumers acknowledge theirs, raise maxmemory, "
+        "Redis has used \(RedisMemory.tightPercent) % of its maxmemory, so events wait in the store; "
+        + "let consumers acknowledge theirs, raise maxmemory, "
         + "or set DOWNPOUR_EVENT_STREAM=off if no service reads \(RedisKeys.events)"
 
     /// Repeats a warning at most once a minute.
@@ -35,7 +35,7 @@ extension RedisCycle {
 
     /// The invalidations themselves if Redis has room for them, or else one for each of their shards.
     mutating func affordable(_ items: [Invalidations.Item]) -> [Invalidations.Item] {
-        guard let memory, memory.isTight else { return items }
+        guard let memory, memory.isNearlyFull else { return items }
         if minute.invalidations + items.count <= memory.reservedEntries / settings.nodeCount {
             minute.invalidations += items.count
             return items
@@ -43,7 +43,9 @@ extension RedisCycle {
         // Only the keys of orders grow with the crowd.
         let orders = items.filter(\.isOrder)
         if orders.isEmpty { return items }
-        warn("\(Self.cause), so changed orders are invalidated as shard:N; raise maxmemory")
+        warn(
+            "Redis has used \(RedisMemory.nearlyFullPercent) % of its maxmemory, "
+                + "so changed orders are invalidated as shard:N; raise maxmemory")
         let marks = Dictionary(orders.flatMap(\.versions).map { ($0.shard, $0.mark) }) {
             Self.isLater($0, $1) ? $0 : $1
         }

@@ -6,6 +6,8 @@
 package struct RedisMemory: Sendable {
     /// From this share of `maxmemory` on, Redis is tight.
     static let tightPercent = 70
+    /// From this share on, Redis is nearly full. An unread stream of events stops well below it.
+    static let nearlyFullPercent = 85
     /// About what an order's event takes, or its invalidation.
     private static let entryBytes = 512
 
@@ -27,6 +29,8 @@ package struct RedisMemory: Sendable {
     }
 
     var isTight: Bool { spareEntries == 0 }
+
+    var isNearlyFull: Bool { usedBytes >= maxBytes / 100 * Self.nearlyFullPercent }
 
     /// The entries that a tight Redis still gets: about 2 % of its memory.
     var reservedEntries: Int { max(100, maxBytes / 50 / Self.entryBytes) }

@@ -21,8 +21,11 @@ extension NodeSettings {
             return durationMs
         }
         // Otherwise the stream's acknowledgements prune the outbox.
-        if !options.redisSettings.hasEventStream { options.retention.eventsMs = 7 * 86_400_000 }
-        try take("event-retention") { options.retention.eventsMs = try retentionMs($0) }
+        if !options.redisSettings.hasEventStream { options.outboxRetentionMs = 7 * 86_400_000 }
+        try take("event-retention") {
+            options.retention.eventsMs = try retentionMs($0)
+            options.outboxRetentionMs = nil
+        }
         try take("ledger-retention") { options.retention.ledgerMs = try retentionMs($0) }
         try take("timer-retention") { options.retention.timersMs = try retentionMs($0) }
         try take("closing-interval") {

@@ -370,7 +370,8 @@ enum JournalSection: SettingSection {
             "open-red-packets", "n", default: "`off`",
             "The most red packets of one user that are not sold out, on one event loop, or `off`."),
         .value(
-            "event-retention", "duration", default: "`off`; `7d` with `--event-stream off`",
+            "event-retention", "duration",
+            default: "`off`; with `--event-stream off`, `7d` for events only",
             "How long the store keeps [events and dead letters](DataLifecycle.md#events), or `off`."
         ),
         .value(

@@ -86,6 +86,8 @@ public struct NodeOptions: Sendable {
     /// Events in the store's outbox beside the usual ones.
     public var extraEvents: ExtraEvents = []
     public var retention = RetentionOptions()
+    /// How long the store keeps events if `retention` sets no limit. It spares dead letters.
+    public var outboxRetentionMs: Int64?
     package var sinks = SinkOptions()
     public var corsOrigins: [String] = []
     /// Who may say in `X-Forwarded-For` whose request it is.

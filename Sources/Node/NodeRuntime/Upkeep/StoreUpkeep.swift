@@ -55,11 +55,15 @@ struct StoreUpkeep {
                     time.forgettingTimeMs(retentionMs: timersMs)
                 }
             })
-        if let eventsMs = options.retention.eventsMs {
+        if let eventsMs = options.retention.eventsMs ?? options.outboxRetentionMs {
+            let keepsLetters = options.retention.eventsMs == nil
             let hasStream = options.redis != nil && options.redisSettings.hasEventStream
             jobs.append(
                 Job("expired events are deleted later", everyMs: eventsMs / 4, log) {
-                    try EventRetention.prune(store, retentionMs: eventsMs, keepsOutbox: hasStream) {
+                    try EventRetention.prune(
+                        store, retentionMs: eventsMs, keepsOutbox: hasStream,
+                        keepsLetters: keepsLetters
+                    ) {
                         time.forgettingTimeMs(retentionMs: eventsMs)
                     }
                 })
