@@ -20,7 +20,8 @@ development_build() (
     toolchain=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
     # With a toolchain that is laid out differently, all dependencies are optimised.
     if [[ -x $toolchain/bin/swift-frontend ]]; then
-        export DOWNPOUR_SWIFT_FRONTEND=$toolchain/bin/swift-frontend
+        mkdir -p "$package_root/.build"
+        ln -sf "$toolchain/bin/swift-frontend" "$package_root/.build/swift-frontend"
         export SWIFT_DRIVER_SWIFT_FRONTEND_EXEC=$package_root/topology/development-frontend
         # Otherwise the driver looks for the toolchain's libraries beside that script.
         export ADDITIONAL_SWIFT_DRIVER_FLAGS=-nonlib-dependency-scanner
