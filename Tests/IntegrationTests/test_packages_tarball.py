@@ -41,7 +41,8 @@ def add_shell(root: Path) -> None:
 def unpacked():
     with tempfile.TemporaryDirectory(prefix="dp-", dir="/var/tmp") as folder:
         tarball = run(ROOT / "topology/package", "tarball", "--no-apt", "--out", folder,
-                      env={"DOWNPOUR_BINARY": str(BINARY), "XZ_OPT": "-0"}).stdout.strip()
+                      env={"DOWNPOUR_BINARY": str(BINARY), "XZ_OPT": "-0"},
+                      timeout=1800).stdout.strip()
         root = Path(folder, "root")
         for name in (HOME, "bin", "shell", "etc", "dev", "proc", "tmp", "var/tmp"):
             (root / name).mkdir(parents=True)
@@ -129,7 +130,7 @@ def test_host_names_and_the_sign_in_plugins_of_the_database(request, host, name_
                      "IDENTIFIED VIA ed25519 USING PASSWORD('secret')")
     # As on RHEL. The root lacks the last module.
     host.write("etc/nsswitch.conf", "hosts: files dns myhostname\n")
-    url = database.url.replace("127.0.0.1", "db.test")
+    url = database.url.replace("127.0.0.1", "db.test") + ("" if ORACLE else "?tls=off")
     migrate = ("store", "migrate", "--store", url)
     assert "Plugin" in host.run(*migrate, check=False, MARIADB_PLUGIN_DIR="/tmp").stderr
     host.run(*migrate)
@@ -186,6 +187,13 @@ def test_a_library_of_the_shop_loads_without_the_host(unpacked, library):
     listed = run("chroot", unpacked, f"{home}/glibc/downpour", "--library-path",
                  f"{home}/glibc:{home}", "--list", f"{home}/{library}").stdout
     assert "libc.so.6" in listed and "not found" not in listed
+
+
+def test_the_bundled_packages_are_listed_with_their_licences(unpacked):
+    folder = unpacked / HOME / "share/doc/downpour"
+    for package in ("libc6", "libsqlite3-0", "libmariadb3", "librdkafka1", "tzdata"):
+        assert package in (folder / "bundled-packages").read_text()
+        assert (folder / "licences" / package).stat().st_size
 
 
 def test_a_launcher_that_was_copied_alone_says_what_is_missing(unpacked, directory):

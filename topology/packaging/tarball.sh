@@ -3,14 +3,10 @@
 # with the loader and the libraries of this machine in lib/downpour.
 # shellcheck disable=SC2154
 
-# copy_into_tarball FOLDER FILE...: also notes the files' Debian packages.
+# copy_into_tarball FOLDER FILE...: also notes where the files came from.
 copy_into_tarball() {
-    local file
-    for file in "${@:2}"; do
-        install -D -m 644 -t "$1" "$file"
-        # Swift's shared libraries belong to no package.
-        package_of "$file" >>"$work/tarball-packages" 2>/dev/null || true
-    done
+    install -D -m 644 -t "$@"
+    realpath "${@:2}" >>"$work/tarball-files"
 }
 
 # bundle_runtime FOLDER
@@ -53,9 +49,13 @@ bundle_runtime() {
 
 # describe_tarball_packages FOLDER: lists the bundled Debian packages, and adds their licences.
 describe_tarball_packages() {
-    local package
+    local package files
+    mapfile -t files <"$work/tarball-files"
+    # dpkg knows a file under either /lib or /usr/lib, and does not know Swift's libraries.
+    { dpkg-query --search "${files[@]}" "${files[@]#/usr}" 2>/dev/null || true; } |
+        sed '/^diversion /d; s/[:,].*//' >>"$work/tarball-packages"
+    xargs dpkg-query --show <"$work/tarball-packages" | sort -u >"$1/bundled-packages"
     sort -u "$work/tarball-packages" | while read -r package; do
-        dpkg-query --show "$package" >>"$1/bundled-packages"
         if [[ -f /usr/share/doc/$package/copyright ]]; then
             install -D -m 644 "/usr/share/doc/$package/copyright" "$1/licences/$package"
         fi
