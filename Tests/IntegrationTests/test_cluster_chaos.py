@@ -19,7 +19,6 @@ from chaos_show import Show, expect
 from chaos_site import Site
 from node import SEED, Node
 from servers import MariaDB, Redis
-from test_cluster_links import pytestmark  # noqa: F401
 from test_namespaces import Network, inside, ip, maria, network  # noqa: F401
 
 
