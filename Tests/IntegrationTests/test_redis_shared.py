@@ -128,8 +128,8 @@ def test_without_the_stream_nothing_lags_and_the_outbox_is_pruned(directory, ser
 
 
 @pytest.mark.long
-def test_turning_the_stream_off_deletes_old_events_but_no_dead_letter(start_node):
-    node = start_node("--event-stream", "off")
+def test_turning_the_stream_off_deletes_old_events_but_no_dead_letter(server, start_node):
+    node = start_node("--event-stream", "off", env={"DOWNPOUR_REDIS_URL": server.url})
     reserve(node, range(3))
     path = node.data / "store.sqlite"
     eventually(lambda: stored_events(path) == 3)
