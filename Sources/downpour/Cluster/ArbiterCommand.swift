@@ -88,12 +88,11 @@ struct ArbiterCommand: AsyncParsableCommand {
     }
 
     private static func warnIfRenounced(_ arbiter: any ServerArbiter) {
-        guard let found = try? (arbiter as? MySQLArbiter)?.generations(), found.server < found.peers
-        else { return }
+        guard (try? (arbiter as? MySQLArbiter)?.isRenounced()) == true else { return }
         Console.note(
             """
-            downpour cluster arbiter: warning: the nodes have renounced generation \(found.server), \
-            which this server has, for generation \(found.peers). That is expected after a restore or \
+            downpour cluster arbiter: warning: the nodes have renounced this copy of the arbiter. \
+            That is expected after a restore or \
             an unfinished switchover. If this is a previous primary, make DOWNPOUR_STORE_URL lead \
             to the current one, and accept again
             """)

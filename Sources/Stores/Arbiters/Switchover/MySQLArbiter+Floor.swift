@@ -9,17 +9,23 @@ extension MySQLArbiter {
         try use { session in try session.raiseFloor(to: generation, at: session.readState()) }
     }
 
-    /// The same with the generation that the running nodes announce.
-    public func requirePeersGeneration() throws(StoreError) {
-        try require(generation: generations().peers)
-    }
-
-    /// The generation of the server that replies, and the earliest that the running nodes would use.
-    public func generations() throws(StoreError) -> (server: Int64, peers: Int64) {
+    /// True if the running nodes have left the server that replies for a later generation.
+    public func isRenounced() throws(StoreError) -> Bool {
         try use { session in
             let held = try session.snapshot(withConfigurations: false)
             let floor = PeerGenerations.floor(of: held.state.identity, at: held.content.record)
-            return (held.state.generation, floor)
+            // A node that meets such a server revokes its pin, which also raises its generation.
+            let isRevoked = held.state.pinned?.identifiesServer == false
+            return held.state.generation < floor || (isRevoked && floor > 0)
+        }
+    }
+
+    /// Like `require(generation:)`, with the generation that the running nodes announce.
+    public func requirePeersGeneration() throws(StoreError) {
+        try use { session in
+            let held = try session.snapshot(withConfigurations: false)
+            let floor = PeerGenerations.floor(of: held.state.identity, at: held.content.record)
+            try session.raiseFloor(to: floor, at: held.state)
         }
     }
 }
