@@ -535,6 +535,8 @@ def test_shed_likes_and_reads_are_made_up_for_without_a_notice(demo, open_tab):
     expect(lines(tab, "Said before")).to_have_count(1)
     assert not any(overload.waits_ms.values())
     assert tab.evaluate("notices") == ""
+    with demo.resp() as back_end:
+        back_end.call("ROOM.CLOSE patient")
 
 
 @pytest.mark.parametrize(("open_tab", "notice"), [
@@ -604,6 +606,8 @@ def test_the_balance_is_read_only_when_it_may_have_changed(demo, open_tab):
         expect(tab.locator("#live")).to_be_visible()
         assert back_end.call("GIFT.SEND thrifty admirer rose 1 rose")[0] == "sent"
     expect(tab.locator("#balance")).not_to_have_text("¥106.30")
+    with demo.resp() as back_end:
+        back_end.call("ROOM.CLOSE thrifty")
 
 
 def test_a_connection_that_is_turned_away_waits_for_its_time(demo, open_tab):
