@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 
-from cluster import free_ports
+from cluster import Cluster, free_ports
 from node import eventually
 from redis_fixtures import RedisCluster, Servers
 from servers import MariaDB
@@ -128,17 +128,17 @@ def test_without_the_stream_nothing_lags_and_the_outbox_is_pruned(directory, ser
 
 
 @pytest.mark.long
-def test_turning_the_stream_off_deletes_old_events_but_no_dead_letter(server, start_node):
-    node = start_node("--event-stream", "off", env={"DOWNPOUR_REDIS_URL": server.url})
-    reserve(node, range(3))
-    path = node.data / "store.sqlite"
+def test_turning_the_stream_off_deletes_old_events_but_no_dead_letter(server, directory, make_node):
+    path = directory / "store.sqlite"
+    # A lone node has no witness of its clock, and deletes nothing in its first 15 minutes.
+    cluster = Cluster(directory, make_node, cores=1, shards=8, store=f"sqlite:{path}", env={
+        "DOWNPOUR_REDIS_URL": server.url, "DOWNPOUR_EVENT_STREAM": "off"}).start()
+    reserve(cluster.nodes["n1"], range(3))
     eventually(lambda: stored_events(path) == 3)
-    assert node.stop() == 0
     with closing(sqlite3.connect(path)) as store:
         store.executescript("UPDATE outbox SET time = time - 8 * 86400000;"
                             "INSERT INTO sink_retries (name, entry_id, due_at, failed_at) "
                             "VALUES ('webhook', 1, NULL, 1)")
-        node.start()
         eventually(lambda: stored_events(path) == 0, 120, "the pruning")
         assert store.execute("SELECT count(*) FROM sink_retries").fetchone() == (1,)
 
