@@ -131,7 +131,7 @@ def test_without_the_stream_nothing_lags_and_the_outbox_is_pruned(directory, ser
 def test_turning_the_stream_off_deletes_old_events_but_no_dead_letter(server, directory, make_node):
     path = directory / "store.sqlite"
     # A lone node has no witness of its clock, and deletes nothing in its first 15 minutes.
-    cluster = Cluster(directory, make_node, cores=1, shards=8, store=f"sqlite:{path}", env={
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, store=f"sqlite:{path}", env={
         "DOWNPOUR_REDIS_URL": server.url, "DOWNPOUR_EVENT_STREAM": "off"}).start()
     reserve(cluster.nodes["n1"], range(3))
     eventually(lambda: stored_events(path) == 3)
