@@ -57,7 +57,7 @@ struct ShowFileTests {
             ("mix: {likes: {share: 1}}", "unknown key likes"),
             ("mix: {ping: {share: 1}}", "every is missing"),
             ("mix: {chat: {every: 0s}}", "100ms to 6h"),
-            ("mix: {chat: {from: 5s, until: 5s}}", "after from"),
+            ("mix: {chat: {from: 5s, until: 5s}}", "later than from"),
             ("mix: {stock.info: {every: 1s}}", "add a sale"),
             ("pools: [{\(rain)}, {\(rain)}]", "another pool is named r"),
             ("pools: [{\(rain), draw: 15s}]", "end before the show"),

@@ -267,7 +267,7 @@ def test_a_running_node_is_not_forgotten_and_a_frozen_one_ends(directory, make_n
     assert other.stop() == 0
     cut_off = cluster.make("n3", cores=1, key="ab" * 32)
     cut_off.launch()
-    eventually(lambda: "refuse this one" in cut_off.log(), 30, "the cut-off node's start")
+    eventually(lambda: "reject this node" in cut_off.log(), 30, "the cut-off node's start")
     done = admin(node, "node", "forget", "n3", "--yes")
     assert done.returncode == 1 and "the arbiter hears n3" in done.stderr, done.stderr
 

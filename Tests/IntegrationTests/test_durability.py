@@ -288,7 +288,7 @@ def test_a_clean_stop_on_a_full_disk_is_still_clean(small_disk, make_node):
         while True:
             file.write(bytes(4096))
     assert node.stop() == 0, node.log_tail()
-    assert "no snapshots at the stop" in node.log()
+    assert "could not save snapshots while stopping" in node.log()
     filler.unlink()
     node.start()
     with node.resp() as connection:

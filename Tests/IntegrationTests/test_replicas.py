@@ -217,7 +217,8 @@ def test_a_name_is_that_of_one_process(directory, make_node):
                           "--insecure", "--http", "127.0.0.1:0", "--resp", "127.0.0.1:0",
                           "--bus", "127.0.0.1:0", "--admin", "127.0.0.1:0",
                           env={"DOWNPOUR_CLUSTER_KEY": KEY, **cluster.env})
-        assert second.returncode == 75 and "another process is node n3" in second.stderr, second
+        assert second.returncode == 75, second
+        assert "another process is already running as node n3" in second.stderr, second
     after = cluster.status("n1")
     del before["failover"]["probeAgeMs"], after["failover"]["probeAgeMs"]
     assert after == before
@@ -226,7 +227,7 @@ def test_a_name_is_that_of_one_process(directory, make_node):
     cluster.nodes["n3"].kill()
     stranger = cluster.make("n3", key=NEW_KEY, directory="stranger").launch()
     eventually(lambda: "it may have other cluster keys" in stranger.log(), 10, "a word on the key")
-    eventually(lambda: "the other nodes refuse this one" in stranger.log(), 10, "a refusal")
+    eventually(lambda: "the other nodes reject this node" in stranger.log(), 10, "a refusal")
     stranger.ready = {"http": f"127.0.0.1:{cluster.ports['n3']['http']}"}
     assert stranger.request("GET", "/readyz").status == 503
     assert not stranger.ready_path.exists()
@@ -315,5 +316,5 @@ def test_the_only_copy_is_never_dropped(cluster):
     shutil.rmtree(snapshots)
     last.options.append("--accept-loss")
     last.start()
-    eventually(lambda: "a shard is opened without what it held" in last.log())
+    eventually(lambda: "a shard was opened without its previous entries" in last.log())
     insist(last.resp(), "RAIN.CREATE", "another", "AMOUNT", 100, "COUNT", 1)

@@ -85,7 +85,7 @@ def test_an_unusable_file_leaves_the_old_secret(directory, start_node):
         assert accepted(node, old) == set(old)
     write(directory, **old | {"PAYMENT_SECRETS": "nonsense", "RESP_USERS": "# nobody"})
     (directory / "TOKEN_KEY").unlink()
-    reload(node, "kept as it was", 3)
+    reload(node, "keeping the previous", 3)
     eventually(lambda: metric(node, "downpour_reload_rejected") == 3)
     assert accepted(node, old) == set(old)
     assert not any(text[12:30] in node.log() for text in old.values())
@@ -126,7 +126,7 @@ def test_a_good_certificate_is_not_replaced_by_an_invalid_one(directory, start_n
         reload(node, line)
         assert serial(node, trusted) == shown
     end = issue(-900, 100)
-    reload(node, "certificate read again")
+    reload(node, "reloaded the certificate")
     assert metric(node, "downpour_certificate_expiry_timestamp_seconds") == end
     assert by_label(node, "downpour_limit_used_ratio", "limit")["certificate"] == 0.9
 
@@ -155,7 +155,7 @@ def test_kafka_is_reached_with_new_properties(directory, start_node):
                           env=write(directory, KAFKA_PROPERTIES="security.protocol=ssl"))
         fire(node, "timer")
         write(directory, KAFKA_PROPERTIES="no.such.property=1")
-        reload(node, "kept as it was")
+        reload(node, "keeping the previous")
         write(directory, KAFKA_PROPERTIES="security.protocol=plaintext")
         reload(node, REPLACED)
         assert kafka.wait_for(1)[0].key == "timer"

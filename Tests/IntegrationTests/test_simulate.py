@@ -87,7 +87,7 @@ def test_a_run_that_holds_ends_with_0_and_a_replay_of_another_failure_with_1(tra
     document["mutant"] = "none"
     bundle.write_text(json.dumps(document))
     result = downpour("simulate", "replay", bundle)
-    assert result.returncode == 1 and "not what was recorded" in result.stdout
+    assert result.returncode == 1 and "the replay differs from" in result.stdout
 
 
 @pytest.mark.parametrize("command", ["run", "swarm"])
@@ -211,7 +211,7 @@ def test_a_scenario_of_ones_own_is_run_on_the_cluster_of_a_file():
 
 @pytest.mark.parametrize("change, reason", [
     (("shards: 64", "shards: 4096"), "rehearse a smaller cluster"),
-    (("cluster: local", "cluster: other"), "is of other"),
+    (("cluster: local", "cluster: other"), "is for cluster other"),
     (("replicas: 2", "replicas: 1\narbiter: none"), "without an arbiter no shard moves"),
     (("shards: 64", "shards: 32"), "64"),
 ])

@@ -132,7 +132,7 @@ def test_a_removed_node_is_not_dialled_until_it_returns(directory, make_node):
 
     with fleet.launch("apply", fleet.file, stderr=subprocess.PIPE) as apply:
         try:
-            assert any("waiting for n3, which does not run" in line for line in apply.stderr)
+            assert any("waiting for n3, which is not running" in line for line in apply.stderr)
             fleet.nodes["n3"].start()
             assert apply.wait(120) == 0
         finally:

@@ -99,7 +99,7 @@ def test_the_count_of_shards_is_for_good(tmp_path):
     file.write_text(LOCAL.read_text().replace("shards: 64", "shards: 128"))
     result = downpour("topology", "plan", file, "--from", LOCAL)
     assert result.returncode == 65
-    assert "64 shards for good" in result.stderr
+    assert "64 shards, which cannot change" in result.stderr
 
 
 def test_a_plan_is_the_same_bytes_whatever_the_order_of_the_file(tmp_path):

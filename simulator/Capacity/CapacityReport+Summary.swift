@@ -93,7 +93,8 @@ extension CapacityReport {
                 : "The store falls behind by up to \(lag), and is complete \(drain) after the last "
                     + "grant or payment. This delays no user.")
         if first.forwards > 0 {
-            notes.append("\(Text.count(first.forwards, "request")) went on to another event loop.")
+            notes.append(
+                "\(Text.count(first.forwards, "request")) were forwarded to another event loop.")
         }
         if first.refusedAtDoor > 0 {
             let spread = first.doorsMs.map {

@@ -296,7 +296,9 @@ public struct CapacityScenario: Sendable, Hashable {
             return "\(pool.name) is replicated, which needs replicas: 2 or 3"
         }
         guard rooms.count <= 1_000 else { return "rooms must be at most 1000" }
-        guard Set(rooms.map(\.name)).count == rooms.count else { return "two rooms of one name" }
+        guard Set(rooms.map(\.name)).count == rooms.count else {
+            return "two rooms have the same name"
+        }
         if let problem = entrance.problem { return problem }
         guard (1_000_000...60_000_000_000).contains(maxWaitNs) else {
             return "max-wait must be 1ms to 1m"
@@ -313,7 +315,9 @@ public struct CapacityScenario: Sendable, Hashable {
         guard !pools.isEmpty || audience != nil, pools.count <= 1_000 else {
             return "pools must be 1 to 1000"
         }
-        guard Set(pools.map(\.name)).count == pools.count else { return "two pools of one name" }
+        guard Set(pools.map(\.name)).count == pools.count else {
+            return "two pools have the same name"
+        }
         for pool in pools {
             if let problem = pool.problem() {
                 return "\(pool.name): \(problem)"
@@ -348,7 +352,7 @@ public struct CapacityScenario: Sendable, Hashable {
             let known = Set(topologyNodes.map(\.zone)).sorted().joined(separator: ", ")
             return "the lost zone \(zone) has no node; the zones are \(known)"
         }
-        return lostNodes < nodes ? nil : "no node would be left"
+        return lostNodes < nodes ? nil : "after the losses, no node would be left"
     }
 
     /// What the event queue's 2^32 sequences and the report's counters are good for.

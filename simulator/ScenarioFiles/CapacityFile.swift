@@ -285,7 +285,7 @@ public struct CapacityFile: Sendable {
         if let value = map.optional("durability") {
             pool.durability = try value.choice(DurabilityWord.self).durability
             if isSale, pool.durability == .memory {
-                throw value.unexpected("a sale is journal or replicated")
+                throw value.unexpected("a sale's durability must be journal or replicated")
             }
         }
         if let value = map.optional("closes") {
@@ -333,7 +333,7 @@ public struct CapacityFile: Sendable {
         }
         let count = try rounds?.count(in: 1...Int(DrawRule.mostRounds)) ?? 1
         guard roundNs <= 86_400_000_000_000 / UInt64(count) else {
-            throw value.error("all rounds together may last a day")
+            throw value.error("all rounds together may last at most a day")
         }
         pool.draw = DrawRule(roundMs: Int64(roundNs / 1_000_000), rounds: Int64(count))
     }

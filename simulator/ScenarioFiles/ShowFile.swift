@@ -82,7 +82,8 @@ public enum ShowFile {
         if let value = map.optional("from") { habit.fromNs = try moment(value, of: show) }
         if let value = map.optional("until") {
             habit.untilNs = try time(
-                value, (habit.fromNs + 1)...show.durationNs, "after from, and within the duration")
+                value, (habit.fromNs + 1)...show.durationNs,
+                "later than from, and within the show's duration")
         }
         return habit
     }

@@ -140,7 +140,7 @@ public struct TopologyDocument: Sendable, Codable {
                 file.topology.arbiter == .etcd
                     ? "the arbiter is still in the store: restart each node with this file and "
                         + "DOWNPOUR_ETCD_URLS, then run `downpour cluster arbiter move`"
-                    : "write `arbiter: \(arbiter)`: the arbiter cannot leave it, and no node starts with this file"
+                    : "write `arbiter: \(arbiter)`: the arbiter cannot move back, and no node starts with this file"
             )
         }
         return steps

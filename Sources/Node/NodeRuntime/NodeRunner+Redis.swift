@@ -29,9 +29,9 @@ extension NodeRunner {
         settings.warn = { log.warning("\($0)") }
         settings.report = { problem in
             if let problem {
-                log.warning("Redis does not follow the store", metadata: ["error": "\(problem)"])
+                log.warning("cannot update Redis from the store", metadata: ["error": "\(problem)"])
             } else {
-                log.info("Redis follows the store again")
+                log.info("updates of Redis from the store have resumed")
             }
         }
         return RedisFollower(

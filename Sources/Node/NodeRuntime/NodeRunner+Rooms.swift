@@ -57,10 +57,12 @@ extension NodeRunner {
             for loop in loops {
                 try await loop.eventLoop.submit { loop.rooms.core.setBannedWords(filter) }.get()
             }
-            log.info("banned words read again", metadata: ["entries": "\(filter?.count ?? 0)"])
+            log.info("reloaded the banned words", metadata: ["entries": "\(filter?.count ?? 0)"])
             filter?.logWarnings(to: log)
         } catch {
-            log.error("the banned words are kept as they were", metadata: ["error": "\(error)"])
+            log.error(
+                "cannot reload the banned words; keeping the previous list",
+                metadata: ["error": "\(error)"])
         }
     }
 }

@@ -25,7 +25,8 @@ extension NodeRunner {
                 (pause, published) = (.seconds(1), number)
             } catch {
                 // The reconciler warns of a store that fails.
-                log.debug("the schema's number is recorded later", metadata: ["error": "\(error)"])
+                log.debug(
+                    "cannot record the schema version; will retry", metadata: ["error": "\(error)"])
                 pause = min(pause * 2, .seconds(15))
             }
         }

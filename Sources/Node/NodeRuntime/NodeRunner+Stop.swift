@@ -103,7 +103,7 @@ extension NodeRunner {
             try await saveSnapshots()
         } catch {
             // A full disk has no room for them; the next start replays the journal instead.
-            log.warning("no snapshots at the stop", metadata: ["error": "\(error)"])
+            log.warning("could not save snapshots while stopping", metadata: ["error": "\(error)"])
         }
         await closeToOthers()
         await catchUp()
@@ -127,7 +127,7 @@ extension NodeRunner {
         var isClean = true
         for writer in writers { isClean = writer.stop() && isClean }
         do { try await replicas?.disk.stop(isClean: isClean && !owesQuarantine) } catch {
-            log.warning("the clean stop was not noted", metadata: ["error": "\(error)"])
+            log.warning("could not record the clean stop", metadata: ["error": "\(error)"])
         }
         if let reconciler {
             // One that was away until now will hardly be back in time.

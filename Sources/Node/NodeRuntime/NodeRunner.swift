@@ -106,9 +106,13 @@ public final class NodeRunner: Sendable {
         history = try Self.storeURL(options).map { store in
             HistoryPool(primary: store, replicas: options.storeReadURLs) { replica, problem in
                 if let problem {
-                    log.warning("a replica does not answer", metadata: ["error": "\(problem)"])
+                    log.warning(
+                        "a read replica of the store does not reply",
+                        metadata: ["error": "\(problem)"])
                 } else {
-                    log.info("a replica answers again", metadata: ["replica": "\(replica)"])
+                    log.info(
+                        "a read replica of the store replies again",
+                        metadata: ["replica": "\(replica)"])
                 }
             }
         }
@@ -221,7 +225,7 @@ public final class NodeRunner: Sendable {
             error.logIdentityRemedy(log)
             guard case .foreign = error else { throw error }
             throw ClusterError(
-                description: "\(path) is of another node, of another cluster, or of a topology "
+                description: "\(path) belongs to another node, another cluster, or a topology "
                     + "with another number of shards or that gives them to other nodes: with `arbiter: none` they stay where they "
                     + "were created, and a cluster is created with an arbiter or without one. "
                     + "With `arbiter: none`, the key `cores` places shards too: if you added or changed "
@@ -324,9 +328,9 @@ public final class NodeRunner: Sendable {
             nowMs: { time.now().wallMs },
             report: { problem in
                 if let problem {
-                    log.warning("the store does not follow", metadata: ["error": "\(problem)"])
+                    log.warning("cannot write to the store", metadata: ["error": "\(problem)"])
                 } else {
-                    log.info("the store follows again")
+                    log.info("writes to the store have resumed")
                 }
             })
     }
@@ -432,7 +436,7 @@ public final class NodeRunner: Sendable {
 
     /// Waits until they do.
     func becomeWelcome(_ then: () throws -> Void) async throws {
-        log.error("the other nodes refuse this one: it is not ready")
+        log.error("the other nodes reject this node, so it is not ready")
         while try await !isWelcome() { try await Task.sleep(for: .seconds(1)) }
         log.info("the other nodes accept this one")
         try then()

@@ -35,7 +35,7 @@ struct CheckedBackup {
                 throw BackupFailure.system("read", file)
             }
             throw BackupFailure.damaged(
-                "\(path) has no \(BackupManifest.name): it is no backup, or one that did not finish"
+                "\(path) has no \(BackupManifest.name): it is not a backup, or the backup did not finish"
             )
         }
         guard let data = FileManager.default.contents(atPath: file),

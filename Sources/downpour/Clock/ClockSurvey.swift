@@ -66,7 +66,7 @@ struct ClockSurvey {
         let lines = ClockReading.findings(nodes.map(\.reading.fields))
         guard !silent.isEmpty else { return lines }
         let names = silent.joined(separator: ", ")
-        let line = "no reply from \(names): ask there with --admin, once the node runs"
+        let line = "no reply from \(names): query each with --admin once it is running"
         return lines + [line, tokenHint].compactMap { $0 }
     }
 

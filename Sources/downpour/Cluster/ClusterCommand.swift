@@ -215,7 +215,7 @@ struct ClusterStatus: AsyncParsableCommand {
             let nodes = global.nodes.joined(separator: ", ")
             let place = global.region.map { "is in \($0) (\(nodes))" }
             Console.say(
-                "shard 0, which all regions need, \(place ?? "has no primary that is heard")")
+                "shard 0, which all regions need, \(place ?? "has no reachable primary")")
         }
         if cluster.stopPrepared {
             Console.say(
@@ -224,7 +224,7 @@ struct ClusterStatus: AsyncParsableCommand {
         }
         for ends in cluster.brokenLinks {
             Console.say(
-                "the link between \(ends.joined(separator: " and ")) is broken although both run: "
+                "the link between \(ends.joined(separator: " and ")) is broken although both are running: "
                     + "check firewalls, routes and the MTU")
         }
         for member in members {
@@ -247,7 +247,7 @@ struct ClusterStatus: AsyncParsableCommand {
                     + "upgrade one that has data")
         } else if let newest, newest > cluster.protocol {
             Console.say(
-                "all nodes together speak protocol \(cluster.protocol): what \(newest) adds is not used before "
+                "the cluster uses protocol \(cluster.protocol); the features of protocol \(newest) stay off until "
                     + "every node speaks it")
         }
         let silent = members.filter { statuses[$0.name] == nil && $0.state == "alive" }

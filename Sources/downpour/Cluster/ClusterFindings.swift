@@ -54,7 +54,8 @@ extension FailoverStatus {
         let suspended = readings.filter(\.value.isSuspended).sorted { $0.key < $1.key }
         guard !suspended.isEmpty else {
             guard let ageMs = readings.values.compactMap(\.probeAgeMs).min() else {
-                return readings.isEmpty ? [] : ["failover is not proved yet: no probe has ended"]
+                return readings.isEmpty
+                    ? [] : ["failover is not confirmed yet: no probe of the arbiter has finished"]
             }
             return ["failover works: the arbiter took a write \(Double(ageMs / 100) / 10) s ago"]
         }

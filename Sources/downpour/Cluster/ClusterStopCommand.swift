@@ -58,7 +58,8 @@ struct ClusterStopCommand: AsyncParsableCommand {
         case nil: Console.say("stopping \(names); their shards stay where they are")
         case .prepare:
             Console.say("stop \(names) within \(agreed.holdMs / 1_000) s")
-        case .cancel: Console.say("a node that stops hands its shards over again")
+        case .cancel:
+            Console.say("the stop is cancelled; a node that stops hands its shards over again")
         }
     }
 }

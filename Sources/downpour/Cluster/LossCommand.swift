@@ -70,7 +70,7 @@ struct LossCommand: AsyncParsableCommand {
             }
             if survey.nodes.contains(where: { !$0.losses.debitsWaiting.isEmpty }) {
                 Console.note(
-                    "downpour: wallets pay again without a repair, so a retried transfer may be "
+                    "downpour: debits resume without a repair, so a retried transfer may be "
                         + "credited twice; if you use wallets, run `downpour loss repair` now")
             }
             Console.say(options.json ? "{\"dismissed\":\(count)}" : "dismissed \(count) reports")

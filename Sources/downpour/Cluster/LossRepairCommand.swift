@@ -104,7 +104,7 @@ struct LossRepairCommand: AsyncParsableCommand {
                 "its hold (\(amount(correction.heldFen))) pays \(peer) for order \(order)",
             "missing_debit": "its winners were paid, and its debit was lost",
             "unposted_debit": "it was debited for wins that were lost",
-            "lost_report": "it learns what a slice of its rain has paid",
+            "lost_report": "a slice's report of what its rain has paid was lost",
             "overdrawn": "it has paid more than it has",
             "held_amount":
                 "its held amount changes by \(amount(correction.heldFen)), to that of its holds",

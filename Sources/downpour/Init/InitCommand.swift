@@ -70,7 +70,7 @@ struct InitCommand: ParsableCommand {
             }
             guard cores != nil else {
                 throw ValidationError(
-                    "--hosts needs --cores, which decides the number of shards for good")
+                    "--hosts needs --cores, which permanently sets the number of shards")
             }
         }
         guard loops.count == 1 || loops.count == machines.hosts?.items.count else {

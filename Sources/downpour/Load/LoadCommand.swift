@@ -169,7 +169,8 @@ struct LoadCommand: ParsableCommand {
         if report.pools.contains(where: { $0.outcomes["401"] != nil }) {
             Console.note(
                 "downpour load: the nodes rejected the users with 401. With `tokens: true`, "
-                    + "DOWNPOUR_TOKEN_KEY must be theirs; without, they need --insecure and no key")
+                    + "DOWNPOUR_TOKEN_KEY must be the nodes' key; otherwise the nodes need --insecure and no key"
+            )
             throw Exit.refused
         }
         guard report.holds else { throw Exit.failed }
@@ -197,7 +198,8 @@ struct LoadCommand: ParsableCommand {
             throw ValidationError("only HS256 tokens can be sent; use tokens: true")
         }
         guard wanted.entrance.isConnected == (wanted.entrance.via == .websocket) else {
-            throw ValidationError("only WebSockets are opened beforehand; remove connected")
+            throw ValidationError(
+                "`load` opens only WebSockets in advance; remove the key connected")
         }
         let most = wanted.entrance.hasTokens ? Self.mostUsersWithTokens : Self.mostUsers
         guard wanted.users <= most,
@@ -243,7 +245,7 @@ struct LoadCommand: ParsableCommand {
         let routes = UserRoutes(to: addresses, isRESP ? .resp : .http, asking: control)
         if routes == nil, addresses.count > 1 {
             Console.note(
-                "downpour load: SHARDS names none of the given addresses, so users go to them in turn"
+                "downpour load: SHARDS names none of the given addresses, so users are sent round-robin"
             )
         }
         return routes

@@ -158,7 +158,8 @@ struct LoadReport: Encodable {
                 + (nodes == 1 ? "one node" : "\(nodes) nodes") + ", \(entrance)",
         ]
         if nodes > 1 {
-            lines.append("  users went to " + (routed ? "their own nodes" : "the nodes in turn"))
+            lines.append(
+                "  users went to " + (routed ? "their own nodes" : "the nodes, round-robin"))
         }
         lines += Figures.table([heads] + pools.map(\.cells))
         lines += ["", "Outcomes"]
@@ -169,10 +170,10 @@ struct LoadReport: Encodable {
             lines.append("  \(pool.name): \(outcomes.joined(separator: ", "))\(paid)")
         }
         if retries > 0 { lines.append("  tried again \(Figures.grouped(Int64(retries))) times") }
-        lines += ["", "Latency from the intended moment, ms"]
+        lines += ["", "Latency from the scheduled send time, ms"]
         var rows = [[""] + times] + pools.map { [$0.name] + $0.latency.cells }
         if pools.count > 1 { rows.append(["all"] + latency.cells) }
-        rows.append(["of it, the generator's own"] + generatorLate.cells)
+        rows.append(["the generator's delay"] + generatorLate.cells)
         lines += Figures.table(rows)
         if let prediction { lines += [""] + prediction.lines(beside: self) }
         lines += ["", "Checks"] + Figures.checks(checks.map { ($0.name, $0.holds) })

@@ -32,7 +32,7 @@ struct LoadTarget {
             do {
                 return try SocketAddress.makeAddressResolvingHost(String(host), port: Int(port))
             } catch {
-                throw LoadFailure(description: "\(host) is not known")
+                throw LoadFailure(description: "cannot resolve the host \(host)")
             }
         }
     }

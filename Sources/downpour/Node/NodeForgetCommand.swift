@@ -94,7 +94,7 @@ struct NodeForgetCommand: AsyncParsableCommand {
         lines.append(
             shards.isEmpty
                 ? "every shard has a copy on another node"
-                : "\(shards.count) shards lose their last copy, and with it all that the store lacks:"
+                : "\(shards.count) shards lose their last copy, and every entry that is not in the store:"
         )
         let used = shards.filter { $0.storeEntries > 0 }
         for shard in used {

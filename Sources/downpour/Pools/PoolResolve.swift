@@ -40,7 +40,7 @@ struct PoolResolve: AsyncParsableCommand {
     func run() async throws {
         let command: PoolCommand = try await findFamily() == .rain ? .rainResolve : .stockResolve
         let request = self.request ?? "resolve-\(UUID().uuidString.lowercased())"
-        if self.request == nil { Console.note("to try the same again: --request \(request)") }
+        if self.request == nil { Console.note("to retry this request, add: --request \(request)") }
         let texts = ["id": id, "request": request, "resolution": releases ? "release" : "return"]
         try await PoolCall(command, texts, options).run()
     }
@@ -56,7 +56,7 @@ struct PoolResolve: AsyncParsableCommand {
             found.append(family)
         }
         guard found.count < 2 else {
-            throw ValidationError("a rain and a SKU have that name: --family says which is meant")
+            throw ValidationError("a rain and a SKU have that name: choose one with --family")
         }
         return found.first ?? .rain
     }

@@ -109,7 +109,7 @@ struct AdminClient: Sendable {
             return nil
         }
         return
-            "without TLS they are not sent DOWNPOUR_ADMIN_TOKEN: set DOWNPOUR_ADMIN_READ_TOKEN, too"
+            "DOWNPOUR_ADMIN_TOKEN is not sent to other nodes without TLS: set DOWNPOUR_ADMIN_READ_TOKEN, too"
     }
 
     private static func answer(to request: HTTPCall) async -> Answer? {

@@ -78,7 +78,7 @@ struct RunningCluster {
                 primary: primary, members: NodeSet(held.prefix(Topology.replicaLimit)))
         }
         guard !owners.isEmpty else {
-            Console.note("downpour topology: the node tells of no shards")
+            Console.note("downpour topology: the node reports no shards")
             throw Exit.failed
         }
         return ShardMap(nodes: names, regions: regions, owners: owners)
@@ -95,7 +95,9 @@ struct RunningCluster {
     /// - Parameter isStrict: whether nodes must have joined already, and be where the file has them.
     func compare(with topology: Topology, isStrict: Bool) throws {
         guard topology.cluster == name else {
-            Console.note("downpour topology: the file is of \(topology.cluster), this is \(name)")
+            Console.note(
+                "downpour topology: the file is for cluster \(topology.cluster), but this cluster is \(name)"
+            )
             throw Exit.badInput
         }
         guard topology.arbiter != .none else {
@@ -112,8 +114,8 @@ struct RunningCluster {
         let silent = topology.regions.flatMap(\.nodes).map(\.name).filter { away.contains($0) }
         if !silent.isEmpty {
             Console.note(
-                "downpour topology: not there: \(silent.joined(separator: ", ")): shards for them wait until "
-                    + "they are")
+                "downpour topology: unreachable: \(silent.joined(separator: ", ")); shards planned for these nodes wait until "
+                    + "they are back")
         }
     }
 
@@ -155,12 +157,12 @@ struct RunningCluster {
         switch state {
         case "settled":
             return "all \(count) shards are where they should be"
-                + (isPaused ? " (paused: `topology resume` before others are to move)" : "")
+                + (isPaused ? " (paused: run `topology resume` to allow further moves)" : "")
         default:
-            let silent = missing.isEmpty ? "" : "; not there: \(missing.joined(separator: ", "))"
+            let silent = missing.isEmpty ? "" : "; unreachable: \(missing.joined(separator: ", "))"
             let frozen =
                 isFrozen && !isPaused
-                ? "; none begins to move while so many nodes are in trouble (see --ignore-freeze)"
+                ? "; no new move starts while so many nodes are unhealthy (see --ignore-freeze)"
                 : ""
             return "\(state): \(settled) of \(count) shards are where they should be"
                 + silent + frozen

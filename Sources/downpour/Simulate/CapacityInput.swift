@@ -23,7 +23,8 @@ enum CapacityInput {
             guard kind == .capacity else {
                 let advice =
                     kind == .show
-                    ? "; play a show with `downpour load`, or name it as the `show` of one" : ""
+                    ? "; play a show with `downpour load`, or name it as a capacity scenario's `show`"
+                    : ""
                 throw root.error("not a capacity scenario" + advice)
             }
             let file = try CapacityFile.read(root) {

@@ -23,7 +23,7 @@ enum GuardedRun {
         do {
             try process.run()
         } catch {
-            Console.note("cannot start a process to run in: \(error)")
+            Console.note("cannot start the simulation's child process: \(error)")
             throw Exit.failed
         }
         // It may be in another process group.

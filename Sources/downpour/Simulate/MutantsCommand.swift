@@ -161,7 +161,8 @@ struct SimulateMutants: ParsableCommand {
             guard words.count >= 3, let mutant = Mutant(rawValue: words[0]),
                 let seed = UInt64(words[2]), file != nil || words[1] == "-"
             else {
-                Console.note("\(path): not a mutant, a scenario that is given, and a seed: \(line)")
+                Console.note(
+                    "\(path): expected a mutant, one of the given scenarios and a seed: \(line)")
                 throw Exit.badInput
             }
             clean.insert(Clean(scenario: file, seed: seed))
@@ -177,7 +178,7 @@ struct SimulateMutants: ParsableCommand {
         }
         let all = chosen.count - leftToTests
         for name in missed {
-            Console.say("\(name) is not caught by its recorded seed, or by another oracle")
+            Console.say("\(name) is not caught by its recorded seed and oracle")
         }
         for run in clean { try requirePass(run) }
         Console.say("\(caught) of \(all) mutants are caught by their recorded seeds")

@@ -23,7 +23,7 @@ struct RehearsalOptions: ParsableArguments {
 
     func validate() throws {
         guard topology != nil || from == nil else {
-            throw ValidationError("--from needs --topology: the file that is moved to")
+            throw ValidationError("--from needs --topology, which names the file to move to")
         }
         guard (1...1_024).contains(shardsAtOnce) else {
             throw ValidationError("--shards-at-once is 1 to 1024")
@@ -61,7 +61,7 @@ struct RehearsalOptions: ParsableArguments {
         if let from {
             guard names.count <= Self.mostNodes else {
                 throw Self.refusal(
-                    "\(from) and \(topology) have \(names.count) nodes together, and a world has at "
+                    "\(from) and \(topology) have \(names.count) nodes together, and a simulation has at "
                         + "most \(Self.mostNodes)")
             }
             described.move = try move(first, names, from, start, topology, target, scenario)
@@ -73,7 +73,7 @@ struct RehearsalOptions: ParsableArguments {
     private static func read(_ path: String) throws -> Topology {
         let topology = try TopologyCommand.read(path).topology
         let world =
-            "a world has \(leastShards) to \(mostShards) shards and at most \(mostNodes) nodes"
+            "a simulation has \(leastShards) to \(mostShards) shards and at most \(mostNodes) nodes"
         guard topology.nodeCount <= mostNodes,
             (leastShards...mostShards).contains(topology.shards)
         else {
@@ -97,13 +97,14 @@ struct RehearsalOptions: ParsableArguments {
         _ target: Topology, _ scenario: Scenario
     ) throws -> ScenarioTopology.Move {
         guard start.replicas > 1 else {
-            throw Self.refusal("a move begins with several copies of each shard: \(from) has one")
+            throw Self.refusal("a move needs replicas above 1, but \(from) has replicas: 1")
         }
         guard target.arbiter != .none else {
-            throw Self.refusal("\(path): without an arbiter no shard moves: say `arbiter: store`")
+            throw Self.refusal("\(path): without an arbiter no shard moves; set `arbiter: store`")
         }
         guard start.cluster == target.cluster else {
-            throw Self.refusal("\(path) is of \(target.cluster), \(from) of \(start.cluster)")
+            throw Self.refusal(
+                "\(path) is for cluster \(target.cluster), but \(from) is for \(start.cluster)")
         }
         let plan = try Self.plan(from: first, to: target)
         let numbers = plan.target.nodes.map { name in
@@ -155,12 +156,12 @@ extension World {
         func ms(_ ns: UInt64) -> String { "\((ns + 500_000) / 1_000_000) ms" }
         let planned = "\(move.copies) copies, \(move.handOvers) hand-overs planned"
         let all = "\(report.done) of \(report.shards) shards moved (\(planned))"
-        let took = report.tookNs.map { " in \(ms($0))" } ?? ", which was not all"
+        let took = report.tookNs.map { " in \(ms($0))" } ?? ", and the move did not finish"
         let slowest = report.slowest.map {
             "; the slowest, shard \($0), took \(ms(report.slowestNs))"
         }
         return all + took + (slowest ?? "")
-            + "; \(report.triedAgain) of \(report.answers) answers meanwhile: try again"
+            + "; \(report.triedAgain) of \(report.answers) replies during the move were TRYAGAIN"
     }
 
     var moveValue: Value {

@@ -16,7 +16,9 @@ struct SimulateReplay: ParsableCommand {
         try GuardedRun.run { failure in
             Console.say("seed \(bundle.seed): \(failure)")
             if let expected = bundle.failure, expected.kind != .crash {
-                Console.say("this is not what was recorded at commit \(bundle.commit): \(expected)")
+                Console.say(
+                    "the replay differs from the failure recorded at commit \(bundle.commit): \(expected)"
+                )
             }
             Console.say("replay: downpour simulate replay \(self.bundle)")
         }
@@ -33,7 +35,7 @@ struct SimulateReplay: ParsableCommand {
         if until == nil, let expected = bundle.failure, world.failure != expected {
             let same = zip(bundle.trail, world.trail).prefix { $0 == $1 }.count
             Console.say(
-                "this is not what was recorded: runs differ after event "
+                "the replay differs from the recording after event "
                     + "\(UInt64(same) * World.trailStep); recorded at commit \(bundle.commit)")
             throw Exit.failed
         }

@@ -38,11 +38,12 @@ struct SimulateRun: ParsableCommand {
         bundle.commit = SimulationFiles.commit
         if GuardedRun.isInside { return try work(bundle) }
         if let bug = pinned.mutant, let obstacle = PatchedMutant.obstacle(to: bug) {
-            Console.note("the seed runs only without its bug: \(obstacle)")
+            Console.note("running the seed without its mutant only: \(obstacle)")
         } else if let bug = pinned.mutant, options.mutant == nil {
             let broken = RunBundle(pinned.scenario, seed: bundle.seed, mutant: bug)
             guard WorkerProcess.failure(of: broken) != nil else {
-                Console.say("seed \(bundle.seed) no longer catches \(bug.rawValue): pin another")
+                Console.say(
+                    "seed \(bundle.seed) no longer catches \(bug.rawValue); pin another seed")
                 throw Exit.failed
             }
         }
@@ -69,7 +70,7 @@ struct SimulateRun: ParsableCommand {
                 Console.say("seed \(bundle.seed): \(difference)")
                 throw SimulatedExit.correctness
             }
-            if !json { Console.say("seed \(bundle.seed): twice the same") }
+            if !json { Console.say("seed \(bundle.seed): both runs were identical") }
         }
         let world = bundle.world()
         if trace { world.trace = TracePrinter.line }

@@ -18,7 +18,7 @@ struct SimulateShrink: ParsableCommand {
         // A worker that is gone is an error of the write to it.
         signal(SIGPIPE, SIG_IGN)
         guard let failure = try WorkerSession().failure(of: before) else {
-            Console.note("\(self.bundle): everything holds, there is nothing to shrink")
+            Console.note("\(self.bundle): the run passes, so there is nothing to shrink")
             throw Exit.badInput
         }
         let session = WorkerSession(mostEvents: Shrinker.mostEvents(failure))

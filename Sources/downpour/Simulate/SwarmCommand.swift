@@ -27,7 +27,7 @@ struct SimulateSwarm: ParsableCommand {
             !first.addingReportingOverflow(seeds).overflow
         else {
             throw ValidationError(
-                "--first is a number, --seeds and --jobs are at least 1, and seeds end below 2^64")
+                "--first must be a number, --seeds and --jobs at least 1, and all seeds below 2^64")
         }
         try? FileManager.default.createDirectory(
             atPath: options.bundles, withIntermediateDirectories: true)

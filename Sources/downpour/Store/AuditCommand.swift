@@ -111,7 +111,7 @@ struct AuditCommand: AsyncParsableCommand {
             let data = try ([first] + others).map(Journal.init)
             guard store != nil || data[0].remote == nil else {
                 Console.note(
-                    "downpour audit: --store is needed where the first --data is elsewhere")
+                    "downpour audit: --store is needed when the first --data is a URL")
                 throw ExitCode(64)
             }
             let store =

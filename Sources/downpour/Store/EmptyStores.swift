@@ -19,7 +19,7 @@ enum EmptyStores {
             }
             if let store, try !isEmpty(StoreURL(store)) {
                 Console.note(
-                    "downpour \(command): --store holds something already: name an empty one")
+                    "downpour \(command): --store already holds data: name an empty one")
                 throw Exit.configuration
             }
         } catch let error as RedisError {

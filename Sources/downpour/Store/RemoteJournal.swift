@@ -76,7 +76,7 @@ final class RemoteJournal {
         guard let listing = RecordReader.read(JournalListing.self, from: json),
             !listing.files.isEmpty
         else {
-            Console.note("downpour: \(base) is no journal")
+            Console.note("downpour: \(base) is not a journal")
             throw Exit.unreachable
         }
         snapshotFiles = listing.snapshotFiles

@@ -7,7 +7,7 @@ enum MoveObstacles {
     static func lines(_ cluster: RunningCluster) async throws -> [String] {
         let status = try await cluster.client.cluster()
         var reasons = cluster.missing.map {
-            "\($0), which does not run: start it, or apply a file without it"
+            "\($0), which is not running: start it, or apply a file without it"
         }
         if cluster.isFrozen { reasons.append("the freeze to end; see --ignore-freeze") }
         if let advice = status.stranded.advice { reasons.append("stopped nodes: " + advice) }

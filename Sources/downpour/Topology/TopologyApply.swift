@@ -59,7 +59,7 @@ extension TopologyCommand {
             let plan = try cluster.plan(to: topology)
             if let expect, expect != "\(plan.hash)" {
                 Console.note(
-                    "downpour topology: the plan is \(plan.hash) now: the cluster has changed")
+                    "downpour topology: the cluster has changed, so the plan is now \(plan.hash)")
                 throw Exit.failed
             }
             Console.note(
@@ -154,12 +154,13 @@ extension TopologyCommand {
                 }
                 shown = now.progress
                 guard now.version == decided.version else {
-                    Console.note("downpour topology: it was paused, resumed or replaced meanwhile")
+                    Console.note(
+                        "downpour topology: another command paused, resumed or replaced the plan")
                     throw Exit.failed
                 }
                 if now.state == "settled" { return now }
                 if now.isPaused {
-                    Console.note("downpour topology: `topology resume` lets them move")
+                    Console.note("downpour topology: moves are paused; run `topology resume`")
                     throw Exit.failed
                 }
                 if ContinuousClock.now >= explainAt {
@@ -225,7 +226,8 @@ extension TopologyCommand {
         func run() async throws {
             if try await RunningCluster(options.client).state == "settled" {
                 Console.note(
-                    "downpour topology: nothing is under way: to go back, apply the former file")
+                    "downpour topology: no move is in progress; to go back, apply the previous file"
+                )
                 throw Exit.failed
             }
             try await act("abort", options)

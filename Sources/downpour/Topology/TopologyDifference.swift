@@ -26,7 +26,8 @@ struct TopologyDifference {
         followUps = document.followUps(for: file)
         if !document.isRecorded {
             followUps.append(
-                "check the weights: no applied file is recorded, so the node's own was compared")
+                "check the weights: no applied file is recorded, so the node's own file was compared"
+            )
         }
     }
 
@@ -42,7 +43,9 @@ struct TopologyDifference {
                     + "every database backup that you might restore is newer than the removal")
         }
         if !followUps.isEmpty {
-            lines += ["`topology apply` leaves this to you:"] + followUps.map { "  ! " + $0 }
+            lines +=
+                ["`topology apply` does not do these steps for you:"]
+                + followUps.map { "  ! " + $0 }
         }
         return lines.joined(separator: "\n")
     }

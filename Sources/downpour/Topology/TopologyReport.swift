@@ -104,11 +104,11 @@ struct TopologyReport {
             let copies = region.copiesInZone(of: replicas)
             if zones < replicas {
                 notes.append(
-                    "\(region.name) has \(zones) of \(replicas) zones: \(copies) copies share a zone"
+                    "\(region.name) has only \(zones) of the \(replicas) zones needed: \(copies) copies share a zone"
                 )
             } else if copies > 1 {
                 notes.append(
-                    "\(region.name) has zones too small to stand beside the others: \(copies) copies may "
+                    "\(region.name) has zones of too unequal size: \(copies) copies may "
                         + "share a zone")
             }
         }
@@ -123,7 +123,7 @@ struct TopologyReport {
         let far = rows.filter { $0.off > max(2, $0.share.lowerBound / 8) }
         if let worst = far.max(by: { $0.off < $1.off }) {
             notes.append(
-                "\(far.count) nodes are far from their shares, since each shares shards with few "
+                "\(far.count) nodes hold far more or fewer copies than their weights ask, as each shares shards with few "
                     + "others; worst \(worst.name): "
                     + "\(worst.after.replicas) of \(worst.share.lowerBound)")
         }

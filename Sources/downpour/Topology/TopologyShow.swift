@@ -42,7 +42,7 @@ extension TopologyCommand {
             var lines = ["version \(document.version)"]
             if !document.isRecorded {
                 lines.append(
-                    "! no applied file is recorded, so this is based on the node's own; check its weights"
+                    "! no applied file is recorded, so this is based on the node's own file; check its weights"
                 )
             }
             lines += followUps.map { "! " + $0 }

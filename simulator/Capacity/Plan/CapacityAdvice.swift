@@ -37,7 +37,8 @@ public struct CapacityAdvice: Codable, Sendable, Hashable {
             "\(forLoad) for the load, \(reserve) as a reserve"
             + (forLosses > 0 ? ", and \(forLosses) to take the load of lost nodes." : ".")
         guard let forConnections else {
-            return deploy + parts + " Raise `max-connections` first: no number of nodes keeps it."
+            return deploy + parts
+                + " Raise `max-connections` first: every number of nodes exceeds it."
         }
         if nodes == forCPU { return deploy + parts }
         let reason =

@@ -13,7 +13,7 @@ public enum ShardMapPlanner {
         public var description: String {
             switch self {
             case .shards(let map, let topology):
-                "the cluster has \(map) shards for good, the topology says \(topology)"
+                "the cluster has \(map) shards, which cannot change, but the topology says \(topology)"
             }
         }
     }

@@ -179,7 +179,7 @@ extension Topology {
     private static func shareless(_ regions: [Region], shards: Int) -> Problem? {
         let total = regions.reduce(0) { $0 + $1.weightMilli }
         guard total > 0 else {
-            return Problem(place: .regions, reason: "no region has a weight")
+            return Problem(place: .regions, reason: "no region has a weight above 0")
         }
         for (index, region) in regions.enumerated()
         where region.weightMilli > 0 && region.weightMilli * shards < total {

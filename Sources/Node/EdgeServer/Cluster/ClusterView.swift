@@ -377,11 +377,12 @@ package final class ClusterView: GossipOwner {
         guard rejection.reason != .nameTaken else {
             // The other one has the stronger claim: what this one served from now on would be lost.
             log.critical(
-                "another process bears this node's name: this one ends",
+                "another process uses this node's name; this process exits",
                 metadata: ["other": "\(rejection)"])
             exit(1)
         }
-        log.warning("a member is refused", metadata: ["reason": "\(rejection)"])
+        log.warning(
+            "rejected a node's membership of the cluster", metadata: ["reason": "\(rejection)"])
     }
 
     package func gossipStopped() { log.info("gossip has stopped") }

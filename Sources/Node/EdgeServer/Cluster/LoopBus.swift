@@ -277,7 +277,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
         if plan.number(of: connection.peer?.name) == number { return number }
         statistics.misplaced &+= 1
         log.warning(
-            "another node has the address that the topology says",
+            "a different node replies at the address given in the topology",
             metadata: [
                 "wanted": "\(plan.nodes[number].name)",
                 "found": "\(connection.peer.map { "\($0.name)" } ?? "nobody")",
@@ -315,7 +315,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
         if let told = refusals[place], told.end == end, now - told.at < .minutes(1) { return }
         refusals[place] = (end, now)
         log.warning(
-            link == nil ? "a node that connects is refused" : "a node does not speak with this one",
+            link == nil ? "rejected a connection from a node" : "the handshake with a node failed",
             metadata: [
                 "address": "\(link == nil ? connection.address?.hostAndPort ?? "" : place)",
                 "reason": "\(end)",

@@ -27,17 +27,17 @@ extension ReplicaService {
         case .arbiterSilent(nil): log.info("the arbiter answers again")
         case .storeIncomplete(true):
             log.error(
-                "the store was restored to before this node had some shards: `downpour store feed` brings it what is missing"
+                "the store was restored from a backup made before this node had some of its shards; run `downpour store feed` to add the missing entries"
             )
-        case .storeIncomplete(false): log.info("the store has what it lacked")
+        case .storeIncomplete(false): log.info("the store has the missing entries again")
         case .targetChanged(let target):
             view.want(target)
             if choosesSeeds { gossip?.setSeeds(view.seeds) }
             loop.bus?.renewLayout()
             log.info(
-                "shards have another target",
+                "the target placement of shards has changed",
                 metadata: ["version": "\(target.version)", "paused": "\(target.isPaused)"])
-        case .foreignTarget: log.error("the arbiter's target is of another cluster")
+        case .foreignTarget: log.error("the arbiter's target placement belongs to another cluster")
         case .replicasChanged(let row): logReplicas(row)
         case .reopens(let row, let isSealed):
             log.warning(
@@ -50,7 +50,7 @@ extension ReplicaService {
         case .opens: break
         case .opensWithoutLog(let shard, let error):
             log.error(
-                "a shard is opened without what it held",
+                "a shard was opened without its previous entries",
                 metadata: ["shard": "\(shard)", "error": "\(error)"])
         case .surveyed:
             publishShards()

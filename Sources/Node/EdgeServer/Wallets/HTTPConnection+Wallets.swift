@@ -68,7 +68,8 @@ extension HTTPConnection {
             loop.run(procedure) { answer in
                 if case .error(let code, let text) = answer, code == .mismatch || code == .noOrder {
                     loop.warn(
-                        "a payment fits nothing; see `downpour payment list`", report.provider, text
+                        "a payment does not match an order; see `downpour payment list`",
+                        report.provider, text
                     )
                 }
                 loop.deliver(answer, to: ticket)

@@ -11,7 +11,7 @@ public struct NameTaken: Error, CustomStringConvertible {
     var place: String
 
     public var description: String {
-        "another process is node \(name): it answers at \(place). Stop it first, or give this node a "
+        "another process is already running as node \(name): it answers at \(place). Stop it first, or give this node a "
             + "name of its own"
     }
 }

@@ -39,7 +39,8 @@ final class AccessPoller {
         publish(nil)
         if let query = turn.query { ask(query) }
         if turn.warns, loop.needsAccessList {
-            let effect = monitor.standing == .missing ? "accepts no token" : "goes by its last copy"
+            let effect =
+                monitor.standing == .missing ? "accepts no token" : "uses its last copy of them"
             loop.shared.settings.log?.warning(
                 "cannot read revocations and bans from shard 0, so this node \(effect)")
         }

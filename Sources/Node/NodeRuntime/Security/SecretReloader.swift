@@ -30,16 +30,18 @@ actor SecretReloader {
         var rejected = 0
         do {
             try runner.tls?.reload(nowSeconds: Int(runner.shared.time.now().wallMs / 1_000))
-            if runner.tls != nil { runner.log.info("certificate read again") }
+            if runner.tls != nil { runner.log.info("reloaded the certificate") }
         } catch {
             rejected += 1
-            runner.log.error("the certificate is kept as it was", metadata: ["error": "\(error)"])
+            runner.log.error(
+                "cannot reload the certificate; keeping the previous one",
+                metadata: ["error": "\(error)"])
         }
         for index in secrets.indices {
             do { try reload(index) } catch {
                 rejected += 1
                 runner.log.error(
-                    "a secret is kept as it was",
+                    "cannot reload a secret; keeping the previous value",
                     metadata: ["secret": "\(secrets[index].source.variable)", "error": "\(error)"])
             }
         }

@@ -18,7 +18,7 @@ extension ReplicaParts {
         guard var cluster = options.cluster, let plan = cluster.replicas else { return nil }
         guard let store = try NodeRunner.storeURL(options) else {
             throw ClusterError(
-                description: "the arbiter is with the store, and DOWNPOUR_STORE_URL says none")
+                description: "the arbiter needs a store, but DOWNPOUR_STORE_URL is none")
         }
         let (sole, lives) = try Self.identity(of: directory, log)
         let own = cluster.nodes[cluster.own]

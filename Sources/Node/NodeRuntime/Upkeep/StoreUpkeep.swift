@@ -43,7 +43,7 @@ struct StoreUpkeep {
         let timersMs = options.retention.timersMs
         let everyMs = min(messagesMs, timersMs ?? .max) / 2
         jobs.append(
-            Job("expired messages and timers are deleted later", everyMs: everyMs, log) {
+            Job("cannot delete expired messages and timers; will retry", everyMs: everyMs, log) {
                 try MessageRetention.prune(store, retentionMs: messagesMs) {
                     time.forgettingTimeMs(retentionMs: $0)
                 }
@@ -59,7 +59,7 @@ struct StoreUpkeep {
             let keepsLetters = options.retention.eventsMs == nil
             let hasStream = options.redis != nil && options.redisSettings.hasEventStream
             jobs.append(
-                Job("expired events are deleted later", everyMs: eventsMs / 4, log) {
+                Job("cannot delete expired events; will retry", everyMs: eventsMs / 4, log) {
                     try EventRetention.prune(
                         store, retentionMs: eventsMs, keepsOutbox: hasStream,
                         keepsLetters: keepsLetters
@@ -69,7 +69,7 @@ struct StoreUpkeep {
                 })
         }
         lifecycleJobs.append(
-            Job("claims are indexed by user later", log) {
+            Job("cannot index claims by user; will retry", log) {
                 try ClaimUserIndex.extend(store) { runner.unreconciled < 10_000 }
             })
         if let ledgerMs = options.retention.ledgerMs {
@@ -89,7 +89,7 @@ struct StoreUpkeep {
     private func close(_ store: StoreURL, _ log: Logger) -> Job {
         let (runner, intervalMs) = (runner, runner.options.retention.closingIntervalMs)
         let closer = BookCloser(intervalMs: intervalMs, node: runner.options.name)
-        return Job("the books are closed later", everyMs: intervalMs / 2, log) {
+        return Job("closing the books failed; will retry", everyMs: intervalMs / 2, log) {
             let nowMs = runner.shared.time.now().wallMs
             guard closer.dueMs(at: nowMs) != runner.exportCounters.closingMs else { return }
             do {

@@ -148,7 +148,7 @@ struct ShowReport: Encodable {
                     + " of \(Figures.grouped(hops.requests)) grabs and reservations hopped to another node"
             )
         } else {
-            lines.append("  hops were not counted; that takes grabs, several nodes and --admin")
+            lines.append("  hops were not counted; counting needs grabs, several nodes and --admin")
         }
         lines += ["", "Checks"] + Figures.checks(checks.map { ($0.name, $0.holds) })
         return lines.joined(separator: "\n")
