@@ -178,8 +178,18 @@ struct RoomHome {
         return state.mutes.end(for: user, nowMs: nowMs).map { .muted(untilMs: $0) }
     }
 
+    /// Counts a chat message for the beat, and returns why it is rejected; nil if it is not.
+    mutating func screenChat(
+        of sender: Participant, on node: UInt16, _ context: borrowing RoomContext
+    ) -> RoomResult? {
+        countCall()
+        if let refusal = refusal(of: sender, context) { return refusal }
+        // A new home does not know the sender's node yet, so the sender would miss its message.
+        return listeners.contains(node) ? nil : .noLeader
+    }
+
     /// Why a user may not chat now; nil if the user may.
-    func refusal(of sender: Participant, _ context: borrowing RoomContext) -> RoomResult? {
+    private func refusal(of sender: Participant, _ context: borrowing RoomContext) -> RoomResult? {
         if let sanction = sanction(of: sender.user, nowMs: context.wallMs) { return sanction }
         guard isSlowed(sender) else { return nil }
         let isFull = slowed.count >= RoomLimits.slowUsers

@@ -26,10 +26,9 @@ extension RoomHomes {
         _ slot: Int, _ viewer: ViewerRef, _ sender: Participant, _ text: [UInt8],
         _ details: MessageDetails, _ caller: Caller, _ context: inout RoomContext
     ) -> RoomResult? {
-        rooms[slot].countCall()
-        if let refusal = rooms[slot].refusal(of: sender, context) { return refusal }
-        // A new home does not know the sender's node yet, so the sender would miss its message.
-        guard rooms[slot].listeners.contains(viewer.node) else { return .noLeader }
+        if let refusal = rooms[slot].screenChat(of: sender, on: viewer.node, context) {
+            return refusal
+        }
         let key = Hash64.keyed(sender.user.key, salt: rooms[slot].state.epoch)
         let waitMs = chatRates.take(key, nowMs: context.nowMs)
         guard waitMs == 0 else {

@@ -138,6 +138,11 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 
     /// Each message stays a record of its own, because its place is the id of its `chat.sent` event.
     private mutating func write(_ batch: [ChatRecord], _ step: inout ShardStep) {
+        guard step.isDiskFull || !unwrittenChat.isEmpty || step.spoken < ProtocolVersion.liveShop
+        else {
+            for chat in batch { commit(RoomRecordType.chat.rawValue, &step, write: chat.write) }
+            return
+        }
         var lost = 0
         for var chat in batch {
             if step.spoken < ProtocolVersion.liveShop {

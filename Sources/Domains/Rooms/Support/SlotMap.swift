@@ -22,7 +22,14 @@ struct SlotMap<Key: Hashable, Value> {
 
     /// - Precondition: the slot is in use.
     subscript(slot: Int) -> Value {
-        _read { yield values[slot]! }
+        _read {
+            precondition(isUsed(slot))
+            // Unwrapping would copy the whole value, even to read one field.
+            // SAFETY: an optional begins with its value, and the array is kept until the read ends.
+            let first = values.withUnsafeBufferPointer { $0.baseAddress! }
+            defer { withExtendedLifetime(values) {} }
+            yield UnsafeRawPointer(first + slot).assumingMemoryBound(to: Value.self).pointee
+        }
         _modify { yield &values[slot]! }
     }
 
