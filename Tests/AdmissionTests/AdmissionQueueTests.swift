@@ -138,6 +138,22 @@ private struct Loop {
         #expect(loop.served(.phonesLow).allSatisfy { $0.waitMs <= 500 })
     }
 
+    @Test("a room goes on chatting while a crowd joins, but gives way to grabs that are behind")
+    func chatBesideJoins() {
+        let chat = Loop.Stream(lane: .phonesLow, costUs: 92, count: 6_000, perSecond: 2_000)
+        let joining = Loop(
+            chat, .init(lane: .handshakes, costUs: 300, count: 6_000, perSecond: 2_000),
+            .init(lane: .joins, costUs: 700, count: 6_000, perSecond: 2_000))
+        #expect(joining.shed(.phonesLow).isEmpty)
+        let grabbing = Loop(
+            chat, .init(lane: .phones, costUs: 92, count: 60_000, perSecond: 20_000))
+        let late = grabbing.outcomes.filter {
+            $0.turn.shedCause == nil
+                && (1_000..<3_000).contains($0.turn.queuedNs / 1_000_000 + $0.waitMs)
+        }
+        #expect(late.count { $0.turn.lane == .phonesLow } * 15 < late.count)
+    }
+
     @Test("a flood of grabs starves no class", arguments: [Lane.phonesNormal, .phonesLow])
     func lowerClassesGoOn(lane: Lane) {
         let loop = Loop(

@@ -57,6 +57,10 @@ struct CapacityShowTests {
         // `cold` replaces `sleep`, and a tap costs no more than the grab that the model has.
         let zeros = BuiltInCosts.showNs.filter { $0.value == 0 }.keys
         #expect(Set(zeros).isSubset(of: ["sleep", "tap"]))
+        let calls = Set(Audience.Call.allCases.map(\.measuredAs.rawValue))
+        let homes = ["chat", "gift.send", "gift.top", "rain.top", "room.messages", "stock.info"]
+        let needed = calls.union(homes.map { $0 + "/home" })
+        #expect(needed.subtracting(BuiltInCosts.showNs.keys).isEmpty)
     }
 
     @Test("viewers join, tap when the pools open, and send the mix")

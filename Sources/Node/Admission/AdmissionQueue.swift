@@ -136,13 +136,24 @@ public struct AdmissionQueue {
     public mutating func charge(_ turn: Turn, costNs: UInt64, nowNs: UInt64) {
         let costNs = costNs + Self.socketCostNs
         guard turn.shedCause != nil, !turn.lane.isShedInPlace else {
-            return lines[turn.lane.rawValue].charge(costNs, weight: turn.lane.weight)
+            let weight = weight(of: turn.lane, nowNs: nowNs)
+            return lines[turn.lane.rawValue].charge(costNs, weight: weight)
         }
         // A rejection, too, must arrive before the client gives up.
         let isUrgent = nowNs - min(nowNs, turn.queuedNs) > maxWaitNs / 2
         let urgentLane = turn.lane == .phonesLow ? Lane.phonesNormal : .phones
         lines[Self.rejections(of: turn.lane)].charge(
             costNs, weight: isUrgent ? urgentLane.weight : 2)
+    }
+
+    /// The low class has its small weight only while other requests are behind. A crowd that joins
+    /// would otherwise silence a room for as long as it takes, and get its own first reads shed.
+    private func weight(of lane: Lane, nowNs: UInt64) -> UInt64 {
+        guard lane == .phonesLow else { return lane.weight }
+        let mustGiveWay =
+            isBehind(.phones, nowNs: nowNs) || isBehind(.phonesNormal, nowNs: nowNs)
+            || isBehind(.callbacks, nowNs: nowNs)
+        return mustGiveWay ? lane.weight : Lane.phonesNormal.weight
     }
 
     /// When a rejected client should come back: at least 1 s from now, and spread over the time

@@ -1,5 +1,5 @@
 # The gala of gala.yaml, whose ten million phones are also in one live room. They like, chat, send
-# gifts and read as the phones of `downpour load` do by default. Its loss makes it fail: see Capacity.md.
+# gifts and read as the phones of `downpour load` do by default. Its loss needs 4 cores: see Capacity.md.
 kind: capacity
 name: gala-show
 nodes: 500
