@@ -81,6 +81,13 @@ struct ReconcilerTests {
             openStore: { try SQLStore(path: path) })
     }
 
+    @Test("Batches gather longer after a larger one, but never for more than half a second")
+    func intervals() {
+        let entries: [UInt64] = [0, 3, 400, 1_600, .max]
+        let intervals = entries.map(ReconcilerConfiguration().intervalMs)
+        #expect(intervals == [100, 100, 200, 500, 500])
+    }
+
     @Test("Only what is committed is shipped, and stopping ships all of that")
     func committedOnly() throws {
         let scratch = try Scratch()

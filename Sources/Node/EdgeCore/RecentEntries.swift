@@ -18,6 +18,10 @@ struct RecentEntries {
             swap(&older, &newer)
             newer.removeAll(keepingCapacity: true)
         }
+        // A busy core would otherwise copy its buffer at each doubling, and touch twice the pages.
+        if newer.count > keptBytes / 64, newer.capacity < keptBytes {
+            newer.reserveCapacity(keptBytes + keptBytes / 8)
+        }
         newer.append(contentsOf: entries)
     }
 

@@ -81,4 +81,12 @@ public struct ReconcilerConfiguration: Sendable {
     public var longestBackoffMs = 5_000
 
     public init() {}
+
+    /// The time from the start of a batch to the start of the next: up to five times `gatherMs`.
+    ///
+    /// A batch locks and writes several rows for each of its shards, however few entries a shard has.
+    /// So the busier the node is, the longer its batches gather.
+    public func intervalMs(afterEntries entries: UInt64) -> Int {
+        gatherMs + gatherMs * Int(min(entries, 1_600)) / 400
+    }
 }

@@ -151,7 +151,7 @@ public final class Reconciler: Sendable {
                 // While a batch was applied, the next one has gathered.
                 let busyMs = ReconcilerSignal.monotonicMs() - beganMs
                 let applied = shared.withLock { $0.status.appliedEntries } - before
-                signal.pause(gatherMs(after: applied) - busyMs)
+                signal.pause(configuration.intervalMs(afterEntries: applied) - busyMs)
             case .failed(let waitMs):
                 if signal.isOverdue { break running }
                 guard waitMs > 0 else { continue }
@@ -208,14 +208,6 @@ public final class Reconciler: Sendable {
     }
 
     private static let countConnectionsMs = 60_000
-    /// Entries of a batch that tell of a crowd.
-    private static let crowdEntries: UInt64 = 2_000
-
-    /// While a crowd wants the CPU, batches gather for longer: a transaction costs as much as thousands of
-    /// its rows, in round trips and cold caches.
-    private func gatherMs(after entries: UInt64) -> Int {
-        entries < Self.crowdEntries ? configuration.gatherMs : configuration.gatherMs * 5 / 2
-    }
 
     /// A single failure is usual where several nodes feed a store.
     private func reportChange(_ reported: inout String?) {

@@ -19,7 +19,8 @@ final class MySQLBulk: SQLSink {
     private enum Kind: UInt16 {
         case integer = 0x0008
         case unsigned = 0x8008
-        case text = 0x00fe
+        /// Also for text. The server then only checks it against the column's character set, and
+        /// neither measures nor converts it.
         case blob = 0x00fc
     }
 
@@ -83,7 +84,7 @@ final class MySQLBulk: SQLSink {
 
     func put(_ text: String) {
         var text = text
-        text.withUTF8 { put(utf8: UnsafeRawBufferPointer($0)) }
+        text.withUTF8 { put(blob: UnsafeRawBufferPointer($0)) }
     }
 
     func putNull() {
@@ -94,22 +95,18 @@ final class MySQLBulk: SQLSink {
     /// Bytes that are no UTF-8 are replaced: a strict server would refuse the whole batch for ever.
     private func put(bytes: UnsafeRawBufferPointer) {
         if bytes.allSatisfy({ $0 < 0x80 }) {
-            put(utf8: bytes)
+            put(blob: bytes)
         } else {
             put(String(decoding: bytes, as: UTF8.self))
         }
     }
 
-    private func put(utf8: UnsafeRawBufferPointer) { put(utf8, .text) }
-
-    func put(blob: UnsafeRawBufferPointer) { put(blob, .blob) }
-
     /// Behind its length: one byte up to 250, else 0xfe and eight.
-    private func put(_ bytes: UnsafeRawBufferPointer, _ kind: Kind) {
+    func put(blob bytes: UnsafeRawBufferPointer) {
         if bytes.count <= 250 {
-            place(kind, bytes: 1)[0] = UInt8(bytes.count)
+            place(.blob, bytes: 1)[0] = UInt8(bytes.count)
         } else {
-            place(kind, bytes: 1)[0] = 0xfe
+            place(.blob, bytes: 1)[0] = 0xfe
             values.append(integer: UInt64(bytes.count))
         }
         values.append(bytes)
