@@ -1,11 +1,12 @@
-"""bench/fleet runs with a few grabs, and both sides' rows add up. No speed is asserted."""
+"""bench/fleet and bench/headline run with a few grabs, which add up. No speed is asserted."""
 
 import os
+import re
 import subprocess
 
 import pytest
 
-from node import BINARY, ROOT
+from node import BINARY, ROOT, downpour
 
 
 @pytest.mark.long
@@ -19,3 +20,18 @@ def test_both_sides_store_every_funded_grab(directory):
     rows = [line[:36].strip() for line in result.stdout.splitlines()[1:5]]
     assert rows == [f"{side} funded routed{transport}" for transport in ("", " ws")
                     for side in ("downpour 3x1/256", "peer 3")]
+
+
+@pytest.mark.long
+@pytest.mark.load
+def test_the_headline_has_the_rows_of_the_readme(directory):
+    def without_figures(text):
+        return [re.sub(r"\d[\d,.]*", "0", line) for line in text.splitlines() if line[:1] == "|"]
+
+    result = subprocess.run(
+        [ROOT / "bench/headline", "--quick", "--scratch", directory], capture_output=True,
+        text=True, env={**os.environ, "DOWNPOUR_BINARY": str(BINARY)}, timeout=300)
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert f"Downpour {downpour('--version').stdout.strip()}," in result.stdout
+    readme = (ROOT / "README.md").read_text().partition("## Performance")[2].partition("\n## ")[0]
+    assert without_figures(result.stdout) == without_figures(readme)

@@ -139,6 +139,8 @@ def main():
     document = {"quick": options.quick, "rows": [], "failures": []}
     try:
         document["machine"] = report.machine(scratch)
+        if OURS in sides:
+            document["machine"]["downpour"] = report.first_line(binary, "--version")
         if document["machine"]["disk"].split()[:1] in (["tmpfs"], ["ramfs"]):
             print(f"bench: {options.scratch} is in memory: the journal rows say nothing; "
                   "choose a disk with --scratch", file=sys.stderr)

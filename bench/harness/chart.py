@@ -61,6 +61,7 @@ def chart(document):
     """The whole picture; rows that were not compared are left out."""
     rows = [row for row in document["rows"] if row["ratio"]]
     machine = document["machine"]
+    name = f"Downpour {machine.get('downpour', '')}".strip()
     height = TOP + STEP * len(rows) + 30
     body = [lane(row, TOP + STEP * at) for at, row in enumerate(rows)]
     return "\n".join([
@@ -68,7 +69,7 @@ def chart(document):
         f'width="{WIDTH}" height="{height}" role="img">',
         f"<title>Downpour against its peers</title><style>{STYLE}</style>",
         f'<rect class="page" width="{WIDTH}" height="{height}" fill="#fff"/>',
-        text(16, 32, "Downpour against its peers", "title"),
+        text(16, 32, f"{name} against its peers", "title"),
         text(16, 52, f"{machine['cpu']}, {machine['cores']} cores, kernel "
              f"{machine['kernel']}, {machine['date']}", "small"),
         text(16, 68, "Bars: ours divided by the peer's, medians of the same run; thin lines: "

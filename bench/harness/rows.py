@@ -449,7 +449,7 @@ def sampler(row, context):
         case "forward16":
             measure = forward(1_500_000, 16)
         case "replicated32":
-            measure = replicated(2_000_000, 32)
+            measure = replicated(500_000, 32)
         case "replicated1":
             measure = replicated(400_000, 1)
         case "resp32":
@@ -457,7 +457,7 @@ def sampler(row, context):
         case "resp1":
             measure = resp(400_000, 1, "memory")
         case "journal32":
-            measure = resp(2_000_000, 32, "journal")
+            measure = resp(1_000_000, 32, "journal")
         case "journal1":
-            measure = resp(200_000, 1, "journal")
+            measure = resp(100_000, 1, "journal")
     return measure, lambda: None

@@ -1,6 +1,7 @@
 """Measures the cost of a grab as a cluster grows, beside as many nginx with Lua and Redis."""
 
 import argparse
+import json
 import os
 import resource
 import signal
@@ -48,6 +49,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--pids", action="store_true",
                         help="for a profiler: print the servers' process ids and the rounds' times")
     parser.add_argument("--plot", type=Path, metavar="FILE", help="draw the part `sizes` as SVG")
+    parser.add_argument("--json", type=Path, metavar="FILE",
+                        help="also write the figures of the rows that have rounds")
     parser.add_argument("--scratch", type=os.path.abspath, default="/var/tmp", metavar="DIRECTORY",
                         help="where the servers' data goes; choose a real disk (default /var/tmp)")
     options = parser.parse_args()
@@ -65,8 +68,9 @@ def parse() -> argparse.Namespace:
         parser.error("--nodes must be from 1 to 64")
     if options.baseline and not program(options.baseline):
         parser.error(f"--baseline: {options.baseline} is not an executable")
-    for directory in (options.scratch, options.plot and options.plot.parent):
-        if directory and not os.path.isdir(directory):
+    outputs = [one for one in (options.plot, options.json) if one]
+    for directory in (options.scratch, *(one.parent for one in outputs)):
+        if not os.path.isdir(directory):
             parser.error(f"{directory} is not a directory")
     return options
 
@@ -96,6 +100,8 @@ def main() -> None:
             print("", *(f"{value:5.2f}x  {name}" for name, value in run.ratios), sep="\n")
             if options.plot and run.by_size:
                 options.plot.write_text(plot.svg(run.by_size), encoding="utf-8")
+            if options.json:
+                options.json.write_text(json.dumps(run.by_name, indent=2) + "\n")
     if run.failures:
         sys.exit(f"fleet: failed: {'; '.join(run.failures)}")
 

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 
+from ..generators import Sample
 from ..rows import Context
 from . import report
 from .cluster import Cluster
@@ -27,6 +28,7 @@ class Run:
         self.failures: list[str] = []
         self.ratios: list[tuple[str, float]] = []
         self.by_size: Rows = {}
+        self.by_name: dict[str, Sample] = {}
 
     @contextmanager
     def _attempt(self, name: str) -> Iterator[ExitStack]:
@@ -67,7 +69,7 @@ class Run:
                         for rain, clocks in zip(running, idle):
                             rain.round(clocks)
                     for shape, rain in zip(shapes, running):
-                        rows[shape, load] = rain.figures()
+                        rows[shape, load] = self.by_name[f"{shape} {load}"] = rain.figures()
                         print(report.line(f"{shape} {load}", rows[shape, load]))
                         if self.options.pids:
                             print("times", *(f"{one:.3f},{end:.3f}" for one, end in rain.times_s))

@@ -38,7 +38,8 @@ def svg(rows: Rows) -> str:
     for left, figure, title in ((50, "cpu_us", "CPU of a grab, µs"),
                                 (455, "steady_us", "Without idle CPU, on an undisturbed core")):
         lines += [f'<g transform="translate({left} 40)">', *_panel(rows, figure, title), "</g>"]
-    for place, (side, load, stroke, _) in enumerate(SERIES):
+    measured = {(shape.side, load) for shape, load in rows}
+    for place, (side, load, stroke, _) in enumerate(one for one in SERIES if one[:2] in measured):
         x, y = 50 + 255 * (place // 2), 340 + 20 * (place % 2)
         name = "nginx and Redis" if side == PEER else f"Downpour, {load.rain}"
         route = "routed" if load.route == "routed" else "at any node"

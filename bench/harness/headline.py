@@ -1,0 +1,101 @@
+"""Prints the performance table of README.md. Progress and all other figures go to stderr."""
+
+import argparse
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any
+
+from .downpour import find_binary
+from .generators import Sample
+from .results import Document
+
+ROOT = Path(__file__).resolve().parents[2]
+STORED = ("**A show's grab**, on three nodes: over HTTP with a token, durable, paid into a wallet, "
+          "and written to MariaDB. Redis has nginx, replicas, a stream and a consumer.")
+# The rows of `bench/run`.
+BARE = {
+    "replicated32": "A bare grab on two nodes, in memory on both, pipeline 32. "
+                    "Redis has a replica and `WAIT 1`.",
+    "journal32": "A bare grab on one node, synced to disk, pipeline 32. "
+                 "Redis has `appendfsync always`.",
+    "journal1": "The same without a pipeline",
+    "http": "A bare grab on one node over HTTP, in memory. Redis is behind nginx.",
+}
+
+
+def measure(module: str, *words: object) -> None:
+    """Runs `bench/fleet` or `bench/run`. If we are stopped, it gets time to end its servers."""
+    command = [sys.executable, "-u", "-m", module, *map(str, words)]
+    with subprocess.Popen(command, stdout=sys.stderr) as process:
+        try:
+            if process.wait():
+                sys.exit("headline: a measurement failed, so there is no table")
+        finally:
+            process.terminate()
+            process.wait()
+
+
+def rounded(value: float) -> str:
+    """Three significant digits from 1,000 on, two below 100."""
+    if value >= 1000:
+        return f"{float(f'{value:.3g}'):,.0f}"
+    return f"{value:.0f}" if value >= 10 else f"{value:.1f}"
+
+
+def line(title: str, sides: list[Sample], cpu: str) -> str:
+    cells = [f"{rounded(side['rate'])} (p99 {rounded(side['p99_ms'])} ms) | {rounded(side[cpu])} µs"
+             for side in sides]
+    return f"| {title} | {' | '.join(cells)} |"
+
+
+def medians(row: dict[str, Any]) -> list[Sample]:
+    return [{name: values["median"] for name, values in row["sides"][side].items()}
+            for side in ("ours", "peer")]
+
+
+def table(stored: dict[str, Sample], bare: Document) -> str:
+    machine, rows = bare["machine"], {row["key"]: row for row in bare["rows"]}
+    cpu = machine["cpu"].replace("(R)", "").replace(" Processor", "").replace(" @", " at")
+    runs = "one short run each" if bare["quick"] else "medians of five runs"
+    return "\n".join([
+        f"These figures are from Downpour {machine['downpour']}, on {cpu}: {runs}.",
+        "",
+        "| grab | Downpour, a second | CPU for one | Redis, a second | CPU for one |",
+        "|---|---|---|---|---|",
+        line(STORED, list(stored.values()), "total_us"),
+        *(line(title, medians(rows[key]), "cpu_us") for key, title in BARE.items())])
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="bench/headline", description=__doc__)
+    parser.add_argument("--quick", action="store_true",
+                        help="one short run of each row, which leaves bench/results alone")
+    parser.add_argument("--scratch", type=os.path.abspath, default="/var/tmp", metavar="DIRECTORY",
+                        help="where the servers' data goes; choose a real disk (default /var/tmp)")
+    options = parser.parse_args()
+    if not os.path.isdir(options.scratch):
+        parser.error(f"{options.scratch} is not a directory")
+    if find_binary(ROOT) is None:
+        sys.exit("headline: DOWNPOUR_BINARY does not name an executable")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    with tempfile.TemporaryDirectory(prefix="headline-") as folder:
+        stored, bare = Path(folder, "stored.json"), ROOT / "bench/results/latest.json"
+        fleet_size, run_size = "--rounds 5", "--repeat 5"
+        if options.quick:
+            bare = Path(folder, "bare.json")
+            fleet_size, run_size = "--rounds 1 --grabs 1000 --idle-seconds 1", "--repeat 1 --quick"
+        # This one comes first, because it warns of a busy machine by the load of the last minute.
+        measure("harness", *(f"--only={key}" for key in BARE), *run_size.split(),
+                "--scratch", options.scratch, "--output", bare)
+        measure("harness.fleet", "--only=stored", "--transports=http", *fleet_size.split(),
+                "--scratch", options.scratch, "--json", stored)
+        print(table(json.loads(stored.read_text()), json.loads(bare.read_text())))
+
+
+if __name__ == "__main__":
+    main()
