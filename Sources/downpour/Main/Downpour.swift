@@ -45,6 +45,7 @@ struct Downpour: AsyncParsableCommand {
         ])
 
     static func main() async {
+        if CommandLine.arguments.dropFirst().first == "node" { AllocatorTuning.node.apply() }
         ParentWatch.start()
         // A start that fails exits while event loops still run, so OpenSSL must not free itself then.
         OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)

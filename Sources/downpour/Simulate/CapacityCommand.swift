@@ -54,7 +54,7 @@ struct CapacityCommand: ParsableCommand {
     }
 
     func run() throws {
-        HugePages.use()
+        AllocatorTuning.simulation.apply()
         let root = try CapacityInput.root(scenario)
         if let room = try CapacityInput.room(root) { return try run(room) }
         let (wanted, named) = try CapacityInput.scenario(root, path: scenario)

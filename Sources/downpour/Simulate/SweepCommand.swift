@@ -60,7 +60,7 @@ struct SweepCommand: ParsableCommand {
     }
 
     func run() throws {
-        HugePages.use()
+        AllocatorTuning.simulation.apply()
         let root = try CapacityInput.root(scenario)
         let axes = try axes()
         var rows: [Row] = []
