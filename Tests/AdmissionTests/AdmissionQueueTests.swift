@@ -140,7 +140,7 @@ private struct Loop {
 
     @Test("a room goes on chatting while a crowd joins, but gives way to grabs that are behind")
     func chatBesideJoins() {
-        let chat = Loop.Stream(lane: .phonesLow, costUs: 92, count: 6_000, perSecond: 2_000)
+        let chat = Loop.Stream(lane: .phonesLow, costUs: 92, count: 9_000, perSecond: 3_000)
         let joining = Loop(
             chat, .init(lane: .handshakes, costUs: 300, count: 6_000, perSecond: 2_000),
             .init(lane: .joins, costUs: 700, count: 6_000, perSecond: 2_000))

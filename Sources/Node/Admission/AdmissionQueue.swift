@@ -15,6 +15,8 @@ public struct AdmissionQueue {
     static let socketCostNs: UInt64 = 8_000
     /// Joins that may wait before no further handshake is begun.
     static let joinsUnderWay = 16
+    /// Half of the weights of `joins` and `handshakes`, so a crowd that joins leaves a third of the loop.
+    static let lowWeightBesideJoins: UInt64 = 6
     /// The latest time to come back that a rejection names.
     static let longestRetryMs: UInt64 = 10_000
 
@@ -153,7 +155,7 @@ public struct AdmissionQueue {
         let mustGiveWay =
             isBehind(.phones, nowNs: nowNs) || isBehind(.phonesNormal, nowNs: nowNs)
             || isBehind(.callbacks, nowNs: nowNs)
-        return mustGiveWay ? lane.weight : Lane.phonesNormal.weight
+        return mustGiveWay ? lane.weight : Self.lowWeightBesideJoins
     }
 
     /// When a rejected client should come back: at least 1 s from now, and spread over the time
