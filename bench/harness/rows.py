@@ -225,8 +225,9 @@ def http_grab_peer(context, seconds):
             check_http_body(*nginx.request("POST", path, {"X-User": "7"}), replayed=True)
             load.wrk(nginx.port, context.client_core, 1, path)
             # The measured users begin again at the first: their claims have to go first.
-            redis.connection.call("DEL", "claims")
-            filled = redis.connection.call("LLEN", "packets")
+            # In one script, since nginx may still be passing on the warm-up's last requests.
+            script = "redis.call('DEL', 'claims') return redis.call('LLEN', 'packets')"
+            filled = redis.connection.call("EVAL", script, 0)
             redis_before = redis.server.cpu_seconds()
             result, cpu_us = measured(nginx.server, lambda: load.wrk(
                 nginx.port, context.client_core, seconds, path))
