@@ -15,11 +15,14 @@ def tunables(node):
 
 
 @pytest.mark.parametrize("own", [None, "glibc.malloc.arena_max=4"])
-def test_a_node_keeps_its_name_and_the_operators_settings(start_node, own):
-    node = start_node(env={"GLIBC_TUNABLES": own} if own else None)
+def test_a_node_keeps_its_name_and_the_operators_settings(make_node, directory, own):
+    node = make_node(env={"GLIBC_TUNABLES": own} if own else None)
+    node.binary = directory / "linked-name"
+    node.binary.symlink_to(Path(BINARY).resolve())
+    node.start()
     assert tunables(node) == [own or "glibc.malloc.tcache_count=512"]
     name = Path(f"/proc/{node.process.pid}/comm").read_text().strip()
-    assert name == Path(BINARY).resolve().name[:15]
+    assert name == "linked-name"
 
 
 def test_a_node_starts_through_a_loader(make_node, directory):

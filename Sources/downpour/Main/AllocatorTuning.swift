@@ -15,22 +15,26 @@ enum AllocatorTuning: String {
 
     private static let variable = "GLIBC_TUNABLES"
 
-    /// Starts this program again with the same process id and arguments, unless the environment already
-    /// has such settings. If that fails, the program goes on without them.
+    /// Starts this program again with the same process id, name and arguments, unless the environment
+    /// already has such settings. If that fails, the program goes on without them.
     func apply() {
-        guard getenv(Self.variable) == nil, Self.canStartAgain else { return }
+        guard getenv(Self.variable) == nil, let path = Self.pathToStartAgain else { return }
         setenv(Self.variable, rawValue, 1)
-        execv(ChildProcess.ownExecutable, CommandLine.unsafeArgv)
+        execv(path, CommandLine.unsafeArgv)
         unsetenv(Self.variable)
     }
 
-    /// False with file capabilities or a set-user-ID bit, where glibc removes the variable and the program
-    /// would start for ever. Also false if another loader than the tarball's was run by hand.
-    private static var canStartAgain: Bool {
-        guard let symbol = dlsym(nil, "getauxval") else { return false }
-        // SAFETY: this is the type of glibc's function, and these are `AT_SECURE` and `AT_BASE`.
+    /// Nil with file capabilities or a set-user-ID bit, where glibc removes the variable and the program
+    /// would start for ever. Also nil if another loader than the tarball's was run by hand.
+    private static var pathToStartAgain: String? {
+        guard let symbol = dlsym(nil, "getauxval") else { return nil }
+        // SAFETY: this is the type of glibc's function. The keys are `AT_SECURE`, `AT_BASE` and
+        // `AT_EXECFN`, whose value is a C string that lasts as long as the process.
         let value = unsafeBitCast(symbol, to: (@convention(c) (UInt) -> UInt).self)
         let (isPrivileged, loaderAddress) = (value(23) != 0, value(7))
-        return !isPrivileged && (loaderAddress != 0 || ChildProcess.launcher != nil)
+        guard !isPrivileged else { return nil }
+        guard loaderAddress != 0 else { return ChildProcess.launcher }
+        // The path as it was given, because a process is named after it, also if it is a link.
+        return UnsafePointer<CChar>(bitPattern: value(31)).map { String(cString: $0) }
     }
 }
