@@ -15,8 +15,9 @@ from .generators import Sample
 from .results import Document
 
 ROOT = Path(__file__).resolve().parents[2]
-STORED = ("**A show's grab**, on three nodes: over HTTP with a token, durable, paid into a wallet, "
-          "and written to MariaDB. Redis has nginx, replicas, a stream and a consumer.")
+STORED = ("**A show's grab**, on three nodes: over plain HTTP with an HS256 token, routed, "
+          "durable, paid into a wallet, and written to MariaDB. "
+          "Redis has nginx, replicas, a stream and a consumer.")
 # The rows of `bench/run`.
 BARE = {
     "replicated32": "A bare grab on two nodes, in memory on both, pipeline 32. "

@@ -161,7 +161,7 @@ extension World {
             "; the slowest, shard \($0), took \(ms(report.slowestNs))"
         }
         return all + took + (slowest ?? "")
-            + "; \(report.triedAgain) of \(report.answers) replies during the move were TRYAGAIN"
+            + "; \(report.triedAgain) of \(report.answers) replies during the move were TRYAGAIN or UNKNOWN"
     }
 
     var moveValue: Value {

@@ -68,7 +68,7 @@ extension HTTPConnection {
             loop.run(procedure) { answer in
                 if case .error(let code, let text) = answer, code == .mismatch || code == .noOrder {
                     loop.warn(
-                        "a payment does not match an order; see `downpour payment list`",
+                        "a payment could not be applied; see `downpour payment list`",
                         report.provider, text
                     )
                 }
