@@ -68,7 +68,7 @@ struct CapacityFileTests {
             ("to: 2s", "to: 2", "a.yaml:12: pools[0].arrivals.notification.uniform.to: '2' has no"),
             ("uniform", "unifrom", "a.yaml:12: pools[0].arrivals.notification: a duration or one"),
             ("kind: rain", "kind: stock", "a.yaml:6: pools[0].kind: must be one of rain, sale"),
-            ("nodes: 1, at", "nodes: 8, at", "a.yaml:1: no node would be left"),
+            ("nodes: 1, at", "nodes: 8, at", "a.yaml:1: after the losses, no node would be left"),
             ("p99: 200ms", "q99: 200ms", "a.yaml:16: slo.q99: unknown objective"),
             ("unserved: 0.2%", "unserved: 2", "a.yaml:16: slo.unserved: must be 0.0 to 1.0"),
         ])
