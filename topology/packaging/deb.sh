@@ -12,8 +12,8 @@ library_dependencies() {
 
 # pack_deb FOLDER FILE. xz has a filter for x86 code, which dpkg can read but not write.
 pack_deb() (
-    local filters=(--lzma2)
-    if [[ $architecture == amd64 ]]; then filters=(--x86 --lzma2); fi
+    local filters=(--lzma2=preset=9)
+    if [[ $architecture == amd64 ]]; then filters=(--x86 "${filters[@]}"); fi
     mkdir "$work/members"
     cd "$work/members" || exit
     dpkg-deb --root-owner-group -Znone --build "$1" plain.deb >/dev/null
