@@ -430,10 +430,33 @@ targets += layer(
             "RoomsTests", uses: "Rooms", "Inboxes", "RoomTypes", "ViewerProtocol", "EdgeMachine",
             "EdgeMemory", "EdgeTypes"),
         test("TimersTests", uses: "Timers"),
+        // Drives a node's cores as the server does, for the tests of each domain.
+        module(
+            "CoreTestSupport", uses: "EdgeCore", "EdgeLedger", "EdgeMachine", "EdgeMemory",
+            "EdgeTypes", "EdgeWire", "Pools", "Procedures", "Rooms", "ViewerProtocol", "Wallets"),
         test(
-            "EdgeCoreTests", uses: "Cashier", "EdgeCore", "EdgeLedger", "ViewerProtocol", "Pools",
-            "Timers", "Rooms", "RoomTypes", "Wallets", "EdgeMachine", "EdgeCluster", "EdgeWire",
-            "EdgeMemory", "EdgeTypes", "Procedures", "Quantities"),
+            "EdgeCoreTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeMachine",
+            "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools"),
+        test(
+            "CorePoolsTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeLedger",
+            "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools", "Procedures",
+            "Quantities", "RoomTypes", "Timers", "Wallets"),
+        test(
+            "CoreRainsTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeLedger",
+            "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools", "Procedures"),
+        test(
+            "CoreStockTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeLedger",
+            "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools"),
+        test(
+            "CoreWalletsTests", uses: "Cashier", "CoreTestSupport", "EdgeCluster", "EdgeCore",
+            "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Procedures",
+            "RoomTypes", "Rooms", "Wallets"),
+        test(
+            "CoreRoomsTests", uses: "CoreTestSupport", "EdgeCore", "EdgeMachine", "EdgeMemory",
+            "EdgeTypes", "Rooms"),
+        test(
+            "CoreCoordinationTests", uses: "CoreTestSupport", "EdgeCore", "EdgeMachine",
+            "EdgeMemory", "EdgeTypes", "EdgeWire", "Timers"),
         test("EdgeRecoveryTests", uses: "EdgeRecovery", "EdgeLedger", "EdgeCluster", "EdgeTypes"),
         test(
             "EdgeReplicaTests", uses: "EdgeReplica", "EdgeRecovery", "Pools", "EdgeMachine",

@@ -11,28 +11,28 @@ domains=(
 select_domain() {
     case $1 in
         pools)
-            domain_units=(PoolsTests EdgeLedgerTests 'EdgeCoreTests:Node|Pool|TextUser|Retirement|Draw|Group|Layout')
+            domain_units=(PoolsTests EdgeLedgerTests Core{Pools,Rains,Stock}Tests)
             domain_files=('conformance_*' 'archive*' quarantine 'retired*' text_users values 'draws*'
                 pool_definitions)
             ;;
         rains)
-            domain_units=({Pools,EdgeCore}'Tests:Rain|RedPacket|Door|Rejection|Treasury')
+            domain_units=(CoreRainsTests 'PoolsTests:Rain|RedPacket|Door|Rejection|Treasury')
             domain_files=(conformance_rain quarantine retired access winners own_wins)
             ;;
         stock)
-            domain_units=({Pools,EdgeCore}'Tests:Stock|Order|Correction|SaleBooks')
+            domain_units=(CoreStockTests 'PoolsTests:Stock|Order|Correction|SaleBooks')
             domain_files=(conformance_stock corrections due_refunds sale_books)
             ;;
         wallets)
-            domain_units=('EdgeCoreTests:Wallet')
+            domain_units=(CoreWalletsTests)
             domain_files=('wallets*' corrections)
             ;;
         rooms)
-            domain_units=({Rooms,ViewerProtocol,WordFilter,EdgeWebSocket}Tests)
+            domain_units=({Rooms,CoreRooms,ViewerProtocol,WordFilter,EdgeWebSocket}Tests)
             domain_files=('rooms*' viewer_page)
             ;;
         coordination)
-            domain_units=(TimersTests 'EdgeCoreTests:Lock|Timer|Outbox')
+            domain_units=(TimersTests CoreCoordinationTests)
             domain_files=(locks 'timers*' rate_limits)
             ;;
         core)

@@ -9,8 +9,9 @@ package_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # Both also leave out debug information, which is more than half of the executable. A backtrace
 # still names the functions.
 # With modules, the C++ compiler reads BoringSSL's headers once, and not for each of its files.
-optimised_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked -debug-info-format none
+common_flags=(-debug-info-format none
     -Xcxx -fmodules -Xcxx -fcxx-modules -Xcxx "-fmodules-cache-path=$package_root/.build/cxx-modules")
+optimised_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked "${common_flags[@]}")
 
 # development_build demo|tests OPTION...: the build of the quickstart and the tests, in .build.
 # Package.swift and development-frontend say which modules it optimises. Swift's runtime is linked
@@ -27,6 +28,16 @@ development_build() (
         export ADDITIONAL_SWIFT_DRIVER_FLAGS=-nonlib-dependency-scanner
     fi
     DOWNPOUR_BUILD=$1 swift_build --package-path "$package_root" "${optimised_flags[@]}" "${@:2}"
+)
+
+# debug_build OPTION...: nothing is optimised, and an edit compiles only the files that it affects.
+# Its programs are in $debug_folder. Large batches save parsing each module's files many times.
+debug_folder=$package_root/.build/debug
+debug_build() (
+    unset DOWNPOUR_BUILD
+    swift_build --package-path "$package_root" -c debug "${common_flags[@]}" --disable-index-store \
+        -Xswiftc -driver-batch-size-limit -Xswiftc 100 -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify \
+        -Xswiftc -Xfrontend -Xswiftc -sil-verify-none -Xswiftc -use-ld=lld "$@"
 )
 
 # production_build OPTION...: the fully optimised build of packages and benchmarks, with Swift's

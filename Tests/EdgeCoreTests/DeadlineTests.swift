@@ -3,6 +3,8 @@ import EdgeMemory
 import EdgeTypes
 import Testing
 
+@testable import CoreTestSupport
+
 @Suite("Deadlines of requests, and stalled commits")
 struct DeadlineTests {
     private let timeout = RequestTimeout()

@@ -3,6 +3,7 @@ import EdgeMemory
 import EdgeTypes
 import Testing
 
+@testable import CoreTestSupport
 @testable import EdgeCore
 
 /// A shard that comes to another node, and what becomes of a `memory` rain on it.

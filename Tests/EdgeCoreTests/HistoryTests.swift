@@ -3,6 +3,8 @@ import EdgeMemory
 import EdgeTypes
 import Testing
 
+@testable import CoreTestSupport
+
 /// Random requests, as a crowd, back ends and operators would send them: the same numbers for
 /// the same seed.
 private struct Crowd {

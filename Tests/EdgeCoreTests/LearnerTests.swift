@@ -3,6 +3,7 @@ import EdgeMemory
 import EdgeTypes
 import Testing
 
+@testable import CoreTestSupport
 @testable import EdgeCore
 @testable import Pools
 

@@ -5,6 +5,8 @@ import EdgeTypes
 import EdgeWire
 import Testing
 
+@testable import CoreTestSupport
+
 /// Entries and snapshots with good checksums that no program of ours wrote: a restart ends with a
 /// reason, never with a trap.
 @Suite("A restart from what cannot be")

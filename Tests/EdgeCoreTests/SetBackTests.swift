@@ -4,6 +4,8 @@ import EdgeMemory
 import EdgeTypes
 import Testing
 
+@testable import CoreTestSupport
+
 private let hourMs = DomainCore.hourMs
 
 @Suite("A shard's time is set back")

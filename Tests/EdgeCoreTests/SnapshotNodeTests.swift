@@ -3,6 +3,8 @@ import EdgeMemory
 import EdgeTypes
 import Testing
 
+@testable import CoreTestSupport
+
 @Suite("Snapshots of a core's shards")
 struct SnapshotNodeTests {
     @Test(

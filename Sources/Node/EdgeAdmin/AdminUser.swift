@@ -3,9 +3,9 @@ import Hummingbird
 
 /// Reads user ids from the URLs of the admin API, where they are percent-encoded.
 enum AdminUser {
-    /// The path parameter `id`.
+    /// The path parameter `user`.
     static func inPath(_ context: BasicRequestContext) throws -> UserName {
-        try decode(try context.parameters.require("id"))
+        try decode(try context.parameters.require("user"))
     }
 
     /// The query parameter `user`, in which `+` is a space; nil if there is none.

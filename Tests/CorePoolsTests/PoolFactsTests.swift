@@ -1,0 +1,162 @@
+import EdgeCore
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+import Pools
+import Quantities
+import Testing
+
+@testable import CoreTestSupport
+
+@Suite("A pool says what it is")
+struct PoolFactsTests {
+    private let core = DomainCore(shards: 4)
+
+    private func facts(_ info: String) throws -> PoolFacts {
+        try #require(PoolFacts(try core.pool(info)))
+    }
+
+    private var snapshotVersions: [UInt32] {
+        core.node.shardIDs.map { shard in
+            var snapshot = core.node.beginSnapshot(of: shard)
+            while !core.node.continueSnapshot(&snapshot, bytes: 1_000) {}
+            return UInt32(snapshot.content.bytes[0])
+        }
+    }
+
+    private var journaledEvents: [PoolEvent.Kind] {
+        core.journal.compactMap {
+            if case .poolControlled(_, _, _, _, _, let event) = $0.entry {
+                event?.kind
+            } else {
+                nil
+            }
+        }
+    }
+
+    @Test("a recorded maker outlasts a restart, whatever the id", arguments: [true, false])
+    func makers(fromSnapshots: Bool) throws {
+        try core.pool("RAIN.CREATE rp-2000 AMOUNT 90 COUNT 9 SLICES 3 MAKER shop")
+        try core.pool("STOCK.CREATE market:sale:1 UNITS 9 SLICES 3 MAKER viewer")
+        try core.restart(fromSnapshots: fromSnapshots)
+        #expect(try facts("RAIN.INFO rp-2000").maker == .shop)
+        #expect(try facts("STOCK.INFO market:sale:1").maker == .viewer)
+        #expect(try core.order("STOCK.RESERVE market:sale:1 7 1 a") != "none")
+        // A repeat by another caller is still a repeat.
+        #expect(try core.word("RAIN.CREATE rp-2000 AMOUNT 90 COUNT 9 SLICES 3") == "ok")
+    }
+
+    @Test("pools of earlier releases are classed by their ids")
+    func earlierMakers() {
+        let digest = String(repeating: "0a", count: 12)
+        let table: [(id: String, family: PoolFamily, maker: PoolMaker)] = [
+            ("market:sale:7:1700000000000", .stock, .shop), ("market:car:7", .stock, .shop),
+            ("show-7-" + digest, .rain, .shop), ("show-7-opening", .rain, .backEnd),
+            ("market:tea", .stock, .backEnd), ("rp-1", .rain, .viewer), ("rp-1", .stock, .backEnd),
+        ]
+        for row in table { #expect(PoolMaker(ofEarlierPool: row.id, row.family) == row.maker) }
+    }
+
+    @Test("a mixed cluster stores only what 0.6 reads, and keeps it", arguments: [true, false])
+    func mixedCluster(fromSnapshots: Bool) throws {
+        core.step { $0.spoken = ProtocolVersion.poolRecords - 1 }
+        try core.pool("RAIN.CREATE rp-1 AMOUNT 90 COUNT 9 OPENS +1h MAKER shop")
+        for verb in ["PAUSE", "RESUME"] {
+            core.pass(ms: 1_000)
+            try core.pool("RAIN.\(verb) rp-1")
+        }
+        #expect(journaledEvents.isEmpty)
+        #expect(!snapshotVersions.contains(SnapshotVersion.ownBooks))
+        // These are the ids that release 0.6 writes and reads.
+        let ids: [UInt64] = core.journal.compactMap {
+            if case .poolControlled(_, _, let id, _, _, _) = $0.entry { id } else { nil }
+        }
+        #expect(ids == [0x9e37_6d61_726b_0200, 0x9e37_6d61_726b_0301])
+
+        core.step { $0.spoken = ProtocolVersion.newest }
+        core.pass(ms: 1_000)
+        try core.pool("RAIN.PAUSE rp-1")
+        #expect(journaledEvents == [.paused])
+        #expect(snapshotVersions.contains(SnapshotVersion.ownBooks))
+        try core.restart(fromSnapshots: fromSnapshots)
+        let pool = try facts("RAIN.INFO rp-1")
+        #expect(pool.maker == .viewer)
+        #expect(pool.pauses.map { $0.fromMs - DomainCore.startMs } == [1_000, 3_000])
+        #expect(pool.pauses.map(\.untilMs) == [DomainCore.startMs + 2_000, nil])
+    }
+
+    @Test("a prize's name may have spaces once every node can replay it")
+    func prizeNames() throws {
+        let (request, payload) = try DomainCore.parse(
+            "RAIN.CREATE p AMOUNT 0 COUNT 1 TIERS 1x0=phone", isSalted: false)
+        guard case .definition(var definition, let actor)? = payload else {
+            preconditionFailure("a creation without a definition")
+        }
+        definition.tiers = try #require(Tier.list("1x0= iPhone  16 Pro "))
+        func create(spoken: UInt16) -> Value? {
+            core.step { $0.spoken = spoken }
+            let number = core.send(request, .definition(definition, actor: actor))
+            return core.replies[number]
+        }
+        #expect(create(spoken: ProtocolVersion.poolRecords - 1) == .text("tryAgain"))
+        #expect(create(spoken: ProtocolVersion.poolRecords) == .text("ok"))
+        try core.restart(fromSnapshots: false)
+        #expect(try facts("RAIN.INFO p").draft.tiers.map(\.prize) == ["iPhone 16 Pro"])
+    }
+
+    @Test(
+        "INFO gives back the definition that has created the pool",
+        arguments: [
+            "RAIN.CREATE p AMOUNT 5000 COUNT 80 KIND luck MIN 2 MAX 900 TIERS 1x88,2x0=cup "
+                + "REGIONS a=2,b=1",
+            "STOCK.CREATE p UNITS 80 PRICE 5000 HOLD 60 GROUP g",
+        ])
+    func roundTrip(creation: String) throws {
+        try core.delivered("group.set g WINS 2")
+        let line =
+            creation + " OPENS 1900000000000 CLOSES 1900000600000 LIMIT 2 DURABILITY journal "
+            + "REQUIRE vip EXCLUDE risky ROOM gala DRAW 30 ROUNDS 2 MAKER shop"
+        try #require(try core.word(line) == "ok")
+        let words = line.split(separator: " ").map(String.init)
+        let draft = try facts(creation.prefix { $0 != "." } + ".INFO p").draft
+        var shown: [String: String] = [:]
+        for option in PoolOption.allCases where option != .id {
+            switch draft.value(of: option) {
+            case .integer(let number)?: shown[option.rawValue.uppercased()] = "\(number)"
+            case .text(let text)?: shown[option.rawValue.uppercased()] = text
+            default: break
+            }
+        }
+        let given = stride(from: 2, to: words.count, by: 2).map { (words[$0], words[$0 + 1]) }
+        #expect(shown == Dictionary(uniqueKeysWithValues: given))
+    }
+
+    @Test("every argument of a creation is an option of the definition")
+    func options() {
+        let arguments = [PoolCommand.rainCreate, .stockCreate].flatMap(\.declaration.arguments)
+        let keys = Set(arguments.map(\.key)).subtracting(["sku", "request"])
+        #expect(keys == Set(PoolOption.allCases.map(\.rawValue)))
+    }
+
+    @Test("another payer or audience puts at stake all that the caller has not counted")
+    func stakes() throws {
+        try core.pool("RAIN.CREATE p AMOUNT 5000 COUNT 80 OPENS +1h REQUIRE vip")
+        let old = try facts("RAIN.INFO p")
+        var (retagged, untagged) = (PoolArguments(), PoolArguments())
+        (retagged.eligibility.tag, untagged.cleared) = ("friend", [.require])
+        for given in [retagged, untagged] {
+            let added = ([0, 2_000, 5_000] as [Fen]).map { old.addedFen(given, countedFen: $0) }
+            #expect(added == [5_000, 3_000, 0])
+        }
+        #expect(old.addedFen(PoolArguments(), countedFen: 0) == 0)
+    }
+
+    @Test("only a fixed opening over a minute ago is past")
+    func pastOpenings() {
+        let nowMs = DomainCore.startMs
+        let times = [0, RelativeTime.encoded(.after(ms: 5)), nowMs - 60_000, nowMs - 60_001]
+        let reasons = times.map { PoolProblem.past(opensMs: $0, nowMs: nowMs)?.cause?.reason }
+        #expect(reasons == [nil, nil, nil, .past])
+    }
+}

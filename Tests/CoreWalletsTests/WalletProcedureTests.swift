@@ -1,0 +1,363 @@
+import EdgeCore
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+import Procedures
+import RoomTypes
+import Rooms
+import Testing
+import Wallets
+
+@testable import CoreTestSupport
+
+@Suite("The steps of gifts, red packets and providers' callbacks")
+struct WalletProcedureTests {
+    /// The replies that a procedure gets, and the steps and the final reply that it must then give.
+    struct Script: Sendable, CustomTestStringConvertible {
+        let testDescription: String
+        let answers: [CoreAnswer]
+        let steps: String
+        let outcome: String
+
+        init(_ name: String, _ answers: [CoreAnswer], _ steps: String, _ outcome: String) {
+            (testDescription, self.answers, self.steps, self.outcome) = (
+                name, answers, steps, outcome
+            )
+        }
+
+        func check(_ procedure: some Procedure) {
+            var (procedure, left, taken) = (procedure, answers[...], [String]())
+            let reply = drive(&procedure) { step in
+                taken.append(step.name)
+                return left.popFirst()
+            }
+            #expect(taken.joined(separator: " ") == steps)
+            #expect(reply?.word == outcome)
+        }
+    }
+
+    static func failure(_ code: ErrorCode) -> CoreAnswer { .error(code, "a step has failed") }
+    static func array(_ items: Value...) -> CoreAnswer { .body(.array(items)) }
+    static func info(_ state: String, granted: Int64) -> CoreAnswer {
+        .body(.map([.init("state", .text(state)), .init("granted", .integer(granted))]))
+    }
+    static let live = array(.text("host"), .integer(7))
+    static let null = CoreAnswer.body(.null)
+    static let noRain = failure(.noRain)
+
+    private func gift(count: UInt64 = 3) throws -> GiftSend {
+        GiftSend(
+            room: try #require(RoomID("hall".utf8)), viewer: try #require(RoomUser([0x31])),
+            gift: Array("rose".utf8), count: count, key: Array("k".utf8))
+    }
+
+    private func packet(fen: Fen = 300, waitMs: Int64 = 0) throws -> RainSend {
+        let (room, viewer) = (try #require(RoomID("hall".utf8)), try #require(RoomUser([0x31])))
+        return try RainSend(
+            id: "rp-1", room: room, viewer: viewer, fen: fen, packets: 3, waitMs: waitMs
+        ) { draft in
+            if let text = draft.refusal { return .failure(ArgumentError(text)) }
+            var definition = PoolDefinition(
+                name: draft.name, kind: draft.kind, units: draft.units, amountFen: draft.amountFen,
+                minFen: draft.minFen, maxFen: 0, holdMs: 0, slices: 0, regions: [],
+                seed: Bits256(1, 2, 3, 4), seedWasGiven: false, commitment: .zero,
+                durability: .journal, initial: draft.terms)
+            definition.funder = draft.funder
+            return .success(definition)
+        }
+    }
+
+    private func topUp(fen: Fen = 500) -> PaymentTake {
+        PaymentTake(provider: "bank", payment: "p", fen: fen, for: .topUp(WalletName(user: 1)))
+    }
+
+    // MARK: Every reply to every step
+
+    static let gifts: [Script] = [
+        .init("paid", [live, array(.text("sent"))], "room gift.pay", "sent"),
+        .init("retry in a closed room", [null, array(.text("repeat"))], "room gift.pay", "repeat"),
+        .init("banned", [failure(.noPermission)], "room", "-noPermission"),
+        .init(
+            "no shared read", [failure(.tryAgain), live, array(.text("sent"))],
+            "room gift.host gift.pay", "sent"),
+        .init(
+            "room unreachable", [failure(.tryAgain), failure(.tryAgain)], "room gift.host",
+            "-tryAgain"),
+        .init("room's reply lost", [failure(.unknown)], "room", "-tryAgain"),
+        .init("payment's reply lost", [live, failure(.unknown)], "room gift.pay", "-unknown"),
+        .init("no such gift", [live, failure(.noGift)], "room gift.pay", "-noGift"),
+    ]
+
+    @Test("a gift takes its steps", arguments: gifts)
+    func giftSteps(script: Script) throws { try script.check(gift()) }
+
+    static let create = "poolInfo gift.host poolCreate"
+    static let packets: [Script] = [
+        .init("sent", [noRain, live, .ok, .ok], create + " room", "sent"),
+        .init("room not live", [noRain, null, .ok, .ok], create + " room", "sent"),
+        .init("look-up lost", [failure(.unknown), live, .ok, .ok], create + " room", "sent"),
+        .init("retry", [info("open", granted: 0), live, .ok, .ok], create + " room", "sent"),
+        .init(
+            "retry, grabbed", [info("closed", granted: 1), live, .ok, .ok], create + " room", "sent"
+        ),
+        .init("retry, closing", [info("closing", granted: 0)], "poolInfo", "-exists"),
+        .init("retry, closed", [info("closed", granted: 0)], "poolInfo", "-exists"),
+        .init("banned", [noRain, failure(.noPermission)], "poolInfo gift.host", "-noPermission"),
+        .init("ban check lost", [noRain, failure(.unknown)], "poolInfo gift.host", "-tryAgain"),
+        .init("too poor", [noRain, live, failure(.insufficient)], create, "-insufficient"),
+        .init("other values", [noRain, live, failure(.exists)], create, "-mismatch"),
+        .init("creation rejected", [noRain, live, failure(.tryAgain)], create, "-tryAgain"),
+        .init("creation lost", [noRain, live, failure(.unknown)], create, "-unknown"),
+        .init(
+            "room unreachable", [noRain, live, .ok, failure(.tryAgain)], create + " room",
+            "-unknown"),
+        .init(
+            "room full", [noRain, live, .ok, failure(.full), .ok], create + " room poolClose",
+            "-exists"),
+        .init(
+            "room full, closing rejected", [noRain, live, .ok, failure(.full), failure(.tryAgain)],
+            create + " room poolClose", "-unknown"),
+    ]
+
+    @Test("a red packet takes its steps", arguments: packets)
+    func packetSteps(script: Script) throws { try script.check(packet()) }
+
+    static let throttled: [Script] = [
+        .init("new", [noRain], "poolInfo", "-throttled"),
+        .init("retry", [info("open", granted: 0), live, .ok, .ok], create + " room", "sent"),
+    ]
+
+    @Test("the rate limit stops a new red packet, but no retry", arguments: throttled)
+    func packetRate(script: Script) throws { try script.check(packet(waitMs: 400)) }
+
+    static let check = array(.text("check"), .integer(0), .integer(9))
+    static let taken = array(.text("taken"))
+    static let topUps: [Script] = [
+        .init("new", [taken], "payment.take", "credited"),
+        .init("repeated", [array(.text("repeat"))], "payment.take", "repeat"),
+        .init("reply lost", [failure(.unknown)], "payment.take", "-unknown"),
+        .init("in the store", [check, array(.text("repeat"))], "payment.take read", "repeat"),
+        .init(
+            "not in the store", [check, null, taken], "payment.take read payment.take", "credited"),
+        .init("store down", [check, .storeIsDown], "payment.take read", "-tryAgain"),
+        .init(
+            "forgotten meanwhile", [check, null, check, failure(.mismatch)],
+            "payment.take read payment.take read", "-mismatch"),
+    ]
+
+    @Test("a top-up takes its steps", arguments: topUps)
+    func topUpSteps(script: Script) { script.check(topUp()) }
+
+    static func order(price: Fen) -> CoreAnswer {
+        .body(.map([.init("qty", .integer(2)), .init("price", .integer(price))]))
+    }
+    static let payments: [Script] = [
+        .init(
+            "paid", [order(price: 50), taken, .outcome(.paid)], "orderInfo payment.take orderPay",
+            "paid"),
+        .init(
+            "counted before", [order(price: 50), check, array(.text("repeat")), .outcome(.paid)],
+            "orderInfo payment.take read orderPay", "paid"),
+        .init("wrong amount", [order(price: 51)], "orderInfo", "-mismatch"),
+        .init("look-up lost", [failure(.unknown)], "orderInfo", "-tryAgain"),
+        .init(
+            "id in use", [order(price: 50), failure(.mismatch)], "orderInfo payment.take",
+            "-mismatch"),
+    ]
+
+    @Test("a provider's payment of an order takes its steps", arguments: payments)
+    func paymentSteps(script: Script) {
+        script.check(
+            PaymentTake(provider: "bank", payment: "p", fen: 100, for: .order(OrderID(rawValue: 1)))
+        )
+    }
+
+    // MARK: Arguments
+
+    @Test("only a viewer's gift is checked against the room's bans")
+    func bans() throws {
+        let words = ["hall", "1", "rose", "3", "k"].map { Array($0.utf8) }
+        let backEnd = try GiftSend(CommandArguments(WalletCommand.giftSend.spec, words: words))
+        let viewers = try [gift(), backEnd].map { gift -> [String?] in
+            var gift = gift
+            guard case .room(.query(_, .host(let viewer))) = gift.start(),
+                case .command(_, let given) = gift.resume(with: Self.failure(.tryAgain))
+            else { return [] }
+            return [viewer?.description, given.text("viewer")]
+        }
+        #expect(viewers == [["1", "1"], [nil, nil]])
+    }
+
+    @Test("bad values are rejected before any money moves")
+    func badValues() throws {
+        try Script("", [Self.live], "room", "-badArgument").check(gift(count: 0))
+        #expect(throws: ArgumentError.self) { try packet(fen: 2) }
+        let words = ["hall", "", "rose", "3", "k"].map { Array($0.utf8) }
+        let given = try CommandArguments(WalletCommand.giftSend.spec, words: words)
+        #expect(throws: ArgumentError(UserName.rule)) { try GiftSend(given) }
+    }
+
+    @Test("a red packet's id hashes the viewer's length, the viewer and the key")
+    func packetID() throws {
+        let viewer = try #require(RoomUser(Array("ann".utf8)))
+        let id = RainSend.id(viewer: viewer, key: Array("0123456789abcdef".utf8)) { $0 }
+        #expect(id == "rp-03616e6e303132333435363738396162")
+    }
+
+    // MARK: With a real core
+
+    private func funded() throws -> DomainCore {
+        var settings = WalletSettings()
+        settings.retentionMs = 10_000
+        let core = DomainCore(shards: 4, domains: Domain.all(hasStore: true, wallets: settings))
+        _ = try core.settled("wallet.transfer external:bank user:1 1000 first")
+        _ = try core.settled("gift.set rose price 10")
+        return core
+    }
+
+    /// Runs a procedure with a live room, whose home gives `attached`, and a store that has `rows`.
+    ///
+    /// - Returns: nil if the listener has died after `steps` steps.
+    private func run(
+        _ procedure: some Procedure, on core: DomainCore, steps: Int = .max,
+        host: CoreAnswer = live, attached: CoreAnswer = .ok, rows: [[Projection.Cell]] = []
+    ) throws -> String? {
+        var (procedure, left) = (procedure, steps)
+        return try drive(&procedure) { step in
+            guard left > 0 else { return nil }
+            left -= 1
+            let number: UInt32
+            switch step {
+            case .command(let command, _) where command === GiftCommand.host.declared:
+                return Self.live
+            case .command(let command, let given):
+                let (request, payload) = try command.request(given, .unassigned)
+                number = core.send(request, .command(payload))
+            case .pools(let request, let payload): number = core.send(request, payload)
+            case .room(.query(_, .host)): return host
+            case .room: return attached
+            case .read(_, let reply): return reply(rows)
+            case .reply, .provider, .turn: return nil
+            }
+            core.settle()
+            return core.answers[number]
+        }?.word
+    }
+
+    @Test(
+        "a gift is paid once, after whichever step its node dies", arguments: 0...2, [false, true])
+    func giftOnce(steps: Int, fromSnapshots: Bool) throws {
+        let core = try funded()
+        _ = try run(gift(), on: core, steps: steps)
+        try core.restart(fromSnapshots: fromSnapshots)
+        #expect(try run(gift(), on: core) == (steps == 2 ? "repeat" : "sent"))
+        #expect(try run(gift(count: 4), on: core) == "-mismatch")
+        #expect(
+            try ["user:1", "user:host", "platform:gifts"].map(core.money)
+                == [[970, 0], [15, 0], [15, 0]])
+    }
+
+    enum EndOfGathering: CaseIterable { case deadline, transfer, restart }
+
+    @Test(
+        "a crowded room's gift is paid at once, and credited with its shard's next flush",
+        arguments: EndOfGathering.allCases)
+    func crowdedGift(end: EndOfGathering) throws {
+        let (core, crowded) = (
+            try funded(), Self.array(.text("host"), .integer(7), .text("crowded"))
+        )
+        #expect(try run(gift(), on: core, host: crowded) == "sent")
+        #expect(try ["user:1", "user:host"].map(core.money) == [[970, 0], [0, 0]])
+        switch end {
+        case .deadline: core.pass(ms: GiftNote.gatherMs(shards: 4))
+        case .transfer: _ = try core.settled("wallet.transfer user:1 user:2 1 other")
+        case .restart: try core.restart(fromSnapshots: true)
+        }
+        core.settle()
+        #expect(try ["user:host", "platform:gifts"].map(core.money) == [[15, 0], [15, 0]])
+    }
+
+    @Test(
+        "a red packet is paid once, after whichever step its node dies", arguments: 0...4,
+        [false, true])
+    func packetOnce(steps: Int, fromSnapshots: Bool) throws {
+        let core = try funded()
+        _ = try run(packet(), on: core, steps: steps)
+        try core.restart(fromSnapshots: fromSnapshots, downMs: 5_000)
+        #expect(try run(packet(), on: core) == "sent")
+        #expect(try run(packet(fen: 301), on: core) == "-mismatch")
+        #expect(try ["user:1", "escrow:rp-1"].map(core.money) == [[700, 0], [300, 0]])
+
+        let won = try core.settled(DomainCore.request(.grab, .rain, "rp-1", user: 2))
+        core.pass(ms: 24 * 3_600_000, strideMs: 3_600_000)
+        for _ in 0..<5 { core.settle() }
+        guard case .integer(let fen) = won, fen > 0 else { throw CancellationError() }
+        #expect(
+            try ["user:1", "user:2", "escrow:rp-1"].map(core.money)
+                == [[1_000 - fen, 0], [fen, 0], [0, 0]])
+    }
+
+    @Test(
+        "a red packet for a full room goes back, after whichever step its node dies",
+        arguments: 0...5)
+    func packetReturned(steps: Int) throws {
+        let (core, full) = (try funded(), Self.failure(.full))
+        _ = try run(packet(), on: core, steps: steps, attached: full)
+        try core.restart(fromSnapshots: false)
+        #expect(try run(packet(), on: core, attached: full) == "-exists")
+        for _ in 0..<5 { core.settle() }
+        #expect(try ["user:1", "escrow:rp-1"].map(core.money) == [[1_000, 0], [0, 0]])
+    }
+
+    @Test("a top-up that has left memory is found in the store", arguments: [false, true])
+    func forgottenTopUp(fromSnapshots: Bool) throws {
+        let core = try funded()
+        #expect(try run(topUp(), on: core) == "credited")
+        #expect(try run(topUp(), on: core) == "repeat")
+        core.pass(ms: 12_000)
+        try core.restart(fromSnapshots: fromSnapshots)
+        let row: [Projection.Cell] = [
+            .text("bank"), .text("p"), .text("user:1"), .null, .integer(500),
+        ]
+        #expect(try run(topUp(), on: core, steps: 1) == nil)
+        #expect(try run(topUp(), on: core, rows: [row]) == "repeat")
+        #expect(try run(topUp(fen: 501), on: core, rows: [row]) == "-mismatch")
+        #expect(try core.money("user:1") == [1_500, 0])
+    }
+}
+
+/// Runs a procedure until it replies; nil if `perform` has no reply to a step.
+private func drive(
+    _ procedure: inout some Procedure, perform: (ProcedureStep) throws -> CoreAnswer?
+) rethrows -> CoreAnswer? {
+    var step = procedure.start()
+    while true {
+        if case .reply(let reply) = step { return reply }
+        guard let answer = try perform(step) else { return nil }
+        step = procedure.resume(with: answer)
+    }
+}
+
+extension ProcedureStep {
+    fileprivate var name: String {
+        switch self {
+        case .command(let command, _): command.spec.name
+        case .pools(let request, _): "\(request.operation)"
+        case .room: "room"
+        case .read: "read"
+        case .provider, .turn: "provider"
+        case .reply: "reply"
+        }
+    }
+}
+
+extension CoreAnswer {
+    /// The reply's first word, or its error's code after a minus sign.
+    fileprivate var word: String {
+        if case .error(let code, _) = self { return "-\(code)" }
+        if case .outcome(let outcome) = self { return "\(outcome)" }
+        if case .body(let body) = self, case .text(let word)? = body.parts.first { return word }
+        return "\(self)"
+    }
+}
