@@ -12,6 +12,7 @@ VARIABLES = {
     "0.4.0": ("DOWNPOUR_0_4_0_BINARY",),
     "0.5.0": ("DOWNPOUR_0_5_0_BINARY",),
     "0.6.0": ("DOWNPOUR_0_6_0_BINARY",),
+    "0.7.0": ("DOWNPOUR_0_7_0_BINARY",),
 }
 
 

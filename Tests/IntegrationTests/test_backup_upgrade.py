@@ -18,6 +18,9 @@ from servers import wait_for_lag
 from test_backup_cluster import ENV, maria  # noqa: F401
 from test_store_schema import load_sqlite
 
+# The versions of the manifest and the store that this program writes.
+NEWEST = (2, 19)
+
 
 def versions(node, path):
     """Those of a new backup's manifest and store."""
@@ -65,7 +68,8 @@ def test_the_store_shows_its_new_schema_only_with_the_new_protocol(directory, st
 @pytest.mark.parametrize("engine", ["sqlite", "mariadb"])
 @pytest.mark.parametrize("release, protocol, formats",
                          [("0.1.0-wallets", 16, (1, 14)), ("0.2.0", 19, (2, 16)),
-                          ("0.3.0", 20, (2, 17)), ("0.6.0", 23, (2, 18))])
+                          ("0.3.0", 20, (2, 17)), ("0.6.0", 23, (2, 18)),
+                          ("0.7.0", 24, (2, 19))])
 def test_each_release_reads_the_others_backup_around_a_rollback(
         request, directory, make_node, engine, release, protocol, formats):
     def previous(*words):
@@ -86,8 +90,9 @@ def test_each_release_reads_the_others_backup_around_a_rollback(
         if binary == old:
             previous("backup", directory / "before-undo", "--admin", admin_url(node))
             succeeds("backup", "verify", directory / "before-undo")
-            succeeds("store", "migrate", "--undo", *([] if server else ["--data", node.data]),
-                     env=env)
+            if formats != NEWEST:
+                succeeds("store", "migrate", "--undo", *([] if server else ["--data", node.data]),
+                         env=env)
         assert versions(node, directory / f"new-{user}") == formats
         previous("backup", "verify", directory / f"new-{user}")
         previous("backup", directory / f"old-{user}", "--admin", admin_url(node))
@@ -101,4 +106,4 @@ def test_each_release_reads_the_others_backup_around_a_rollback(
     backups.check_restored(restored.start(), [], env=env)
     # The node gives the store its new number a moment after it has started.
     paths = (directory / f"after-{attempt}" for attempt in itertools.count())
-    eventually(lambda: versions(restored, next(paths)) == (2, 19), 60)
+    eventually(lambda: versions(restored, next(paths)) == NEWEST, 60)

@@ -9,7 +9,7 @@ from releases import released
 from servers import wait_for_lag
 from wallets import await_balances, fund
 
-RELEASES = ["0.1.0-wallets", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"]
+RELEASES = ["0.1.0-wallets", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"]
 USERS = [f"用户{number}" for number in range(8)]
 
 

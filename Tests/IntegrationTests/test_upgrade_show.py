@@ -45,7 +45,7 @@ def has_beat(node):
 
 @pytest.mark.long
 @pytest.mark.load
-@pytest.mark.parametrize("release", ["0.5.0", "0.6.0"])
+@pytest.mark.parametrize("release", ["0.5.0", "0.6.0", "0.7.0"])
 def test_a_busy_room_and_waiting_payouts_go_through_an_upgrade(directory, make_node, release):
     show = directory / "show.yaml"
     show.write_text(SHOW)
