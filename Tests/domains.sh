@@ -90,7 +90,7 @@ select_domain() {
             domain_units=()
             domain_files=(
                 'front*' 'packages*' 'deploy*' build_progress container_health 'manual*'
-                without_checkout systems supervision outbound_proxy
+                without_checkout systems supervision outbound_proxy run_script
             )
             ;;
         *) return 1 ;;

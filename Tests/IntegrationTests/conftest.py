@@ -13,7 +13,7 @@ import pytest
 import node as nodes
 import servers
 
-pytest_plugins = ["selection", "missing_tools", "room_fixtures", "market_fixtures"]
+pytest_plugins = ["selection", "missing_tools", "cpu_time", "room_fixtures", "market_fixtures"]
 
 _numbers = itertools.count(1)
 
