@@ -49,7 +49,7 @@ def test_a_return_a_gift_and_a_chat_message_each_have_a_cost(directory):
 
 @pytest.mark.long
 @pytest.mark.load
-def test_the_headline_has_the_rows_of_the_readme(directory):
+def test_the_headline_has_the_rows_of_the_manual(directory):
     def without_figures(text):
         return [re.sub(r"\d[\d,.]*", "0", line) for line in text.splitlines() if line[:1] == "|"]
 
@@ -58,5 +58,6 @@ def test_the_headline_has_the_rows_of_the_readme(directory):
         text=True, env={**os.environ, "DOWNPOUR_BINARY": str(BINARY)}, timeout=300)
     assert result.returncode == 0, result.stdout + result.stderr
     assert f"Downpour {downpour('--version').stdout.strip()}," in result.stdout
-    readme = (ROOT / "README.md").read_text().partition("## Performance")[2].partition("\n## ")[0]
-    assert without_figures(result.stdout) == without_figures(readme)
+    page = (ROOT / "Sources/Manual/reference/Measurements.md").read_text()
+    section = page.partition("## Against Redis")[2].partition("\n## ")[0]
+    assert without_figures(result.stdout) == without_figures(section)

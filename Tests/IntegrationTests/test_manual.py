@@ -40,6 +40,7 @@ PAYOUT_GUIDES = [MANUAL / "guides/Payouts.md", MANUAL / "guides/PayoutsChinese.m
 FENCE = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 PORT = re.compile(r"\b76[0-4][0-3]\b")
 PATIENCE_SECONDS = 60
+CHINESE_PAGES = [page for page in PAGES if page.name.endswith("Chinese.md")]
 
 # Stands in for `downpour` on the PATH, so that no example reaches a default port.
 WRAPPER = """#!/bin/sh
@@ -131,12 +132,19 @@ def name_of(page):
 @pytest.mark.parametrize(
     "page",
     [page for page in PAGES
-     if steps_of(page) and page not in [DEPLOY_GUIDE, EVENING_GUIDE, *PAYOUT_GUIDES]],
+     if steps_of(page) and page not in [DEPLOY_GUIDE, EVENING_GUIDE, *PAYOUT_GUIDES,
+                                        *CHINESE_PAGES]],
     ids=name_of,
 )
 def test_the_examples_print_what_the_page_shows(page, directory):
     with contextlib.closing(Shell(directory)) as shell:
         run_steps(shell, steps_of(page))
+
+
+def test_the_chinese_examples_are_the_english_ones_which_run():
+    for page in filter(steps_of, CHINESE_PAGES):
+        english = re.search(r"<!-- checked against (\S+)", page.read_text())[1]
+        assert steps_of(page) == steps_of(page.parent / english), name_of(page)
 
 
 def run_steps(shell, steps):
@@ -199,6 +207,18 @@ def test_the_demo_prints_the_lines_that_the_readme_shows():
     assert result.returncode == 0, result.stdout + result.stderr
     printed = iter(without_figures(result.stdout))
     assert all(line in printed for line in without_figures(shown)), result.stdout
+
+
+def test_the_readmes_figures_are_those_of_the_measurements():
+    def rates(page):
+        rows = [re.findall(r"\| (([\d,]+) \(p99 .*?\))", row) for row in prose(page).splitlines()]
+        return [row for row in rows if row]
+
+    shown, measured = rates(ROOT / "README.md"), rates(MANUAL / "reference/Measurements.md")
+    assert len(shown) == 4 and all(row in measured for row in shown)
+    assert rates(MANUAL / "start/Chinese.md") == shown
+    first_screen = prose(ROOT / "README.md").partition("\n## ")[0]
+    assert all(rate in first_screen for _, rate in shown[0])
 
 
 def test_the_index_leads_to_the_shop_whose_index_lists_its_pages():

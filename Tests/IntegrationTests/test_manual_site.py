@@ -56,17 +56,26 @@ def phone(site):
 
 def test_a_phone_searches_in_both_languages_and_asks_no_other_host(phone):
     phone.locator(".md-header label[for=__search]").first.click()
-    for words, page in [("quarantined units", "Durability.html"),
-                        ("主备切换", "DatabaseChinese.html")]:
+    for words, page in [("quarantined units", "Durability"), ("主备切换", "DatabaseChinese"),
+                        ("--max-wait", "Overload"), ("-TRYAGAIN", "Errors"),
+                        ("oversell", "FlashSale"), ("no-idempotency-key", "Errors"),
+                        ("seckill", "FlashSale"), ("超卖", "FlashSaleChinese"),
+                        ("退款", "RefundsChinese")]:
         phone.get_by_role("textbox", name="Search").fill(words)
         phone.keyboard.press("End")
-        expect(phone.locator(f".md-search-result a[href*='{page}']").first).to_be_visible(
-            timeout=60_000)
-    for page in ("start/Overview", "concepts/Architecture", "operating/MonitoringChinese"):
+        first_five = phone.locator(".md-search-result__item:nth-child(-n+5)")
+        expect(first_five.locator(f"a[href*='/{page}.html']").first).to_be_visible(timeout=60_000)
+    for page in ("index", "start/Overview", "concepts/Architecture", "guides/FlashSaleChinese",
+                 "operating/MonitoringChinese"):
         phone.goto(f"{page}.html")
         assert phone.evaluate("document.documentElement.scrollWidth") <= 375, page
         assert phone.evaluate("[...document.images].every(image => image.naturalWidth > 0)"), page
     assert phone.get_attribute("html", "lang") == "zh-Hans"
+
+
+def test_the_first_page_has_a_picture_and_a_command(phone):
+    expect(phone.locator("article img").first).to_be_visible()
+    expect(phone.locator("article pre").first).to_contain_text("./topology/quickstart")
 
 
 def test_the_button_of_an_example_copies_only_its_commands(phone):

@@ -1,4 +1,4 @@
-"""Prints the performance table of README.md. Progress and all other figures go to stderr."""
+"""Prints the first table of Measurements.md. Progress and all other figures go to stderr."""
 
 import argparse
 import json

@@ -1,6 +1,7 @@
 """Makes a site of pages that are written to be read in the repository. MkDocs calls `on_…`."""
 
 import html
+import json
 import logging
 import os
 import re
@@ -141,3 +142,16 @@ def on_post_page(output: str, page: Any, **_: Any) -> str:
     if page.file.src_uri.endswith("Chinese.md"):
         return output.replace('<html lang="en"', '<html lang="zh-Hans"', 1)
     return output
+
+
+def on_post_build(config: Any) -> None:
+    """Makes a flag one word of the search's index, and ranks the page of error codes first."""
+    file = Path(config.site_dir, "search/search_index.json")
+    index = json.loads(file.read_text("utf-8"))
+    for section in index["docs"]:
+        if section["location"] == "reference/Errors.html#errors-of-commands":
+            section["tags"] = sorted(set(re.findall(r"<code>-([A-Z]+)", section["text"])))
+        # The search splits words at "-", but not at a non-breaking hyphen. See site.js.
+        for field in ("title", "text"):
+            section[field] = re.sub(r"(?i)(?<=[a-z])-(?=[a-z])", "\u2011", section[field])
+    file.write_text(json.dumps(index, separators=(",", ":")), "utf-8")

@@ -22,6 +22,7 @@ theme:
   palette: {primary: red, accent: red}
   features: [content.code.copy, navigation.indexes, navigation.tabs, navigation.sections, search.highlight]
 extra_css: [images/site.css]
+extra_javascript: [images/site.js]
 
 plugins:
   # jieba puts U+200B between Chinese words.
