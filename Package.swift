@@ -342,20 +342,76 @@ if !coreOnly {
             exclude: ["downpour-market", "Storefront/Page", "openapi.yaml"], settings: application),
         program(
             "downpour-market", at: "Sources/Market/downpour-market", uses: "Market", "Supervision"),
-        program(
-            "downpour", uses: "Cashier", "EdgeServer", "EdgeCore", "EdgeCluster", "EdgeStores",
-            "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeMemory",
-            "EdgeTypes", "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator",
-            "TopologyFiles", "StrictYAML", "Rooms", "EdgeMachine", "Quantities", "Timers", "JSON",
-            "EdgeAdmin", "Wallets", "CLoad", "Market", "ChildNodes", "EdgeRecovery", "Pages",
-            "HTTPCalls", "Arbiters", "Audit", "Authentication", "Backups", "Bills", "EdgeBus",
-            "EventQueues", "NodeBasics", "NodeRuntime", "OutboundHTTP", "Procedures", "Providers",
-            "Strictness", "Supervision", "RedisStore", "RedisSync", "Sinks", "StoreDumps",
-            "StoreQueries", "StoreRetention", "ArgumentParser", "NIOCore", "NIOPosix", "NIOHTTP1",
-            "NIOWebSocket", "Hummingbird", "Histogram", "Logging", "ServiceLifecycle",
-            exclude: ["Demo/Page", "Init/Examples"]),
     ]
 }
+
+// The command line: a module for each job, under a thin executable.
+targets += layer(
+    "Sources/downpour",
+    others: [
+        module(
+            "CLIShared", at: "Shared", uses: "Audit", "ChildNodes", "EdgeAdmin", "EdgeJournal",
+            "EdgeLedger", "EdgeReconciler", "EdgeStores", "EdgeTypes", "HTTPCalls", "NodeBasics",
+            "NodeRuntime", "Quantities", "RedisStore", "RedisSync", "Strictness", "Supervision",
+            "ArgumentParser", "Logging", "NIOCore"),
+        module(
+            "CLISettings", at: "Settings", uses: "CLIShared", "Authentication", "EdgeBus",
+            "EdgeCluster", "EdgeMachine", "EdgeReconciler", "EdgeServer", "EdgeStores", "EdgeTypes",
+            "EventQueues", "NodeBasics", "NodeRuntime", "OutboundHTTP", "Quantities", "RedisSync",
+            "Rooms", "Sinks", "StrictYAML", "Strictness", "TopologyFiles", "Wallets",
+            "ArgumentParser"),
+        module(
+            "CLITopology", at: "Topology", uses: "CLIShared", "EdgeAdmin", "EdgeCluster",
+            "EdgeMemory", "EdgeReconciler", "EdgeTypes", "Quantities", "StrictYAML",
+            "TopologyFiles", "ArgumentParser"),
+        module(
+            "CLIPools", at: "Pools", uses: "CLIShared", "EdgeAdmin", "EdgeCore", "EdgeMachine",
+            "EdgeServer", "EdgeTypes", "Pools", "Quantities", "StrictYAML", "ArgumentParser"),
+        module(
+            "CLIStore", at: "Store", uses: "CLISettings", "CLIShared", "Arbiters", "Audit",
+            "Backups", "Bills", "COpenSSL", "EdgeAdmin", "EdgeCore", "EdgeJournal", "EdgeLedger",
+            "EdgeMemory", "EdgeReconciler", "EdgeRecovery", "EdgeServer", "EdgeStores", "EdgeTypes",
+            "EventQueues", "HTTPCalls", "JSON", "NodeRuntime", "Procedures", "Providers",
+            "RedisStore", "RedisSync", "StoreDumps", "StoreQueries", "StoreRetention", "Wallets",
+            "ArgumentParser"),
+        module(
+            "CLIInit", at: "Init", uses: "CLISettings", "CLIShared", "CLITopology", "Arbiters",
+            "Authentication", "EdgeCluster", "EdgeReconciler", "EdgeServer", "EdgeStores",
+            "EdgeTypes", "EdgeWire", "NodeBasics", "NodeRuntime", "Pages", "RedisStore",
+            "RedisSync", "StoreDumps", "StrictYAML", "Strictness", "TopologyFiles",
+            "ArgumentParser", exclude: ["Examples"]),
+        module(
+            "CLILoad", at: "Load", uses: "CLIPools", "CLISettings", "CLIShared", "CLITopology",
+            "Authentication", "CLoad", "COpenSSL", "CapacitySimulator", "EdgeMemory", "EdgeTypes",
+            "EdgeWire", "HTTPCalls", "JSON", "Pages", "Quantities", "ScenarioFiles", "Simulator",
+            "StrictYAML", "TopologyFiles", "Wallets", "ArgumentParser", "Histogram", "NIOCore"),
+        module(
+            "CLIDeclared", at: "Declared", uses: "CLIPools", "CLIShared", "CLIStore", "EdgeAdmin",
+            "EdgeCore", "EdgeMachine", "EdgeServer", "EdgeTypes", "EdgeWire", "JSON", "NodeRuntime",
+            "Pools", "Quantities", "Rooms", "Strictness", "Timers", "Wallets", "ArgumentParser"),
+        module(
+            "CLICluster", at: "Cluster", uses: "CLIPools", "CLISettings", "CLIShared", "CLIStore",
+            "Arbiters", "EdgeAdmin", "EdgeJournal", "EdgeReconciler", "EdgeStores", "HTTPCalls",
+            "NodeRuntime", "Pools", "Quantities", "Rooms", "Strictness", "ArgumentParser", "Logging"
+        ),
+        module(
+            "CLIDemo", at: "Demo", uses: "CLILoad", "CLIPools", "CLIShared", "CLIStore", "Audit",
+            "COpenSSL", "ChildNodes", "EdgeAdmin", "EdgeLedger", "EdgeReconciler", "EdgeServer",
+            "EdgeStores", "EdgeTypes", "NodeBasics", "NodeRuntime", "Pages", "StoreQueries",
+            "Strictness", "ArgumentParser", "Histogram", "Hummingbird", "Logging", "NIOCore",
+            "NIOHTTP1", "NIOPosix", "NIOWebSocket", exclude: ["Page"]),
+        module(
+            "CLISimulate", at: "Simulate", uses: "CLILoad", "CLIShared", "CLITopology",
+            "Authentication", "CLoad", "COpenSSL", "CapacitySimulator", "ChildNodes", "EdgeCluster",
+            "EdgeCore", "EdgeMemory", "EdgeServer", "EdgeTypes", "EdgeWire", "NodeRuntime",
+            "ScenarioFiles", "Simulator", "StrictYAML", "TopologyFiles", "ArgumentParser",
+            "Histogram"),
+        program(
+            "downpour", at: "Main", uses: "CLICluster", "CLIDeclared", "CLIDemo", "CLIInit",
+            "CLILoad", "CLISettings", "CLIShared", "CLISimulate", "CLIStore", "CLITopology",
+            "COpenSSL", "ChildNodes", "Market", "NodeBasics", "Supervision", "ArgumentParser",
+            "Logging"),
+    ])
 
 // MARK: Simulators, benchmarks and tests
 

@@ -34,13 +34,23 @@ struct ImportTests {
         "EdgeCore": ["Procedures", "Cashier"],
     ]
 
+    /// Large modules, each with the only modules of the command line that may wait for it.
+    static let importedOnlyBy: [String: Set<String>] = [
+        "Market": ["downpour"], "Simulator": ["CLILoad", "CLISimulate"],
+        "CapacitySimulator": ["CLILoad", "CLISimulate"],
+        "ScenarioFiles": ["CLILoad", "CLISimulate"],
+    ]
+
     static let sources = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         .deletingLastPathComponent().deletingLastPathComponent()
         .appendingPathComponent("Sources").path
 
     /// Each module's folder, relative to `Sources`.
     static func folders() throws -> [String: String] {
-        var folders = ["downpour": "downpour", "Market": "Market", "DownpourClient": "Client"]
+        var folders = ["Market": "Market", "DownpourClient": "Client"]
+        for name in try FileManager.default.contentsOfDirectory(atPath: "\(sources)/downpour") {
+            folders[name == "Main" ? "downpour" : "CLI" + name] = "downpour/\(name)"
+        }
         for parent in ["Node", "Stores", "Domains", "Log", "Base", "Base/C"] {
             for name in try FileManager.default.contentsOfDirectory(atPath: "\(sources)/\(parent)")
             where name != "C" {
@@ -79,6 +89,9 @@ struct ImportTests {
             if module != "EdgeMemory" || !bridges.contains(other) {
                 return "the deterministic core imports only its own modules"
             }
+        }
+        if module.hasPrefix("CLI"), importedOnlyBy[other]?.contains(module) == false {
+            return "it must not wait for that one"
         }
         guard let own = layer(module), let imported = layer(other) else { return nil }
         if imported < own { return "imports point down" }
@@ -131,7 +144,7 @@ struct ImportTests {
             ("EdgeStores", "EdgeCore"), ("EdgeWire", "EdgeMachine"), ("Locks", "Foundation"),
             ("EdgeCore", "NIOCore"), ("Wallets", "Pools"), ("DownpourClient", "EdgeTypes"),
             ("Market", "EdgeServer"), ("EdgeJournal", "Rooms"), ("EdgeServer", "Audit"),
-            ("Procedures", "Providers"),
+            ("Procedures", "Providers"), ("CLIShared", "Simulator"), ("CLIDemo", "Market"),
         ])
     func notices(module: String, other: String) throws {
         #expect(try Self.violation(module, imports: other, folders: Self.folders()) != nil)

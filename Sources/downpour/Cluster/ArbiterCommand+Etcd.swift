@@ -1,5 +1,7 @@
 import Arbiters
 import ArgumentParser
+import CLIShared
+import CLIStore
 import EdgeReconciler
 import EdgeStores
 import Foundation

@@ -1,5 +1,7 @@
 import Arbiters
 import ArgumentParser
+import CLISettings
+import CLIShared
 import EdgeReconciler
 import EdgeStores
 import Foundation

@@ -1,3 +1,4 @@
+import CLIShared
 import EdgeAdmin
 import Foundation
 
@@ -42,17 +43,6 @@ enum BreakerTable {
             let lag = "\(Double(row.lagMs / 100) / 10) s"
             table.append([row.target, row.state, nodes, lag, dead, row.error ?? "-"])
         }
-        return aligned(table)
-    }
-
-    /// Pads the cells of each column to one width.
-    static func aligned(_ rows: [[String]]) -> [String] {
-        let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
-        return rows.map { (row: [String]) -> String in
-            let cells = zip(row, widths).map { text, width in
-                text + String(repeating: " ", count: width - text.count)
-            }
-            return cells.joined(separator: "  ").trimmingCharacters(in: .whitespaces)
-        }
+        return Figures.aligned(table)
     }
 }

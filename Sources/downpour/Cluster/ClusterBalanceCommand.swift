@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import EdgeAdmin
 import Foundation
 import Quantities
@@ -197,6 +198,6 @@ struct ClusterBalanceCommand: AsyncParsableCommand {
             return [name] + counts.map(String.init)
         }
         let header = ["node", "viewers", "share", "of other nodes", "held by a rain"]
-        for line in BreakerTable.aligned([header] + rows) { Console.say(line) }
+        for line in Figures.aligned([header] + rows) { Console.say(line) }
     }
 }

@@ -1,16 +1,19 @@
 import ArgumentParser
+import CLIShared
 import EdgeAdmin
 import Foundation
 
 /// What a node knows of its cluster.
-struct ClusterCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ClusterCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "cluster",
         abstract: "Check, balance or stop the cluster, through one of its nodes.",
         subcommands: [
             ClusterStatus.self, ClusterBalanceCommand.self, ClusterStopCommand.self,
             ArbiterCommand.self,
         ])
+
+    package init() {}
 }
 
 /// The members at a glance.
@@ -44,7 +47,7 @@ struct ClusterStatus: AsyncParsableCommand {
         }
         let answer = try options.client.checked(reply)
         let cluster = try answer.read(ClusterReply.self)
-        let replies = await Self.statuses(of: cluster, options.client)
+        let replies = await options.client.statuses(of: cluster)
         let nodes = cluster.nodes.compactMap { replies[$0.name]?.status }
         var failover = replies.compactMapValues(\.status.failover)
         failover[cluster.node] = cluster.failover
@@ -131,8 +134,6 @@ struct ClusterStatus: AsyncParsableCommand {
 
     // MARK: The members' own status
 
-    typealias Received = (status: NodeStatus, json: String)
-
     /// The fields of a node's status that `--json` passes on as they came.
     private static let relayedKeys = [
         "clock", "consumerGroups", "failover", "providerRejections", "storeBlocked", "storeWarning",
@@ -142,29 +143,8 @@ struct ClusterStatus: AsyncParsableCommand {
         "sharedSettings",
     ]
 
-    /// By name. A member that does not reply soon is missing.
-    static func statuses(of cluster: ClusterReply, _ client: AdminClient) async -> [String:
-        Received]
-    {
-        await withTaskGroup(of: (String, Received?).self) { group in
-            for member in cluster.nodes where member.state == "alive" {
-                group.addTask {
-                    let reply =
-                        member.name == cluster.node
-                        ? try? await client.send("GET", "/v1/status", timeoutSeconds: 3)
-                        : await client.peer(member).ask("/v1/status", timeoutSeconds: 3)
-                    guard let reply, reply.status == 200,
-                        let status = try? reply.read(NodeStatus.self)
-                    else { return (member.name, nil) }
-                    return (member.name, (status, reply.text))
-                }
-            }
-            return await group.reduce(into: [:]) { all, one in all[one.0] = one.1 }
-        }
-    }
-
     /// What `--json` adds to a member.
-    private static func fields(_ reply: Received) throws -> [String: Any] {
+    private static func fields(_ reply: AdminClient.Received) throws -> [String: Any] {
         let status = try JSONSerialization.jsonObject(with: Data(reply.json.utf8)) as? [String: Any]
         var fields: [String: Any] = [
             "lagMs": NSNull(), "lagEntries": NSNull(), "shardsWaiting": 0, "shardsPossiblyLost": 0,
@@ -207,7 +187,7 @@ struct ClusterStatus: AsyncParsableCommand {
                 + "\(well) of \(staying.count) nodes are healthy, as \(cluster.node) "
                 + "sees it")
         let rows = [Self.columns] + members.map { Self.row($0, statuses[$0.name]) }
-        for line in BreakerTable.aligned(rows) { Console.say(line) }
+        for line in Figures.aligned(rows) { Console.say(line) }
         explain(cluster, statuses)
     }
 

@@ -1,3 +1,4 @@
+import CLIShared
 import EdgeAdmin
 import Foundation
 import Pools
@@ -9,7 +10,7 @@ enum GrowthFindings {
             guard !names.isEmpty else { return [] }
             return [
                 "these \(kind) have layouts that are out of date, so their load is uneven and grabs hop: "
-                    + TopologyReport.listed(names.sorted()), "  remedy: " + remedy,
+                    + Figures.listed(names.sorted()), "  remedy: " + remedy,
             ]
         }
         let pools = lines(
@@ -32,31 +33,5 @@ enum GrowthFindings {
             "  remedy: keep those disks until you have run `downpour backup`, or have dumped the "
                 + "database and run `downpour store dumped`",
         ]
-    }
-
-    /// Call it after a creation. Only the cluster knows how many slices a group gives its pools.
-    static func warnOfSlices(created body: [String: Any], at path: String, _ client: AdminClient)
-        async
-    {
-        guard let id = (body["id"] ?? body["sku"]) as? String, let group = body["group"] as? String,
-            let info = try? await client.send(
-                "GET", "\(path)/\(AdminClient.escaped(id))", timeoutSeconds: 3),
-            info.string("layout") != nil, let slices = info.integer("slices"),
-            let units = info.integer("units") ?? info.integer("count"),
-            let text = SliceCost.warning(
-                pool: id, group: group, units: Int64(units), slices: Int64(slices))
-        else { return }
-        Console.note("warning: " + text)
-    }
-
-    /// `GROUP.SET … LAYOUT current` replies `OK` for an existing group, whose layout cannot change.
-    static func warnIfOutdated(group name: String, _ client: AdminClient) async {
-        guard let reply = try? await client.send("GET", "/v1/cluster", timeoutSeconds: 3),
-            reply.status == 200, let cluster = try? reply.read(ClusterReply.self)
-        else { return }
-        let nodes = await ClusterStatus.statuses(of: cluster, client).values
-        if nodes.contains(where: { $0.status.outdatedGroups?.contains(name) == true }) {
-            Console.note("warning: " + OutdatedLayouts.warning(group: name))
-        }
     }
 }

@@ -1,10 +1,11 @@
 import ArgumentParser
+import CLIShared
 import Foundation
 import HTTPCalls
 
 /// The health check of a container image that has neither a shell nor curl.
-struct HealthCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct HealthCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "health",
         abstract: "Exit with 0 if a node is alive, and with 1 if not.",
         discussion: """
@@ -18,13 +19,15 @@ struct HealthCommand: AsyncParsableCommand {
     @Flag(help: "Check that the node is ready for requests (/readyz), not only alive (/healthz).")
     var ready = false
 
+    package init() {}
+
     private static let timeoutMs = 2_000
 
     private struct ReadyFile: Decodable {
         let admin: String
     }
 
-    func run() async throws {
+    package func run() async throws {
         let base = AdminClient(base: try admin ?? Self.localAddress()).base
         guard let url = URL(string: base + (ready ? "/readyz" : "/healthz")) else {
             throw ValidationError("\(base) is not a URL or HOST:PORT.")

@@ -1,4 +1,6 @@
 import ArgumentParser
+import CLIPools
+import CLIShared
 import EdgeAdmin
 import Foundation
 import Pools

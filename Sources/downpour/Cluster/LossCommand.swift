@@ -1,14 +1,17 @@
 import ArgumentParser
+import CLIShared
 import EdgeAdmin
 import Foundation
 
 /// Shards whose log is short, on all nodes of a cluster.
-struct LossCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct LossCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "loss",
         abstract:
             "Inspect and repair shards that wait for a missing disk, or may have lost entries.",
         subcommands: [Show.self, LossRepairCommand.self, Dismiss.self])
+
+    package init() {}
 
     struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(

@@ -1,3 +1,4 @@
+import CLIShared
 import EdgeAdmin
 
 extension NodeStatus {

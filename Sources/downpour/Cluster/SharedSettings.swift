@@ -1,3 +1,4 @@
+import CLISettings
 import EdgeAdmin
 import Strictness
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import EdgeMachine
 import EdgeTypes
 import EdgeWire
@@ -6,11 +7,13 @@ import NodeRuntime
 import Pools
 
 /// Prints the commands' arguments and replies in RESP, from which the clients are generated.
-struct Declarations: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct Declarations: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         abstract: "Print the declarations of the commands as JSON.", shouldDisplay: false)
 
-    func run() {
+    package init() {}
+
+    package func run() {
         let pools = PoolCommand.allCases.map(\.declaration).map {
             Self.command($0.spec, pool: $0.arguments)
         }

@@ -1,4 +1,6 @@
 import ArgumentParser
+import CLIPools
+import CLIShared
 import EdgeAdmin
 import EdgeCore
 import EdgeMachine
@@ -11,7 +13,7 @@ import Timers
 import Wallets
 
 /// The subcommands that are derived from `CommandSpec`s: `room`, `user`, and one for each domain.
-enum DeclaredCommands {
+package enum DeclaredCommands {
     fileprivate struct Entry {
         let spec: CommandSpec
         /// A command of rooms has checks beyond those of its spec.
@@ -46,9 +48,11 @@ enum DeclaredCommands {
             discussion: spec.arguments.map { "\($0.name): \($0.help)" }.joined(separator: "\n"))
     }
 
-    static func subcommands(of group: String) -> [any ParsableCommand.Type] { byGroup[group] ?? [] }
+    package static func subcommands(of group: String) -> [any ParsableCommand.Type] {
+        byGroup[group] ?? []
+    }
 
-    static var subcommands: [any ParsableCommand.Type] {
+    package static var subcommands: [any ParsableCommand.Type] {
         typeNumbers(groups.count).map { $0.group }
     }
 }
@@ -111,7 +115,7 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
         if spec.group == "group", spec.verb == "set", arguments["layout"] != nil,
             let name = arguments.text("name")
         {
-            await GrowthFindings.warnIfOutdated(group: name, options.client)
+            await LayoutWarnings.warnIfOutdated(group: name, options.client)
         }
         // So that `downpour lock acquire … && job` does not run the job without the lock.
         let failures = ["busy", "lost", "limited", "insufficient", "closed"] + spec.failures

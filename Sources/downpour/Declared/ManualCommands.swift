@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import EdgeMachine
 import EdgeWire
 import Foundation
@@ -8,8 +9,8 @@ import Strictness
 
 /// Writes the entries of Commands.md from the `CommandSpec`s and their examples, the table of
 /// WebSocket.md from the `MethodSpec`s, or the tables of StrictRules.md.
-struct ManualCommands: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ManualCommands: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "manual-commands", abstract: "Print the manual's entries for RESP commands.",
         shouldDisplay: false)
 
@@ -19,6 +20,8 @@ struct ManualCommands: ParsableCommand {
     var methods = false
     @Flag(help: "Take the tables of strict rules instead.")
     var rules = false
+
+    package init() {}
 
     private static let end = "<!-- end of generated table -->"
     /// The page's sections, each with the groups of commands that it lists.
@@ -30,7 +33,7 @@ struct ManualCommands: ParsableCommand {
         ["connection", "server"],
     ]
 
-    func run() throws {
+    package func run() throws {
         let examples = try readExamples()
         let blocks =
             rules

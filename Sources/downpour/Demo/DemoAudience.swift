@@ -1,3 +1,4 @@
+import CLILoad
 import EdgeTypes
 
 /// The demo's simulated viewers, each of which starts on its user's node.

@@ -1,3 +1,4 @@
+import CLIShared
 import Synchronization
 
 /// The play money of `demo --serve`: the gift catalogue, and a first balance for each viewer.

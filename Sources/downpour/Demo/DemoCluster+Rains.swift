@@ -1,3 +1,6 @@
+import CLILoad
+import CLIShared
+import CLIStore
 import ChildNodes
 import EdgeAdmin
 import EdgeLedger

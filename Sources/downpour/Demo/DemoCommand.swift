@@ -1,4 +1,7 @@
 import ArgumentParser
+import CLILoad
+import CLIPools
+import CLIShared
 import ChildNodes
 import EdgeLedger
 import EdgeServer
@@ -7,8 +10,8 @@ import Foundation
 import Synchronization
 
 /// One command that shows the whole thing: nodes, a rain, a sale, a crowd, a crash, the audit.
-struct DemoCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct DemoCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "demo",
         abstract: "Run a rain and a sale on local nodes, kill one node, and audit the result.",
         discussion: """
@@ -66,9 +69,11 @@ struct DemoCommand: AsyncParsableCommand {
         transform: FlagValue.seconds)
     var rainEvery: Int?
 
+    package init() {}
+
     static let price: Int64 = 19_900
 
-    func validate() throws {
+    package func validate() throws {
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes: 1 to 9") }
         guard users >= 1, users <= 20_000_000 else {
             throw ValidationError("--users: 1 to 20000000")
@@ -88,7 +93,7 @@ struct DemoCommand: AsyncParsableCommand {
         }
     }
 
-    func run() async throws {
+    package func run() async throws {
         let place = FileManager.default.temporaryDirectory
             .appendingPathComponent("downpour-demo-\(ProcessInfo.processInfo.processIdentifier)")
         try EmptyStores.require(store: store, redis: redis, command: "demo")

@@ -1,3 +1,5 @@
+import CLILoad
+import CLIShared
 import EdgeTypes
 import Foundation
 

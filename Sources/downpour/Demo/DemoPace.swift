@@ -1,3 +1,5 @@
+import CLILoad
+import CLIShared
 import Foundation
 
 /// How fast the demo's users come, and why.
@@ -19,7 +21,7 @@ struct DemoPace {
     let reason: Reason
     /// Users a second while there are packets.
     let rate: Double
-    /// The part of the users who come at `rate`. The others come `lateFactor` times as fast.
+    /// The part of the users who come at `rate`. The others come `Crowd.lateFactor` times as fast.
     let earlyShare: Double
     /// Nil if the rate was given.
     let trial: DemoTrial?
@@ -27,9 +29,6 @@ struct DemoPace {
 
     static let shortestSeconds = 1.8
     static let longestSeconds = 3_600
-    /// A `soldout` reply writes nothing, so it costs a small part of a grant. Without this, a slow
-    /// machine would spend half of the demo nearly idle.
-    static let lateFactor = 4.0
 
     /// All users come at the given rate.
     init(users: Int, rate: Int) {
@@ -58,10 +57,12 @@ struct DemoPace {
     /// The time over which users would be notified if all came at `rate`.
     var evenSeconds: Double { Double(users) / rate }
     /// The time over which users are notified.
-    var seconds: Double { evenSeconds * (earlyShare + (1 - earlyShare) / Self.lateFactor) }
+    var seconds: Double { evenSeconds * (earlyShare + (1 - earlyShare) / Crowd.lateFactor) }
 
     private var chosen: Int64 { Int64(rate.rounded()) }
-    private var soldOut: Int64 { Int64((earlyShare < 1 ? rate * Self.lateFactor : rate).rounded()) }
+    private var soldOut: Int64 {
+        Int64((earlyShare < 1 ? rate * Crowd.lateFactor : rate).rounded())
+    }
 
     var document: [String: Any] {
         [

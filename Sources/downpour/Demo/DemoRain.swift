@@ -1,3 +1,4 @@
+import CLILoad
 import EdgeTypes
 import Histogram
 import NIOCore

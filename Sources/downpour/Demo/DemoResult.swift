@@ -1,3 +1,6 @@
+import CLILoad
+import CLIPools
+import CLIShared
 import EdgeAdmin
 import EdgeLedger
 import Foundation

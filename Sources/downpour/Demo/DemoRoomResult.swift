@@ -1,3 +1,5 @@
+import CLIShared
+
 /// What the viewers of the demo's room saw, with its checks and its part of the report.
 struct DemoRoomResult {
     let room: String

@@ -1,4 +1,6 @@
 import Audit
+import CLILoad
+import CLIShared
 import EdgeLedger
 import EdgeReconciler
 import EdgeStores

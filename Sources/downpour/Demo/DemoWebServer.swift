@@ -1,3 +1,4 @@
+import CLIShared
 import Foundation
 import HTTPTypes
 import Hummingbird

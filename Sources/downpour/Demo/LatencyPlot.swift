@@ -1,3 +1,4 @@
+import CLIShared
 import Foundation
 
 /// Draws `LatencyTimeline.intervals` for a terminal, on a logarithmic scale.

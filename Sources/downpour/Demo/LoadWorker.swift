@@ -1,4 +1,6 @@
 import ArgumentParser
+import CLILoad
+import CLIShared
 import EdgeTypes
 import Foundation
 
@@ -6,8 +8,8 @@ import Foundation
 ///
 /// Open loop: when users come does not depend on how fast the nodes answer, and latency counts
 /// from the moment a user meant to send.
-struct LoadWorker: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct LoadWorker: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "load-worker", abstract: "Send the requests of the demo's users.",
         shouldDisplay: false)
 
@@ -30,11 +32,13 @@ struct LoadWorker: AsyncParsableCommand {
         help: "A file for each reply's time (monotonic, ns) and latency (µs), 64 bits each.")
     var answers: String?
 
+    package init() {}
+
     /// Requests are sent again for a minute, so that they outlast a failover on a busy machine.
     private static let bounds = LoadDriver.Bounds(
         open: .max, attempts: 200, patienceNs: 60_000_000_000, spins: false)
 
-    func run() async throws {
+    package func run() async throws {
         let crowd = Crowd(users: users, spreadMs: spreadMs, earlyShare: earlyShare, seed: seed)
         let driver = try LoadDriver(routingTo: resp, count: connections)
         let grabs = DemoRain(

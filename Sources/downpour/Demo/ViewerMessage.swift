@@ -1,3 +1,5 @@
+import CLILoad
+
 /// A reply or a push in Centrifugo's JSON protocol, with the fields that the demo's viewers read.
 struct ViewerMessage: Decodable, Sendable {
     struct Failure: Decodable, Sendable {

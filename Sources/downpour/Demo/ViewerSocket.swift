@@ -1,3 +1,5 @@
+import CLILoad
+import CLIShared
 import NIOCore
 import NIOHTTP1
 import NIOPosix

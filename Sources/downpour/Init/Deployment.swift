@@ -1,4 +1,6 @@
 import ArgumentParser
+import CLIShared
+import CLITopology
 import EdgeCluster
 import Foundation
 import Pages

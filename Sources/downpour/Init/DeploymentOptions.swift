@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import EdgeCluster
 import EdgeTypes
 import Foundation

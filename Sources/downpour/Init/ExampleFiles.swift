@@ -3,9 +3,6 @@ import Pages
 /// The repository's example files, compiled into the executable. `Examples/` holds a symbolic link to
 /// each.
 enum ExampleFiles {
-    /// The service times that a capacity scenario uses if it names no others.
-    static var calibration: [UInt8] { EmbeddedFile.example("default.json") }
-
     /// By path in the repository, so that the files find each other when they are written out.
     static let all: [(path: String, bytes: [UInt8])] = paths.map {
         ($0, EmbeddedFile.example(String($0.split(separator: "/").last ?? "")))

@@ -1,12 +1,14 @@
 import ArgumentParser
+import CLIShared
+import CLITopology
 import EdgeCluster
 import EdgeTypes
 import Foundation
 import TopologyFiles
 
 /// Writes the files that a first cluster needs.
-struct InitCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct InitCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "init",
         abstract: "Write the files of a new cluster, on this machine or on your hosts.",
         discussion: """
@@ -44,6 +46,8 @@ struct InitCommand: ParsableCommand {
     var examples = false
     @Flag(help: "Print one JSON document.") var json = false
 
+    package init() {}
+
     private struct Result: Encodable {
         var written: [String] = []
         var kept: [String] = []
@@ -61,7 +65,7 @@ struct InitCommand: ParsableCommand {
         examples ? ExampleFiles.all.map { NewFile("examples/" + $0.path, $0.bytes) } : []
     }
 
-    func validate() throws {
+    package func validate() throws {
         guard !directory.isEmpty else { throw ValidationError("the directory's name is empty") }
         if machines.hosts != nil {
             guard nodes == nil, port == nil else {
@@ -93,9 +97,9 @@ struct InitCommand: ParsableCommand {
         }
     }
 
-    func run() throws {
+    package func run() throws {
         let result = try machines.hosts.map { try writeDeployment($0.items) } ?? writeLocalCluster()
-        if json { return Console.say(try CapacityInput.json(result)) }
+        if json { return Console.say(try Figures.json(result)) }
         for path in result.written { Console.say("wrote \(path)") }
         for path in result.kept { Console.say("kept \(path), which exists") }
         if machines.hosts != nil, peakCores == nil {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import Foundation
 
 /// A file that `downpour init` writes.

@@ -1,4 +1,5 @@
 import Arbiters
+import CLIShared
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes

@@ -3,11 +3,11 @@ import Glibc
 import NIOCore
 
 /// The certificates that a load generator trusts.
-final class ClientTLS {
+package final class ClientTLS {
     fileprivate let context: OpaquePointer
 
     /// - Parameter authorities: a PEM file; nil trusts the system's authorities.
-    init(authorities: String?) throws {
+    package init(authorities: String?) throws {
         guard let context = SSL_CTX_new(TLS_client_method()) else {
             preconditionFailure("no memory for TLS")
         }
@@ -34,12 +34,12 @@ final class ClientTLS {
 
 /// A client's TCP connection that never blocks, with TLS or without. The connection and its
 /// handshake complete during the first writes and reads.
-final class ClientSocket {
+package final class ClientSocket {
     let descriptor: Int32
     private let session: OpaquePointer?
     private var hasReceived = false
 
-    init(to address: SocketAddress, tls: ClientTLS?) throws {
+    package init(to address: SocketAddress, tls: ClientTLS?) throws {
         descriptor = try Self.dial(address)
         session = tls.flatMap { SSL_new($0.context) }
         guard let session else { return }
@@ -72,7 +72,7 @@ final class ClientSocket {
     }
 
     /// - Returns: the number of bytes written; 0 if the socket takes none now.
-    func write(_ bytes: UnsafeRawBufferPointer) throws -> Int {
+    package func write(_ bytes: UnsafeRawBufferPointer) throws -> Int {
         if let session {
             return try outcome(SSL_write(session, bytes.baseAddress, Int32(clamping: bytes.count)))
         }
@@ -83,7 +83,7 @@ final class ClientSocket {
 
     /// - Returns: the number of bytes read; 0 if there are none now.
     /// - Throws: also at the end of the input.
-    func read(into bytes: UnsafeMutableRawBufferPointer) throws -> Int {
+    package func read(into bytes: UnsafeMutableRawBufferPointer) throws -> Int {
         if let session {
             return try outcome(SSL_read(session, bytes.baseAddress, Int32(clamping: bytes.count)))
         }

@@ -2,10 +2,10 @@ import EdgeTypes
 import NIOCore
 
 /// Inline RESP commands that are due at once, or at given times. They may be applied in any order.
-final class CommandList: Workload {
-    let startNs = LoadDriver.now()
+package final class CommandList: Workload {
+    package let startNs = LoadDriver.now()
     /// The reply to each command; nil if it got none.
-    private(set) var replies: [LoadReply?]
+    package private(set) var replies: [LoadReply?]
     private let commands: [String]
     private let users: [UserID]?
     private let dueNs: (Int) -> UInt64
@@ -13,7 +13,7 @@ final class CommandList: Workload {
     /// - Parameters:
     ///   - users: the user of each command, if it is to go to that user's node.
     ///   - dueNs: each command's time from the start, by its place. It must not fall.
-    init(
+    package init(
         _ commands: [String], users: [UserID]? = nil, dueNs: @escaping (Int) -> UInt64 = { _ in 0 }
     ) {
         self.users = users
@@ -22,25 +22,25 @@ final class CommandList: Workload {
         replies = commands.map { _ in nil }
     }
 
-    var count: Int { commands.count }
-    var readsFields: Bool { true }
+    package var count: Int { commands.count }
+    package var readsFields: Bool { true }
 
-    func sendNs(at place: Int) -> UInt64 { dueNs(place) }
-    func user(at place: Int) -> UserID? { users?[place] }
+    package func sendNs(at place: Int) -> UInt64 { dueNs(place) }
+    package func user(at place: Int) -> UserID? { users?[place] }
 
-    func write(_ job: LoadJob, to output: inout ByteBuffer) {
+    package func write(_ job: LoadJob, to output: inout ByteBuffer) {
         output.writeString(commands[Int(job.number)])
         output.writeStaticString("\r\n")
     }
 
-    func finish(_ job: LoadJob, _ reply: LoadReply?, atNs nowNs: UInt64) {
+    package func finish(_ job: LoadJob, _ reply: LoadReply?, atNs nowNs: UInt64) {
         replies[Int(job.number)] = reply
     }
 }
 
 extension LoadDriver {
     /// Sends the commands, 2,048 at a time, and returns the reply to each; nil if it got none.
-    func send(_ commands: [String], users: [UserID]? = nil, bounds: Bounds = .patient)
+    package func send(_ commands: [String], users: [UserID]? = nil, bounds: Bounds = .patient)
         -> [LoadReply?]
     {
         let list = CommandList(commands, users: users)

@@ -1,5 +1,7 @@
 import ArgumentParser
 import Authentication
+import CLIShared
+import CLITopology
 import CLoad
 import CapacitySimulator
 import EdgeMemory
@@ -10,8 +12,8 @@ import StrictYAML
 import TopologyFiles
 
 /// Asks a live cluster what `simulate capacity` asks the simulator.
-struct LoadCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct LoadCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "load",
         abstract: "Send a scenario's users to a running cluster, and check its SLO.",
         discussion: """
@@ -71,6 +73,8 @@ struct LoadCommand: ParsableCommand {
     @Option(help: "The prefix of the pools' names. The default is load-TIME-.") var prefix: String?
     @Flag(help: "Print one JSON document.") var json = false
 
+    package init() {}
+
     private static let mostUsers: UInt64 = 10_000_000
     /// Their tokens are held in memory.
     private static let mostUsersWithTokens: UInt64 = 2_000_000
@@ -84,7 +88,7 @@ struct LoadCommand: ParsableCommand {
             .map { $0.address(port($0)) }.joined(separator: ",")
     }
 
-    func validate() throws {
+    package func validate() throws {
         guard (1...10_000).contains(connections ?? 1) else {
             throw ValidationError("--connections: 1 to 10000")
         }
@@ -94,7 +98,7 @@ struct LoadCommand: ParsableCommand {
         }
     }
 
-    func run() throws {
+    package func run() throws {
         do {
             let root = try CapacityInput.root(scenario)
             if let show = try CapacityInput.show(root) { return try play(show) }
@@ -159,7 +163,7 @@ struct LoadCommand: ParsableCommand {
             report.prediction = LoadPrediction(
                 executed, seed: seed, calibration: costs, roundTripNs: roundTripNs)
         }
-        Console.say(json ? try CapacityInput.json(report) : report.text)
+        Console.say(json ? try Figures.json(report) : report.text)
         if run.isUnreachable {
             Console.note(
                 "downpour load: the cluster stopped replying, so its totals were not checked, "

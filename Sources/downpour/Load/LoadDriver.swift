@@ -5,26 +5,34 @@ import NIOCore
 ///
 /// It sends a workload's requests at their times, whether or not earlier ones have a reply. A request
 /// that is told to try again, or loses its connection, is sent again later to the next node.
-final class LoadDriver {
-    struct Bounds {
+package final class LoadDriver {
+    package struct Bounds {
         /// Requests that may wait for a reply. Further ones are sent late.
-        var open = 1_000_000
+        var open: Int
         /// No scheduled request is sent after this time from the start.
-        var sendsForNs = UInt64.max
+        var sendsForNs: UInt64
         /// How often a request is sent again. 60 times take about 17 s.
-        var attempts: UInt16 = 60
+        var attempts: UInt16
         /// All requests are given up after this long without any reply.
-        var patienceNs: UInt64 = 15_000_000_000
+        var patienceNs: UInt64
         /// True polls without sleeping, for exact times. False leaves the CPU to nodes that share it.
-        var spins = true
+        var spins: Bool
+
+        package init(
+            open: Int = 1_000_000, sendsForNs: UInt64 = .max, attempts: UInt16 = 60,
+            patienceNs: UInt64 = 15_000_000_000, spins: Bool = true
+        ) {
+            (self.open, self.sendsForNs, self.attempts) = (open, sendsForNs, attempts)
+            (self.patienceNs, self.spins) = (patienceNs, spins)
+        }
 
         /// Waits a minute for a reply, without spinning.
-        static let patient = Bounds(patienceNs: 60_000_000_000, spins: false)
+        package static let patient = Bounds(patienceNs: 60_000_000_000, spins: false)
     }
 
-    let lines: LoadLines
+    package let lines: LoadLines
     /// The scheduled requests that the last run sent, and its retries.
-    private(set) var sent = 0
+    package private(set) var sent = 0
     private(set) var retries = 0
 
     private var bounds = Bounds()
@@ -35,21 +43,21 @@ final class LoadDriver {
     /// The generator polls without sleeping this long after its last work, and before its next.
     private static let spinNs: UInt64 = 1_000_000
 
-    init(_ lines: LoadLines) { self.lines = lines }
+    package init(_ lines: LoadLines) { self.lines = lines }
 
     /// Opens `count` pipelined RESP connections, and at least one to each node.
     ///
     /// - Throws: `LoadFailure` if one fails, or none opens for 5 s.
-    convenience init(connectingTo target: LoadTarget, count: Int) throws {
+    package convenience init(connectingTo target: LoadTarget, count: Int) throws {
         self.init(LoadLines(target, resp: count))
         try lines.open(patienceSeconds: 5, redials: false)
     }
 
     /// The monotonic clock, in nanoseconds.
-    static func now() -> UInt64 { NIODeadline.now().uptimeNanoseconds }
+    package static func now() -> UInt64 { NIODeadline.now().uptimeNanoseconds }
 
     /// Runs until every request has a reply, or the cluster has stopped replying.
-    func run(_ workload: some Workload, bounds: Bounds) {
+    package func run(_ workload: some Workload, bounds: Bounds) {
         (self.bounds, sent, retries, open) = (bounds, 0, 0, 0)
         let (startNs, count) = (workload.startNs, workload.count)
         var (nowNs, workNs, heardNs) = (Self.now(), startNs, startNs)

@@ -5,7 +5,7 @@ import Glibc
 import NIOCore
 
 /// All connections of a load run: opens them, picks one for each request, and repairs them.
-final class LoadLines {
+package final class LoadLines {
     /// The shared connections to one node.
     private final class Lane {
         var lines: [LoadLine] = []
@@ -19,9 +19,9 @@ final class LoadLines {
     /// Requests whose connection broke. The driver sends them again.
     var lost: [LoadJob] = []
     /// Nil sends users to the nodes in turn.
-    var routes: UserRoutes?
+    package var routes: UserRoutes?
     /// The connections that stay open for the whole run.
-    var count: Int { standing.count }
+    package var count: Int { standing.count }
 
     private let target: LoadTarget
     private let via: Entrance.Via
@@ -42,7 +42,7 @@ final class LoadLines {
     private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 8)
 
     /// `count` pipelined RESP connections to all nodes together.
-    init(_ target: LoadTarget, resp count: Int) {
+    package init(_ target: LoadTarget, resp count: Int) {
         self.target = target
         via = .resp
         isPipelined = true
@@ -54,7 +54,7 @@ final class LoadLines {
     /// - Parameters:
     ///   - shared: the users' shared connections to all nodes together.
     ///   - pipelines: false keeps RESP to one request at a time on a connection, as HTTP is.
-    init(
+    package init(
         _ requests: LoadRequests, _ target: LoadTarget, shared: Int, pipelines: Bool = true,
         routes: UserRoutes? = nil
     ) {
@@ -116,7 +116,7 @@ final class LoadLines {
     ///
     /// - Parameter redials: false gives up when the first connection fails.
     /// - Throws: `LoadFailure` if a node rejects one, or none opens for `patienceSeconds`.
-    func open(patienceSeconds: UInt64 = 10, redials: Bool = true) throws {
+    package func open(patienceSeconds: UInt64 = 10, redials: Bool = true) throws {
         let nothing = CommandList([])
         var opening: [LoadLine] = []
         var next = 0
@@ -183,7 +183,7 @@ final class LoadLines {
     // MARK: Sending
 
     /// Queues a request. A request that finds no open connection joins `lost`.
-    func send(_ job: LoadJob, _ workload: some Workload) {
+    package func send(_ job: LoadJob, _ workload: some Workload) {
         let turn = firstNode(job, workload) &+ Int(job.attempts) &+ (job.kind == .check ? 1 : 0)
         if job.kind == .payment || job.kind == .roomEvent {
             return send(job, workload, over: backEnds, turn: turn, pipelines: true)

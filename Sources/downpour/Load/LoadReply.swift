@@ -2,16 +2,16 @@ import EdgeTypes
 import Glibc
 
 /// A node's reply to a generated request, whichever protocol carried it.
-struct LoadReply {
+package struct LoadReply {
     /// Nil for an error, and for a reply that has no outcome.
-    var outcome: Outcome?
-    var fen: Int64 = 0
-    var packet: Int64 = -1
+    package var outcome: Outcome?
+    package var fen: Int64 = 0
+    package var packet: Int64 = -1
     /// The id of a reservation's order, a bulk string, or an error's text.
-    var text = ""
+    package var text = ""
     var isError = false
     /// True if the same request should be sent again.
-    var isTemporary = false
+    package var isTemporary = false
     /// The numbers of a RESP map, by their keys, if the workload reads them.
     var fields: [String: Int64]?
     /// The texts of each map in a RESP array of maps, by their keys.
@@ -250,5 +250,5 @@ struct ReplyReader {
 
 extension Outcome {
     /// The outcome as clients see it.
-    var word: String { "\(self)".lowercased() }
+    package var word: String { "\(self)".lowercased() }
 }

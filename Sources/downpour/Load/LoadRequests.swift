@@ -4,12 +4,12 @@ import EdgeTypes
 import NIOCore
 
 /// Writes a crowd's requests in the protocol of its entrance.
-final class LoadRequests {
+package final class LoadRequests {
     let scenario: CapacityScenario
     let arrivals: [ArrivalSchedule.Arrival]
     /// The names of the pools and of the rooms in the cluster.
     let pools: [String]
-    let rooms: [String]
+    package let rooms: [String]
     /// Orders that wait for their payment, by the buyer's place among the arrivals.
     var orders: [UInt32: String] = [:]
     private let signer: LoadTokens?
@@ -19,7 +19,7 @@ final class LoadRequests {
     private let heads: [ByteBuffer]
     private let needsKey: [Bool]
 
-    init(
+    package init(
         _ scenario: CapacityScenario, arrivals: [ArrivalSchedule.Arrival], prefix: String,
         keys: TokenKeyRing?
     ) throws {
@@ -91,7 +91,7 @@ final class LoadRequests {
 
     // MARK: Requests
 
-    func write(_ job: LoadJob, to output: inout ByteBuffer) {
+    package func write(_ job: LoadJob, to output: inout ByteBuffer) {
         switch job.kind {
         case .scheduled, .check: writeUser(Int(job.number), to: &output)
         case .payment:
@@ -131,7 +131,7 @@ final class LoadRequests {
         }
     }
 
-    static func write(decimal number: UInt64, to output: inout ByteBuffer) {
+    package static func write(decimal number: UInt64, to output: inout ByteBuffer) {
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
             var (rest, start) = (number, digits.count)
             repeat {

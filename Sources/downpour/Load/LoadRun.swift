@@ -1,9 +1,10 @@
+import CLIShared
 import CapacitySimulator
 import EdgeTypes
 import Foundation
 
 /// A scenario's users at a live cluster, in pools of their own.
-final class LoadRun {
+package final class LoadRun {
     /// What the cluster says it granted in a pool, and for a sale how many units are paid.
     struct Books {
         let packets: Int64
@@ -11,9 +12,9 @@ final class LoadRun {
         let sold: Int64
     }
 
-    let driver: LoadDriver
-    let workload: ScenarioWorkload
-    var tallies: [PoolTally] { workload.tallies }
+    package let driver: LoadDriver
+    package let workload: ScenarioWorkload
+    package var tallies: [PoolTally] { workload.tallies }
     var isRouted: Bool { driver.lines.routes != nil }
     /// Nil for a pool that the cluster did not report on.
     private(set) var books: [Books?] = []
@@ -26,9 +27,9 @@ final class LoadRun {
     private var names: [String] { requests.pools }
 
     /// Between the agreement on the moment at which the crowd begins, and that moment.
-    static let leadMs: Int64 = 500
+    package static let leadMs: Int64 = 500
 
-    init(
+    package init(
         _ requests: LoadRequests, lines: LoadLines, control: LoadDriver,
         bounds: LoadDriver.Bounds = .init()
     ) {
@@ -45,7 +46,7 @@ final class LoadRun {
     }
 
     /// Creates the pools, waits until their slices are ready, and opens the users' connections.
-    func open() throws {
+    package func open() throws {
         let creations = zip(commands("CREATE"), tallies).map { command, tally in
             let pool = tally.pool
             let size =
@@ -70,7 +71,7 @@ final class LoadRun {
     /// Sends every user at their time, and waits for the last replies.
     ///
     /// - Parameter replied: called with the time of each reply to a user.
-    func play(leadMs: Int64 = LoadRun.leadMs, replied: @escaping (UInt64) -> Void) throws {
+    package func play(leadMs: Int64 = LoadRun.leadMs, replied: @escaping (UInt64) -> Void) throws {
         workload.startNs = LoadDriver.now() + UInt64(leadMs) * 1_000_000
         let startMs = Int64(Date().timeIntervalSince1970 * 1_000) + leadMs
         _ = try control.require(
@@ -115,7 +116,7 @@ final class LoadRun {
 
 extension LoadDriver {
     /// Ends the command with the right exit code where the cluster refuses.
-    func require(_ commands: [String]) throws -> [LoadReply] {
+    package func require(_ commands: [String]) throws -> [LoadReply] {
         try zip(commands, send(commands)).map { command, reply in
             guard let reply else {
                 Console.note("downpour load: no answer to \(command)")

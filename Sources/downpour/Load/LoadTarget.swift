@@ -2,28 +2,37 @@ import ArgumentParser
 import NIOCore
 
 /// A node cannot be reached, or does not admit the load generator.
-struct LoadFailure: Error, CustomStringConvertible {
-    var description: String
+package struct LoadFailure: Error, CustomStringConvertible {
+    package var description: String
     /// True if the node rejected the credentials, or their lack.
-    var isRefusal = false
+    var isRefusal: Bool
+
+    package init(description: String, isRefusal: Bool = false) {
+        (self.description, self.isRefusal) = (description, isRefusal)
+    }
 }
 
 /// Where a cluster's nodes listen, and how to be admitted there.
-struct LoadTarget {
+package struct LoadTarget {
     /// A RESP user.
     struct Login {
         let name: String
         let password: String
     }
 
-    var resp: [SocketAddress]
+    package var resp: [SocketAddress]
     /// Empty if the scenario has neither HTTP nor WebSockets.
-    var http: [SocketAddress] = []
+    package var http: [SocketAddress]
     var tls: ClientTLS?
     var login: Login?
 
+    package init(resp: [SocketAddress], http: [SocketAddress] = [], tls: ClientTLS? = nil) {
+        (self.resp, self.http, self.tls) = (resp, http, tls)
+    }
+
     /// Reads `HOST:PORT,…` and looks the hosts up.
-    static func addresses(_ text: String, flag: String = "--resp") throws -> [SocketAddress] {
+    package static func addresses(_ text: String, flag: String = "--resp") throws -> [SocketAddress]
+    {
         try text.split(separator: ",", omittingEmptySubsequences: false).map { address in
             guard let colon = address.lastIndex(of: ":"), colon > address.startIndex,
                 let port = UInt16(address[address.index(after: colon)...])

@@ -1,4 +1,5 @@
 import Authentication
+import CLISettings
 import Foundation
 
 /// Signs the tokens of generated users. They are valid for two days.

@@ -3,7 +3,7 @@ import EdgeTypes
 import Histogram
 
 /// What a pool's users were told, and whether that can be.
-struct PoolTally {
+package struct PoolTally {
     let pool: CapacityScenario.Pool
     /// Replies by the raw value of their outcome, and errors by their code.
     private var outcomeCounts = [UInt64](repeating: 0, count: 256)
@@ -14,7 +14,7 @@ struct PoolTally {
     /// Grants of packets that somebody else has, or that there are not.
     private(set) var wrongPackets: UInt64 = 0
     /// Users who got no answer, or an error.
-    private(set) var failed: UInt64 = 0
+    package private(set) var failed: UInt64 = 0
     /// From the intended moment to the answer, or to the end of waiting.
     private(set) var latencies = Self.histogram()
     /// A bit for each packet that somebody has.
@@ -36,7 +36,7 @@ struct PoolTally {
     }
 
     /// Counts by outcome; errors by their code.
-    var outcomes: [String: UInt64] {
+    package var outcomes: [String: UInt64] {
         var counts = errors
         for (raw, count) in outcomeCounts.enumerated() where count > 0 {
             counts[Outcome(rawValue: UInt8(raw))?.word ?? ""] = count

@@ -4,17 +4,17 @@ import Histogram
 import NIOCore
 
 /// A capacity scenario's users, with the payments and room events that go with them.
-final class ScenarioWorkload: Workload {
-    var startNs: UInt64 = 0
+package final class ScenarioWorkload: Workload {
+    package var startNs: UInt64 = 0
     /// Called with the time of each reply to a user.
     var replied: (UInt64) -> Void = { _ in }
 
-    private(set) var tallies: [PoolTally]
+    package private(set) var tallies: [PoolTally]
     /// How long after its intended time each user was sent: the generator's own delay.
     private(set) var lateness = PoolTally.histogram()
     /// Room events that the cluster accepted, times their viewers; and those that viewers received.
     private(set) var deliveriesDue = 0
-    private(set) var deliveries = 0
+    package private(set) var deliveries = 0
     /// Room events that got an error or no reply.
     private(set) var failedEvents = 0
 
@@ -30,17 +30,19 @@ final class ScenarioWorkload: Workload {
         eventsSent = requests.scenario.rooms.map { _ in 0 }
     }
 
-    var count: Int { requests.arrivals.count }
-    var hasFollowUps: Bool { !payments.allSatisfy(\.isEmpty) }
-    var awaitsDeliveries: Bool { deliveries < deliveriesDue }
+    package var count: Int { requests.arrivals.count }
+    package var hasFollowUps: Bool { !payments.allSatisfy(\.isEmpty) }
+    package var awaitsDeliveries: Bool { deliveries < deliveriesDue }
 
-    func sendNs(at place: Int) -> UInt64 { requests.arrivals[place].sendNs }
-    func user(at place: Int) -> UserID? { requests.arrivals[place].user }
-    func write(_ job: LoadJob, to output: inout ByteBuffer) { requests.write(job, to: &output) }
-    func noteSent(_ place: Int, lateNs: UInt64) { lateness.record(lateNs) }
-    func noteDelivery() { deliveries += 1 }
+    package func sendNs(at place: Int) -> UInt64 { requests.arrivals[place].sendNs }
+    package func user(at place: Int) -> UserID? { requests.arrivals[place].user }
+    package func write(_ job: LoadJob, to output: inout ByteBuffer) {
+        requests.write(job, to: &output)
+    }
+    package func noteSent(_ place: Int, lateNs: UInt64) { lateness.record(lateNs) }
+    package func noteDelivery() { deliveries += 1 }
 
-    func takeDue(atNs nowNs: UInt64, isSending: Bool) -> LoadJob? {
+    package func takeDue(atNs nowNs: UInt64, isSending: Bool) -> LoadJob? {
         for pool in payments.indices {
             guard let first = payments[pool].first, first.dueNs <= nowNs else { continue }
             return payments[pool].removeFirst().job
@@ -57,7 +59,7 @@ final class ScenarioWorkload: Workload {
         return nil
     }
 
-    func finish(_ job: LoadJob, _ reply: LoadReply?, atNs nowNs: UInt64) {
+    package func finish(_ job: LoadJob, _ reply: LoadReply?, atNs nowNs: UInt64) {
         switch job.kind {
         case .scheduled, .check:
             let arrival = requests.arrivals[Int(job.number)]

@@ -2,8 +2,8 @@ import EdgeTypes
 import NIOCore
 
 /// One generated request, for as many attempts as it takes.
-struct LoadJob {
-    enum Kind: UInt8 {
+package struct LoadJob {
+    package enum Kind: UInt8 {
         /// A request of the workload's schedule, such as a user's grab or reservation.
         case scheduled
         /// The same request once more, sent to the next node after its reply.
@@ -13,18 +13,22 @@ struct LoadJob {
         case roomEvent
     }
 
-    var kind: Kind
+    package var kind: Kind
     /// The request's place in the schedule, or a room event's number.
-    var number: UInt32
+    package var number: UInt32
     /// For an event, the room's place in the scenario.
     var room: UInt16 = 0
-    var attempts: UInt16 = 0
+    package var attempts: UInt16 = 0
+
+    package init(kind: Kind, number: UInt32, room: UInt16 = 0) {
+        (self.kind, self.number, self.room) = (kind, number, room)
+    }
 }
 
 /// The requests that a `LoadDriver` sends, and what becomes of their replies.
 ///
 /// Every request must be idempotent, because it is sent again when its reply is lost.
-protocol Workload: AnyObject {
+package protocol Workload: AnyObject {
     /// The number of scheduled requests.
     var count: Int { get }
     /// The monotonic time that the schedule counts from.
@@ -55,11 +59,11 @@ protocol Workload: AnyObject {
 }
 
 extension Workload {
-    func user(at place: Int) -> UserID? { nil }
-    func noteSent(_ place: Int, lateNs: UInt64) {}
-    var readsFields: Bool { false }
-    func takeDue(atNs nowNs: UInt64, isSending: Bool) -> LoadJob? { nil }
-    var hasFollowUps: Bool { false }
-    func noteDelivery() {}
-    var awaitsDeliveries: Bool { false }
+    package func user(at place: Int) -> UserID? { nil }
+    package func noteSent(_ place: Int, lateNs: UInt64) {}
+    package var readsFields: Bool { false }
+    package func takeDue(atNs nowNs: UInt64, isSending: Bool) -> LoadJob? { nil }
+    package var hasFollowUps: Bool { false }
+    package func noteDelivery() {}
+    package var awaitsDeliveries: Bool { false }
 }

@@ -1,11 +1,21 @@
 import ArgumentParser
+import CLICluster
+import CLIDeclared
+import CLIDemo
+import CLIInit
+import CLILoad
+import CLISettings
+import CLIShared
+import CLISimulate
+import CLIStore
+import CLITopology
 import COpenSSL
 import ChildNodes
 import Market
 import NodeBasics
 import Supervision
 
-/// The one executable: each subcommand is a file beside this one.
+/// The one executable: the subcommands are in the modules beside this one.
 @main
 struct Downpour: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -65,15 +75,4 @@ struct Downpour: AsyncParsableCommand {
         }
         await main(words)
     }
-}
-
-/// How a command ends, beyond success (0) and usage (64).
-enum Exit {
-    /// A check did not hold.
-    static let failed = ExitCode(1)
-    static let badInput = ExitCode(65)
-    static let unreachable = ExitCode(69)
-    static let tryLater = ExitCode(75)
-    static let refused = ExitCode(77)
-    static let configuration = ExitCode(78)
 }

@@ -1,3 +1,4 @@
+import CLIShared
 import EdgeMachine
 import EdgeTypes
 import Foundation

@@ -1,3 +1,4 @@
+import CLIShared
 import EdgeTypes
 import Foundation
 import Pools

@@ -1,10 +1,11 @@
 import ArgumentParser
+import CLIShared
 import Foundation
 import StrictYAML
 
 /// Creates many pools from one file.
-struct PoolApply: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct PoolApply: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "apply",
         abstract: "Create the rains and SKUs of a YAML file. Repeating it changes nothing.",
         discussion: """
@@ -20,9 +21,11 @@ struct PoolApply: AsyncParsableCommand {
     ) var dryRun = false
     @OptionGroup var options: AdminOptions
 
+    package init() {}
+
     private typealias Pool = PoolFile.Pool
 
-    func run() async throws {
+    package func run() async throws {
         let pools: [Pool]
         do {
             pools = try PoolFile.read(file)
@@ -34,7 +37,7 @@ struct PoolApply: AsyncParsableCommand {
         let outcomes = try await check(pools)
         for pool in pools where !dryRun {
             _ = try await options.client.require("POST", pool.path, pool.values.body)
-            await GrowthFindings.warnOfSlices(
+            await LayoutWarnings.warnOfSlices(
                 created: pool.values.body, at: pool.path, options.client)
         }
         try show(pools, outcomes)

@@ -1,11 +1,12 @@
 import ArgumentParser
+import CLIShared
 import EdgeMachine
 import EdgeTypes
 import Foundation
 import Pools
 
 /// Calls the route of a `PoolCommand`, and prints the reply for people.
-struct PoolCall {
+package struct PoolCall {
     private let declaration: PoolDeclaration
     private let options: AdminOptions
     private var path: String
@@ -14,7 +15,8 @@ struct PoolCall {
     private var values = PoolValues()
 
     /// - Parameter texts: the values of the command's arguments, by their keys.
-    init(_ declaration: PoolDeclaration, _ texts: [String: String], _ options: AdminOptions) throws
+    package init(_ declaration: PoolDeclaration, _ texts: [String: String], _ options: AdminOptions)
+        throws
     {
         self.declaration = declaration
         self.options = options
@@ -39,11 +41,12 @@ struct PoolCall {
         }
     }
 
-    init(_ command: PoolCommand, _ texts: [String: String], _ options: AdminOptions) throws {
+    package init(_ command: PoolCommand, _ texts: [String: String], _ options: AdminOptions) throws
+    {
         try self.init(command.declaration, texts, options)
     }
 
-    func run() async throws {
+    package func run() async throws {
         if declaration.spec.verb == "list" { return try await listAllPages() }
         if !options.json, !values.summary.isEmpty { Console.note(values.summary) }
         let answer = try await options.client.checked(send())
@@ -51,7 +54,7 @@ struct PoolCall {
             Console.note("warning: " + warning)
         }
         if declaration.spec.verb == "create" {
-            await GrowthFindings.warnOfSlices(created: values.body, at: path, options.client)
+            await LayoutWarnings.warnOfSlices(created: values.body, at: path, options.client)
         }
         if declaration.spec.reply == .ok { return options.done(answer) }
         options.show(
@@ -60,7 +63,7 @@ struct PoolCall {
     }
 
     /// The node's reply, whatever its status.
-    func send(adding more: [String] = []) async throws -> AdminClient.Answer {
+    package func send(adding more: [String] = []) async throws -> AdminClient.Answer {
         let query = more + query
         let hasBody = !declaration.arguments(in: .body).isEmpty
         return try await options.client.send(

@@ -5,16 +5,16 @@ import Quantities
 import StrictYAML
 
 /// The file of `pool apply`: lists of rains and SKUs.
-enum PoolFile {
-    struct Pool {
+package enum PoolFile {
+    package struct Pool {
         /// `rains` or `stock`.
-        let family: String
+        package let family: String
         let line: Int
-        let name: String
-        let values: PoolValues
+        package let name: String
+        package let values: PoolValues
 
         /// The route that creates it.
-        var path: String { PoolFile.creation(of: family).spec.route.path }
+        package var path: String { PoolFile.creation(of: family).spec.route.path }
     }
 
     /// A pool's title, and the room that announces it.
@@ -26,7 +26,7 @@ enum PoolFile {
     }
 
     /// The pools in the file's order. A pool may be there twice if its values are the same.
-    static func read(_ path: String) throws(StrictYAMLError) -> [Pool] {
+    package static func read(_ path: String) throws(StrictYAMLError) -> [Pool] {
         let pools = try StrictYAML.read(path: path).map { map throws(StrictYAMLError) -> [Pool] in
             let lists = ["rains", "stock"].compactMap { family in
                 map.optional(family).map { (family: family, value: $0) }

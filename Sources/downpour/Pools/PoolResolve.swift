@@ -1,10 +1,11 @@
 import ArgumentParser
+import CLIShared
 import Foundation
 import Pools
 
 /// An operator's word on units that a crash took out of play.
-struct PoolResolve: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct PoolResolve: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "resolve",
         abstract: "Release or return quarantined units.",
         discussion: """
@@ -31,13 +32,15 @@ struct PoolResolve: AsyncParsableCommand {
     var request: String?
     @OptionGroup var options: AdminOptions
 
-    func validate() throws {
+    package init() {}
+
+    package func validate() throws {
         guard releases != returns else {
             throw ValidationError("either --release or --return")
         }
     }
 
-    func run() async throws {
+    package func run() async throws {
         let command: PoolCommand = try await findFamily() == .rain ? .rainResolve : .stockResolve
         let request = self.request ?? "resolve-\(UUID().uuidString.lowercased())"
         if self.request == nil { Console.note("to retry this request, add: --request \(request)") }

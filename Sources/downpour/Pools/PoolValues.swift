@@ -1,11 +1,12 @@
+import CLIShared
 import EdgeTypes
 import Foundation
 import Pools
 import Quantities
 
 /// A command's arguments from flags or a pool file: the admin API's body, and how each value was read.
-struct PoolValues {
-    private(set) var body: [String: Any] = [:]
+package struct PoolValues {
+    package private(set) var body: [String: Any] = [:]
     private var readings: [String] = []
 
     /// Every value as it was understood, so that a person sees a mistake.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import EdgeCore
 import EdgeServer
 import EdgeTypes
@@ -6,23 +7,25 @@ import Foundation
 import Pools
 
 /// Recomputes every published amount of a closed rain from its revealed seed.
-struct RainVerify: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct RainVerify: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "verify",
         abstract: "Recompute every amount of a closed rain from its revealed seed.")
 
-    @Argument var id: String
+    @Argument package var id: String
     @OptionGroup var entrant: EntrantOption
     @OptionGroup var options: AdminOptions
 
-    struct Verdict {
-        var claims: Int64 = 0
-        var fen: Fen = 0
+    package init() {}
+
+    package struct Verdict {
+        package var claims: Int64 = 0
+        package var fen: Fen = 0
         var draw: DrawCheck?
-        var problem: String?
+        package var problem: String?
     }
 
-    func run() async throws {
+    package func run() async throws {
         let verdict = try await Self.verify(id, options.client, user: entrant.name)
         if options.json {
             var document: [String: Any] = [
@@ -44,7 +47,8 @@ struct RainVerify: AsyncParsableCommand {
         if verdict.problem != nil { throw Exit.failed }
     }
 
-    static func verify(_ id: String, _ client: AdminClient, user: UserName? = nil) async throws
+    package static func verify(_ id: String, _ client: AdminClient, user: UserName? = nil)
+        async throws
         -> Verdict
     {
         let path = "/v1/rains/\(AdminClient.escaped(id))"

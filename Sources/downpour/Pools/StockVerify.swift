@@ -1,12 +1,13 @@
 import ArgumentParser
+import CLIShared
 import EdgeServer
 import EdgeTypes
 import Foundation
 import Pools
 
 /// Recomputes the ranks of a closed sale's draw from its revealed seed.
-struct StockVerify: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct StockVerify: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "verify",
         abstract: "Check the winners of a closed sale's draw against its revealed seed.")
 
@@ -14,7 +15,9 @@ struct StockVerify: AsyncParsableCommand {
     @OptionGroup var entrant: EntrantOption
     @OptionGroup var options: AdminOptions
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let path = "/v1/stock/\(AdminClient.escaped(id))"
         let info = try await options.client.require("GET", path)
         guard info.integer("draw") != nil else {

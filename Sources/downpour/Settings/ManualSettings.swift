@@ -1,17 +1,20 @@
 import ArgumentParser
+import CLIShared
 import Foundation
 import Strictness
 
 /// Generates the tables of the manual's page of settings.
-struct ManualSettings: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ManualSettings: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "manual-settings", abstract: "Print the manual's tables of settings.",
         shouldDisplay: false)
 
     @Option(help: ArgumentHelp("Replace the tables in this page instead.", valueName: "file"))
     var update: String?
 
-    func run() throws {
+    package init() {}
+
+    package func run() throws {
         guard let update else {
             for section in Setting.sections {
                 Console.say(

@@ -3,7 +3,7 @@ import NodeRuntime
 import RedisSync
 
 extension NodeSettings {
-    static func closingIntervalMs(_ text: String) throws -> Int64 {
+    package static func closingIntervalMs(_ text: String) throws -> Int64 {
         let intervalMs = try durationMs(text)
         guard (1_000...31 * 86_400_000).contains(intervalMs) else {
             throw Complaint("expected 1s to 31d")

@@ -3,9 +3,9 @@ import Foundation
 import NodeRuntime
 import OutboundHTTP
 
-enum TelemetrySection: SettingSection {
-    static let title = "Metrics and traces"
-    static let settings: [Setting] = [
+package enum TelemetrySection: SettingSection {
+    package static let title = "Metrics and traces"
+    package static let settings: [Setting] = [
         .value(
             "metrics-top", "n", default: "20",
             "How many [pools and rooms](Metrics.md#single-pools-and-rooms) get their own series, 0 to 1,000."

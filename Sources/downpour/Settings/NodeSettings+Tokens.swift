@@ -26,7 +26,7 @@ extension NodeSettings {
         }
     }
 
-    static func audiences(_ text: String) -> [String] {
+    package static func audiences(_ text: String) -> [String] {
         text.split(separator: ",").map { $0.trimmingCharacters(in: .whitespacesAndNewlines) }
             .filter { !$0.isEmpty }
     }

@@ -1,4 +1,5 @@
 import Authentication
+import CLIShared
 import EdgeBus
 import EdgeMachine
 import EdgeReconciler
@@ -14,12 +15,12 @@ import Sinks
 import StrictYAML
 
 /// A setting that cannot be taken, and where it came from.
-struct SettingError: Error, CustomStringConvertible {
-    let description: String
+package struct SettingError: Error, CustomStringConvertible {
+    package let description: String
 }
 
 /// A node's settings by name, from flags, environment, file and strict level, in this order of precedence.
-struct NodeSettings {
+package struct NodeSettings {
     /// The keys of the configuration file: the flags of the settings table, without the dashes.
     static let names = Set(Setting.all.filter { !$0.isSecret }.map(\.name)).subtracting(["config"])
     /// Of no use without a Redis.
@@ -36,7 +37,7 @@ struct NodeSettings {
     /// OpenTelemetry's own variables, where they are not empty.
     let standardVariables: [String: String]
 
-    init(
+    package init(
         flags: [String: String], environment: [String: String], file: String?
     ) throws {
         standardVariables = environment.filter { $0.key.hasPrefix("OTEL_") && !$0.value.isEmpty }
@@ -89,13 +90,13 @@ struct NodeSettings {
     // MARK: Options
 
     /// Whether the settings are only to be checked.
-    func isCheck() throws -> Bool {
+    package func isCheck() throws -> Bool {
         var isCheck = false
         try take("check-config") { isCheck = try Self.flag($0) }
         return isCheck
     }
 
-    func options() throws -> NodeOptions {
+    package func options() throws -> NodeOptions {
         var options = NodeOptions()
         try take("name") { options.name = $0 }
         try take("data") { options.dataDirectory = $0 }
@@ -283,7 +284,7 @@ struct NodeSettings {
     }
 
     /// What is told to other systems beside the usual events.
-    func extraEvents() throws -> ExtraEvents {
+    package func extraEvents() throws -> ExtraEvents {
         var events = ExtraEvents()
         try take("extra-events") { text in
             for name in text.split(separator: ",") {
@@ -334,7 +335,7 @@ struct NodeSettings {
     }
 
     /// Of `DOWNPOUR_REDIS_URL`; nil where it is not set.
-    func redisAddress() throws -> RedisAddress? {
+    package func redisAddress() throws -> RedisAddress? {
         var address: RedisAddress?
         try take("redis-url") { text in
             do { address = try RedisAddress(text) } catch { throw Complaint("\(error)") }
@@ -397,7 +398,7 @@ struct NodeSettings {
         }
     }
 
-    static func integer(_ text: String, _ range: ClosedRange<Int>) throws -> Int {
+    package static func integer(_ text: String, _ range: ClosedRange<Int>) throws -> Int {
         Int(try Counts.read(text, in: Int64(range.lowerBound)...Int64(range.upperBound)))
     }
 
@@ -405,7 +406,7 @@ struct NodeSettings {
         Int(try Counts.bytes(text, in: Int64(range.lowerBound)...Int64(range.upperBound)))
     }
 
-    static func flag(_ text: String) throws -> Bool {
+    package static func flag(_ text: String) throws -> Bool {
         switch text.lowercased() {
         case "true", "1", "yes", "on": true
         case "false", "0", "no", "off": false
@@ -428,7 +429,9 @@ struct NodeSettings {
         return ClientListeners.Address(host: host, port: port)
     }
 
-    static func durationMs(_ text: String) throws -> Int64 { try Durations.milliseconds(text) }
+    package static func durationMs(_ text: String) throws -> Int64 {
+        try Durations.milliseconds(text)
+    }
 
     private static func networks(_ text: String) throws -> [IPNetwork] {
         try text.split(separator: ",").map { part in

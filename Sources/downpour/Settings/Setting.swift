@@ -1,7 +1,7 @@
 import Foundation
 
 /// One row of the table of a node's settings.
-struct Setting: Sendable {
+package struct Setting: Sendable {
     enum Kind: Sendable {
         /// A flag with a value, which the help calls `placeholder`.
         case value(placeholder: String, default: String)
@@ -12,7 +12,7 @@ struct Setting: Sendable {
     }
 
     /// The flag without its dashes.
-    let name: String
+    package let name: String
     let kind: Kind
     /// One or two sentences of Markdown, whose links are relative to the manual.
     let meaning: String
@@ -50,16 +50,16 @@ struct Setting: Sendable {
         ]
     }
 
-    static let all: [Setting] = sections.flatMap { $0.settings }
+    package static let all: [Setting] = sections.flatMap { $0.settings }
 
-    var variable: String {
+    package var variable: String {
         "DOWNPOUR_" + name.uppercased().replacingOccurrences(of: "-", with: "_")
     }
 
     var isSecret: Bool { if case .secret = kind { true } else { false } }
 
     /// The meaning and the default, as plain text.
-    var help: String {
+    package var help: String {
         var text = meaning
         if case .value(_, let standard) = kind, !standard.isEmpty {
             text += " (default: \(standard))"
@@ -74,7 +74,7 @@ struct Setting: Sendable {
 }
 
 /// Settings that share a heading in the help and in the manual.
-protocol SettingSection: Sendable {
+package protocol SettingSection: Sendable {
     static var title: String { get }
     static var settings: [Setting] { get }
 }

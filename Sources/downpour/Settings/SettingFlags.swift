@@ -4,9 +4,9 @@ import ArgumentParser
 ///
 /// ArgumentParser finds options by reflection and fills them by decoding. This type answers both
 /// from the table, so that a setting needs no property of its own.
-struct SettingFlags<Section: SettingSection>: ParsableArguments, CustomReflectable {
+package struct SettingFlags<Section: SettingSection>: ParsableArguments, CustomReflectable {
     /// The flags on the command line, by the setting's name.
-    private(set) var given: [String: String] = [:]
+    package private(set) var given: [String: String] = [:]
 
     private struct Name: CodingKey {
         let stringValue: String
@@ -16,9 +16,9 @@ struct SettingFlags<Section: SettingSection>: ParsableArguments, CustomReflectab
         init?(intValue: Int) { nil }
     }
 
-    init() {}
+    package init() {}
 
-    init(from decoder: any Decoder) throws {
+    package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: Name.self)
         for setting in Section.settings {
             let key = Name(stringValue: setting.name)
@@ -34,7 +34,7 @@ struct SettingFlags<Section: SettingSection>: ParsableArguments, CustomReflectab
         }
     }
 
-    var customMirror: Mirror {
+    package var customMirror: Mirror {
         var children: [Mirror.Child] = []
         for setting in Section.settings {
             let name = NameSpecification.customLong(setting.name)

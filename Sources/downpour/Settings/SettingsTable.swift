@@ -3,9 +3,9 @@
 // must have the same value. After a change, run
 // `downpour manual-settings --update Sources/Manual/reference/Settings.md`.
 
-enum GeneralSection: SettingSection {
-    static let title = "Node"
-    static let settings: [Setting] = [
+package enum GeneralSection: SettingSection {
+    package static let title = "Node"
+    package static let settings: [Setting] = [
         .value(
             "name", "name", default: "`node-1`",
             "The node's name. In a cluster, its name in the topology file."),
@@ -57,9 +57,9 @@ enum GeneralSection: SettingSection {
     ]
 }
 
-enum ListenerSection: SettingSection {
-    static let title = "Listeners"
-    static let settings: [Setting] = [
+package enum ListenerSection: SettingSection {
+    package static let title = "Listeners"
+    package static let settings: [Setting] = [
         .value(
             "http", "host:port", default: "`127.0.0.1:7600`",
             "HTTP and WebSocket, for phones and browsers."),
@@ -102,9 +102,9 @@ enum ListenerSection: SettingSection {
     ]
 }
 
-enum SecretSection: SettingSection {
-    static let title = "Secrets"
-    static let settings: [Setting] = [
+package enum SecretSection: SettingSection {
+    package static let title = "Secrets"
+    package static let settings: [Setting] = [
         .secret(
             "token-key", for: "HTTP and WebSocket",
             """
@@ -180,9 +180,9 @@ enum SecretSection: SettingSection {
     ]
 }
 
-enum TokenSection: SettingSection {
-    static let title = "Users' tokens"
-    static let settings: [Setting] = [
+package enum TokenSection: SettingSection {
+    package static let title = "Users' tokens"
+    package static let settings: [Setting] = [
         .value(
             "token-public-keys", "source",
             """
@@ -210,9 +210,9 @@ enum TokenSection: SettingSection {
     ]
 }
 
-enum ClusterSection: SettingSection {
-    static let title = "Cluster"
-    static let settings: [Setting] = [
+package enum ClusterSection: SettingSection {
+    package static let title = "Cluster"
+    package static let settings: [Setting] = [
         .value(
             "topology", "file",
             """
@@ -254,9 +254,9 @@ enum ClusterSection: SettingSection {
     ]
 }
 
-enum LimitSection: SettingSection {
-    static let title = "Limits and rates"
-    static let settings: [Setting] = [
+package enum LimitSection: SettingSection {
+    package static let title = "Limits and rates"
+    package static let settings: [Setting] = [
         .value(
             "max-memory", "bytes", default: "80 % of the cgroup's or the machine's memory",
             "Above this, such as `8GiB`, the node [rejects new work](Limits.md#memory). `off` sets no limit."
@@ -300,9 +300,9 @@ enum LimitSection: SettingSection {
     ]
 }
 
-enum ViewerSection: SettingSection {
-    static let title = "Rooms"
-    static let settings: [Setting] = [
+package enum ViewerSection: SettingSection {
+    package static let title = "Rooms"
+    package static let settings: [Setting] = [
         .toggle(
             "room-guests",
             "Let clients without a token watch rooms."
@@ -385,9 +385,9 @@ enum ViewerSection: SettingSection {
     ]
 }
 
-enum JournalSection: SettingSection {
-    static let title = "Journal and memory"
-    static let settings: [Setting] = [
+package enum JournalSection: SettingSection {
+    package static let title = "Journal and memory"
+    package static let settings: [Setting] = [
         .value(
             "segment-bytes", "bytes", default: "67108864",
             "The size of a journal file: 128 KiB to 1 GiB, a multiple of 4096."),
@@ -461,9 +461,9 @@ enum JournalSection: SettingSection {
     ]
 }
 
-enum EventSection: SettingSection {
-    static let title = "Events and caches"
-    static let settings: [Setting] = [
+package enum EventSection: SettingSection {
+    package static let title = "Events and caches"
+    package static let settings: [Setting] = [
         .value(
             "extra-events", "events",
             "`rain.claimed`, `gift.sent`, `chat.sent` and `payout.confirmable` add an [event](Store.md#events) for each."

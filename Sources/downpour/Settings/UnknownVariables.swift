@@ -1,6 +1,8 @@
+import CLIShared
+
 /// Finds `DOWNPOUR_…` variables that nothing reads. A misspelt one would leave a setting at its
 /// default without a word, such as a token check that is off.
-enum UnknownVariables {
+package enum UnknownVariables {
     private static let prefix = "DOWNPOUR_"
 
     private static let settings: [String] = Setting.all.flatMap { setting in
@@ -12,7 +14,7 @@ enum UnknownVariables {
     private static let others: Set = ["RESP_USER", "RESP_USER_FILE", "BINARY", "IMAGE"]
 
     /// One warning for each unknown variable. Values are left out, since they may be secrets.
-    static func warnings(_ environment: [String: String]) -> [String] {
+    package static func warnings(_ environment: [String: String]) -> [String] {
         environment.keys.sorted().compactMap { variable in
             guard variable.hasPrefix(prefix), !settings.contains(variable) else { return nil }
             let name = String(variable.dropFirst(prefix.count))

@@ -1,4 +1,6 @@
 import ArgumentParser
+import CLILoad
+import CLIShared
 import CapacitySimulator
 import ChildNodes
 import Foundation
@@ -40,7 +42,7 @@ struct CalibrateCommand: ParsableCommand {
             measurements: measurements)
         let (costs, variation) = try measureNodes(calibration)
         calibration.node = costs
-        try CapacityInput.write(try CapacityInput.json(calibration) + "\n", to: path)
+        try CapacityInput.write(try Figures.json(calibration) + "\n", to: path)
         for measurement in measurements {
             let median = measurement.quantiles.first { $0.part >= 0.5 }?.ns ?? 0
             let high = measurement.quantiles.first { $0.part >= 0.99 }?.ns ?? 0

@@ -1,3 +1,4 @@
+import CLILoad
 import CapacitySimulator
 import EdgeCore
 import EdgeMemory

@@ -1,4 +1,6 @@
 import ArgumentParser
+import CLILoad
+import CLIShared
 import CapacitySimulator
 import Foundation
 import Simulator
@@ -115,7 +117,7 @@ struct CapacityCommand: ParsableCommand {
 
     private static func output(_ report: CapacityReport, asJSON: Bool, page: String?) throws {
         // Printed first, so that a page that cannot be written does not waste the runs.
-        Console.say(asJSON ? try CapacityInput.json(report) : report.text)
+        Console.say(asJSON ? try Figures.json(report) : report.text)
         if let page { try CapacityInput.write(report.html, to: page) }
     }
 
@@ -147,7 +149,7 @@ struct CapacityCommand: ParsableCommand {
         var room = room
         room.seed = seed ?? room.seed
         let result = room.run()
-        Console.say(json ? try CapacityInput.json(result) : result.text(room))
+        Console.say(json ? try Figures.json(result) : result.text(room))
         guard result.isClean else { throw Exit.contradiction }
         guard result.holds(room) else { throw Exit.failed }
     }

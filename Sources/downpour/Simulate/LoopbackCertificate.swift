@@ -1,3 +1,4 @@
+import CLILoad
 import COpenSSL
 import CapacitySimulator
 

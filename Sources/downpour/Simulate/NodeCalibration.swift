@@ -1,3 +1,4 @@
+import CLIShared
 import CLoad
 import CapacitySimulator
 import ChildNodes

@@ -1,4 +1,5 @@
 import Authentication
+import CLILoad
 import CapacitySimulator
 import ChildNodes
 import EdgeTypes

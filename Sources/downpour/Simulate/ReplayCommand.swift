@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import Simulator
 
 /// A failure, again, in a process of its own.

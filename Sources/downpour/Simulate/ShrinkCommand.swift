@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import Foundation
 import Simulator
 

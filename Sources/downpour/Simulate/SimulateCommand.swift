@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import EdgeServer
 import EdgeTypes
 import Foundation
@@ -6,8 +7,8 @@ import ScenarioFiles
 import Simulator
 
 /// The simulator: the same node code under virtual clocks, networks, disks and stores.
-struct SimulateCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct SimulateCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "simulate",
         abstract: "Run the node's code in virtual time, with faults or millions of users.",
         subcommands: [
@@ -15,6 +16,8 @@ struct SimulateCommand: ParsableCommand {
             SimulateShrink.self, CapacityCommand.self, SweepCommand.self,
             CalibrateCommand.self, ValidateCommand.self, SimulateWorker.self,
         ])
+
+    package init() {}
 }
 
 /// How a simulated run ends the process.

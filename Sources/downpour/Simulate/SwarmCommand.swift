@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import EdgeTypes
 import Foundation
 import NodeRuntime
@@ -169,40 +170,6 @@ struct Swarm {
                 if mutant != .none { outcome.isStopped = true }
             }
             return !outcome.isStopped
-        }
-    }
-}
-
-/// Progress on stderr: a bar on a terminal, a line every ten seconds elsewhere.
-final class ProgressBar: Sendable {
-    private struct State {
-        var done: UInt64 = 0
-        var shown = Date()
-    }
-
-    private let total: UInt64
-    private let state = Mutex(State())
-
-    init(total: UInt64) { self.total = total }
-
-    func advance(by count: UInt64 = 1) {
-        state.withLock { state in
-            state.done += count
-            let now = Date()
-            let isTerminal = Console.isTerminal
-            guard now.timeIntervalSince(state.shown) >= (isTerminal ? 0.1 : 10) else { return }
-            state.shown = now
-            let share = Int(state.done * 40 / max(1, total))
-            let bar =
-                String(repeating: "#", count: share) + String(repeating: "-", count: 40 - share)
-            let text = "\(bar) \(state.done) of \(total)"
-            FileHandle.standardError.write(Data((isTerminal ? "\r\(text)" : text + "\n").utf8))
-        }
-    }
-
-    func end() {
-        if Console.isTerminal {
-            FileHandle.standardError.write(Data("\r\(String(repeating: " ", count: 70))\r".utf8))
         }
     }
 }

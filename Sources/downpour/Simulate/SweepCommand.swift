@@ -1,4 +1,6 @@
 import ArgumentParser
+import CLILoad
+import CLIShared
 import CapacitySimulator
 import ScenarioFiles
 import StrictYAML
@@ -73,7 +75,7 @@ struct SweepCommand: ParsableCommand {
                 rows.append(try row(root, values, order: axes.map(\.key), warnings: &warnings))
             }
         }
-        if json { return Console.say(try CapacityInput.json(rows)) }
+        if json { return Console.say(try Figures.json(rows)) }
         let keys = axes.map(\.key)
         let heads =
             keys + ["SLO", "p50 ms", "p99 ms", "p99.9 ms", "unserved", "stranded", "CPU", "missed"]

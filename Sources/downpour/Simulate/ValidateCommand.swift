@@ -1,4 +1,6 @@
 import ArgumentParser
+import CLILoad
+import CLIShared
 import CapacitySimulator
 import ScenarioFiles
 import Simulator

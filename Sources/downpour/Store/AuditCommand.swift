@@ -1,5 +1,6 @@
 import ArgumentParser
 import Audit
+import CLIShared
 import EdgeAdmin
 import EdgeJournal
 import EdgeLedger
@@ -13,8 +14,8 @@ import NodeRuntime
 import RedisSync
 
 /// Compares a journal with its store, to the fen.
-struct AuditCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AuditCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "audit", abstract: "Compare journal and store, to the fen.",
         discussion: """
             The nodes may keep running. By default it audits the node at --admin and all other \
@@ -42,9 +43,11 @@ struct AuditCommand: AsyncParsableCommand {
     var full = false
     @OptionGroup var options: AdminOptions
 
+    package init() {}
+
     static func route(isFull: Bool) -> String { isFull ? "/v1/audit?full=true" : "/v1/audit" }
 
-    func run() async throws {
+    package func run() async throws {
         let isClean = if let first = data.first { try offline(first) } else { try await online() }
         if !isClean { throw Exit.failed }
     }
@@ -103,7 +106,7 @@ struct AuditCommand: AsyncParsableCommand {
     /// - Parameters:
     ///   - store: nil: in the first node's data directory.
     ///   - redis: nil: it is not compared.
-    static func audit(
+    package static func audit(
         _ first: String, _ others: some Sequence<String>, store: String?, redis: String? = nil,
         options: AuditOptions = AuditOptions()
     ) throws -> AuditReport {

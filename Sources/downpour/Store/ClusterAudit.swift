@@ -1,4 +1,5 @@
 import Audit
+import CLIShared
 import EdgeAdmin
 import EdgeLedger
 import EdgeTypes

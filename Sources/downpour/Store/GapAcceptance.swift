@@ -1,5 +1,6 @@
 import ArgumentParser
 import Audit
+import CLIShared
 import EdgeAdmin
 import EdgeCore
 import EdgeJournal

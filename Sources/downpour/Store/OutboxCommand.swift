@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import EdgeAdmin
 import EdgeTypes
 import EventQueues
@@ -6,8 +7,8 @@ import Foundation
 import RedisSync
 
 /// Dead letters, and the sinks that the store keeps positions for.
-struct OutboxCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct OutboxCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "outbox",
         abstract: "List and replay dead letters: events that a consumer or sink failed to process.",
         discussion: """
@@ -16,6 +17,8 @@ struct OutboxCommand: ParsableCommand {
             each variable names a file that holds the URL.
             """,
         subcommands: [List.self, Replay.self, Discard.self, Groups.self, Sinks.self, Drop.self])
+
+    package init() {}
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
@@ -172,7 +175,7 @@ struct OutboxCommand: ParsableCommand {
                     let (retrying, dead) = (sink.health.retrying, sink.health.deadLetters)
                     table.append([sink.name, sender, "\(retrying)", "\(dead)"])
                 }
-                for line in BreakerTable.aligned(table) { Console.say(line) }
+                for line in Figures.aligned(table) { Console.say(line) }
             }
         }
     }

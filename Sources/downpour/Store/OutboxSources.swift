@@ -1,4 +1,6 @@
 import ArgumentParser
+import CLISettings
+import CLIShared
 import EdgeReconciler
 import EdgeStores
 import EventQueues

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 
 extension StoreCommand {
     struct Dumped: AsyncParsableCommand {

@@ -1,5 +1,7 @@
 import ArgumentParser
 import Audit
+import CLISettings
+import CLIShared
 import EdgeAdmin
 import EdgeJournal
 import EdgeLedger
@@ -11,10 +13,12 @@ import Foundation
 import NodeRuntime
 
 /// The database behind the nodes.
-struct StoreCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct StoreCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "store", abstract: "Migrate or repair the database that the nodes write to.",
         subcommands: [Feed.self, Migrate.self, Dumped.self])
+
+    package init() {}
 
     /// Rows that a restored database lacks and that no node can bring back alone.
     struct Feed: AsyncParsableCommand {

@@ -1,3 +1,4 @@
+import CLIShared
 import EdgeAdmin
 import EdgeCluster
 import Foundation
@@ -24,7 +25,7 @@ enum MoveObstacles {
     private static func ofNodes(_ status: ClusterReply, _ client: AdminClient) async
         -> [String]
     {
-        let replies = await ClusterStatus.statuses(of: status, client)
+        let replies = await client.statuses(of: status)
         return status.nodes.compactMap { replies[$0.name]?.status }.flatMap { node -> [String] in
             let counts = [
                 (

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import EdgeAdmin
 import EdgeCluster
 import Foundation
@@ -7,8 +8,8 @@ import StrictYAML
 import TopologyFiles
 
 /// Operators' work on topology files.
-struct TopologyCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct TopologyCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "topology",
         abstract: "Check a topology file, plan the moves of shards, and carry them out.",
         subcommands: [
@@ -17,8 +18,10 @@ struct TopologyCommand: AsyncParsableCommand {
             Export.self,
         ])
 
+    package init() {}
+
     /// Reads a file; problems are told, with their line, and end with 65.
-    static func read(_ path: String) throws -> TopologyFile {
+    package static func read(_ path: String) throws -> TopologyFile {
         do {
             return try TopologyFile.read(TextFile.read(path), file: path)
         } catch {
@@ -74,7 +77,7 @@ struct TopologyCommand: AsyncParsableCommand {
             let plan = try TopologyCommand.plan(from: nil, to: topology)
             let report = TopologyReport(plan: plan, cost: nil, peakCores: source.peakCores)
             if json {
-                Console.say(try CapacityInput.json(report.document(withMoves: false)))
+                Console.say(try Figures.json(report.document(withMoves: false)))
             } else {
                 Console.say("\(file) is valid\n\n" + report.text(allNodes: nodes))
                 if topology.regions.contains(where: { $0.nodes.contains { $0.cores == nil } }),
@@ -151,7 +154,7 @@ struct TopologyCommand: AsyncParsableCommand {
                 var document = report.document(withMoves: true)
                 (document.changes, document.removals) = (difference?.changes, difference?.removals)
                 document.followUps = difference?.followUps
-                Console.say(try CapacityInput.json(document))
+                Console.say(try Figures.json(document))
                 return
             }
             var text = report.text(allNodes: nodes)

@@ -2,7 +2,7 @@ extension TopologyExport {
     /// The map that haproxy.cfg reads, and the backends, which take their rules from its `defaults`.
     ///
     /// The map is first, because a new node's health check needs its entry.
-    var haproxyFiles: [File] {
+    package var haproxyFiles: [File] {
         let ports = nodes.map { "\($0.name)@http \($0.http)" }
         let withLoops = nodes.map(usesLoopPorts)
         var hints = ["# The node of each hint, by SHARD/REGION."]

@@ -9,10 +9,10 @@ extension TopologyExport {
     private static let keysPerNode = sparesPerNode
 
     /// Linux has 28,232 local ports for each node by default. Requests and probes may need 9,216.
-    static let usualViewersPerNode: UInt32 = 19_000
+    package static let usualViewersPerNode: UInt32 = 19_000
 
     /// The maps and upstreams that nginx.conf includes.
-    func nginxFiles(viewersPerNode: UInt32) -> [File] {
+    package func nginxFiles(viewersPerNode: UInt32) -> [File] {
         [file("nginx-nodes.conf", upstreams(viewersPerNode) + hintMaps + [loopMap] + keyMaps)]
     }
 

@@ -1,22 +1,22 @@
 /// A cluster's nodes and the users that each serves, to be written as files for other programs.
-struct TopologyExport {
-    struct Node {
+package struct TopologyExport {
+    package struct Node {
         let name: String
         /// A DNS name or an address, without brackets.
         let host: String
-        let http: UInt16
-        let resp: UInt16
-        let admin: UInt16
+        package let http: UInt16
+        package let resp: UInt16
+        package let admin: UInt16
         /// The HTTP port of each event loop that runs; empty if the loops have none.
         var loopPorts = 0..<0
 
         var bracketedHost: String { host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]" : host }
 
-        func address(_ port: UInt16) -> String { "\(bracketedHost):\(port)" }
+        package func address(_ port: UInt16) -> String { "\(bracketedHost):\(port)" }
     }
 
     /// Where the hints of one region lead.
-    struct Routes {
+    package struct Routes {
         /// nil for hints that name no region.
         let region: String?
         /// By user's shard: an index of `nodes`, or nil if the user's node is not listed.
@@ -25,9 +25,9 @@ struct TopologyExport {
         let loopOfShard: [Int]
     }
 
-    struct File {
-        let name: String
-        let text: String
+    package struct File {
+        package let name: String
+        package let text: String
     }
 
     let cluster: String
@@ -36,6 +36,10 @@ struct TopologyExport {
     let routes: [Routes]
     /// By a node's name: its region and zone.
     let zones: [String: [String]]
+
+    package init(cluster: String, nodes: [Node], routes: [Routes], zones: [String: [String]]) {
+        (self.cluster, self.nodes, self.routes, self.zones) = (cluster, nodes, routes, zones)
+    }
 
     /// A balancer chooses among so many spares of a node at random. For nginx it is one for each
     /// value of a hexadecimal digit of the random `$request_id`.
@@ -61,7 +65,7 @@ struct TopologyExport {
     var mostLoopPorts: Int { nodes.map(\.loopPorts.count).max() ?? 0 }
 
     /// The targets for `file_sd_configs` in prometheus.yaml.
-    var prometheusFiles: [File] {
+    package var prometheusFiles: [File] {
         let targets = nodes.map { "    - \"\($0.address($0.admin))\"  # \($0.name)" }
         return [file("prometheus-nodes.yaml", [["- targets:"] + targets])]
     }

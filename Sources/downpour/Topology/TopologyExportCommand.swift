@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import EdgeCluster
 import Foundation
 import TopologyFiles
@@ -136,7 +137,7 @@ extension TopologyCommand {
 }
 
 extension TopologyExport {
-    static func zones(of topology: Topology) -> [String: [String]] {
+    package static func zones(of topology: Topology) -> [String: [String]] {
         var zones: [String: [String]] = [:]
         for region in topology.regions {
             for node in region.nodes { zones[node.name] = [region.name, node.zone] }
@@ -146,7 +147,7 @@ extension TopologyExport {
 }
 
 extension TopologyExport.Node {
-    init(_ address: NodeAddress) {
+    package init(_ address: NodeAddress) {
         self.init(
             name: address.node, host: address.host, http: address.http, resp: address.resp,
             admin: address.admin, loopPorts: address.loopPorts)

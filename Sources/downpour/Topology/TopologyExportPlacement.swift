@@ -1,3 +1,4 @@
+import CLIShared
 import EdgeAdmin
 import EdgeCluster
 import EdgeMemory
@@ -6,7 +7,7 @@ import TopologyFiles
 
 extension TopologyExport {
     /// The planned nodes of each shard, from which the node of each user follows.
-    struct Placement {
+    package struct Placement {
         /// In the order of their numbers.
         private let nodes: [(name: String, region: String)]
         /// By shard: node numbers, the primary first.
@@ -17,7 +18,7 @@ extension TopologyExport {
         private var firstLoopPorts: [String: String] = [:]
 
         /// The placement of a cluster that is started with this topology.
-        init(new topology: Topology) throws {
+        package init(new topology: Topology) throws {
             let map = try TopologyCommand.plan(from: nil, to: topology).target
             var regions: [String: String] = [:]
             for region in topology.regions {
@@ -51,7 +52,7 @@ extension TopologyExport {
             let unlisted = Set(cluster.wanted.compactMap(\.first)).subtracting(listed).sorted()
             if !unlisted.isEmpty {
                 Console.note(
-                    "downpour topology: warning: shards are planned on \(TopologyReport.listed(unlisted)), which the "
+                    "downpour topology: warning: shards are planned on \(Figures.listed(unlisted)), which the "
                         + "file lacks, so their users take a hop; export again after `topology apply`"
                 )
             }
@@ -86,7 +87,7 @@ extension TopologyExport {
         }
 
         /// The routes of hints without a region and, if there are several regions, of each.
-        func routes(to listed: [Node]) -> [Routes] {
+        package func routes(to listed: [Node]) -> [Routes] {
             var regions: [String] = []
             var regionOfNode: [UInt16] = []
             for node in nodes {

@@ -1,3 +1,4 @@
+import CLIShared
 import EdgeAdmin
 import EdgeCluster
 
@@ -8,7 +9,7 @@ extension TopologyReport {
             let reply = try? await cluster.client.send("GET", "/v1/cluster", timeoutSeconds: 3),
             reply.status == 200, let members = try? reply.read(ClusterReply.self)
         else { return }
-        let statuses = await ClusterStatus.statuses(of: members, cluster.client)
+        let statuses = await cluster.client.statuses(of: members)
         let nodes = rows.compactMap { row -> MemoryForecast.Node? in
             guard let status = statuses[row.name]?.status, let used = status.memoryBytes else {
                 return nil
@@ -21,7 +22,7 @@ extension TopologyReport {
         guard let first = shortages.first else { return }
         let needed = Self.size(UInt64(clamping: first.neededBytes))
         let limit = Self.size(UInt64(clamping: first.limitBytes))
-        let names = Self.listed(shortages.map(\.name))
+        let names = Figures.listed(shortages.map(\.name))
         warnings.append(
             "memory may run out on \(names): \(first.name) would use about \(needed), and its --max-memory is \(limit). "
                 + "Wait until the crowd has left and closed pools are archived, or keep more nodes")

@@ -1,3 +1,4 @@
+import CLIShared
 import EdgeAdmin
 import EdgeCluster
 import EdgeTypes
@@ -56,7 +57,7 @@ extension TopologyReport {
             }
             guard isUneven, let fewest = sizes.first?.key else { return nil }
             let weights = sizes.map { cores, nodes in
-                "weight: \(Self.weight(1_000 * cores / fewest)) for cores: \(cores) (\(Self.listed(nodes.map(\.name))))"
+                "weight: \(Self.weight(1_000 * cores / fewest)) for cores: \(cores) (\(Figures.listed(nodes.map(\.name))))"
             }
             return "in \(region.name), nodes with more cores get no more shards. Set "
                 + weights.joined(separator: "; ")
@@ -75,7 +76,7 @@ extension TopologyReport {
         let groups = outdatedGroups
         guard !groups.isEmpty else { return [] }
         return [
-            "the layouts of these groups are out of date: \(Self.listed(groups)). Their new pools "
+            "the layouts of these groups are out of date: \(Figures.listed(groups)). Their new pools "
                 + "get the old layout too, so create new groups once the shards have moved"
         ]
     }
@@ -83,7 +84,7 @@ extension TopologyReport {
     private var layoutNotes: [String] {
         guard plan.handOvers > 0, !pools.isEmpty else { return [] }
         return [
-            "open pools (\(Self.listed(pools.map(\.name)))) keep their slices, "
+            "open pools (\(Figures.listed(pools.map(\.name)))) keep their slices, "
                 + "so their load may be uneven, and more of their grabs forwarded"
         ]
     }
@@ -96,7 +97,7 @@ extension TopologyReport {
             guard !rows.isEmpty else { return [] }
             let count = rows.reduce(0) { $0 + $1.idleLoops }
             let subject = count == 1 ? "1 event loop leads" : "\(count) event loops lead"
-            let nodes = Self.listed(
+            let nodes = Figures.listed(
                 rows.map { "\($0.name) (\($0.idleLoops) of \($0.loops.count))" })
             return ["\(subject) no shard, on \(nodes): \(advice)"]
         }
@@ -122,16 +123,10 @@ extension TopologyReport {
         let unserved = unservedPools
         guard !unserved.isEmpty else { return [] }
         return unserved.map {
-            "\($0.family) \($0.name) would have no slice on \(Self.listed($0.nodes))"
+            "\($0.family) \($0.name) would have no slice on \(Figures.listed($0.nodes))"
         } + [
             "an open pool keeps its slices, so new nodes without one forward its requests; "
                 + "add nodes before you create a large pool, or set peak-cores and put it in a new group"
         ]
-    }
-
-    static func listed(_ names: [String]) -> String {
-        let shown = names.prefix(6)
-        let rest = names.count - shown.count
-        return shown.joined(separator: ", ") + (rest > 0 ? " and \(rest) more" : "")
     }
 }

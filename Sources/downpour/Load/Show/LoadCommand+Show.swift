@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIShared
 import CLoad
 import HTTPCalls
 import ScenarioFiles
@@ -26,7 +27,7 @@ extension LoadCommand {
         var after: DemoLocality?
         do { after = try locality() } catch { Console.note("downpour load: \(error)") }
         let report = ShowReport(run, file: scenario, locality: after?.since(before))
-        Console.say(json ? try CapacityInput.json(report) : report.text)
+        Console.say(json ? try Figures.json(report) : report.text)
         if run.isUnreachable {
             throw LoadFailure(
                 description: "the cluster stopped replying, so its totals were not checked, "
@@ -69,10 +70,11 @@ extension LoadCommand {
             throw ValidationError("--tls-ca: \(error)")
         }
         let names = wanted.pools.map(\.name) + [wanted.name, "host", ShowRun.user(wanted.viewers)]
-        let target = LoadTarget(
+        var target = LoadTarget(
             resp: try LoadTarget.addresses(respPlaces),
             http: try LoadTarget.addresses(httpPlaces, flag: "--http"),
-            tls: tls == .all ? trust : nil, login: try login())
+            tls: tls == .all ? trust : nil)
+        target.login = try login()
         return Show(
             wanted, prefix: try checkedPrefix(of: names), target: target, phonesTLS: trust,
             isRouted: !noRoute)

@@ -1,3 +1,4 @@
+import CLIShared
 import CapacitySimulator
 import Foundation
 import Histogram

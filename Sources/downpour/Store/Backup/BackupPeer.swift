@@ -1,0 +1,116 @@
+import ArgumentParser
+import CLIShared
+import EdgeAdmin
+import Foundation
+import HTTPCalls
+import NodeRuntime
+
+/// A node's admin API, as a backup uses it.
+struct BackupPeer: Sendable {
+    /// Nil for a single node.
+    let name: String?
+    let client: AdminClient
+
+    var label: String { name.map { "node \($0) at \(client.base)" } ?? client.base }
+
+    /// The body of a successful reply.
+    func call(
+        _ method: String, _ path: String, body: Data? = nil, timeoutSeconds: Double
+    ) async throws -> Data {
+        let request = try client.request(method, path, json: body, timeoutSeconds: timeoutSeconds)
+        guard let reply = try? await request.send() else {
+            throw BackupFailure("no reply from \(label)", Exit.unreachable, isTransient: true)
+        }
+        let (status, data) = (reply.status, Data(reply.body))
+        if status == 200 { return data }
+        let problem = try? JSONSerialization.jsonObject(with: data) as? [String: Any]
+        let detail = "\(label): \(problem?["detail"] as? String ?? "status \(status)")"
+        switch status {
+        case 401, 403: throw BackupFailure(detail, Exit.refused)
+        case 404:
+            throw BackupFailure(
+                "\(label) runs a release without backups; upgrade all nodes first",
+                Exit.configuration)
+        case 409, 410: throw BackupFailure(detail, Exit.tryLater)
+        case 503: throw BackupFailure(detail, Exit.tryLater, isTransient: true)
+        default: throw BackupFailure(detail, Exit.unreachable)
+        }
+    }
+
+    /// A `GET`, which is repeated twice after a failure that may pass.
+    func download(_ path: String) async throws -> Data {
+        for _ in 0..<2 {
+            do {
+                return try await call("GET", path, timeoutSeconds: 60)
+            } catch let failure as BackupFailure where failure.isTransient {
+                try await Task.sleep(for: .milliseconds(500))
+            }
+        }
+        return try await call("GET", path, timeoutSeconds: 60)
+    }
+
+    func decode<Reply: Decodable>(_ type: Reply.Type, _ data: Data) throws -> Reply {
+        guard let reply = try? JSONDecoder().decode(type, from: data) else {
+            throw BackupFailure("\(label) sent a reply that cannot be read", Exit.unreachable)
+        }
+        return reply
+    }
+
+    /// Runs `body` for all peers at once, and waits for all of them even if one fails.
+    ///
+    /// - Returns: the results in the order of `peers`.
+    @discardableResult
+    static func all<Reply: Sendable>(
+        _ peers: [BackupPeer], _ body: @escaping @Sendable (BackupPeer) async throws -> Reply
+    ) async throws -> [Reply] {
+        var results: [Result<Reply, any Error>] = []
+        for task in peers.map({ peer in Task { try await body(peer) } }) {
+            results.append(await task.result)
+        }
+        return try results.map { try $0.get() }
+    }
+}
+
+/// The nodes that a backup reaches: the one at `--admin`, and the others of its cluster.
+struct BackupPeers {
+    private(set) var present: [BackupPeer]
+    /// The names of the nodes that did not reply.
+    private(set) var absent: [String] = []
+
+    /// - Parameter overrides: admin URLs by node, in place of those that the cluster has.
+    init(_ first: AdminClient, overrides: [String: String]) async throws {
+        let cluster = try await first.clusterIfAny()
+        let (nodes, own) = (cluster?.nodes ?? [], cluster?.node)
+        present = [BackupPeer(name: own, client: first)]
+        let names = nodes.map(\.name)
+        if let unknown = overrides.keys.sorted().first(where: { !names.contains($0) }) {
+            throw BackupFailure("--peer: the cluster has no node \(unknown)", ExitCode(64))
+        }
+        var others: [BackupPeer] = []
+        for node in nodes where node.name != own {
+            let client = overrides[node.name].map(AdminClient.init) ?? first.peer(node)
+            let peer = BackupPeer(name: node.name, client: client)
+            if overrides[node.name] == nil { try Self.checkTokenPath(from: first, to: peer) }
+            others.append(peer)
+        }
+        let replies = try await BackupPeer.all(others) { peer in
+            let request = try AdminClient.request(
+                peer.client.base + "/healthz", timeoutSeconds: 5, mayOnlyRead: true)
+            return (try? await request.send()) != nil
+        }
+        for (peer, hasReplied) in zip(others, replies) {
+            if hasReplied { present.append(peer) } else { absent.append(peer.name ?? "") }
+        }
+    }
+
+    /// An operator who reaches the cluster on loopback, as through a tunnel, has not agreed to send
+    /// the token and the data over the network unencrypted.
+    private static func checkTokenPath(from first: AdminClient, to peer: BackupPeer) throws {
+        guard try Secret.read("ADMIN_TOKEN") != nil, first.isPrivate, !peer.client.isPrivate
+        else { return }
+        throw BackupFailure(
+            "DOWNPOUR_ADMIN_TOKEN would go to \(peer.label) without TLS. To allow that, use "
+                + "--admin \(peer.client.base); or give each node's URL with --peer",
+            Exit.configuration)
+    }
+}
