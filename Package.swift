@@ -382,9 +382,10 @@ targets += layer(
             "ArgumentParser", exclude: ["Examples"]),
         module(
             "CLILoad", at: "Load", uses: "CLIPools", "CLISettings", "CLIShared", "CLITopology",
-            "Authentication", "CLoad", "COpenSSL", "CapacitySimulator", "EdgeMemory", "EdgeTypes",
-            "EdgeWire", "HTTPCalls", "JSON", "Pages", "Quantities", "ScenarioFiles", "Simulator",
-            "StrictYAML", "TopologyFiles", "Wallets", "ArgumentParser", "Histogram", "NIOCore"),
+            "Authentication", "CLoad", "COpenSSL", "CapacitySimulator", "EdgeAdmin", "EdgeMemory",
+            "EdgeTypes", "EdgeWire", "HTTPCalls", "JSON", "Pages", "Quantities", "ScenarioFiles",
+            "Simulator", "StrictYAML", "TopologyFiles", "Wallets", "ArgumentParser", "Histogram",
+            "NIOCore"),
         module(
             "CLIDeclared", at: "Declared", uses: "CLIPools", "CLIShared", "CLIStore", "EdgeAdmin",
             "EdgeCore", "EdgeMachine", "EdgeServer", "EdgeTypes", "EdgeWire", "JSON", "NodeRuntime",
@@ -397,15 +398,15 @@ targets += layer(
         module(
             "CLIDemo", at: "Demo", uses: "CLILoad", "CLIPools", "CLIShared", "CLIStore", "Audit",
             "COpenSSL", "ChildNodes", "EdgeAdmin", "EdgeLedger", "EdgeReconciler", "EdgeServer",
-            "EdgeStores", "EdgeTypes", "NodeBasics", "NodeRuntime", "Pages", "StoreQueries",
-            "Strictness", "ArgumentParser", "Histogram", "Hummingbird", "Logging", "NIOCore",
-            "NIOHTTP1", "NIOPosix", "NIOWebSocket", exclude: ["Page"]),
+            "EdgeStores", "EdgeTypes", "NodeBasics", "NodeRuntime", "Pages", "Pools", "Rooms",
+            "StoreQueries", "Strictness", "ArgumentParser", "Histogram", "Hummingbird", "Logging",
+            "NIOCore", "NIOHTTP1", "NIOPosix", "NIOWebSocket", exclude: ["Page"]),
         module(
             "CLISimulate", at: "Simulate", uses: "CLILoad", "CLIShared", "CLITopology",
-            "Authentication", "CLoad", "COpenSSL", "CapacitySimulator", "ChildNodes", "EdgeCluster",
-            "EdgeCore", "EdgeMemory", "EdgeServer", "EdgeTypes", "EdgeWire", "NodeRuntime",
-            "ScenarioFiles", "Simulator", "StrictYAML", "TopologyFiles", "ArgumentParser",
-            "Histogram"),
+            "Authentication", "CLoad", "COpenSSL", "CapacitySimulator", "ChildNodes", "EdgeAdmin",
+            "EdgeCluster", "EdgeCore", "EdgeMemory", "EdgeServer", "EdgeTypes", "EdgeWire",
+            "NodeRuntime", "ScenarioFiles", "Simulator", "StrictYAML", "TopologyFiles",
+            "ArgumentParser", "Histogram"),
         program(
             "downpour", at: "Main", uses: "CLICluster", "CLIDeclared", "CLIDemo", "CLIInit",
             "CLILoad", "CLISettings", "CLIShared", "CLISimulate", "CLIStore", "CLITopology",

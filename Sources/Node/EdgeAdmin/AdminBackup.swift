@@ -9,14 +9,7 @@ import NodeRuntime
 /// `/v1/backup`: the steps of `downpour backup` on one node. See `BackupSession` for their order.
 enum AdminBackup {
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.post(
-            "/v1/backup", "Begins a backup, and pins the node's files.",
-            query: [.optional("store", .choice(["with", "without"]))],
-            body: [
-                .required("id", .text(upTo: 32), "Hexadecimal digits."),
-                .optional("lease", .count(1...600), "Seconds."),
-            ]
-        ) { request, _ in
+        routes.serve(AdminAPI.beginBackup) { request, _ in
             let body = try await AdminBody(request, keys: ["id", "lease"])
             guard let id = try body.text("id"), (1...32).contains(id.utf8.count),
                 id.allSatisfy({ $0.isASCII && $0.isHexDigit })
@@ -41,44 +34,34 @@ enum AdminBackup {
             let id = try context.parameters.require("id")
             return try await translating { try await body(try runner.backups.session(id)) }
         }
-        let (path, from) = ("/v1/backup/{id}", Schema.Field.optional("from", .integer(atLeast: 0)))
-        routes.add(
-            .init(
-                method: "DELETE", path: path, summary: "Ends the backup.", reply: .json(Done.schema)
-            )
-        ) { _, context in
+        routes.serve(AdminAPI.endBackup) { _, context in
             runner.backups.end(try context.parameters.require("id"))
-            return try Done().response()
+            return Done()
         }
-        routes.get(path, "Renews the backup's lease, as each of its requests does.") { _, context in
+        routes.serve(AdminAPI.renewBackup) { _, context in
             try await step(context) { _ in Done() }
         }
-        routes.post(path + "/pause", "Stops the node for at most 500 ms.") { _, context in
+        routes.serve(AdminAPI.pauseForBackup) { _, context in
             try await step(context) { try await $0.pause() }
             return Done()
         }
-        routes.post(path + "/freeze", "Fixes the store's state, during the pause.") { _, context in
+        routes.serve(AdminAPI.freezeStore) { _, context in
             try await step(context) { try await $0.freezeStore() }
         }
-        routes.post(path + "/resume", "Ends the pause. Fails if it has expired.") { _, context in
+        routes.serve(AdminAPI.resumeAfterBackup) { _, context in
             try await step(context) { try $0.resume() }
             return Done()
         }
-        routes.get(path + "/files", "Lists the data directory as of the pause.") { _, context in
+        routes.serve(AdminAPI.backupFiles) { _, context in
             try await step(context) { try await $0.listing() }
         }
-        let file = APIOperation(
-            method: "GET", path: path + "/files/{index}",
-            summary: "Up to 4 MiB of a listed file; nothing at its end.", reply: .bytes,
-            pathParameters: [.required("index", .count(0...Int32.max))], query: [from])
-        routes.add(file) { request, context in
+        routes.add(AdminAPI.backupFile.operation) { request, context in
             try await step(context) { session in
                 let index = try context.parameters.require("index", as: Int.self)
                 return bytes(try await session.readFile(index, from: try start(request)))
             }
         }
-        routes.get(path + "/rows", "The next rows of the store.", query: [from], reply: .bytes) {
-            request, context in
+        routes.add(AdminAPI.backupRows.operation) { request, context in
             try await step(context) { bytes(try await $0.readRows(from: try start(request))) }
         }
     }

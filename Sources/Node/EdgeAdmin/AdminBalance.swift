@@ -4,7 +4,7 @@ import Rooms
 
 /// `/v1/cluster/balance`: one round of moving viewers. Nodes keep no state between rounds.
 enum AdminBalance {
-    private static let fields: [Schema.Field] = [
+    static let fields: [Schema.Field] = [
         .optional("goal", .choice(["own", "even"])),
         .optional("count", .count(0...5_000_000), "The most viewers to move."),
         .optional("olderThanMs", .integer), .optional("force", .boolean, "Also during a rain."),
@@ -12,8 +12,7 @@ enum AdminBalance {
     ]
 
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.post("/v1/cluster/balance", "Makes viewers reconnect over 5 s.", body: fields) {
-            request, _ in
+        routes.serve(AdminAPI.balance) { request, _ in
             let peers = try AdminPeers(runner)
             let order = try await read(request)
             func run(_ quotas: [String: Int]) async throws -> [String: ViewerBalance.Census] {

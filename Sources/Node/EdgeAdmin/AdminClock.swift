@@ -12,18 +12,10 @@ enum AdminClock {
     private static let callerToleranceMs: Int64 = 60_000
 
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.get("/v1/clock", "This node's time, its witnesses, and its shards that are ahead.") {
-            _, _ in
+        routes.serve(AdminAPI.clock) { _, _ in
             reply(try await runner.clockReport(), runner)
         }
-        routes.post(
-            "/v1/clock/accept", "Declares this node's wall clock right. It cannot be undone.",
-            body: [
-                .optional("now", .integer, "The caller's time, within a minute of the node's."),
-                .optional(
-                    "force", .boolean, "Needs no now, and ignores witnesses short of a majority."),
-            ]
-        ) { request, _ in
+        routes.serve(AdminAPI.acceptClock) { request, _ in
             let body = try await AdminBody(request, keys: ["now", "force"])
             let callerMs = try body.integer("now")
             let isForced = try body.flag("force")

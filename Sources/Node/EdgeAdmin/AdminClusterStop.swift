@@ -8,14 +8,9 @@ import NodeRuntime
 /// No node stops before all have agreed to keep the shards in place. That agreement expires, so a
 /// request that breaks off leaves a working cluster.
 enum AdminClusterStop {
-    private enum Step: String, Encodable { case prepare, cancel, stop }
+    private typealias Step = StopOrder.Step
 
-    private struct Order: Encodable {
-        let cluster: String
-        let step: Step
-    }
-
-    private static let fields: [Schema.Field] = [
+    static let fields: [Schema.Field] = [
         .required("cluster", .text, "The name of the cluster."),
         .optional("step", .choice(["stop", "prepare", "cancel"])),
     ]
@@ -23,13 +18,12 @@ enum AdminClusterStop {
     private static let holdMs: Int64 = 120_000
 
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.post("/v1/cluster/stop", "Stops all nodes without moving a shard.", body: fields) {
-            request, _ in
+        routes.serve(AdminAPI.stopCluster) { request, _ in
             let peers = try AdminPeers(runner)
             let order = try await read(request, runner)
             func run(_ step: Step, orElse consequence: String) async throws -> [String] {
                 try await peers.call(.stop, orElse: consequence) { _ in
-                    Order(cluster: order.cluster, step: step)
+                    StopOrder(cluster: order.cluster, step: step)
                 } own: {
                     // This node stops last, so that it can still reply.
                     try await take($0.step == .stop ? .prepare : $0.step, runner)
@@ -57,7 +51,7 @@ enum AdminClusterStop {
         }
     }
 
-    private static func read(_ request: Request, _ runner: NodeRunner) async throws -> Order {
+    private static func read(_ request: Request, _ runner: NodeRunner) async throws -> StopOrder {
         let body = try await AdminBody(request, fields)
         guard let name = try body.text("cluster"), name == runner.cluster?.plan.name else {
             throw AdminProblem.badRequest("cluster must be the name of this node's cluster")
@@ -66,7 +60,7 @@ enum AdminClusterStop {
             throw AdminProblem.badRequest("step must be stop, prepare or cancel")
         }
         AdminAction.describe(subject: step.rawValue)
-        return Order(cluster: name, step: step)
+        return StopOrder(cluster: name, step: step)
     }
 
     private static func take(_ step: Step, _ runner: NodeRunner) async throws -> StopReply {

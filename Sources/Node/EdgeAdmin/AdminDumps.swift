@@ -18,11 +18,7 @@ enum AdminDumps {
     private static let patienceMs: Int64 = 5_000
 
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.post(
-            "/v1/store/dumped",
-            "Records that the database was dumped after the last removal of nodes.",
-            query: [.optional("version", .integer, "The topology's version when the dump began.")]
-        ) { request, _ in
+        routes.serve(AdminAPI.noteDump) { request, _ in
             let version = try request.uri.queryParameters["version"].map { text in
                 guard let number = Int64(text) else {
                     throw AdminProblem.badRequest("version must be an integer")

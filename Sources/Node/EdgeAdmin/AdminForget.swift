@@ -4,17 +4,14 @@ import NodeRuntime
 
 /// `/v1/nodes/forget`: declares nodes gone for good, with their disks.
 enum AdminForget {
+    static let fields = [Schema.Field.required("names", .text, "Nodes or regions, with commas.")]
+
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        let fields = [Schema.Field.required("names", .text, "Nodes or regions, with commas.")]
-        routes.get("/v1/nodes/forget", "What would be lost with these nodes.", query: fields) {
-            request, _ in
+        routes.serve(AdminAPI.forgetPlan) { request, _ in
             let names = request.uri.queryParameters["names"].map(String.init)
             return try await respond(names, runner, isForgotten: false) { try await $0.preview() }
         }
-        routes.post(
-            "/v1/nodes/forget", "Forgets stopped nodes. The others rebuild their shards.",
-            body: fields
-        ) { request, _ in
+        routes.serve(AdminAPI.forget) { request, _ in
             let names = try await AdminBody(request, fields).text("names")
             AdminAction.describe(subject: names ?? "")
             return try await respond(names, runner, isForgotten: true) { try await $0.run() }

@@ -7,15 +7,14 @@ import NodeRuntime
 /// Health, metrics and the descriptions of the APIs, which need no token.
 enum AdminHealth {
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        let plain = APIOperation.Content.text(mediaType: "text/plain")
-        routes.get("/healthz", "The process runs.", reply: plain) { _, _ in
+        routes.add(AdminAPI.health.operation) { _, _ in
             var response = text("ok\n")
             if let header = runner.replicas?.arbiterHeader, let name = HTTPField.Name(header.name) {
                 response.headers[name] = header.value
             }
             return response
         }
-        routes.get("/readyz", "The node may get traffic; otherwise 503.", reply: plain) { _, _ in
+        routes.add(AdminAPI.readiness.operation) { _, _ in
             guard runner.shared.isReadyNow else {
                 throw AdminProblem(
                     status: .serviceUnavailable, code: "not-ready",
@@ -23,13 +22,13 @@ enum AdminHealth {
             }
             return text("ok\n" + runner.shared.readyWarnings(isPublic: false).joined())
         }
-        routes.get("/servingz", "It can serve some shard; otherwise 503.", reply: plain) { _, _ in
+        routes.get("/servingz", "It can serve some shard; otherwise 503.", reply: .plain) { _, _ in
             if let text = try await runner.loops[0].readNotServingText().get() {
                 throw AdminProblem(status: .serviceUnavailable, code: "not-serving", detail: text)
             }
             return text("ok\n")
         }
-        routes.get("/metrics", "The metrics, for Prometheus.", reply: plain) { _, _ in
+        routes.add(AdminAPI.metrics.operation) { _, _ in
             text(try await MetricsText.of(runner), type: "text/plain; version=0.0.4")
         }
         routes.router.get("openapi.yaml") { [contract = routes.contract] _, _ in

@@ -19,8 +19,7 @@ enum AdminJournal {
 
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
         let folder = URL(fileURLWithPath: runner.options.dataDirectory, isDirectory: true)
-        routes.get("/v1/journal", "The files of the node's journal, for an audit elsewhere.") {
-            _, _ in
+        routes.serve(AdminAPI.journal) { _, _ in
             // Before the files: they have all of that then.
             let committed = await runner.durableShards()
             let snapshots = runner.directory.snapshots
@@ -31,13 +30,9 @@ enum AdminJournal {
                     nowMs: nowMs)
             }
         }
-        routes.get("/v1/store", "The path of the node's SQLite store; null for another store.") {
-            _, _ in try store(runner)
+        routes.serve(AdminAPI.store) { _, _ in try store(runner)
         }
-        routes.get(
-            "/v1/journal/{id}", "Up to 4 MiB of one of these files, without zeros at the end.",
-            query: [.optional("from", .integer(atLeast: 0))], reply: .bytes
-        ) { request, context in
+        routes.add(AdminAPI.journalFile.operation) { request, context in
             let name = try context.parameters.require("id")
             guard let place = place(of: name, in: folder) else {
                 throw AdminProblem(

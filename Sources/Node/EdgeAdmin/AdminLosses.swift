@@ -10,8 +10,7 @@ import NodeRuntime
 /// lost entries.
 enum AdminLosses {
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.get("/v1/losses", "This node's shards that wait, or may have lost entries.") {
-            _, _ in
+        routes.serve(AdminAPI.losses) { _, _ in
             var file = runner.losses.file
             var unrestorable: [ShardID] = []
             if !file.waiting.isEmpty, let store = try NodeRunner.storeURL(runner.options) {
@@ -38,10 +37,7 @@ enum AdminLosses {
                 unrestorable: unrestorable, report: ShortShard.id(of: file.reports),
                 possibleLosses: file.reports.map(reply), debitsWaiting: suspended.map { Int($0) })
         }
-        routes.post(
-            "/v1/losses/dismiss", "Removes this node's reports of losses, and lets debits go on.",
-            query: [.optional("report")]
-        ) { request, _ in
+        routes.serve(AdminAPI.dismissLosses) { request, _ in
             // In the query, because earlier releases ignore any body.
             let shown = request.uri.queryParameters["report"].map(String.init)
             guard let reports = runner.losses.update({ $0.dismiss(shown: shown) }) else {

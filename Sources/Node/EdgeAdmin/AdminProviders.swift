@@ -17,10 +17,7 @@ package struct ProviderProbes: ReplyRecord, Decodable {
 /// Lets an operator try this node's accounts at the payment providers.
 enum AdminProviders {
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.get(
-            "/v1/providers/probe",
-            "Sends each payment provider signed queries about trades that do not exist."
-        ) { _, _ in
+        routes.serve(AdminAPI.providers) { _, _ in
             // A query and the download of a new certificate may take 10 s each.
             AdminDeadline.allow(waitMs: 20_000)
             return await ProviderProbes(

@@ -9,15 +9,10 @@ import Wallets
 enum AdminRepair {
     /// A plan reads all postings and names wallets, so the read token does not open these routes.
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.get("/v1/losses/repair", "The plan that makes the books of all wallets add up.") {
-            _, _ in
+        routes.serve(AdminAPI.repairPlan) { _, _ in
             reply(try await plan(runner), isJournaled: false)
         }
-        routes.post(
-            "/v1/losses/repair",
-            "Journals that plan, and lets debits go on. Fails if it has changed.",
-            body: [.required("plan", .text, "The id of the plan that was shown.")]
-        ) { request, _ in
+        routes.serve(AdminAPI.repair) { request, _ in
             guard let id = try await AdminBody(request, keys: ["plan"]).text("plan") else {
                 throw AdminProblem.badRequest("plan is required; GET /v1/losses/repair shows it")
             }

@@ -30,6 +30,12 @@ struct AdminRoutes {
                 query: query, body: body), json: handler)
     }
 
+    func serve<Body, Reply: ReplyPart>(
+        _ endpoint: Endpoint<Body, Reply>, use handler: @escaping Handler<Reply>
+    ) {
+        add(endpoint.operation, json: handler)
+    }
+
     /// For a reply that is not JSON, or is encoded already.
     func get(
         _ path: String, _ summary: String, query: [Schema.Field] = [], reply: APIOperation.Content,

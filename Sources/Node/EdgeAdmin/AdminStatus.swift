@@ -20,13 +20,10 @@ import Strictness
 /// The status of this node, and of the cluster as it sees it.
 enum AdminStatus {
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.get("/v1/status", "This node's counters, lags, breakers and clock.") { _, _ in
+        routes.serve(AdminAPI.status) { _, _ in
             try await status(runner)
         }
-        routes.get(
-            "/v1/cluster", "The nodes of the cluster as this one sees them.",
-            query: [.optional("probe", .boolean, "First probe the arbiter.")]
-        ) { request, _ in
+        routes.serve(AdminAPI.cluster) { request, _ in
             let probes = request.uri.queryParameters["probe"] == "true"
             if probes { await runner.reconciler?.countConnections(within: .seconds(1)) }
             guard let cluster = runner.cluster else {
@@ -37,7 +34,7 @@ enum AdminStatus {
             if probes { await cluster.replicas?.proveFailover(within: .seconds(2)) }
             return try await status(cluster, loops: runner.loops.count)
         }
-        routes.get("/v1/shards", "The nodes that hold each shard, the primary first.") { _, _ in
+        routes.serve(AdminAPI.shards) { _, _ in
             let copies =
                 runner.cluster.map { cluster in
                     cluster.view.copies.map { $0.map(cluster.view.name) }

@@ -10,11 +10,7 @@ import NodeRuntime
 enum AdminStore {
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
         let auditor = ClusterAuditor(runner)
-        let audit = APIOperation(
-            method: "POST", path: "/v1/audit", summary: "Compares the journal with the store.",
-            reply: .json(AuditReply.schema),
-            query: [.optional("full", .boolean), .optional("cluster", .boolean)])
-        routes.add(audit) { request, _ in
+        routes.add(AdminAPI.audit.operation) { request, _ in
             let isFull = request.uri.queryParameters["full"] == "true"
             guard let store = try NodeRunner.storeURL(runner.options) else {
                 throw AdminProblem(

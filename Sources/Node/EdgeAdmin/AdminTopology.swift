@@ -15,44 +15,12 @@ enum AdminTopology {
     /// 16,384 shards with three names each, and a topology file.
     private static let bodyBytes = 3 << 20
 
-    /// An operator's decision.
-    private struct Decision: Decodable {
-        /// The version that it was made for.
-        var version: Int64
-        /// By shard: names of nodes, whoever should lead first.
-        var members: [[String]]
-        /// Names of the nodes that are to stay; absent: all of them.
-        var nodes: [String]?
-        var shardsAtOnce: Int?
-        var bytesPerSecond: Int64?
-        var ignoreFreeze: Bool?
-        /// The text of the topology file that it carries out.
-        var file: String?
-
-        static let fields: [Schema.Field] = [
-            .required("version", .integer), .required("members", .list(.list(.text))),
-            .optional("shardsAtOnce", .count(1...1_024)), .optional("bytesPerSecond", .integer),
-            .optional("ignoreFreeze", .boolean), .optional("nodes", .list(.text)),
-            .optional("file"),
-        ]
-    }
-
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.get(
-            "/v1/topology/document", "The applied file, its history, and what nodes run with."
-        ) { _, _ in
+        routes.serve(AdminAPI.topologyDocument) { _, _ in
             let (cluster, replicas) = try parts(runner)
             return try await document(runner, cluster, replicas)
         }
-        routes.get(
-            "/v1/topology", "Where shards are, where they should be, and the progress of moves.",
-            query: [
-                .optional(
-                    "pools", .count(0...1),
-                    "1 adds the largest open pools, the layouts of groups, and the database's limits."
-                )
-            ]
-        ) { request, _ in
+        routes.serve(AdminAPI.topology) { request, _ in
             let (cluster, replicas) = try parts(runner)
             let pools = request.uri.queryParameters["pools"]
             guard pools == nil || pools == "0" || pools == "1" else {
@@ -65,10 +33,7 @@ enum AdminTopology {
     }
 
     private static func addDecisions(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.post(
-            "/v1/topology", "Sets where shards should be; 409 if the version is stale.",
-            body: Decision.fields
-        ) { request, _ in
+        routes.serve(AdminAPI.applyTopology) { request, _ in
             let (cluster, replicas) = try parts(runner)
             let buffer: ByteBuffer
             do {
@@ -77,10 +42,10 @@ enum AdminTopology {
                 throw AdminProblem(
                     status: .contentTooLarge, code: "too-large", detail: "the body exceeds 3 MiB")
             }
-            let decision: Decision
+            let decision: TopologyDecision
             do {
                 decision = try JSONDecoder().decode(
-                    Decision.self, from: Data(buffer.readableBytesView))
+                    TopologyDecision.self, from: Data(buffer.readableBytesView))
             } catch {
                 throw AdminProblem.badRequest("the body needs the fields version and members")
             }
@@ -118,11 +83,7 @@ enum AdminTopology {
             }
             return try await decide(next, runner, cluster, replicas)
         }
-        routes.contract.add(
-            .init(
-                method: "POST", path: "/v1/topology/{action}", summary: "Controls the moves.",
-                reply: .json(TopologyReply.schema),
-                pathParameters: [.required("action", .choice(actions.map(\.0)))]))
+        routes.contract.add(AdminAPI.controlMoves.operation)
         for (action, change) in actions {
             routes.router.post("v1/topology/\(action)") { _, _ in
                 let (cluster, replicas) = try parts(runner)
@@ -135,7 +96,7 @@ enum AdminTopology {
         }
     }
 
-    private static let actions: [(String, @Sendable (inout PlacementTarget, ClusterPlan) -> Void)] =
+    static let actions: [(String, @Sendable (inout PlacementTarget, ClusterPlan) -> Void)] =
         [
             ("pause", { next, _ in next.pause() }),
             ("resume", { next, _ in next.isPaused = false }),
@@ -166,7 +127,9 @@ enum AdminTopology {
     }
 
     /// Names become numbers; every shard has as many different nodes.
-    private static func members(_ decision: Decision, _ plan: ClusterPlan) throws -> [[UInt16]] {
+    private static func members(_ decision: TopologyDecision, _ plan: ClusterPlan) throws
+        -> [[UInt16]]
+    {
         guard decision.members.count == plan.shards else {
             throw AdminProblem.badRequest(
                 "the cluster has \(plan.shards) shards, and that cannot change")
@@ -190,7 +153,9 @@ enum AdminTopology {
         }
     }
 
-    private static func retired(_ decision: Decision, _ plan: ClusterPlan) throws -> [UInt16] {
+    private static func retired(_ decision: TopologyDecision, _ plan: ClusterPlan) throws
+        -> [UInt16]
+    {
         guard let names = decision.nodes.map(Set.init) else { return [] }
         guard names.isSuperset(of: Set(decision.members.joined())) else {
             throw AdminProblem.badRequest("a shard is assigned to a node that the plan removes")

@@ -10,17 +10,13 @@ import UserRequests
 /// `/v1/user-data`: exports and erases a user. The id is in the body, so that no log of URLs has it.
 enum AdminUserData {
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
-        routes.post(
-            "/v1/user-data/export", "All that the cluster holds about a user.",
-            body: [.required("user")]
-        ) { request, _ in
+        routes.add(AdminAPI.exportUser.operation) { request, _ in
             let data = try await data(of: user(AdminBody(request, keys: ["user"])), runner)
-            do { return Export(value: try await data.export()) } catch { throw problem(error) }
+            do { return try Export(value: await data.export()).response() } catch {
+                throw problem(error)
+            }
         }
-        routes.post(
-            "/v1/user-data/erase", "Erases a user, and names the copies that still hold the id.",
-            body: [.required("user"), .optional("merchant")]
-        ) { request, _ in
+        routes.serve(AdminAPI.eraseUser) { request, _ in
             let body = try await AdminBody(request, keys: ["user", "merchant"])
             let (user, merchant) = (try user(body), try body.wallet("merchant"))
             guard merchant == nil || merchant?.kind == .merchant else {
@@ -87,7 +83,7 @@ enum AdminUserData {
     }
 
     /// Its schema follows from the store's tables.
-    private struct Export: ReplyPart {
+    struct Export: ReplyPart {
         var value = Value.null
 
         static var schema: Schema {

@@ -75,10 +75,10 @@ struct ClusterBalanceCommand: AsyncParsableCommand {
     /// Balancers route by where the shards should be, so viewers would return to the wrong nodes.
     private func awaitShards(until deadline: ContinuousClock.Instant) async throws {
         for attempt in 0... {
-            let reply = try await options.client.send("GET", "/v1/topology")
+            let reply = try await options.client.send(AdminAPI.topology)
             // Without an arbiter, no shard ever moves.
             if try reply.status == 404
-                || options.client.checked(reply).read(TopologyReply.self).state == "settled"
+                || options.client.checked(reply).read().state == "settled"
             {
                 return
             }
@@ -156,9 +156,7 @@ struct ClusterBalanceCommand: AsyncParsableCommand {
             goal: goal, count: count,
             olderThanMs: Int64((ContinuousClock.now - since) / .milliseconds(1)), force: force)
         if ignoresHints { order.ignoresHints = true }
-        let reply = try await options.client.send(
-            "POST", "/v1/cluster/balance", json: try JSONEncoder().encode(order))
-        return try options.client.checked(reply).read(BalanceReply.self).nodes
+        return try await options.client.require(AdminAPI.balance, order).read().nodes
     }
 
     private func problem(_ report: Report) -> String? {

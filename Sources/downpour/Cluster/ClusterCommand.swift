@@ -41,12 +41,12 @@ struct ClusterStatus: AsyncParsableCommand {
 
     func run() async throws {
         let reply = try await options.client.send(
-            "GET", "/v1/cluster?probe=true", timeoutSeconds: 5)
+            AdminAPI.cluster.with("probe", true), timeoutSeconds: 5)
         if reply.string("type") == "urn:downpour:problem:no-cluster" {
             return try await showSingleNode()
         }
         let answer = try options.client.checked(reply)
-        let cluster = try answer.read(ClusterReply.self)
+        let cluster = try answer.read()
         let replies = await options.client.statuses(of: cluster)
         let nodes = cluster.nodes.compactMap { replies[$0.name]?.status }
         var failover = replies.compactMapValues(\.status.failover)
@@ -55,9 +55,9 @@ struct ClusterStatus: AsyncParsableCommand {
         let hasShortLogs = nodes.contains(where: \.hasShortLogs)
         if options.json {
             var document = answer.object
-            document["nodes"] = try zip(cluster.nodes, answer["nodes"] as? [[String: Any]] ?? [])
+            document["nodes"] = try zip(cluster.nodes, answer.rows("nodes") ?? [])
                 .map { member, fields in
-                    fields.merging(try replies[member.name].map(Self.fields) ?? [:]) { $1 }
+                    fields.object.merging(try replies[member.name].map(Self.fields) ?? [:]) { $1 }
                 }
             document["clockFindings"] = clocks
             document["stopped"] = ([answer.object] + (document["nodes"] as? [[String: Any]] ?? []))
@@ -85,8 +85,8 @@ struct ClusterStatus: AsyncParsableCommand {
     }
 
     private func showSingleNode() async throws {
-        let answer = try await options.client.require("GET", "/v1/status", timeoutSeconds: 5)
-        let status = try answer.read(NodeStatus.self)
+        let answer = try await options.client.require(AdminAPI.status, timeoutSeconds: 5)
+        let status = try answer.read()
         let clocks = ClockReading.findings([status.clock])
         if options.json {
             var member: [String: Any] = [

@@ -45,9 +45,10 @@ struct ClusterStopCommand: AsyncParsableCommand {
                 throw Exit.failed
             }
         }
-        let reply = try await options.client.require(
-            "POST", "/v1/cluster/stop", ["cluster": name, "step": step?.rawValue ?? "stop"])
-        let agreed = try reply.read(StopReply.self)
+        let order = StopOrder(
+            cluster: name, step: step.map { $0 == .prepare ? .prepare : .cancel } ?? .stop)
+        let reply = try await options.client.require(AdminAPI.stopCluster, order)
+        let agreed = try reply.read()
         let absent = members.filter { !agreed.nodes.contains($0) }
         if !absent.isEmpty {
             Console.note(

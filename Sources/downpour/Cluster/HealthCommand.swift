@@ -1,5 +1,6 @@
 import ArgumentParser
 import CLIShared
+import EdgeAdmin
 import Foundation
 import HTTPCalls
 
@@ -29,7 +30,8 @@ package struct HealthCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let base = AdminClient(base: try admin ?? Self.localAddress()).base
-        guard let url = URL(string: base + (ready ? "/readyz" : "/healthz")) else {
+        guard let url = URL(string: base + (ready ? AdminAPI.readiness : AdminAPI.health).target)
+        else {
             throw ValidationError("\(base) is not a URL or HOST:PORT.")
         }
         var request = HTTPCall("GET", url.absoluteString, timeoutMs: Self.timeoutMs)

@@ -26,10 +26,10 @@ struct LossCleanup {
     }
 
     /// Repeats a request while it gets 503 or `isDone` is false.
-    private func persist(
-        _ what: String, until isDone: (AdminClient.Answer) throws -> Bool = { _ in true },
-        _ request: () async throws -> AdminClient.Answer
-    ) async throws -> AdminClient.Answer {
+    private func persist<Reply>(
+        _ what: String, until isDone: (Answer<Reply>) throws -> Bool = { _ in true },
+        _ request: () async throws -> Answer<Reply>
+    ) async throws -> Answer<Reply> {
         let deadline = ContinuousClock.now + .seconds(timeoutSeconds)
         while true {
             let reply = try await request()
@@ -49,24 +49,23 @@ struct LossCleanup {
 
     func awaitShards() async throws {
         say("waiting until every shard serves")
-        func serves(_ reply: AdminClient.Answer) throws -> Bool {
-            try reply.read(ClusterReply.self).unserved == 0
+        func serves(_ reply: Answer<ClusterReply>) throws -> Bool {
+            try reply.read().unserved == 0
         }
         let reply = try await persist("shards", until: serves) {
-            try await options.client.send("GET", "/v1/cluster")
+            try await options.client.send(AdminAPI.cluster)
         }
-        say("all \(try options.client.checked(reply).read(ClusterReply.self).shards) shards serve")
+        say("all \(try options.client.checked(reply).read().shards) shards serve")
     }
 
     /// - Returns: the number of corrections that were journaled.
     func repairBooks() async throws -> Int {
-        let (path, seconds) = (LossRepairCommand.path, LossRepairCommand.timeoutSeconds)
         while true {
             let plan = try options.client.checked(
                 try await persist("the store") {
-                    try await options.client.send("GET", path, timeoutSeconds: seconds)
+                    try await options.client.send(AdminAPI.repairPlan)
                 }
-            ).read(RepairReply.self)
+            ).read()
             let lines = LossRepairCommand.lines(plan)
             guard !lines.isEmpty else {
                 say("the books add up")
@@ -78,11 +77,10 @@ struct LossCleanup {
                 throw Exit.failed
             }
             let reply = try await persist("the repair") {
-                try await options.client.send(
-                    "POST", path, ["plan": plan.plan], timeoutSeconds: seconds)
+                try await options.client.send(AdminAPI.repair, RepairOrder(plan: plan.plan))
             }
             if reply.status == 409 { continue }
-            let count = try options.client.checked(reply).read(RepairReply.self).corrections.count
+            let count = try options.client.checked(reply).read().corrections.count
             say("journaled \(count) corrections; the books add up, and debits go on")
             return count
         }
@@ -143,8 +141,8 @@ struct LossCleanup {
     ///
     /// - Returns: nil if three tries got 503 or 504.
     private func briefly(
-        _ request: () async throws -> AdminClient.Answer
-    ) async throws -> AdminClient.Answer? {
+        _ request: () async throws -> Answer<RawReply>
+    ) async throws -> Answer<RawReply>? {
         for _ in 0..<3 {
             let reply = try await request()
             if ![503, 504].contains(reply.status) { return reply }
@@ -170,7 +168,7 @@ struct LossCleanup {
 
     private func resolve(
         _ id: String, isRain: Bool, _ choice: Units
-    ) async throws -> AdminClient.Answer {
+    ) async throws -> Answer<RawReply> {
         let request = "resolve-\(UUID().uuidString.lowercased())"
         let call = try PoolCall(
             isRain ? .rainResolve : .stockResolve,
@@ -180,17 +178,9 @@ struct LossCleanup {
 
     private func names(_ command: PoolCommand) async throws -> [String] {
         let call = try PoolCall(command, [:], options)
-        var (cursor, names) = ("0", [String]())
-        repeat {
-            let page = ["count=1000", "cursor=\(AdminClient.escaped(cursor))"]
-            let reply = try await persist("the list of pools") { try await call.send(adding: page) }
-            guard let pair = try options.client.checked(reply).body as? [Any], pair.count == 2,
-                let next = pair[0] as? String
-            else { throw Exit.unreachable }
-            names += pair[1] as? [String] ?? []
-            cursor = next
-        } while cursor != "0"
-        return names
+        return try await call.allNames { cursor in
+            try await persist("the list of pools") { try await call.send(cursor: cursor) }
+        }
     }
 }
 

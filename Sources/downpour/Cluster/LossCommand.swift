@@ -67,9 +67,9 @@ package struct LossCommand: AsyncParsableCommand {
                             + "run this command with --admin \(node.client.base)")
                     throw Exit.failed
                 }
-                let query = node.losses.report.map { "?report=" + AdminClient.escaped($0) } ?? ""
-                let answer = try await node.client.require("POST", "/v1/losses/dismiss" + query)
-                count += try answer.read(Dismissal.self).dismissed
+                let answer = try await node.client.require(
+                    AdminAPI.dismissLosses.with("report", node.losses.report))
+                count += try answer.read().dismissed
             }
             if survey.nodes.contains(where: { !$0.losses.debitsWaiting.isEmpty }) {
                 Console.note(

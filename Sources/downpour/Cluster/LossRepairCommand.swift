@@ -18,10 +18,6 @@ struct LossRepairCommand: AsyncParsableCommand {
             be known yet, because the store lags or a shard is not served.
             """)
 
-    /// A plan reads every posting if the books have no closing.
-    static let timeoutSeconds = 3_600.0
-    static let path = "/v1/losses/repair"
-
     @Option(
         help: ArgumentHelp(
             "Apply the plan with this id, unless it has changed.", valueName: "plan"))
@@ -35,9 +31,8 @@ struct LossRepairCommand: AsyncParsableCommand {
 
     func run() async throws {
         if let confirm { return try await journal(confirm, isShown: false) }
-        let reply = try await options.client.require(
-            "GET", Self.path, timeoutSeconds: Self.timeoutSeconds)
-        let plan = try reply.read(RepairReply.self)
+        let reply = try await options.client.require(AdminAPI.repairPlan)
+        let plan = try reply.read()
         let (id, lines) = (plan.plan, Self.lines(plan))
         guard !lines.isEmpty else { return sayResult(plan, json: reply.text) }
         if !options.json { for line in lines { Console.say(line) } }
@@ -52,9 +47,8 @@ struct LossRepairCommand: AsyncParsableCommand {
     }
 
     private func journal(_ id: String, isShown: Bool) async throws {
-        let reply = try await options.client.require(
-            "POST", Self.path, ["plan": id], timeoutSeconds: Self.timeoutSeconds)
-        let result = try reply.read(RepairReply.self)
+        let reply = try await options.client.require(AdminAPI.repair, RepairOrder(plan: id))
+        let result = try reply.read()
         if !isShown, !options.json { for line in Self.lines(result) { Console.say(line) } }
         sayResult(result, json: reply.text)
     }

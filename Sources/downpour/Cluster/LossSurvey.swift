@@ -14,9 +14,9 @@ struct LossSurvey {
 
         var name: String { losses.node }
 
-        init(_ answer: AdminClient.Answer, _ client: AdminClient, mayBeChanged: Bool) throws {
+        init(_ answer: Answer<LossReport>, _ client: AdminClient, mayBeChanged: Bool) throws {
             (self.client, self.mayBeChanged) = (client, mayBeChanged)
-            losses = try answer.read(LossReport.self)
+            losses = try answer.read()
             var fields: [String: Any] = [
                 "name": losses.node, "report": answer["report"] ?? NSNull(),
             ]
@@ -35,15 +35,15 @@ struct LossSurvey {
 
     /// Asks the given node, and every other member that it knows.
     init(_ client: AdminClient) async throws {
-        let own = try Node(await client.require("GET", "/v1/losses"), client, mayBeChanged: true)
+        let own = try Node(await client.require(AdminAPI.losses), client, mayBeChanged: true)
         nodes = [own]
-        let reply = try await client.send("GET", "/v1/cluster", timeoutSeconds: 5)
-        let cluster = reply.status == 200 ? try reply.read(ClusterReply.self) : nil
+        let reply = try await client.send(AdminAPI.cluster, timeoutSeconds: 5)
+        let cluster = reply.status == 200 ? try reply.read() : nil
         stranded = cluster?.stranded
         tokenHint = client.readTokenHint
         for member in cluster?.nodes ?? [] where member.name != own.name {
             let other = client.peer(member)
-            guard let answer = await other.ask("/v1/losses", timeoutSeconds: 10) else {
+            guard let answer = await other.ask(AdminAPI.losses, timeoutSeconds: 10) else {
                 silent.append(member.name)
                 continue
             }

@@ -107,10 +107,9 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
             }
             if isValid == false { throw ValidationError("\(argument.name) must be valid JSON") }
         }
-        let (path, body) = try Self.request(arguments)
+        let (endpoint, body) = try Self.request(arguments)
         // Longer than the longest WAIT of a lock.
-        let answer = try await options.client.send(
-            spec.route.method, path, json: body, timeoutSeconds: 45)
+        let answer = try await options.client.send(endpoint, json: body, timeoutSeconds: 45)
         show(try options.client.checked(answer))
         if spec.group == "group", spec.verb == "set", arguments["layout"] != nil,
             let name = arguments.text("name")
@@ -148,28 +147,24 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
         return try CommandArguments(spec, named: named)
     }
 
-    private static func request(_ arguments: CommandArguments) throws -> (String, Data?) {
-        var path = spec.route.path
-        var others: [String] = []
+    private static func request(_ arguments: CommandArguments) throws -> (CommandEndpoint, Data?) {
+        var endpoint = CommandEndpoint(spec.route)
+        var fields: [String] = []
         for argument in spec.arguments {
             guard let text = arguments.text(argument.name) else { continue }
             if spec.isInPath(argument) {
-                path = path.replacingOccurrences(
-                    of: "{\(argument.name)}", with: AdminClient.escaped(text))
+                endpoint = endpoint.at(text, for: argument.name)
             } else if spec.isReadOnly {
-                others.append("\(argument.name)=\(AdminClient.escaped(text))")
+                endpoint = endpoint.with(argument.name, text)
             } else {
                 let quoted = String(decoding: try JSONEncoder().encode(text), as: UTF8.self)
-                others.append("\"\(argument.name)\":\(argument.kind == .json ? text : quoted)")
+                fields.append("\"\(argument.name)\":\(argument.kind == .json ? text : quoted)")
             }
         }
-        guard spec.isReadOnly else {
-            return (path, Data("{\(others.joined(separator: ","))}".utf8))
-        }
-        return (others.isEmpty ? path : path + "?" + others.joined(separator: "&"), nil)
+        return (endpoint, spec.isReadOnly ? nil : Data("{\(fields.joined(separator: ","))}".utf8))
     }
 
-    private func show(_ answer: AdminClient.Answer) {
+    private func show(_ answer: Answer<RawReply>) {
         if Self.spec.reply == .ok { return options.done(answer) }
         let columns = [
             "rooms": ["id", "members", "host", "title"], "gifts": ["id", "price", "share", "name"],
@@ -177,7 +172,7 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
             "postings": ["at", "fen", "kind", "peer", "memo"],
         ]
         let table = columns.lazy.compactMap { key, names in
-            (answer[key] as? [[String: Any]])?.map { row in names.compactMap { row[$0] } }
+            answer.rows(key)?.map { row in names.compactMap { row[$0] } }
         }
         let lines = (table.first ?? answer["top"] as? [[Any]])?.map { row in
             row.filter { !($0 is NSNull) }.map { "\($0)" }.joined(separator: "  ")

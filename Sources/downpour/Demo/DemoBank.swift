@@ -1,4 +1,5 @@
 import CLIShared
+import EdgeAdmin
 import Synchronization
 
 /// The play money of `demo --serve`: the gift catalogue, and a first balance for each viewer.
@@ -21,7 +22,8 @@ final class DemoBank: Sendable {
         admins = cluster.nodes.map(\.client)
         for gift in Self.gifts {
             try await admins[0].retrying(
-                "POST", "/v1/gifts/\(gift.id)/set", ["price": gift.priceFen, "name": gift.name])
+                AdminAPI.command("gift", "set").at(gift.id),
+                ["price": gift.priceFen, "name": gift.name])
         }
         try await DemoSponsor.main.fund(DemoSponsor.limitFen, admins[0])
     }
@@ -30,12 +32,13 @@ final class DemoBank: Sendable {
     @discardableResult
     func welcome(_ user: String) async -> Bool {
         if welcomed.withLock({ $0.contains(user) }) { return true }
-        let transfer: [String: Any] = [
+        let transfer: CommandBody = [
             "from": DemoSponsor.main.source, "to": "user:" + user, "fen": Self.welcomeFen,
             "request": "welcome-" + user, "memo": "Play money",
         ]
         for admin in admins.shuffled() {
-            let reply = try? await admin.send("POST", "/v1/transfers", transfer, timeoutSeconds: 2)
+            let reply = try? await admin.send(
+                AdminAPI.command("wallet", "transfer"), transfer, timeoutSeconds: 2)
             guard let reply, (200..<300).contains(reply.status) else { continue }
             welcomed.withLock {
                 if $0.count == Self.rememberedUsers { $0.removeAll() }

@@ -6,6 +6,7 @@ import EdgeAdmin
 import EdgeLedger
 import EdgeStores
 import EdgeTypes
+import Pools
 import StoreQueries
 
 /// The steps that the demo's rain and its trial share.
@@ -26,7 +27,7 @@ extension DemoCluster {
     func createRain(
         _ id: String, packets: Int64, amountFen: Int64, from sponsor: DemoSponsor?
     ) async throws {
-        var draft: [String: Any] = ["id": id, "amount": amountFen, "count": packets]
+        var draft: CommandBody = ["id": id, "amount": amountFen, "count": packets]
         if nodes.count == 1 {
             draft["slices"] = 1
         } else if !UserRoutes.isLarge(units: packets) {
@@ -37,8 +38,8 @@ extension DemoCluster {
             draft["from"] = sponsor.wallet
             draft["durability"] = "journal"
         }
-        try await nodes[0].client.retrying("POST", "/v1/rains", draft)
-        try await nodes[0].client.retrying("POST", "/v1/rains/\(id)/warm")
+        try await nodes[0].client.retrying(AdminAPI.pool(.rainCreate), draft)
+        try await nodes[0].client.retrying(AdminAPI.pool(.rainWarm).at(id))
     }
 
     /// Compares all nodes' journals with the store, and with Redis if one is given.
@@ -51,8 +52,8 @@ extension DemoCluster {
     private func shares(rain: String) async throws -> [DemoResult.Share] {
         let store = try StoreURL(storeURL)
         let totals = try StoreHistory(store).claimsByShard(ofPool: rain)
-        let told = try await nodes[0].client.require("GET", "/v1/shards")
-        let owners = try told.read(ShardHolders.self).shards.map(\.nodes.first)
+        let told = try await nodes[0].client.require(AdminAPI.shards)
+        let owners = try told.read().shards.map(\.nodes.first)
         return nodes.map { node in
             let owned = totals.filter {
                 nodes.count == 1 || owners[Int($0.shard)] == node.name
@@ -72,7 +73,7 @@ extension DemoCluster {
             var lag: Int64 = 0
             for node in nodes where node.isRunning {
                 lag +=
-                    try await node.client.require("GET", "/v1/status").read(NodeStatus.self)
+                    try await node.client.require(AdminAPI.status).read()
                     .lagEntries ?? 0
             }
             if lag == 0 {

@@ -106,7 +106,7 @@ final class DemoCluster: Sendable {
     private func whatIsMissing() async throws -> String? {
         let running = nodes.filter(\.isRunning)
         for node in running {
-            let status = try await node.client.send("GET", "/v1/cluster").read(ClusterReply.self)
+            let status = try await node.client.send(AdminAPI.cluster).read()
             for other in running {
                 let isWell = status.nodes.contains { $0.name == other.name && $0.isHealthy }
                 if !isWell { return "\(node.name) does not reach \(other.name)" }

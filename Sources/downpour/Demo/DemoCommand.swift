@@ -3,10 +3,12 @@ import CLILoad
 import CLIPools
 import CLIShared
 import ChildNodes
+import EdgeAdmin
 import EdgeLedger
 import EdgeServer
 import EdgeTypes
 import Foundation
+import Pools
 import Synchronization
 
 /// One command that shows the whole thing: nodes, a rain, a sale, a crowd, a crash, the audit.
@@ -179,7 +181,7 @@ package struct DemoCommand: AsyncParsableCommand {
         try await cluster.createRain(
             "demo-rain", packets: packets, amountFen: amount, from: sponsor)
         _ = try await first.require(
-            "POST", "/v1/stock", ["sku": "demo-sku", "units": units, "price": Self.price])
+            AdminAPI.pool(.stockCreate), ["sku": "demo-sku", "units": units, "price": Self.price])
         Console.note(
             "\(users) users are coming for \(packets) packets and \(units) units, "
                 + "over \(Int(pace.seconds.rounded())) s …")
@@ -207,12 +209,12 @@ package struct DemoCommand: AsyncParsableCommand {
         try await cluster.waitUntilLinked()
         if let room, let before = seen { seen = try await room.recover(before) }
         Console.note("closing the rain; the store catches up …")
-        _ = try await first.require("POST", "/v1/rains/demo-rain/close")
-        let rain = try await first.require("GET", "/v1/rains/demo-rain")
+        _ = try await first.require(AdminAPI.pool(.rainClose).at("demo-rain"))
+        let rain = try await first.require(AdminAPI.pool(.rainInfo).at("demo-rain"))
         let payout = try await sponsor?.payout(of: amount, cluster, after: pace.trial)
         let shares = try await cluster.drain(
             rain: "demo-rain", claims: rain.integer("granted") ?? 0)
-        let sale = try await first.require("GET", "/v1/stock/demo-sku")
+        let sale = try await first.require(AdminAPI.pool(.stockInfo).at("demo-sku"))
         if let room, let before = seen { seen = try await room.close(before) }
         Console.note("verifying every amount, auditing …")
         let verdict = try await RainVerify.verify("demo-rain", first)

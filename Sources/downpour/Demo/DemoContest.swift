@@ -1,7 +1,9 @@
 import CLILoad
 import CLIShared
+import EdgeAdmin
 import EdgeTypes
 import Foundation
+import Pools
 
 /// A script with many accounts against people, in a plain sale and in a sale by draw.
 ///
@@ -44,9 +46,9 @@ struct DemoContest {
         _ sku: String, byDraw: Bool, _ driver: LoadDriver, _ cluster: DemoCluster
     ) async throws -> Sale {
         let admin = cluster.nodes[0].client
-        var sale: [String: Any] = ["sku": sku, "units": units, "price": DemoCommand.price]
+        var sale: CommandBody = ["sku": sku, "units": units, "price": DemoCommand.price]
         if byDraw { sale["draw"] = drawSeconds }
-        try await admin.retrying("POST", "/v1/stock", sale)
+        try await admin.retrying(AdminAPI.pool(.stockCreate), sale)
         let drawn = ContinuousClock.now + .seconds(drawSeconds)
         // The script's accounts come first.
         let commands = (0..<(scriptAccounts + people)).map {
@@ -65,7 +67,7 @@ struct DemoContest {
             replies = driver.send(commands, bounds: .patient)
         }
         let wins = replies.map { $0?.outcome == .reserved || $0?.outcome == .repeat }
-        let info = try await admin.retrying("GET", "/v1/stock/\(sku)")
+        let info = try await admin.retrying(AdminAPI.pool(.stockInfo).at(sku))
         return Sale(
             script: wins[..<scriptAccounts].count { $0 },
             people: wins[scriptAccounts...].count { $0 },

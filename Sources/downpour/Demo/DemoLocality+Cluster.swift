@@ -1,6 +1,7 @@
 import CLILoad
 import CLIShared
 import ChildNodes
+import EdgeAdmin
 
 extension DemoLocality {
     /// Sums the nodes' counters. Returns nil for a single node, or if a node does not report them.
@@ -8,7 +9,7 @@ extension DemoLocality {
         guard cluster.nodes.count > 1 else { return nil }
         var pages: [String] = []
         for node in cluster.nodes {
-            guard let page = await node.client.ask("/metrics", timeoutSeconds: 30) else {
+            guard let page = await node.client.ask(AdminAPI.metrics) else {
                 return nil
             }
             pages.append(page.text)

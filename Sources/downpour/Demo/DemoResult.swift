@@ -25,8 +25,8 @@ struct DemoResult {
     /// Packets for which somebody came.
     let wanted: Int64
     let load: [String: Any]
-    let rain: AdminClient.Answer
-    let sale: AdminClient.Answer
+    let rain: Answer<RawReply>
+    let sale: Answer<RawReply>
     let verdict: RainVerify.Verdict
     /// nil if the rain ran without wallets.
     let payout: DemoSponsor.Payout?

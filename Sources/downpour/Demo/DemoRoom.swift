@@ -1,7 +1,9 @@
 import CLILoad
 import CLIShared
 import ChildNodes
+import EdgeAdmin
 import Foundation
+import Rooms
 
 /// The live room's part of the demo: viewers enter and chat, grab from the announced rain, and
 /// carry on after the crash.
@@ -32,7 +34,7 @@ struct DemoRoom: Sendable {
         result.membersBefore = try await members()
         result.chatReachedAll = try await chat()
         try await admin.retrying(
-            "POST", "/v1/rooms/\(Self.id)/attach", ["kind": "rain", "id": rain])
+            AdminAPI.room(.attach).at(Self.id), ["kind": "rain", "id": rain])
         try await audience.wait { number, state in
             audience.viewers[number].reaction == nil ? state.rain != nil : state.grab != nil
         }
@@ -79,7 +81,7 @@ struct DemoRoom: Sendable {
         while true {
             var counts: [Int] = []
             for node in cluster.nodes where node.isRunning {
-                let info = try await node.client.retrying("GET", "/v1/rooms/\(Self.id)")
+                let info = try await node.client.retrying(AdminAPI.room(.info).at(Self.id))
                 counts.append(Int(info.integer("members") ?? -1))
             }
             let isExact = counts.allSatisfy { $0 == audience.viewers.count }
@@ -108,7 +110,7 @@ struct DemoRoom: Sendable {
     }
 }
 
-extension AdminClient.Answer {
+extension Answer {
     /// True if the same request may succeed later.
     var isTemporary: Bool { [429, 503, 504].contains(status) }
 
@@ -123,11 +125,11 @@ extension AdminClient {
     /// Like `require`, but repeats the request for up to 30 s while the node asks for a retry.
     @discardableResult
     func retrying(
-        _ method: String, _ path: String, _ body: [String: Any]? = nil
-    ) async throws -> Answer {
+        _ endpoint: CommandEndpoint, _ body: CommandBody? = nil
+    ) async throws -> Answer<RawReply> {
         let deadline = ContinuousClock.now + .seconds(30)
         while true {
-            let reply = try await send(method, path, body)
+            let reply = try await send(endpoint, body)
             guard reply.isTemporary, ContinuousClock.now < deadline else {
                 return try checked(reply)
             }

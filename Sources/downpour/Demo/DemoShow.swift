@@ -1,6 +1,9 @@
 import CLIShared
 import ChildNodes
+import EdgeAdmin
 import Foundation
+import Pools
+import Rooms
 
 /// Keeps the room of `demo --serve` alive: sales, rains and lucky bags at intervals, and viewers who
 /// chat and send gifts. It opens that room and a quiet second one, so that the live list offers a choice.
@@ -57,7 +60,6 @@ struct DemoShow {
     private static let sku = "tea-set"
     private static let drawnSKU = "mystery-box"
     private static let restartDelay = Duration.seconds(10)
-    private static let roomPath = "/v1/rooms/\(DemoRoom.id)"
 
     init(_ cluster: DemoCluster, bank: DemoBank, viewers: Int, units: Int64, rainEverySeconds: Int)
     {
@@ -151,29 +153,32 @@ struct DemoShow {
 
     /// Puts both rooms on the live list. The main room opens last, so the list shows it first.
     private func openRooms() async -> Bool {
-        let second: [String: Any] = [
+        let second: CommandBody = [
             "host": Self.secondHost.english, "title": Self.secondTitle.both,
         ]
-        let main: [String: Any] = ["host": Self.mainHost.english, "title": Self.mainTitle.both]
-        guard await send("POST", "/v1/rooms/tea-house/open", second) != nil else { return false }
-        return await send("POST", Self.roomPath + "/open", main) != nil
+        let main: CommandBody = ["host": Self.mainHost.english, "title": Self.mainTitle.both]
+        guard await send(AdminAPI.room(.open).at("tea-house"), second) != nil else { return false }
+        return await send(AdminAPI.room(.open).at(DemoRoom.id), main) != nil
     }
 
     /// Announces the next rain: a countdown for a quarter of the interval, then open for half.
     /// Every third rain comes in waves, and a lucky bag comes with every second.
     private mutating func startRain() async -> Bool {
         for product in Self.products {
-            var sale: [String: Any] = [
+            var sale: CommandBody = [
                 "sku": product.sku, "units": units, "price": product.priceFen, "limit": 1,
                 "hold": 120,
             ]
             if product.sku == Self.drawnSKU {
                 // Two units are drawn twice in each interval, for as long as a draw can last.
-                sale.merge(["draw": intervalMs / 2_000, "rounds": 10_000, "units": 20_000]) { $1 }
+                sale["draw"] = intervalMs / 2_000
+                sale["rounds"] = 10_000
+                sale["units"] = 20_000
             }
             // Both are idempotent. A room forgets its pools when its last viewer leaves.
-            guard await send("POST", "/v1/stock", sale) != nil,
-                await send("POST", Self.roomPath + "/attach", ["kind": "stock", "id": product.sku])
+            guard await send(AdminAPI.pool(.stockCreate), sale) != nil,
+                await send(
+                    AdminAPI.room(.attach).at(DemoRoom.id), ["kind": "stock", "id": product.sku])
                     != nil
             else { return false }
         }
@@ -182,14 +187,15 @@ struct DemoShow {
         let id = "rain-\(rains)"
         let opensMs = Int64(Date().timeIntervalSince1970 * 1_000) + intervalMs / 4
         let packets = 100 + audience.viewers.count
-        var rain: [String: Any] = [
+        var rain: CommandBody = [
             "id": id, "count": packets, "amount": packets * 888, "limit": 5, "slices": 1,
             "opens": opensMs, "closes": opensMs + intervalMs / 2, "from": DemoSponsor.main.wallet,
             "durability": "journal", "tiers": "2x8800",
             "title": Self.rainTitles[(rains - 1) % Self.rainTitles.count].both,
         ]
         if rains % 3 == 0 {
-            rain.merge(["draw": max(1, intervalMs / 6_000), "rounds": 3]) { $1 }
+            rain["draw"] = max(1, intervalMs / 6_000)
+            rain["rounds"] = 3
             // It stays open until the next rain, since its last draw may be later than planned.
             rain["closes"] = nil
             rain["title"] = Self.wavesTitle.both
@@ -200,9 +206,9 @@ struct DemoShow {
 
     /// The bag is drawn after one interval, and its winners are shown for another.
     private mutating func startLuckyBag() async {
-        if let lastBag { await send("POST", "/v1/rains/\(lastBag)/close") }
+        if let lastBag { await send(AdminAPI.pool(.rainClose).at(lastBag)) }
         let id = "bag-\(rains)"
-        let bag: [String: Any] = [
+        let bag: CommandBody = [
             "id": id, "count": 5, "amount": 8_888, "draw": intervalMs / 1_000,
             "from": DemoSponsor.main.wallet, "durability": "journal", "title": Self.bagTitle.both,
         ]
@@ -210,37 +216,39 @@ struct DemoShow {
         _ = await show(bag, id: id)
     }
 
-    private func show(_ rain: [String: Any], id: String) async -> Bool {
-        guard await send("POST", "/v1/rains", rain) != nil else { return false }
-        return await send("POST", Self.roomPath + "/attach", ["kind": "rain", "id": id]) != nil
+    private func show(_ rain: CommandBody, id: String) async -> Bool {
+        guard await send(AdminAPI.pool(.rainCreate), rain) != nil else { return false }
+        return await send(AdminAPI.room(.attach).at(DemoRoom.id), ["kind": "rain", "id": id]) != nil
     }
 
     /// Closes a rain, which lets the nodes archive it, and publishes its totals in the room.
     private func finishRain(_ id: String) async {
-        guard await send("POST", "/v1/rains/\(id)/close") != nil,
-            let rain = await send("GET", "/v1/rains/\(id)"), let packets = rain.integer("granted"),
+        guard await send(AdminAPI.pool(.rainClose).at(id)) != nil,
+            let rain = await send(AdminAPI.pool(.rainInfo).at(id)),
+            let packets = rain.integer("granted"),
             packets > 0, let fen = rain.integer("grantedFen")
         else { return }
         let text = "The last rain paid out \(Figures.yuan(fen)). Here comes the next!"
         let chinese = "上一轮红包雨共发出 \(Figures.yuan(fen))，下一轮马上就来！"
         await send(
-            "POST", Self.roomPath + "/publish",
+            AdminAPI.room(.publish).at(DemoRoom.id),
             ["request": id, "data": ["type": "host", "text": text, "zh": chinese]])
     }
 
     /// Sends a request to any running node. Returns nil unless it succeeds.
     @discardableResult
-    private func send(
-        _ method: String, _ path: String, _ body: [String: Any]? = nil
-    ) async -> AdminClient.Answer? {
+    private func send(_ endpoint: CommandEndpoint, _ body: CommandBody? = nil) async -> Answer<
+        RawReply
+    >? {
         guard let node = cluster.nodes.filter(\.isRunning).randomElement(),
-            let reply = try? await node.client.send(method, path, body, timeoutSeconds: 5)
+            let reply = try? await node.client.send(endpoint, body, timeoutSeconds: 5)
         else { return nil }
         if (200..<300).contains(reply.status) { return reply }
         if reply.isTemporary {
             try? await Task.sleep(for: reply.retryAfter)
         } else {
-            Console.note("downpour demo: \(method) \(path): \(reply.string("detail") ?? "failed")")
+            let detail = reply.string("detail") ?? "failed"
+            Console.note("downpour demo: \(endpoint.method) \(endpoint.target): \(detail)")
         }
         return nil
     }

@@ -1,5 +1,6 @@
 import Audit
 import CLIShared
+import EdgeAdmin
 import EdgeStores
 import Foundation
 
@@ -26,7 +27,7 @@ struct DemoSponsor {
     /// Transfers `fen` to the sponsor, and waits for the credit, which follows the reply.
     func fund(_ fen: Int64, _ admin: AdminClient) async throws {
         try await admin.retrying(
-            "POST", "/v1/transfers",
+            AdminAPI.command("wallet", "transfer"),
             ["from": source, "to": wallet, "fen": fen, "request": "sponsor"])
         let deadline = ContinuousClock.now + .seconds(30)
         while try await balance(of: wallet, admin) < fen {
@@ -64,6 +65,7 @@ struct DemoSponsor {
     }
 
     private func balance(of wallet: String, _ admin: AdminClient) async throws -> Int64 {
-        try await admin.retrying("GET", "/v1/wallets/\(wallet)").integer("balance") ?? 0
+        try await admin.retrying(AdminAPI.command("wallet", "info").at(wallet)).integer("balance")
+            ?? 0
     }
 }

@@ -1,11 +1,13 @@
 import Audit
 import CLILoad
 import CLIShared
+import EdgeAdmin
 import EdgeLedger
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
 import Foundation
+import Pools
 import StoreQueries
 
 /// A short rain before the demo's own, which measures how many packets a second the cluster can
@@ -49,7 +51,7 @@ struct DemoTrial {
         try await cluster.createRain(rain, packets: packets, amountFen: amountFen, from: sponsor)
         let (start, wins) = try grab(count, on: cluster)
         let grants = Int64(wins.count)
-        try await admin.retrying("POST", "/v1/rains/\(rain)/close")
+        try await admin.retrying(AdminAPI.pool(.rainClose).at(rain))
         try await waitUntilStored(grants, StoreURL(cluster.storeURL))
         let seconds = (ContinuousClock.now - start) / .seconds(1)
         _ = try await sponsor.payout(of: amountFen, cluster)

@@ -1,4 +1,5 @@
 import CLIPools
+import EdgeAdmin
 import Quantities
 import ScenarioFiles
 

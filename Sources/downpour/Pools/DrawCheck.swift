@@ -1,4 +1,5 @@
 import CLIShared
+import EdgeAdmin
 import EdgeMachine
 import EdgeTypes
 import Foundation
@@ -71,27 +72,27 @@ struct DrawCheck {
         return draw
     }
 
-    /// Reads all entries of the pool at `path`, and finds those of `user`.
+    /// Reads all entries of a pool, and finds those of `user`.
     init(
-        _ path: String, _ info: AdminClient.Answer, seed: Bits256, user: UserName?,
+        _ pool: DrawnPool, _ info: Answer<RawReply>, seed: Bits256, user: UserName?,
         _ client: AdminClient
     ) async throws {
         self.seed = seed
         isSalted = info.integer("salted") == 1
         keepsEveryEntry = isSalted
         standing = user.map { EntrantStanding($0) }
-        quotas = try await DrawQuotas(path, info, seed: seed, client)
-        try await client.forEachRow(of: path, "entries") { take($0) }
+        quotas = try await DrawQuotas(pool, info, seed: seed, client)
+        try await client.forEachRow(of: pool.entries, "entries") { take($0) }
         problem = problem ?? misorder
     }
 
-    private mutating func take(_ row: [String: Any]) {
-        guard let user = row["user"] as? String, let name = UserName(user),
-            let number = (row["round"] as? NSNumber)?.int64Value, number >= 1,
-            let slice = (row["slice"] as? NSNumber)?.int64Value,
-            let outcome = row["outcome"] as? String, ["entered", "won", "passed"].contains(outcome)
+    private mutating func take(_ row: ReplyRow) {
+        guard let user = row.string("user"), let name = UserName(user),
+            let number = row.integer("round"), number >= 1,
+            let slice = row.integer("slice"),
+            let outcome = row.string("outcome"), ["entered", "won", "passed"].contains(outcome)
         else { return problem = "an entry of the draw is malformed" }
-        let (round, salt) = (Round(slice: slice, number: number), row["salt"] as? String)
+        let (round, salt) = (Round(slice: slice, number: number), row.string("salt"))
         let rank = (isSalted ? salt.flatMap(Bits256.init(hex:)) : Bits256.zero).map {
             DrawOrder(seed: seed, salt: $0, round: number - 1).rank(of: name)
         }
@@ -206,7 +207,7 @@ struct DrawCheck {
     }
 
     /// The planned time of a pool's last draw, from its `INFO`; nil if it has no draw.
-    static func lastDrawMs(_ info: AdminClient.Answer) -> UnixMs? {
+    static func lastDrawMs(_ info: Answer<RawReply>) -> UnixMs? {
         guard let seconds = info.integer("draw"), let rounds = info.integer("rounds") else {
             return nil
         }
@@ -215,18 +216,31 @@ struct DrawCheck {
     }
 }
 
+/// The lists that a pool's draw publishes.
+struct DrawnPool {
+    let entries: CommandEndpoint
+    let shares: CommandEndpoint
+
+    /// - Parameter group: `rain` or `stock`.
+    init(_ group: String, _ id: String) {
+        entries = AdminAPI.command(group, "entries").at(id)
+        shares = AdminAPI.command(group, "shares").at(id)
+    }
+}
+
 extension AdminClient {
-    /// Reads all pages of a pool's list of this name.
+    /// Reads all pages of a list, whose rows are in the field `name`.
     ///
     /// - Returns: the time before which rows may have been exported; nil if none were.
     @discardableResult
-    func forEachRow(of path: String, _ name: String, _ take: ([String: Any]) -> Void) async throws
+    func forEachRow(of list: CommandEndpoint, _ name: String, _ take: (ReplyRow) -> Void)
+        async throws
         -> UnixMs?
     {
         var cursor = "0"
         while true {
-            let page = try await require("GET", "\(path)/\(name)?count=1000&cursor=\(cursor)")
-            for row in page[name] as? [[String: Any]] ?? [] { take(row) }
+            let page = try await require(list.with("count", 1_000).with("cursor", cursor))
+            for row in page.rows(name) ?? [] { take(row) }
             cursor = page.string("cursor") ?? "0"
             if cursor == "0" { return page.integer("exportedBefore") }
         }

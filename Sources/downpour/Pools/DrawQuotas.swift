@@ -1,4 +1,5 @@
 import CLIShared
+import EdgeAdmin
 import EdgeTypes
 import Foundation
 import Pools
@@ -15,15 +16,15 @@ struct DrawQuotas {
     /// Nil for a sale, whose units may be added, withdrawn and won again.
     private let packets: Int64?
 
-    /// Reads the shares of the pool at `path`. Nil if the node's release does not publish them.
-    init?(_ path: String, _ info: AdminClient.Answer, seed: Bits256, _ client: AdminClient)
+    /// Reads the shares of a pool. Nil if the node's release does not publish them.
+    init?(_ pool: DrawnPool, _ info: Answer<RawReply>, seed: Bits256, _ client: AdminClient)
         async throws
     {
-        guard try await client.send("GET", path + "/shares?count=1").status != 404 else {
+        guard try await client.send(pool.shares.with("count", 1)).status != 404 else {
             return nil
         }
         var rows: [LotCheck.Share?] = []
-        try await client.forEachRow(of: path, "shares") { rows.append(Self.share($0)) }
+        try await client.forEachRow(of: pool.shares, "shares") { rows.append(Self.share($0)) }
         shares = rows.compactMap { $0 }
         isMalformed = shares.count < rows.count
         (rounds, packets) = (max(1, info.integer("rounds") ?? 1), info.integer("count"))
@@ -31,15 +32,15 @@ struct DrawQuotas {
         check = LotCheck(shares, seed: seed, family: packets == nil ? .stock : .rain)
     }
 
-    private static func share(_ row: [String: Any]) -> LotCheck.Share? {
-        func number(_ key: String) -> Int64 { (row[key] as? NSNumber)?.int64Value ?? -1 }
+    private static func share(_ row: ReplyRow) -> LotCheck.Share? {
+        func number(_ key: String) -> Int64 { row.integer(key) ?? -1 }
         let lot = UInt32(exactly: number("lot")).map {
             DrawLot(part: UInt32(clamping: number("part")), number: $0)
         }
         return LotCheck.Share(
             round: number("round"), slice: number("slice"), eligible: number("eligible"),
             units: number("units"), lot: lot,
-            salt: (row["salt"] as? String).flatMap(Bits256.init(hex:)))
+            salt: row.string("salt").flatMap(Bits256.init(hex:)))
     }
 
     /// False if an earlier release recorded some shares, without their lots.

@@ -6,12 +6,11 @@ import Pools
 /// Warnings about the layout of a pool or a group that a command has just created.
 package enum LayoutWarnings {
     /// Call it after a creation. Only the cluster knows how many slices a group gives its pools.
-    static func warnOfSlices(created body: [String: Any], at path: String, _ client: AdminClient)
+    static func warnOfSlices(created body: CommandBody, isRain: Bool, _ client: AdminClient)
         async
     {
         guard let id = (body["id"] ?? body["sku"]) as? String, let group = body["group"] as? String,
-            let info = try? await client.send(
-                "GET", "\(path)/\(AdminClient.escaped(id))", timeoutSeconds: 3),
+            let info = await client.glance(AdminAPI.pool(isRain ? .rainInfo : .stockInfo).at(id)),
             info.string("layout") != nil, let slices = info.integer("slices"),
             let units = info.integer("units") ?? info.integer("count"),
             let text = SliceCost.warning(
@@ -22,8 +21,7 @@ package enum LayoutWarnings {
 
     /// `GROUP.SET … LAYOUT current` replies `OK` for an existing group, whose layout cannot change.
     package static func warnIfOutdated(group name: String, _ client: AdminClient) async {
-        guard let reply = try? await client.send("GET", "/v1/cluster", timeoutSeconds: 3),
-            reply.status == 200, let cluster = try? reply.read(ClusterReply.self)
+        guard let cluster = try? await client.glance(AdminAPI.cluster)?.read()
         else { return }
         let nodes = await client.statuses(of: cluster).values
         if nodes.contains(where: { $0.status.outdatedGroups?.contains(name) == true }) {

@@ -36,9 +36,9 @@ package struct PoolApply: AsyncParsableCommand {
         // All of them, before anything is created.
         let outcomes = try await check(pools)
         for pool in pools where !dryRun {
-            _ = try await options.client.require("POST", pool.path, pool.values.body)
+            _ = try await options.client.require(pool.creation, pool.values.body)
             await LayoutWarnings.warnOfSlices(
-                created: pool.values.body, at: pool.path, options.client)
+                created: pool.values.body, isRain: pool.family == "rains", options.client)
         }
         try show(pools, outcomes)
     }
@@ -48,8 +48,9 @@ package struct PoolApply: AsyncParsableCommand {
         var outcomes: [String] = []
         var problem: ExitCode?
         for pool in pools {
-            let body = pool.values.body.merging(["dryRun": true]) { $1 }
-            let answer = try await options.client.send("POST", pool.path, body)
+            var body = pool.values.body
+            body["dryRun"] = true
+            let answer = try await options.client.send(pool.creation, body)
             guard answer.status == 400 || answer.status == 409 else {
                 outcomes.append(try options.client.checked(answer).string("outcome") ?? "")
                 continue

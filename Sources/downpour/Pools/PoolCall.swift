@@ -1,5 +1,6 @@
 import ArgumentParser
 import CLIShared
+import EdgeAdmin
 import EdgeMachine
 import EdgeTypes
 import Foundation
@@ -9,8 +10,7 @@ import Pools
 package struct PoolCall {
     private let declaration: PoolDeclaration
     private let options: AdminOptions
-    private var path: String
-    private var query: [String] = []
+    private var endpoint: CommandEndpoint
     private var idempotencyKey: String?
     private var values = PoolValues()
 
@@ -20,12 +20,12 @@ package struct PoolCall {
     {
         self.declaration = declaration
         self.options = options
-        path = declaration.spec.route.path
+        endpoint = CommandEndpoint(declaration.spec.route)
         for argument in declaration.arguments {
             guard let text = texts[argument.key] else { continue }
             switch declaration.place(of: argument) {
-            case .path: path = path.replacing("{id}", with: AdminClient.escaped(text))
-            case .query: query.append("\(argument.key)=\(AdminClient.escaped(text))")
+            case .path: endpoint = endpoint.at(text)
+            case .query: endpoint = endpoint.with(argument.key, text)
             case .header: idempotencyKey = text
             case .body where !declaration.setsTerms: values.setNormalized(argument, text)
             case .body where declaration.cleared(by: text, of: argument) != nil:
@@ -54,7 +54,8 @@ package struct PoolCall {
             Console.note("warning: " + warning)
         }
         if declaration.spec.verb == "create" {
-            await LayoutWarnings.warnOfSlices(created: values.body, at: path, options.client)
+            await LayoutWarnings.warnOfSlices(
+                created: values.body, isRain: declaration.spec.group == "rain", options.client)
         }
         if declaration.spec.reply == .ok { return options.done(answer) }
         options.show(
@@ -63,26 +64,32 @@ package struct PoolCall {
     }
 
     /// The node's reply, whatever its status.
-    package func send(adding more: [String] = []) async throws -> AdminClient.Answer {
-        let query = more + query
+    ///
+    /// - Parameter cursor: selects a page of a listing.
+    package func send(cursor: String? = nil) async throws -> Answer<RawReply> {
         let hasBody = !declaration.arguments(in: .body).isEmpty
         return try await options.client.send(
-            declaration.spec.route.method,
-            query.isEmpty ? path : "\(path)?\(query.joined(separator: "&"))",
+            cursor.map { endpoint.with("count", 1_000).with("cursor", $0) } ?? endpoint,
             hasBody ? values.body : nil, key: idempotencyKey)
     }
 
-    private func listAllPages() async throws {
-        var cursor = "0"
-        var names: [String] = []
+    /// The names in all pages of a listing. `page` sends the request for one cursor.
+    package func allNames(_ page: (String) async throws -> Answer<RawReply>) async throws
+        -> [String]
+    {
+        var (cursor, names) = ("0", [String]())
         repeat {
-            let page = ["count=1000", "cursor=\(AdminClient.escaped(cursor))"]
-            let answer = try await options.client.checked(send(adding: page))
+            let answer = try await options.client.checked(page(cursor))
             guard let pair = answer.body as? [Any], pair.count == 2, let next = pair[0] as? String
             else { throw Exit.unreachable }
             names += pair[1] as? [String] ?? []
             cursor = next
         } while cursor != "0"
+        return names
+    }
+
+    private func listAllPages() async throws {
+        let names = try await allNames { try await send(cursor: $0) }
         if options.json {
             let data = try JSONSerialization.data(withJSONObject: names)
             Console.say(String(decoding: data, as: UTF8.self))
@@ -92,12 +99,12 @@ package struct PoolCall {
     }
 
     /// Puts an order's due payments on one line. `--json` prints `text`, which is unchanged.
-    private static func withDueOnOneLine(_ answer: AdminClient.Answer) -> AdminClient.Answer {
-        guard var fields = answer.body as? [String: Any],
-            let due = fields["due"] as? [[String: Any]]
-        else { return answer }
+    private static func withDueOnOneLine(_ answer: Answer<RawReply>) -> Answer<RawReply> {
+        guard let due = answer.rows("due") else { return answer }
+        var (changed, fields) = (answer, answer.object)
         let parts = due.map { "\($0["payment"] ?? "?") (\($0["fen"] ?? "?") fen)" }
         fields["due"] = parts.isEmpty ? "-" : parts.joined(separator: ", ")
-        return AdminClient.Answer(status: answer.status, body: fields, text: answer.text)
+        changed.body = fields
+        return changed
     }
 }

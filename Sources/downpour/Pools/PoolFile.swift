@@ -1,3 +1,4 @@
+import EdgeAdmin
 import EdgeMachine
 import Foundation
 import Pools
@@ -13,8 +14,7 @@ package enum PoolFile {
         package let name: String
         package let values: PoolValues
 
-        /// The route that creates it.
-        package var path: String { PoolFile.creation(of: family).spec.route.path }
+        var creation: CommandEndpoint { CommandEndpoint(PoolFile.creation(of: family).spec.route) }
     }
 
     /// A pool's title, and the room that announces it.
@@ -38,11 +38,11 @@ package enum PoolFile {
             }
             return pools
         }
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = .sortedKeys
         var seen: [String: Data] = [:]
         for pool in pools {
-            let body =
-                (try? JSONSerialization.data(withJSONObject: pool.values.body, options: .sortedKeys))
-                ?? Data()
+            let body = (try? encoder.encode(pool.values.body)) ?? Data()
             let former = seen.updateValue(body, forKey: "\(pool.family) \(pool.name)")
             guard former == nil || former == body else {
                 throw StrictYAMLError(

@@ -1,4 +1,5 @@
 import CLIShared
+import EdgeAdmin
 import EdgeTypes
 import Foundation
 import Pools
@@ -6,7 +7,7 @@ import Quantities
 
 /// A command's arguments from flags or a pool file: the admin API's body, and how each value was read.
 package struct PoolValues {
-    package private(set) var body: [String: Any] = [:]
+    package private(set) var body: CommandBody = [:]
     private var readings: [String] = []
 
     /// Every value as it was understood, so that a person sees a mistake.
@@ -27,7 +28,9 @@ package struct PoolValues {
             let seconds = try Durations.seconds(text, in: 1...(Limits.holdMs / 1_000))
             // With its unit if it must be, so that the node does not take it for milliseconds.
             let isBare = seconds % 30_000 != 0
-            add(key, isBare ? seconds as Any : "\(seconds)s", Durations.text(ms: seconds * 1_000))
+            add(
+                key, isBare ? seconds as CommandBody.Argument : "\(seconds)s",
+                Durations.text(ms: seconds * 1_000))
         case .opens: try setTime(key, text, as: .opening)
         case .closes: try setTime(key, text, as: .closing)
         case .regions where RegionRule.isAll(text): add(key, text, text)
@@ -77,7 +80,7 @@ package struct PoolValues {
         }
     }
 
-    private mutating func add(_ key: String, _ value: Any, _ reading: String) {
+    private mutating func add(_ key: String, _ value: CommandBody.Argument, _ reading: String) {
         body[key] = value
         readings.append("\(key) \(reading)")
     }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CLIShared
+import EdgeAdmin
 import EdgeCore
 import EdgeServer
 import EdgeTypes
@@ -51,8 +52,7 @@ package struct RainVerify: AsyncParsableCommand {
         async throws
         -> Verdict
     {
-        let path = "/v1/rains/\(AdminClient.escaped(id))"
-        let info = try await client.require("GET", path)
+        let info = try await client.require(AdminAPI.pool(.rainInfo).at(id))
         if user != nil, info.integer("draw") == nil {
             Console.note("downpour: rain \(id) has no draw, so it has no entries; leave out --user")
             throw Exit.failed
@@ -76,7 +76,8 @@ package struct RainVerify: AsyncParsableCommand {
         var holders: [UserName: (claims: Int, early: Int)] = [:]
         var (cursor, exportedMs): (Int64?, Int64?) = (0, nil)
         while let after = cursor {
-            let page = try await client.require("GET", path + "/claims?cursor=\(after)")
+            let page = try await client.require(
+                AdminAPI.pool(.rainClaims).at(id).with("cursor", after))
             for row in page["claims"] as? [[Any]] ?? [] {
                 verdict.problem = check(row, amounts, &seen, &verdict)
                 if verdict.problem != nil { return verdict }
@@ -101,7 +102,8 @@ package struct RainVerify: AsyncParsableCommand {
         }
         guard lastDrawMs != nil, verdict.problem == nil else { return verdict }
         let draw = try await DrawCheck.settled {
-            var draw = try await DrawCheck(path, info, seed: seed, user: user, client)
+            var draw = try await DrawCheck(
+                DrawnPool("rain", id), info, seed: seed, user: user, client)
             draw.compare(with: holders.mapValues(\.claims), noun: "packet")
             return draw
         }
@@ -142,7 +144,7 @@ package struct RainVerify: AsyncParsableCommand {
     }
 
     private static func definition(
-        _ id: String, _ info: AdminClient.Answer, _ seed: Bits256
+        _ id: String, _ info: Answer<RawReply>, _ seed: Bits256
     ) -> PoolDefinition? {
         guard let name = Text64(id.utf8), let kindText = info.string("kind"),
             let kind = PoolKind.allCases.first(where: { "\($0)" == kindText }), kind != .stock,

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CLIShared
+import EdgeAdmin
 import EdgeServer
 import EdgeTypes
 import Foundation
@@ -18,8 +19,7 @@ package struct StockVerify: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let path = "/v1/stock/\(AdminClient.escaped(id))"
-        let info = try await options.client.require("GET", path)
+        let info = try await options.client.require(AdminAPI.pool(.stockInfo).at(id))
         guard info.integer("draw") != nil else {
             Console.note("downpour: SKU \(id) has no draw, so there is nothing to verify")
             throw Exit.failed
@@ -31,7 +31,7 @@ package struct StockVerify: AsyncParsableCommand {
                     + "wait for its unpaid orders to end")
             throw Exit.tryLater
         }
-        let draw = try await DrawCheck.settled { try await check(path, info, seed: seed) }
+        let draw = try await DrawCheck.settled { try await check(info, seed: seed) }
         var problem = draw.problem
         if info.string("commitment") != PoolSeed.commitment(to: seed).hex {
             problem = "the seed does not match the commitment"
@@ -51,13 +51,16 @@ package struct StockVerify: AsyncParsableCommand {
         if problem != nil { throw Exit.failed }
     }
 
-    private func check(_ path: String, _ info: AdminClient.Answer, seed: Bits256) async throws
+    private func check(_ info: Answer<RawReply>, seed: Bits256) async throws
         -> DrawCheck
     {
-        var draw = try await DrawCheck(path, info, seed: seed, user: entrant.name, options.client)
+        var draw = try await DrawCheck(
+            DrawnPool("stock", id), info, seed: seed, user: entrant.name, options.client)
         var orders: [UserName: Int] = [:]
-        let exportedMs = try await options.client.forEachRow(of: path, "orders") { row in
-            guard let text = row["user"] as? String, let user = UserName(text) else { return }
+        let exportedMs = try await options.client.forEachRow(
+            of: AdminAPI.stockOrders.at(id), "orders"
+        ) { row in
+            guard let text = row.string("user"), let user = UserName(text) else { return }
             orders[user, default: 0] += 1
         }
         let mayBeExported = info.integer("created") ?? 0 < exportedMs ?? 0

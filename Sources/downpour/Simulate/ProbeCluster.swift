@@ -3,6 +3,7 @@ import CLIShared
 import CLoad
 import CapacitySimulator
 import ChildNodes
+import EdgeAdmin
 import Foundation
 import Glibc
 
@@ -80,8 +81,8 @@ final class ProbeCluster {
     func waitUntilReady() throws {
         for _ in 0..<3_000 where nodes.allSatisfy(\.isRunning) {
             let isReady = adminPorts.allSatisfy { port in
-                get("/readyz", port)?.hasPrefix("ok") == true
-                    && (nodes.count == 1 || number("short", in: "/v1/cluster", port) ?? 0 == 0)
+                get(AdminAPI.readiness.target, port)?.hasPrefix("ok") == true
+                    && (nodes.count == 1 || read(AdminAPI.cluster, port)?.short ?? 0 == 0)
             }
             if isReady { return }
             usleep(20_000)
@@ -107,7 +108,7 @@ final class ProbeCluster {
                 let ns = fields("schedstat").first ?? (status[11] + status[12]) * tickNs
                 if status[16] > 0 { usage.backgroundNs += ns } else { usage.servingNs += ns }
             }
-            for line in (get("/metrics", port) ?? "").split(separator: "\n")
+            for line in (get(AdminAPI.metrics.target, port) ?? "").split(separator: "\n")
             where line.hasPrefix("downpour_steps_total") {
                 usage.steps += line.split(separator: " ").last.flatMap { Double($0) } ?? 0
             }
@@ -117,14 +118,14 @@ final class ProbeCluster {
 
     /// Journal entries that the store lacks.
     var storeLag: Double {
-        adminPorts.reduce(0) { $0 + (number("lagEntries", in: "/v1/status", $1) ?? 0) }
+        adminPorts.reduce(0) { $0 + Double(read(AdminAPI.status, $1)?.lagEntries ?? 0) }
     }
 
-    private func number(_ key: String, in path: String, _ port: Int) -> Double? {
-        let object = get(path, port).flatMap {
-            try? JSONSerialization.jsonObject(with: Data($0.utf8)) as? [String: Any]
+    private func read<Reply: Decodable>(_ endpoint: Endpoint<Never, Reply>, _ port: Int) -> Reply? {
+        let json = get(endpoint.target, port).flatMap {
+            try? JSONSerialization.jsonObject(with: Data($0.utf8))
         }
-        return (object?[key] as? NSNumber)?.doubleValue
+        return RecordReader.read(Reply.self, from: json)
     }
 
     /// Returns the body of a reply from an admin listener; nil if there is none within 5 s.

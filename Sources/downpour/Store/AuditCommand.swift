@@ -45,7 +45,9 @@ package struct AuditCommand: AsyncParsableCommand {
 
     package init() {}
 
-    static func route(isFull: Bool) -> String { isFull ? "/v1/audit?full=true" : "/v1/audit" }
+    static func endpoint(isFull: Bool) -> Endpoint<Never, RawReply> {
+        isFull ? AdminAPI.audit.with("full", true) : AdminAPI.audit
+    }
 
     package func run() async throws {
         let isClean = if let first = data.first { try offline(first) } else { try await online() }
@@ -57,8 +59,7 @@ package struct AuditCommand: AsyncParsableCommand {
         if let cluster = try await ClusterAudit(options, isFull: full, fewestNodes: 2) {
             return try await cluster.run(store: store, redis: redis)
         }
-        let reply = try await options.client.send(
-            "POST", Self.route(isFull: full), timeoutSeconds: 600)
+        let reply = try await options.client.send(Self.endpoint(isFull: full))
         // The last node of a cluster whose other nodes were removed or forgotten.
         if reply.string("type") == "urn:downpour:problem:shared",
             let cluster = try await ClusterAudit(options, isFull: full, fewestNodes: 1)
@@ -72,8 +73,8 @@ package struct AuditCommand: AsyncParsableCommand {
 
     /// A node's report; ends the command if the node rejected the audit.
     static func checked(
-        _ answer: AdminClient.Answer, of client: AdminClient
-    ) throws -> AdminClient.Answer {
+        _ answer: Answer<RawReply>, of client: AdminClient
+    ) throws -> Answer<RawReply> {
         do {
             return try client.checked(answer)
         } catch let code as ExitCode where code == Exit.failed {

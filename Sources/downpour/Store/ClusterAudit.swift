@@ -22,9 +22,9 @@ struct ClusterAudit {
 
     /// nil if the node at `--admin` is not in a cluster of at least `fewestNodes`.
     init?(_ options: AdminOptions, isFull: Bool, fewestNodes: Int) async throws {
-        let answer = try await options.client.send("GET", "/v1/cluster")
+        let answer = try await options.client.send(AdminAPI.cluster)
         guard answer.status == 200 else { return nil }
-        let cluster = try answer.read(ClusterReply.self)
+        let cluster = try answer.read()
         guard cluster.nodes.count >= fewestNodes else { return nil }
         let others = cluster.nodes.filter { $0.name != cluster.node }.map {
             Member(name: $0.name, client: options.client.peer($0))
@@ -39,8 +39,7 @@ struct ClusterAudit {
     /// - Throws: `Exit.unreachable`, after the report, if the journal of a node is missing.
     func run(store: String?, redis: String?) async throws -> Bool {
         try checkTokenPath()
-        let first = try await options.client.send(
-            "POST", AuditCommand.route(isFull: isFull), timeoutSeconds: 600)
+        let first = try await options.client.send(AuditCommand.endpoint(isFull: isFull))
         // 409: the nodes share a store, which no single journal can be compared with.
         let isShared = first.status == 409
         let store = isShared ? try await sharedStore(store) : nil
@@ -100,10 +99,7 @@ struct ClusterAudit {
             for member in members.dropFirst() {
                 let client = member.client
                 group.addTask {
-                    let request = try? AdminClient.request(
-                        client.base + "/healthz", timeoutSeconds: 10, mayOnlyRead: true)
-                    guard let request else { return nil }
-                    return (try? await request.send()) == nil ? nil : member.name
+                    (try? await client.replies(withinSeconds: 10)) == true ? member.name : nil
                 }
             }
             var names: Set<String> = [own]
@@ -115,7 +111,7 @@ struct ClusterAudit {
     /// The store that was named, or else the node's SQLite file if this machine has it.
     private func sharedStore(_ named: String?) async throws -> String {
         if let url = try named ?? Secret.read("STORE_URL") { return url }
-        let answer = try await options.client.send("GET", "/v1/store")
+        let answer = try await options.client.send(AdminAPI.store)
         if let path = RecordReader.read(StorePath.self, from: answer.body)?.sqlite,
             FileManager.default.fileExists(atPath: path)
         {
@@ -142,7 +138,7 @@ struct ClusterAudit {
 
     /// Has each node audit its own store, and adds the reports up.
     private func separately(
-        _ found: [Member], first: AdminClient.Answer
+        _ found: [Member], first: Answer<RawReply>
     ) async throws -> [String: Any] {
         var sums: [String: Int64] = [:]
         var summaries: [String] = []
@@ -156,8 +152,7 @@ struct ClusterAudit {
             let answer =
                 member.name == own
                 ? first
-                : try await client.send(
-                    "POST", AuditCommand.route(isFull: isFull), timeoutSeconds: 600)
+                : try await client.send(AuditCommand.endpoint(isFull: isFull))
             let report = try AuditCommand.checked(answer, of: client)
             for (key, value) in report.object {
                 if let number = (value as? NSNumber)?.int64Value {

@@ -21,7 +21,8 @@ final class RemoteJournal {
     /// The node's time when the last copy began; nil for a release that does not tell it.
     private(set) var nowMs: UnixMs?
     private var snapshotFiles: [JournalListing.File] = []
-    private let base: String
+    private let client: AdminClient
+    private var base: String { client.url(AdminAPI.journal) }
 
     /// Whether `--data` names a node's admin API: a URL, or `HOST:PORT` where no directory is.
     static func isURL(_ text: String) -> Bool {
@@ -32,7 +33,7 @@ final class RemoteJournal {
 
     /// Errors: `Exit`, said.
     init(_ url: String) throws {
-        base = AdminClient(base: url).base + "/v1/journal"
+        client = AdminClient(base: url)
         path =
             FileManager.default.temporaryDirectory
             .appendingPathComponent("downpour-audit-\(UUID().uuidString)").path
@@ -113,7 +114,8 @@ final class RemoteJournal {
         defer { try? file.close() }
         var from: UInt64 = 0
         while from < bytes {
-            let (status, data) = try get("\(base)/\(name)?from=\(from)")
+            let (status, data) = try get(
+                client.url(AdminAPI.journalFile.at(name).with("from", from)))
             if status == 404 { return false }
             try file.write(contentsOf: data)
             from += UInt64(data.count)

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CLIShared
+import EdgeAdmin
 
 extension StoreCommand {
     struct Dumped: AsyncParsableCommand {
@@ -16,8 +17,7 @@ extension StoreCommand {
         @OptionGroup var options: AdminOptions
 
         func run() async throws {
-            options.done(
-                try await options.client.require("POST", "/v1/store/dumped", timeoutSeconds: 40))
+            options.done(try await options.client.require(AdminAPI.noteDump))
         }
     }
 }

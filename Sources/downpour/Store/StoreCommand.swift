@@ -182,8 +182,8 @@ package struct StoreCommand: AsyncParsableCommand {
         {
             var events = ExtraEvents()
             for member in members {
-                let status = try await AdminClient(base: member).require("GET", "/v1/status")
-                guard let names = status["extraEvents"] as? [String] else {
+                let status = try await AdminClient(base: member).require(AdminAPI.status).read()
+                guard let names = status.extraEvents else {
                     Console.note(
                         "downpour store: \(member) is too old to report its --extra-events, so "
                             + "this command's DOWNPOUR_EXTRA_EVENTS stands in for them")
@@ -207,13 +207,12 @@ package struct StoreCommand: AsyncParsableCommand {
         private static func installation(of members: [String]) async throws -> Installation? {
             var found: [Installation?] = []
             for member in members {
-                let status = try await AdminClient(base: member).require("GET", "/v1/status")
-                guard let fields = status["installation"] as? [String: Any],
-                    let id = (fields["id"] as? String).flatMap({ Int64($0, radix: 16) }),
-                    let drawnMs = (fields["drawnMs"] as? NSNumber)?.int64Value
-                else { continue }
-                let isInSource = fields["source"] as? String != Installation.plainSource
-                found.append(Installation(id: id, isInSource: isInSource, drawnMs: drawnMs))
+                let status = try await AdminClient(base: member).require(AdminAPI.status).read()
+                guard let own = status.installation, let id = Int64(own.id, radix: 16) else {
+                    continue
+                }
+                let isInSource = own.source != Installation.plainSource
+                found.append(Installation(id: id, isInSource: isInSource, drawnMs: own.drawnMs))
             }
             return found.compactMap { $0 }.min { $0.drawnMs < $1.drawnMs }
         }

@@ -35,13 +35,13 @@ struct RunningCluster {
     let connections: StoreConnections?
 
     init(_ client: AdminClient, withPools: Bool = false) async throws {
-        let path = withPools ? "/v1/topology?pools=1" : "/v1/topology"
-        try self.init(client, try await client.require("GET", path))
+        let endpoint = AdminAPI.topology.with("pools", withPools ? "1" : nil)
+        try self.init(client, try await client.require(endpoint))
     }
 
-    init(_ client: AdminClient, _ answer: AdminClient.Answer) throws {
+    init(_ client: AdminClient, _ answer: Answer<TopologyReply>) throws {
         self.client = client
-        let reply = try answer.read(TopologyReply.self)
+        let reply = try answer.read()
         (name, version, state, settled) = (reply.cluster, reply.version, reply.state, reply.settled)
         (isPaused, isFrozen) = (reply.paused, reply.frozen)
         shardBytes = UInt64(clamping: reply.shardBytes)

@@ -83,13 +83,12 @@ extension TopologyCommand {
                 : plan.target.owners.map { owner in
                     ([owner.primary] + owner.backups).map { names[$0] }
                 }
-            var body: [String: Any] = [
-                "version": cluster.version, "members": members, "shardsAtOnce": shardsAtOnce,
-                "nodes": topology.regions.flatMap(\.nodes).map(\.name), "file": source.storedText,
-            ]
-            if let rate { body["bytesPerSecond"] = Int64(clamping: rate.bytes) }
-            if ignoreFreeze { body["ignoreFreeze"] = true }
-            let answer = try await options.client.require("POST", "/v1/topology", body)
+            var decision = TopologyDecision(version: cluster.version, members: members)
+            decision.nodes = topology.regions.flatMap(\.nodes).map(\.name)
+            (decision.shardsAtOnce, decision.file) = (shardsAtOnce, source.storedText)
+            decision.bytesPerSecond = rate.map { Int64(clamping: $0.bytes) }
+            if ignoreFreeze { decision.ignoreFreeze = true }
+            let answer = try await options.client.require(AdminAPI.applyTopology, decision)
             let decided = try RunningCluster(options.client, answer)
             try await requireMovable(Set(topology.regions.flatMap(\.nodes).map(\.name)))
             for export in exports {
@@ -242,7 +241,7 @@ extension TopologyCommand {
 }
 
 private func act(_ action: String, _ options: AdminOptions) async throws {
-    let answer = try await options.client.require("POST", "/v1/topology/\(action)")
+    let answer = try await options.client.require(AdminAPI.controlMoves.at(action))
     tell(try RunningCluster(options.client, answer), options)
 }
 

@@ -1,4 +1,5 @@
 import CLIShared
+import EdgeAdmin
 import Foundation
 import TopologyFiles
 
@@ -60,8 +61,8 @@ struct TopologyDifference {
 extension TopologyDocument {
     /// Nil if the node has none: it runs an earlier release, or without an arbiter.
     init?(_ client: AdminClient) async throws {
-        let reply = try await client.send("GET", "/v1/topology/document")
+        let reply = try await client.send(AdminAPI.topologyDocument)
         guard ![404, 405].contains(reply.status) else { return nil }
-        self = try client.checked(reply).read(Self.self)
+        self = try client.checked(reply).read()
     }
 }

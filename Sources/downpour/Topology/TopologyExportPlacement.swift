@@ -33,10 +33,10 @@ extension TopologyExport {
         /// The placement that a running cluster has, or is moving to.
         init(running topology: Topology, admin: String) async throws {
             let client = AdminClient(base: admin)
-            let reply = try await client.require("GET", "/v1/topology")
+            let reply = try await client.require(AdminAPI.topology)
             let cluster = try RunningCluster(client, reply)
             try cluster.compare(with: topology, isStrict: false)
-            let known = try reply.read(TopologyReply.self).nodes.map {
+            let known = try reply.read().nodes.map {
                 (name: $0.name, region: $0.region)
             }
             var numbers: [String: UInt16] = [:]

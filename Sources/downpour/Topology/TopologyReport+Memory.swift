@@ -6,8 +6,7 @@ extension TopologyReport {
     /// Asks the nodes for their memory, and warns of those for which the plan's copies are too much.
     mutating func checkMemory(of cluster: RunningCluster) async {
         guard plan.copies > 0,
-            let reply = try? await cluster.client.send("GET", "/v1/cluster", timeoutSeconds: 3),
-            reply.status == 200, let members = try? reply.read(ClusterReply.self)
+            let members = try? await cluster.client.glance(AdminAPI.cluster)?.read()
         else { return }
         let statuses = await cluster.client.statuses(of: members)
         let nodes = rows.compactMap { row -> MemoryForecast.Node? in

@@ -4,6 +4,8 @@ struct APIOperation: Sendable {
         case json(Schema)
         case text(mediaType: String)
         case bytes
+
+        static let plain = text(mediaType: "text/plain")
     }
 
     let method: String

@@ -1,6 +1,6 @@
 import EdgeTypes
 
-struct Done: ReplyRecord {
+package struct Done: ReplyRecord {
     var ok = true
 }
 

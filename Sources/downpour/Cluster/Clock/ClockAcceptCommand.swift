@@ -100,8 +100,8 @@ struct ClockAcceptCommand: AsyncParsableCommand {
                         + "command with --admin \(one.client.base)")
                 continue
             }
-            let body: [String: Any] = force ? ["force": true] : ["now": Readable.nowMs]
-            guard let reply = try? await one.client.send("POST", "/v1/clock/accept", body) else {
+            let body = ClockAcceptance(callerMs: force ? nil : Readable.nowMs)
+            guard let reply = try? await one.client.send(AdminAPI.acceptClock, body) else {
                 survey.silent.append(one.name)
                 continue
             }
@@ -111,7 +111,7 @@ struct ClockAcceptCommand: AsyncParsableCommand {
             {
                 survey.nodes[index].reading = reading
             }
-            if try reply.read(ClockReply.self).outcome == "accepted" {
+            if try reply.read().outcome == "accepted" {
                 accepted.append(one.name)
                 say("accepted the clock of \(one.name)")
             } else {

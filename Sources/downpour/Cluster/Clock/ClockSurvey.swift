@@ -24,7 +24,7 @@ struct ClockSurvey {
 
     /// Asks the given node, and every other member that it knows.
     init(_ client: AdminClient) async throws {
-        let reply = try await client.require("GET", "/v1/clock")
+        let reply = try await client.require(AdminAPI.clock)
         guard let own = ClockReading(reply.body) else {
             Console.note("downpour: the reply of \(client.base) is not that of a node")
             throw Exit.unreachable
@@ -55,7 +55,7 @@ struct ClockSurvey {
     }
 
     private static func ask(_ name: String, _ client: AdminClient) async -> Node? {
-        let reply = await client.ask("/v1/clock", timeoutSeconds: timeoutSeconds)
+        let reply = await client.ask(AdminAPI.clock, timeoutSeconds: timeoutSeconds)
         guard let reading = ClockReading(reply?.body), reading.fields.node == name else {
             return nil
         }

@@ -29,8 +29,6 @@ package struct NodeForgetCommand: AsyncParsableCommand {
 
     package init() {}
 
-    private static let path = "/v1/nodes/forget"
-
     package func validate() throws {
         guard (1...86_400).contains(timeout) else {
             throw ValidationError("--timeout: expected 1 to 86400, got \(timeout)")
@@ -39,14 +37,14 @@ package struct NodeForgetCommand: AsyncParsableCommand {
 
     package func run() async throws {
         var reply = try await preview()
-        var plan = try reply.read(ForgetReply.self)
+        var plan = try reply.read()
         if !plan.forgotten {
             if !options.json { for line in Self.lines(plan) { Console.say(line) } }
             try confirm(plan, json: reply.text)
             reply = try await options.client.require(
-                "POST", Self.path, ["names": names.joined(separator: ",")],
+                AdminAPI.forget, ForgetOrder(names: names),
                 timeoutSeconds: Double(max(timeout, 60)))
-            plan = try reply.read(ForgetReply.self)
+            plan = try reply.read()
         }
         let cleanup = LossCleanup(options, asks: !yes, timeoutSeconds: timeout)
         cleanup.say("forgotten: \(plan.nodes.joined(separator: ", "))")
@@ -63,13 +61,13 @@ package struct NodeForgetCommand: AsyncParsableCommand {
     }
 
     /// Gossip takes some seconds to notice that a node has just died.
-    private func preview() async throws -> AdminClient.Answer {
-        let query = "?names=" + names.map(AdminClient.escaped).joined(separator: ",")
+    private func preview() async throws -> Answer<ForgetReply> {
+        let endpoint = AdminAPI.forgetPlan.with("names", names.joined(separator: ","))
         let deadline = ContinuousClock.now + .seconds(8)
         while true {
             let plan = try await options.client.require(
-                "GET", Self.path + query, timeoutSeconds: Double(max(timeout, 60)))
-            if try plan.read(ForgetReply.self).heard.isEmpty || ContinuousClock.now >= deadline {
+                endpoint, timeoutSeconds: Double(max(timeout, 60)))
+            if try plan.read().heard.isEmpty || ContinuousClock.now >= deadline {
                 return plan
             }
             try await Task.sleep(for: .milliseconds(500))

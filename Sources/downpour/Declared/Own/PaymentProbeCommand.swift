@@ -21,8 +21,6 @@ struct PaymentProbeCommand: AsyncParsableCommand {
         are right, or that a node's address is on the list for transfers. A small payout through \
         each node tries its address.
         """
-    private static let path = "/v1/providers/probe"
-    private static let timeoutSeconds = 30.0
 
     @OptionGroup var options: AdminOptions
 
@@ -70,13 +68,11 @@ struct PaymentProbeCommand: AsyncParsableCommand {
         let peers = (cluster?.nodes ?? []).filter { $0.name != cluster?.node }.map { member in
             let peer = client.peer(member)
             let task = Task {
-                try? await peer.ask(Self.path, timeoutSeconds: Self.timeoutSeconds)?
-                    .read(ProviderProbes.self)
+                try? await peer.ask(AdminAPI.providers)?.read()
             }
             return (member.name, task)
         }
-        let own = try await client.require("GET", Self.path, timeoutSeconds: Self.timeoutSeconds)
-            .read(ProviderProbes.self)
+        let own = try await client.require(AdminAPI.providers).read()
         var replies: [(node: String, reply: ProviderProbes?)] = [(own.node, own)]
         for (name, task) in peers {
             let reply = await task.value

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CLIShared
+import EdgeAdmin
 
 struct RoomPause: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -33,8 +34,7 @@ struct ShowCall: ParsableArguments {
     ]
 
     func send(_ verb: String) async throws {
-        let answer = try await options.client.require(
-            "POST", "/v1/shows/\(AdminClient.escaped(room))/\(verb)")
+        let answer = try await options.client.require(AdminAPI.changeShow.at(room).at(verb))
         let pools = answer["pools"] as? [[String: String]] ?? []
         if options.json { Console.say(answer.text) }
         for pool in pools where !options.json {

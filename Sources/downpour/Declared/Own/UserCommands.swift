@@ -7,21 +7,11 @@ import Foundation
 
 /// The arguments of `user export` and `user erase`.
 private struct UserOptions: ParsableArguments {
-    /// Both read most of the store.
-    private static let timeoutSeconds = 86_400.0
-
     @Argument(help: "The user's id.") var user: String
     @OptionGroup var admin: AdminOptions
 
     func validate() throws {
         if UserName(user) == nil { throw ValidationError(UserName.rule) }
-    }
-
-    func send(_ verb: String, merchant: String? = nil) async throws -> AdminClient.Answer {
-        var body = ["user": user]
-        body["merchant"] = merchant
-        return try await admin.client.require(
-            "POST", "/v1/user-data/\(verb)", body, timeoutSeconds: Self.timeoutSeconds)
     }
 }
 
@@ -31,7 +21,10 @@ struct UserExportCommand: AsyncParsableCommand {
 
     @OptionGroup private var options: UserOptions
 
-    func run() async throws { Console.say(try await options.send("export").text) }
+    func run() async throws {
+        let order = UserOrder(user: options.user, merchant: nil)
+        Console.say(try await options.admin.client.require(AdminAPI.exportUser, order).text)
+    }
 }
 
 struct UserEraseCommand: AsyncParsableCommand {
@@ -59,16 +52,16 @@ struct UserEraseCommand: AsyncParsableCommand {
 
     func run() async throws {
         let copies = try backups.flatMap(Self.backups(in:))
-        let answer: AdminClient.Answer
-        do { answer = try await options.send("erase", merchant: merchant) } catch let code
-            as ExitCode
-            where code == Exit.unreachable
-        {
+        let order = UserOrder(user: options.user, merchant: merchant)
+        let answer: Answer<ErasureReply>
+        do {
+            answer = try await options.admin.client.require(AdminAPI.eraseUser, order)
+        } catch let code as ExitCode where code == Exit.unreachable {
             Console.note("downpour: the erasure may have stopped part of the way; run it again")
             throw Exit.unreachable
         }
         guard options.admin.json else {
-            return show(try answer.read(ErasureReply.self), backups: copies)
+            return show(try answer.read(), backups: copies)
         }
         var document = answer.object
         document["backups"] = copies

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CLIShared
+import EdgeAdmin
 import Foundation
 
 /// Joins the pages of `WALLET.STATEMENT … FORMAT csv`.
@@ -18,14 +19,11 @@ struct WalletExportCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        let statement = AdminAPI.command("wallet", "statement").at(wallet).with("format", "csv")
+            .with("count", 1_000).with("from", from).with("to", to).with("zone", zone)
         var cursor = "0"
         repeat {
-            let query = [("from", from), ("to", to), ("zone", zone), ("cursor", cursor)].compactMap
-            {
-                name, value in value.map { "&\(name)=\(AdminClient.escaped($0))" }
-            }
-            let path = "/v1/wallets/\(AdminClient.escaped(wallet))/statement?format=csv&count=1000"
-            let page = try await options.client.require("GET", path + query.joined())
+            let page = try await options.client.require(statement.with("cursor", cursor))
             // Foundation may or may not drop the byte order mark when it reads the reply.
             let text = (page.string("postings") ?? "").trimmingPrefix("\u{feff}")
             let mark = cursor == "0" ? "\u{feff}" : ""

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIShared
 import CLoad
+import EdgeAdmin
 import HTTPCalls
 import ScenarioFiles
 
@@ -84,7 +85,7 @@ extension LoadCommand {
     private func locality() throws -> DemoLocality? {
         guard let admin else { return nil }
         let pages = try admin.split(separator: ",").map { address in
-            let url = AdminClient(base: String(address)).base + "/metrics"
+            let url = AdminClient(base: String(address)).url(AdminAPI.metrics)
             let call = HTTPCall.toNode(url, timeoutMs: 30_000)
             var reason = ""
             for _ in 0..<3 {

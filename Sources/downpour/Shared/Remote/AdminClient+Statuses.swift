@@ -11,10 +11,10 @@ extension AdminClient {
                 group.addTask {
                     let reply =
                         member.name == cluster.node
-                        ? try? await send("GET", "/v1/status", timeoutSeconds: 3)
-                        : await peer(member).ask("/v1/status", timeoutSeconds: 3)
-                    guard let reply, reply.status == 200,
-                        let status = try? reply.read(NodeStatus.self)
+                        ? await glance(AdminAPI.status)
+                        : await peer(member).ask(AdminAPI.status, timeoutSeconds: 3)
+                    guard let reply,
+                        let status = try? reply.read()
                     else { return (member.name, nil) }
                     return (member.name, (status, reply.text))
                 }

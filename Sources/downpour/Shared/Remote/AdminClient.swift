@@ -16,47 +16,23 @@ package struct AdminClient: Sendable {
         self.base = url.hasSuffix("/") ? String(url.dropLast()) : url
     }
 
-    /// What the node answered: JSON as Foundation reads it.
-    package struct Answer {
-        package let status: Int
-        package let body: Any?
-        package let text: String
-
-        package init(status: Int, body: Any?, text: String) {
-            (self.status, self.body, self.text) = (status, body, text)
-        }
-
-        package subscript(key: String) -> Any? { (body as? [String: Any])?[key] }
-        package func integer(_ key: String) -> Int64? { (self[key] as? NSNumber)?.int64Value }
-        package func string(_ key: String) -> String? { self[key] as? String }
-
-        /// The fields as they came, so that `--json` keeps those of a later release.
-        package var object: [String: Any] { body as? [String: Any] ?? [:] }
-
-        /// Ends the command if the reply has another form.
-        package func read<Reply: Decodable>(_ type: Reply.Type) throws -> Reply {
-            if let reply = RecordReader.read(type, from: body) { return reply }
-            Console.note("downpour: the reply is not that of a node's admin API; check --admin")
-            throw Exit.unreachable
-        }
-    }
-
-    package func send(
-        _ method: String, _ path: String, _ body: [String: Any]? = nil, key: String? = nil,
-        timeoutSeconds: Double = 30
-    ) async throws -> Answer {
+    package func send<Body, Reply>(
+        _ endpoint: Endpoint<Body, Reply>, _ body: Body? = nil, key: String? = nil,
+        timeoutSeconds: Double? = nil
+    ) async throws -> Answer<Reply> {
         try await send(
-            method, path, json: body.map { try JSONSerialization.data(withJSONObject: $0) },
-            key: key, timeoutSeconds: timeoutSeconds)
+            endpoint, json: body.map { try JSONEncoder().encode($0) }, key: key,
+            timeoutSeconds: timeoutSeconds)
     }
 
-    package func send(
-        _ method: String, _ path: String, json body: Data?, key: String? = nil,
-        timeoutSeconds: Double = 30
-    ) async throws -> Answer {
-        var request = try request(method, path, json: body, timeoutSeconds: timeoutSeconds)
+    /// The node's reply, whatever its status.
+    package func send<Body, Reply>(
+        _ endpoint: Endpoint<Body, Reply>, json body: Data?, key: String? = nil,
+        timeoutSeconds: Double? = nil
+    ) async throws -> Answer<Reply> {
+        var request = try request(endpoint, json: body, timeoutSeconds: timeoutSeconds)
         if let key { request.headers.append(("Idempotency-Key", key)) }
-        guard let answer = await Self.answer(to: request) else {
+        guard let answer = await Answer<Reply>(to: request) else {
             Console.note("downpour: no answer from \(base)")
             throw Exit.unreachable
         }
@@ -72,18 +48,45 @@ package struct AdminClient: Sendable {
 
     /// True if a node replies that has no `/metrics`, which the admin listener of every release has.
     private func isClientListener() async -> Bool {
-        let reply = try? await HTTPCall.toNode(base + "/metrics", timeoutMs: 2_000).send()
+        let reply = try? await HTTPCall.toNode(url(AdminAPI.metrics), timeoutMs: 2_000).send()
         return reply?.status == 404 && reply?.header("Downpour-Node") != nil
     }
 
-    /// What another node says of itself; nil, without a word, where it does not.
-    package func ask(_ path: String, timeoutSeconds: Double) async -> Answer? {
+    /// Sends, and ends the command with the right exit code if the node rejects the request.
+    package func require<Body, Reply>(
+        _ endpoint: Endpoint<Body, Reply>, _ body: Body? = nil, timeoutSeconds: Double? = nil
+    ) async throws -> Answer<Reply> {
+        try checked(await send(endpoint, body, timeoutSeconds: timeoutSeconds))
+    }
+
+    /// For a warning that the command can do without: nil after any failure, or after 3 s.
+    package func glance<Reply>(_ endpoint: Endpoint<Never, Reply>) async -> Answer<Reply>? {
+        let answer = try? await send(endpoint, timeoutSeconds: 3)
+        return answer?.status == 200 ? answer : nil
+    }
+
+    /// Queries another node than that of `--admin`. Returns nil, and prints nothing, if that fails.
+    package func ask<Reply>(_ endpoint: Endpoint<Never, Reply>, timeoutSeconds: Double? = nil) async
+        -> Answer<Reply>?
+    {
         guard
             let request = try? Self.request(
-                base + path, timeoutSeconds: timeoutSeconds, mayOnlyRead: !isPrivate),
-            let answer = await Self.answer(to: request), answer.status == 200
+                url(endpoint), timeoutSeconds: timeoutSeconds ?? endpoint.timeoutSeconds,
+                mayOnlyRead: !isPrivate),
+            let answer = await Answer<Reply>(to: request), answer.status == 200
         else { return nil }
         return answer
+    }
+
+    /// True if the admin API sends any reply in that time.
+    package func replies(withinSeconds seconds: Double) async throws -> Bool {
+        let request = try Self.request(
+            url(AdminAPI.health), timeoutSeconds: seconds, mayOnlyRead: true)
+        return (try? await request.send()) != nil
+    }
+
+    package func url<Body, Reply>(_ endpoint: Endpoint<Body, Reply>) -> String {
+        base + endpoint.target
     }
 
     /// An operator who uses TLS does not send the token to other nodes without it.
@@ -97,13 +100,13 @@ package struct AdminClient: Sendable {
     }
 
     package func cluster() async throws -> ClusterReply {
-        try await require("GET", "/v1/cluster").read(ClusterReply.self)
+        try await require(AdminAPI.cluster).read()
     }
 
     /// Nil for a single node.
     package func clusterIfAny() async throws -> ClusterReply? {
-        let reply = try await send("GET", "/v1/cluster")
-        return reply.status == 404 ? nil : try checked(reply).read(ClusterReply.self)
+        let reply = try await send(AdminAPI.cluster)
+        return reply.status == 404 ? nil : try checked(reply).read()
     }
 
     /// Why other nodes may not have replied to `ask`; nil if the tokens do not explain it.
@@ -116,20 +119,13 @@ package struct AdminClient: Sendable {
             "DOWNPOUR_ADMIN_TOKEN is not sent to other nodes without TLS: set DOWNPOUR_ADMIN_READ_TOKEN, too"
     }
 
-    private static func answer(to request: HTTPCall) async -> Answer? {
-        guard let reply = try? await request.send() else { return nil }
-        return Answer(
-            status: reply.status, body: try? JSONSerialization.jsonObject(with: Data(reply.body)),
-            text: String(decoding: reply.body, as: UTF8.self))
-    }
-
     /// A request with the operator's name and token.
-    package func request(_ method: String, _ path: String, json body: Data?, timeoutSeconds: Double)
-        throws
-        -> HTTPCall
-    {
-        var request = try Self.request(base + path, timeoutSeconds: timeoutSeconds)
-        request.method = method
+    package func request<Body, Reply>(
+        _ endpoint: Endpoint<Body, Reply>, json body: Data?, timeoutSeconds: Double?
+    ) throws -> HTTPCall {
+        var request = try Self.request(
+            url(endpoint), timeoutSeconds: timeoutSeconds ?? endpoint.timeoutSeconds)
+        request.method = endpoint.method
         request.headers.append(("X-Actor", NSUserName()))
         request.body = body.map(Array.init)
         if body != nil { request.headers.append(("Content-Type", "application/json")) }
@@ -154,17 +150,8 @@ package struct AdminClient: Sendable {
         return request
     }
 
-    /// Sends, and ends the command with the right exit code where the node refused.
-    package func require(
-        _ method: String, _ path: String, _ body: [String: Any]? = nil, key: String? = nil,
-        timeoutSeconds: Double = 30
-    ) async throws -> Answer {
-        try checked(
-            await send(method, path, body, key: key, timeoutSeconds: timeoutSeconds))
-    }
-
     /// Ends the command with the right exit code where the node refused.
-    package func checked(_ answer: Answer) throws -> Answer {
+    package func checked<Reply>(_ answer: Answer<Reply>) throws -> Answer<Reply> {
         guard !(200..<300).contains(answer.status) else { return answer }
         Console.note("downpour: \(answer.string("detail") ?? "status \(answer.status)")")
         switch answer.status {
@@ -173,12 +160,6 @@ package struct AdminClient: Sendable {
         case 429, 503, 504: throw Exit.tryLater
         default: throw Exit.unreachable
         }
-    }
-
-    package static func escaped(_ text: String) -> String {
-        text.addingPercentEncoding(
-            withAllowedCharacters: .alphanumerics.union(CharacterSet(charactersIn: "-._~:")))
-            ?? text
     }
 }
 
@@ -193,7 +174,7 @@ package struct AdminOptions: ParsableArguments {
     package var client: AdminClient { AdminClient(base: admin) }
 
     /// The answer as it came, or `field value` lines.
-    package func show(_ answer: AdminClient.Answer) {
+    package func show<Reply>(_ answer: Answer<Reply>) {
         guard !json, let fields = answer.body as? [String: Any] else {
             Console.say(answer.text)
             return
@@ -201,7 +182,7 @@ package struct AdminOptions: ParsableArguments {
         for line in ReplyText.lines(fields) { Console.say(line) }
     }
 
-    package func done(_ answer: AdminClient.Answer) { Console.say(json ? answer.text : "OK") }
+    package func done<Reply>(_ answer: Answer<Reply>) { Console.say(json ? answer.text : "OK") }
 }
 
 extension Console {

@@ -1,5 +1,6 @@
 import Backups
 import CLIShared
+import EdgeAdmin
 import EdgeJournal
 import EdgeStores
 import Foundation
@@ -20,7 +21,6 @@ struct BackupAttempt {
     private let compresses: Bool
     private let withoutStore: Bool
     private let id = RestoreFile.text(ofBackup: .random(in: (1 << 60)...Int64.max))
-    private var base: String { "/v1/backup/" + id }
 
     /// Nodes end a backup that they have not heard of for this long.
     private static let leaseSeconds = 30
@@ -35,12 +35,13 @@ struct BackupAttempt {
 
     /// Keeps the nodes' leases alive during `body`, and ends the backup on all of them afterwards.
     func holdingLeases<Value>(_ body: () async throws -> Value) async throws -> Value {
-        let (present, base) = (peers.present, base)
+        let (present, id) = (peers.present, id)
         let renewals = present.map { peer in
             Task {
                 while true {
                     try await Task.sleep(for: .seconds(Self.leaseSeconds / 6))
-                    _ = try? await peer.call("GET", base, timeoutSeconds: Self.stepSeconds)
+                    _ = try? await peer.call(
+                        AdminAPI.renewBackup.at(id), timeoutSeconds: Self.stepSeconds)
                 }
             }
         }
@@ -48,7 +49,7 @@ struct BackupAttempt {
         do { result = .success(try await body()) } catch { result = .failure(error) }
         for renewal in renewals { renewal.cancel() }
         _ = try? await BackupPeer.all(present) {
-            try await $0.call("DELETE", base, timeoutSeconds: Self.stepSeconds)
+            try await $0.call(AdminAPI.endBackup.at(id), timeoutSeconds: Self.stepSeconds)
         }
         return try result.get()
     }
@@ -60,9 +61,9 @@ struct BackupAttempt {
         let (stores, storePeers) = stores(of: sources)
         let (time, start) = (Date(), ContinuousClock.now)
         // After a failure, `holdingLeases` ends the pause.
-        try await step("pause", on: peers.present)
-        let frozen = try await step("freeze", on: storePeers)
-        try await step("resume", on: peers.present)
+        try await step(AdminAPI.pauseForBackup, on: peers.present)
+        let frozen = try await step(AdminAPI.freezeStore, on: storePeers)
+        try await step(AdminAPI.resumeAfterBackup, on: peers.present)
         let pause = ContinuousClock.now - start
         let members = try zip(storePeers, frozen).flatMap {
             try $0.decode(BackupMembers.self, $1).members
@@ -70,7 +71,7 @@ struct BackupAttempt {
         try requireNodes(Set(members).subtracting(sources.map(\.node)).sorted())
         let nodes = sources.map {
             BackupManifest.Node(
-                name: $0.node, folder: "node-" + AdminClient.escaped($0.node), release: $0.release)
+                name: $0.node, folder: "node-" + AdminAPI.escaped($0.node), release: $0.release)
         }
         let manifest = BackupManifest(
             version: stores.contains { $0.isCompressed || $0.isLeftOut == true } ? 2 : 1,
@@ -81,11 +82,10 @@ struct BackupAttempt {
     }
 
     private func begin() async throws -> [BackupSource] {
-        let body = Data("{\"id\":\"\(id)\",\"lease\":\(Self.leaseSeconds)}".utf8)
-        let path = "/v1/backup" + (withoutStore ? "?store=without" : "")
+        let order = BackupOrder(id: id, leaseSeconds: Self.leaseSeconds)
+        let endpoint = AdminAPI.beginBackup.with("store", withoutStore ? "without" : nil)
         let sources = try await BackupPeer.all(peers.present) { peer in
-            let reply = try await peer.call("POST", path, body: body, timeoutSeconds: 60)
-            return try peer.decode(BackupSource.self, reply)
+            try peer.decode(BackupSource.self, await peer.call(endpoint, order))
         }
         for (peer, source) in zip(peers.present, sources) {
             if withoutStore, let store = source.store, store.isLeftOut == nil {
@@ -142,10 +142,12 @@ struct BackupAttempt {
     }
 
     @discardableResult
-    private func step(_ name: String, on nodes: [BackupPeer]) async throws -> [Data] {
-        let path = base + "/" + name
+    private func step<Reply>(_ step: Endpoint<Never, Reply>, on nodes: [BackupPeer]) async throws
+        -> [Data]
+    {
+        let endpoint = step.at(id)
         return try await BackupPeer.all(nodes) {
-            try await $0.call("POST", path, timeoutSeconds: Self.stepSeconds)
+            try await $0.call(endpoint, timeoutSeconds: Self.stepSeconds)
         }
     }
 
@@ -158,7 +160,7 @@ struct BackupAttempt {
         for (store, peer) in zip(manifest.stores, cut.storePeers) {
             manifest.files.append(
                 try await copy(
-                    base + "/rows", of: peer, to: store.file, bytes: nil, folder,
+                    AdminAPI.backupRows.at(id), of: peer, to: store.file, bytes: nil, folder,
                     compresses: store.isCompressed))
         }
         for (node, peer) in zip(manifest.nodes, peers.present) {
@@ -167,7 +169,7 @@ struct BackupAttempt {
                 try folder.makeFolder(node.folder + "/" + name)
             }
             let listing = try peer.decode(
-                BackupListing.self, try await peer.download(base + "/files"))
+                BackupListing.self, try await peer.download(AdminAPI.backupFiles.at(id)))
             for (index, file) in listing.files.enumerated() {
                 guard BackupManifest.isPlain(file.path) else {
                     throw BackupFailure(
@@ -175,7 +177,8 @@ struct BackupAttempt {
                 }
                 manifest.files.append(
                     try await copy(
-                        base + "/files/\(index)", of: peer, to: node.folder + "/" + file.path,
+                        AdminAPI.backupFile.at(id).at("\(index)"), of: peer,
+                        to: node.folder + "/" + file.path,
                         bytes: file.bytes, folder))
             }
         }
@@ -184,14 +187,14 @@ struct BackupAttempt {
 
     /// - Parameter bytes: nil if the size is not known before an empty chunk arrives.
     private func copy(
-        _ route: String, of peer: BackupPeer, to path: String, bytes: UInt64?,
+        _ endpoint: Endpoint<Never, RawReply>, of peer: BackupPeer, to path: String, bytes: UInt64?,
         _ folder: TargetFolder, compresses: Bool = false
     ) async throws -> BackupManifest.File {
         let file = try folder.makeFile(path)
         var digest = FileDigest()
         var received: UInt64 = 0
         while received < bytes ?? .max {
-            var chunk = try await peer.download(route + "?from=\(received)")
+            var chunk = try await peer.download(endpoint.with("from", received))
             if chunk.isEmpty { break }
             received += UInt64(chunk.count)
             if compresses { chunk = Data(try chunk.withUnsafeBytes { try ZstdFile.frame(of: $0) }) }

@@ -59,7 +59,7 @@ package struct BackupCommand: AsyncParsableCommand {
                 }
             }
             guard let version else { return }
-            if (try? await options.client.send("POST", "/v1/store/dumped?version=\(version)"))?
+            if (try? await options.client.send(AdminAPI.noteDump.with("version", version)))?
                 .status != 200
             {
                 Console.note(
@@ -70,10 +70,9 @@ package struct BackupCommand: AsyncParsableCommand {
 
         /// The topology's version, if removed nodes have given up their shards and no dump has followed.
         private func versionAwaitingDump() async throws -> Int64? {
-            let cluster = try await options.client.send("GET", "/v1/cluster")
+            let cluster = try await options.client.send(AdminAPI.cluster)
             guard cluster.integer("undumpedRemovalMs") != nil,
-                let topology = try? await options.client.send(
-                    "GET", "/v1/topology", timeoutSeconds: 5),
+                let topology = try? await options.client.send(AdminAPI.topology, timeoutSeconds: 5),
                 topology.string("state") == "settled"
             else { return nil }
             return topology.integer("version")

@@ -14,10 +14,11 @@ struct BackupPeer: Sendable {
     var label: String { name.map { "node \($0) at \(client.base)" } ?? client.base }
 
     /// The body of a successful reply.
-    func call(
-        _ method: String, _ path: String, body: Data? = nil, timeoutSeconds: Double
+    func call<Body, Reply>(
+        _ endpoint: Endpoint<Body, Reply>, _ body: Body? = nil, timeoutSeconds: Double = 60
     ) async throws -> Data {
-        let request = try client.request(method, path, json: body, timeoutSeconds: timeoutSeconds)
+        let json = try body.map { try JSONEncoder().encode($0) }
+        let request = try client.request(endpoint, json: json, timeoutSeconds: timeoutSeconds)
         guard let reply = try? await request.send() else {
             throw BackupFailure("no reply from \(label)", Exit.unreachable, isTransient: true)
         }
@@ -38,15 +39,15 @@ struct BackupPeer: Sendable {
     }
 
     /// A `GET`, which is repeated twice after a failure that may pass.
-    func download(_ path: String) async throws -> Data {
+    func download<Reply>(_ endpoint: Endpoint<Never, Reply>) async throws -> Data {
         for _ in 0..<2 {
             do {
-                return try await call("GET", path, timeoutSeconds: 60)
+                return try await call(endpoint)
             } catch let failure as BackupFailure where failure.isTransient {
                 try await Task.sleep(for: .milliseconds(500))
             }
         }
-        return try await call("GET", path, timeoutSeconds: 60)
+        return try await call(endpoint)
     }
 
     func decode<Reply: Decodable>(_ type: Reply.Type, _ data: Data) throws -> Reply {
@@ -93,10 +94,8 @@ struct BackupPeers {
             if overrides[node.name] == nil { try Self.checkTokenPath(from: first, to: peer) }
             others.append(peer)
         }
-        let replies = try await BackupPeer.all(others) { peer in
-            let request = try AdminClient.request(
-                peer.client.base + "/healthz", timeoutSeconds: 5, mayOnlyRead: true)
-            return (try? await request.send()) != nil
+        let replies = try await BackupPeer.all(others) {
+            try await $0.client.replies(withinSeconds: 5)
         }
         for (peer, hasReplied) in zip(others, replies) {
             if hasReplied { present.append(peer) } else { absent.append(peer.name ?? "") }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Bills
 import CLIShared
+import EdgeAdmin
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
@@ -76,16 +77,16 @@ package struct ReconcileCommand: AsyncParsableCommand {
 
     private func send(_ facts: [ProviderFact]) async throws {
         let client = AdminClient(base: admin)
+        let book = AdminAPI.command("payment", "book").at(provider)
         var counts: [String: Int] = [:]
         for fact in facts {
-            var body: [String: Any] = [
+            var body: CommandBody = [
                 "kind": fact.kind.rawValue, "number": fact.id, "fen": fact.fen,
                 "line": fact.line.rawValue,
             ]
             if !fact.payment.isEmpty { body["payment"] = fact.payment }
             if fact.timeMs > 0 { body["day"] = BillDay(atMs: fact.timeMs).description }
-            let path = "/v1/bills/\(AdminClient.escaped(provider))/book"
-            let reply = try client.checked(await client.send("POST", path, body))
+            let reply = try await client.require(book, body)
             let outcome = reply.string("outcome") ?? ""
             counts[outcome, default: 0] += 1
             guard outcome == "case", !json else { continue }
