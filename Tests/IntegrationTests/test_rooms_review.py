@@ -1,6 +1,7 @@
 """Chat goes to the operator's content service, before or after its delivery."""
 
 import json
+import signal
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -101,6 +102,17 @@ def test_a_refused_direct_message_reaches_no_inbox(start_node, join, service, mo
     [sent] = service.batches[-1]
     assert sent == {"key": sent["key"], "user": "ann", "to": "bob", "text": "fine", "extra": [1]}
     assert rooms.command(node, "USER.INFO bob")["unacknowledged"] == 1
+
+
+def test_a_replaced_secret_signs_the_next_request(start_node, join, service, directory):
+    known, file = service.env.pop("DOWNPOUR_CHAT_REVIEW_SECRET"), directory / "review-secret"
+    file.write_text(make_secret())
+    node = start_node("--chat-review", "before", "--chat-review-fallback", "reject",
+                      env={**service.env, "DOWNPOUR_CHAT_REVIEW_SECRET_FILE": str(file)})
+    file.write_text(known)
+    node.signal(signal.SIGHUP)
+    eventually(lambda: "replaced a secret" in node.log(), what="the new secret")
+    assert refusal(join(node, "ann", "a").say, "a", "spam") == 1003
 
 
 @pytest.mark.parametrize("flags, missing, complaint", [

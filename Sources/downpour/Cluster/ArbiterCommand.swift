@@ -181,7 +181,7 @@ struct ArbiterCommand: AsyncParsableCommand {
             }
             return StrictSettings(level: level).has(.switchovers)
         }
-        do { return try NodeSettings.flag(text) } catch {
+        do { return try Parse.flag(text) } catch {
             Console.note(
                 "downpour cluster arbiter: DOWNPOUR_ACCEPT_SWITCHOVER is \(text); expected true or false"
             )

@@ -12,7 +12,7 @@ struct LoadTokens {
         self.keys = keys
         let environment = ProcessInfo.processInfo.environment
         var claims: [String: Any] = ["exp": Int(Date().timeIntervalSince1970) + 2 * 86_400]
-        claims["aud"] = NodeSettings.audiences(environment["DOWNPOUR_TOKEN_AUDIENCE"] ?? "").first
+        claims["aud"] = Parse.audiences(environment["DOWNPOUR_TOKEN_AUDIENCE"] ?? "").first
         claims["iss"] = environment["DOWNPOUR_TOKEN_ISSUER"]
         claims["tags"] = tag.map { [$0] }
         let object = try JSONSerialization.data(withJSONObject: claims)

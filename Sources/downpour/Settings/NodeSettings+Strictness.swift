@@ -25,7 +25,7 @@ extension NodeSettings {
         for rule in StrictRule.all(in: .node) {
             guard let name = rule.entry.setting else { continue }
             try take(name) {
-                rules.overrides[rule] = rule.entry.number == nil ? try Self.flag($0) : $0 != "off"
+                rules.overrides[rule] = rule.entry.number == nil ? try Parse.flag($0) : $0 != "off"
             }
         }
         options.strictness = rules

@@ -3,49 +3,32 @@ import Foundation
 import NodeRuntime
 import OutboundHTTP
 
-package enum TelemetrySection: SettingSection {
-    package static let title = "Metrics and traces"
-    package static let settings: [Setting] = [
-        .value(
-            "metrics-top", "n", default: "20",
-            "How many [pools and rooms](Metrics.md#single-pools-and-rooms) get their own series, 0 to 1,000."
-        ),
-        .value(
-            "otlp-endpoint", "url", default: "`OTEL_EXPORTER_OTLP_ENDPOINT`",
-            "An OTLP/HTTP collector, such as `http://127.0.0.1:4318`. Turns on [traces](../operating/Monitoring.md#traces)."
-        ),
-        .value(
-            "trace-ratio", "ratio", default: "0.001",
-            "The share of requests that are traced, 0 to 1."),
-    ]
+extension Parse {
+    static func collector(_ text: String) throws -> OutboundURL {
+        guard let url = NodeSettings.tracesURL(base: text) else {
+            throw Complaint(NodeSettings.urlRule)
+        }
+        return url
+    }
+
+    static func traceHeaders(_ text: String) throws -> [(String, String)] {
+        guard let headers = NodeSettings.headers(text) else {
+            throw Complaint(NodeSettings.headerRule)
+        }
+        return headers
+    }
 }
 
 extension NodeSettings {
-    func takeTelemetry(_ options: inout NodeOptions) throws {
-        var telemetry = TelemetryOptions()
-        try take("metrics-top") { telemetry.topCount = try Self.integer($0, 0...1_000) }
-        try take("trace-ratio") { text in
-            guard let ratio = Double(text), (0...1).contains(ratio) else {
-                throw Complaint("expected a number from 0 to 1, such as 0.01")
-            }
-            telemetry.traceRatio = ratio
-        }
-        try take("otlp-endpoint") { text in
-            guard let url = Self.tracesURL(base: text) else { throw Complaint(Self.urlRule) }
-            telemetry.tracesURL = url
-        }
+    /// Reads OpenTelemetry's own variables.
+    func takeStandardVariables(_ telemetry: inout TelemetryOptions) {
         // The standard headers belong to the standard endpoint, and must not go to another one.
         if telemetry.tracesURL == nil { takeStandardEndpoint(&telemetry) }
-        try take("otlp-headers") { text in
-            guard let headers = Self.headers(text) else { throw Complaint(Self.headerRule) }
-            telemetry.headers = headers
-        }
         if let name = standardVariables["OTEL_SERVICE_NAME"] { telemetry.serviceName = name }
-        options.telemetry = telemetry
     }
 
-    private static let urlRule = "expected a URL such as http://127.0.0.1:4318"
-    private static let headerRule = "expected name=value,name=value with percent-encoded values"
+    fileprivate static let urlRule = "expected a URL such as http://127.0.0.1:4318"
+    fileprivate static let headerRule = "expected name=value,name=value with percent-encoded values"
 
     /// A platform may set these variables for all its programs, so an unusable one is only a warning.
     private func takeStandardEndpoint(_ telemetry: inout TelemetryOptions) {
@@ -80,7 +63,7 @@ extension NodeSettings {
         telemetry.tracesURL = url
     }
 
-    private static func tracesURL(base: String) -> OutboundURL? {
+    fileprivate static func tracesURL(base: String) -> OutboundURL? {
         guard var parts = URLComponents(string: base) else { return nil }
         if !parts.path.hasSuffix("/v1/traces") {
             parts.percentEncodedPath += parts.path.hasSuffix("/") ? "v1/traces" : "/v1/traces"
@@ -89,7 +72,7 @@ extension NodeSettings {
     }
 
     /// Nil unless all are valid in an HTTP request.
-    private static func headers(_ text: String) -> [(String, String)]? {
+    fileprivate static func headers(_ text: String) -> [(String, String)]? {
         var headers: [(String, String)] = []
         for pair in text.split(separator: ",") {
             guard let sign = pair.firstIndex(of: "=") else { return nil }

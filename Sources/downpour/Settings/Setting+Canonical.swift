@@ -10,7 +10,7 @@ extension Setting {
     func canonical(_ given: String?) -> String {
         if name == "strict" { return (given.flatMap { StrictLevel($0) } ?? .off).rawValue }
         guard case .value(let placeholder, let standard) = kind else {
-            return "\(given.flatMap { try? NodeSettings.flag($0) } ?? false)"
+            return "\(given.flatMap { try? Parse.flag($0) } ?? false)"
         }
         // Some defaults are described in words.
         guard given != nil || !standard.contains(" ") else { return "the default" }
@@ -21,15 +21,15 @@ extension Setting {
     /// - Throws: for a word such as `off` in place of a quantity.
     private static func spelling(of text: String, _ placeholder: String) throws -> String {
         switch placeholder {
-        case "n": return try NodeSettings.integer(text, 0...Int.max).description
-        case "bytes": return try NodeSettings.bytes(text, 0...Int.max).description
-        case "fen": return try Money.fen(text, in: 1...Limits.amountFen).description
-        case "mode": return try NodeSettings.flag(text) ? "on" : "off"
+        case "n": return try Parse.integer(text, 0...Int.max).description
+        case "bytes": return try Parse.bytes(text, 0...Int.max).description
+        case "fen": return try Parse.fen(text).description
+        case "mode": return try Parse.flag(text) ? "on" : "off"
         case "duration", "first:longest":
             return try text.split(separator: ":")
                 .map { Durations.text(ms: try Durations.milliseconds($0)) }.joined(separator: ":")
         case "rate":
-            let rate = try NodeSettings.rate(text)
+            let rate = try Parse.rate(text)
             return rate.perSecond == 0 ? "off" : "\(rate.perSecond):\(rate.burst)"
         default:
             let items = text.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }

@@ -6,8 +6,7 @@ package enum UnknownVariables {
     private static let prefix = "DOWNPOUR_"
 
     private static let settings: [String] = Setting.all.flatMap { setting in
-        let hasFile = setting.isSecret || setting.name == "token-public-keys"
-        return hasFile ? [setting.variable, setting.variable + "_FILE"] : [setting.variable]
+        setting.hasFile ? [setting.variable, setting.variable + "_FILE"] : [setting.variable]
     }
 
     /// Read by other commands and scripts, which often share a node's environment.

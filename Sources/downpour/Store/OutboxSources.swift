@@ -5,6 +5,7 @@ import EdgeReconciler
 import EdgeStores
 import EventQueues
 import Foundation
+import NodeRuntime
 import RedisStore
 import RedisSync
 
@@ -69,7 +70,7 @@ struct OutboxSources: ParsableArguments {
         do {
             return try NodeSettings(
                 flags: [:], environment: ProcessInfo.processInfo.environment, file: nil
-            ).redisAddress()
+            ).options(only: "redis-url").redis
         } catch let error as SettingError {
             throw Self.misconfigured("\(error)")
         }

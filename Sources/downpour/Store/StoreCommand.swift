@@ -221,7 +221,7 @@ package struct StoreCommand: AsyncParsableCommand {
             do {
                 return try NodeSettings(
                     flags: [:], environment: ProcessInfo.processInfo.environment, file: nil
-                ).extraEvents()
+                ).options(only: "extra-events").extraEvents
             } catch let error as SettingError {
                 Console.note("downpour store: \(error)")
                 throw Exit.configuration

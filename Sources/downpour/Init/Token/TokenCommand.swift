@@ -82,7 +82,7 @@ package struct TokenCommand: ParsableCommand {
         guard UserName(user) != nil else {
             throw ValidationError("'\(user)' is not a user id: \(UserName.rule)")
         }
-        guard let ttlMs = try? NodeSettings.durationMs(ttl), ttlMs >= 1_000 else {
+        guard let ttlMs = try? Parse.durationMs(ttl), ttlMs >= 1_000 else {
             throw ValidationError("--ttl: expected at least 1s, such as 10m or 1h, got '\(ttl)'")
         }
         if let region, Text64(region.utf8).map({ PoolDraft.isName($0) }) != true {
@@ -93,7 +93,7 @@ package struct TokenCommand: ParsableCommand {
                 "--wallet-region: expected \(HomeRegion.rule), got '\(walletRegion)'")
         }
         let environment = ProcessInfo.processInfo.environment
-        let audiences = NodeSettings.audiences(environment["DOWNPOUR_TOKEN_AUDIENCE"] ?? "")
+        let audiences = Parse.audiences(environment["DOWNPOUR_TOKEN_AUDIENCE"] ?? "")
         let now = Int64(Date().timeIntervalSince1970)
         return Claims(
             sub: user, iat: now, exp: now + ttlMs / 1_000, aud: audience ?? audiences.first,

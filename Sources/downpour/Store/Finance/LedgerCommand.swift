@@ -118,7 +118,7 @@ package struct LedgerCommand: ParsableCommand {
         var again = false
 
         func run() throws {
-            guard let intervalMs = try? NodeSettings.closingIntervalMs(interval) else {
+            guard let intervalMs = try? Parse.closingIntervalMs(interval) else {
                 throw ValidationError("--interval must be from 1s to 31d")
             }
             try location.withStore("ledger close") { store in
