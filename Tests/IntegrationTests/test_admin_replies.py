@@ -195,7 +195,7 @@ def test_so_have_a_clusters_replies(directory, make_node, forgets):
     first, *others = cluster.names
     api = Routes(cluster.nodes[first])
     for name in ("getCluster", "getStatus", "postClusterBalance", "postNodeBalance",
-                 "postNodeCommitted"):
+                 "postNodeCommitted", "postNodeHoldings"):
         api(name)
     for name in "postClusterStop", "postNodeStop":
         api(name, cluster="test", step="cancel")

@@ -13,6 +13,7 @@ struct AdminPeers {
         case stop = "/v1/node/stop"
         case balance = "/v1/node/balance"
         case committed = "/v1/node/committed"
+        case holdings = "/v1/node/holdings"
     }
 
     private struct Failure: Error, CustomStringConvertible {
@@ -20,6 +21,8 @@ struct AdminPeers {
     }
 
     static let timeoutMs: Int64 = 10_000
+    private static let sampleSize = 32
+    private static let sampleTimeoutMs: Int64 = 2_000
     private let runner: NodeRunner
     private let peers: [ClusterNode]
 
@@ -74,14 +77,36 @@ struct AdminPeers {
         return replies
     }
 
+    /// The replies of the first running nodes by name, so every node asks the same ones. A peer that
+    /// fails, is slow or lacks the route is left out, and this node stands in if all are.
+    func sample<Reply: Decodable & Sendable>(_ route: Route, own: () async throws -> Reply)
+        async throws -> [Reply]
+    {
+        AdminDeadline.allow(waitMs: Self.sampleTimeoutMs)
+        let name = runner.options.name
+        let chosen = Set((peers.map(\.name) + [name]).sorted().prefix(Self.sampleSize))
+        let calls = peers.filter { chosen.contains($0.name) }.map { peer in
+            Task<Reply, any Error> {
+                try await post(
+                    [String: String](), to: route, of: peer, timeoutMs: Self.sampleTimeoutMs)
+            }
+        }
+        var replies: [Reply] = []
+        for call in calls { if let reply = try? await call.value { replies.append(reply) } }
+        if chosen.contains(name) || replies.isEmpty { replies.append(try await own()) }
+        return replies
+    }
+
     private func post<Reply: Decodable>(
-        _ body: some Encodable, to route: Route, of peer: ClusterNode
+        _ body: some Encodable, to route: Route, of peer: ClusterNode,
+        timeoutMs: Int64 = AdminPeers.timeoutMs
     ) async throws -> Reply {
         let address = (peer.host.contains(":") ? "[\(peer.host)]" : peer.host) + ":\(peer.admin)"
         guard let url = OutboundURL("http://" + address + route.rawValue),
             let ticket = PeerTicket.route(route.rawValue, node: peer.name).make(runner)
         else { throw Failure(description: "\(address) is not a valid address") }
-        let reply = try await HTTPPoster(url, timeoutMs: Self.timeoutMs).post(
+        let poster = HTTPPoster(url, timeoutMs: timeoutMs, replyLimitBytes: 8 << 20)
+        let reply = try await poster.post(
             Array(try JSONEncoder().encode(body)),
             headers: [
                 ("Authorization", "Bearer \(ticket)"), ("Content-Type", "application/json"),

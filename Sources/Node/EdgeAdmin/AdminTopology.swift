@@ -30,6 +30,7 @@ enum AdminTopology {
         }
         addDecisions(to: routes, runner)
         AdminDumps.add(to: routes, runner)
+        ShardHoldings.add(to: routes, runner)
     }
 
     private static func addDecisions(to routes: AdminRoutes, _ runner: NodeRunner) {
@@ -163,21 +164,13 @@ enum AdminTopology {
         return plan.nodes.indices.filter { !names.contains(plan.nodes[$0].name) }.map(UInt16.init)
     }
 
-    /// Of the shards that this node leads, on average: about how much a copy is.
-    private static func shardBytes(_ runner: NodeRunner) async throws -> Int64 {
-        var (bytes, shards) = (0, 0)
-        for loop in runner.loops {
-            let served = try await loop.served().get()
-            bytes += served.bytes
-            shards += served.shards
-        }
-        return Int64(bytes / max(1, shards))
-    }
-
     private static func status(
         _ runner: NodeRunner, _ cluster: ClusterService, _ replicas: ReplicaService,
         withPools: Bool = false
     ) async throws -> TopologyReply {
+        // Progress is polled while nodes fail, so only a plan waits for the other nodes.
+        let held =
+            try await withPools ? ShardHoldings.ofCluster(runner) : ShardHoldings.sizes(runner)
         let standing = try await replicas.standing()
         let isFrozen = try await cluster.numbers().isRebalancingFrozen
         let target = standing.target
@@ -189,7 +182,7 @@ enum AdminTopology {
         var reply = TopologyReply(
             cluster: cluster.plan.name, version: target.version,
             state: isDone ? "settled" : target.isPaused ? "paused" : "moving",
-            paused: target.isPaused, frozen: isFrozen, shardBytes: try await shardBytes(runner),
+            paused: target.isPaused, frozen: isFrozen, shardBytes: held.averageBytes,
             settled: standing.settled, shardsAtOnce: target.shardsAtOnce,
             bytesPerSecond: target.bytesPerSecond)
         reply.nodes = cluster.plan.nodes.enumerated().map {
@@ -202,33 +195,13 @@ enum AdminTopology {
                 wanted: named(target.members[shard].map { Int($0) }))
         }
         guard withPools else { return reply }
-        reply.pools = try await runner.loops[0].spreadPools().get().map {
-            TopologyReply.Pool(
-                name: "\($0.name)", family: "\($0.family)", shards: $0.shards.map { Int($0) })
-        }
-        reply.groupLayouts = try await groupLayouts(runner)
+        (reply.pools, reply.groupLayouts) = (held.pools.map(\.pool), held.groupLayouts)
         await runner.reconciler?.countConnections(within: .seconds(1))
         let connections = runner.reconciler?.status.connections
         (reply.maxConnections, reply.maxUserConnections) = (
             connections?.limit, connections?.accountLimit
         )
         return reply
-    }
-
-    /// Of the groups with a slice on this node: at most 32 layouts, with 100 names each.
-    private static func groupLayouts(_ runner: NodeRunner) async throws -> [TopologyReply
-        .GroupLayout]
-    {
-        var layouts: [Text64: SliceLayout] = [:]
-        for loop in runner.loops { layouts.merge(try await loop.layoutsOfGroups().get()) { $1 } }
-        var names: [SliceLayout: [String]] = [:]
-        for (name, layout) in layouts { names[layout, default: []].append("\(name)") }
-        let rows = names.map { (layout: $0.key, groups: $0.value.sorted()) }
-        return rows.sorted { $0.groups[0] < $1.groups[0] }.prefix(32).map { layout, groups in
-            TopologyReply.GroupLayout(
-                groups: Array(groups.prefix(100)),
-                servingShards: layout.table.map { Int(layout.shards[Int($0) - 1]) })
-        }
     }
 
     /// Whoever leads first.

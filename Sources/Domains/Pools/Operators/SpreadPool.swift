@@ -8,6 +8,7 @@ import EdgeWire
 public struct SpreadPool: Sendable {
     public let name: Text64
     public let family: PoolFamily
+    public let units: Int64
     /// The shards of the slices that serve users.
     public let shards: [ShardID]
 }
@@ -22,7 +23,7 @@ extension PoolMachine {
             .prefix(100).map { pool in
                 let definition = pools[pool].definition
                 return SpreadPool(
-                    name: definition.name, family: definition.kind.family,
+                    name: definition.name, family: definition.kind.family, units: definition.units,
                     shards: definition.servingSlices.map {
                         pools[pool].shard(ofSlice: $0, placement)
                     })
