@@ -137,6 +137,43 @@ struct BusCodecTests {
         #expect(sink.count == 48)
     }
 
+    /// The value as the other end of a link of this protocol reads it.
+    private func received(_ value: Value, version: UInt16) throws -> Value? {
+        var sink = ByteSink()
+        let ticket = Ticket(core: 0, generation: 0, connection: 0, position: 0)
+        let reply = Reply(ticket: ticket, shape: .body)
+        let isEncoded = BusCodec.encode(reply, value, id: 1, version: version, into: &sink)
+        #expect(isEncoded)
+        return try Array(sink.bytes).withUnsafeBytes { bytes -> Value? in
+            var reader = BusReader(bytes)
+            guard case .reply(_, _, let body)? = try reader.next() else { return nil }
+            return body
+        }
+    }
+
+    @Test(
+        "every kind of value is the same on both sides of the bus, also inside another",
+        arguments: [
+            Value.null, .boolean(true), .boolean(false), .integer(0), .integer(1), .integer(.min),
+            .text(""), .text("红包\0"), .array([]), .map([]),
+        ])
+    func everyKind(value: Value) throws {
+        for sent in [value, .array([value, value]), .map([.init("k", value), .init("k", .null)])] {
+            #expect(try received(sent, version: ProtocolVersion.busBooleans) == sent)
+        }
+    }
+
+    @Test(
+        "a released node gets a boolean as a number, which reads alike", arguments: [true, false])
+    func booleanOnEarlierLink(flag: Bool) throws {
+        let number = Value.integer(flag ? 1 : 0)
+        let sent = Value.array([.boolean(flag), .map([.init("k", .boolean(flag))])])
+        let body = try received(sent, version: ProtocolVersion.busBooleans - 1)
+        #expect(body == .array([number, .map([.init("k", number)])]))
+        #expect(number.isTrue == flag)
+        #expect(Value.boolean(flag).isTrue == flag)
+    }
+
     @Test("a value that is too deep, too long or has too many parts is not encoded, nor decoded")
     func values() throws {
         var samples = BusSamples(seed: Self.seed &+ 6)
@@ -154,7 +191,8 @@ struct BusCodecTests {
         for value in [tooDeep, tooMany, tooLong] {
             var sink = ByteSink()
             BusCodec.encodePing(into: &sink)
-            let isEncoded = BusCodec.encode(samples.reply(), value, id: 1, into: &sink)
+            let isEncoded = BusCodec.encode(
+                samples.reply(), value, id: 1, version: ProtocolVersion.newest, into: &sink)
             #expect(!isEncoded)
             #expect(sink.count == 8)
         }

@@ -98,7 +98,7 @@ struct BusSamples {
 
     mutating func value(depth: Int) -> Value {
         switch below(depth < 5 ? 6 : 3) {
-        case 0: return .null
+        case 0: return random.flag() ? .null : .boolean(random.flag())
         case 1: return .integer(random.any())
         case 2: return .text(string())
         case 3: return .array((0..<below(4)).map { _ in value(depth: depth + 1) })

@@ -9,10 +9,12 @@ struct AttachedPoolTests {
         PoolReport(info: [.init("state", .text(state)), .init("count", .integer(5))] + more)
     }
 
-    private func attachedCount(_ cluster: TestCluster) -> Int? {
-        let body = cluster.call(.query(TestCluster.room, .summary))?.reply(isForHTTP: true).body
-        return if case .array(let pools)? = body { pools.count } else { nil }
+    private func attached(_ cluster: TestCluster) -> [(pool: PoolName, isViewers: Bool)]? {
+        let result = cluster.call(.query(TestCluster.room, .summary))
+        return if case .summary(let summary)? = result { summary.attachedPools } else { nil }
     }
+
+    private func attachedCount(_ cluster: TestCluster) -> Int? { attached(cluster)?.count }
 
     @Test(
         "an unvisited room keeps a pool for weeks, until it has closed",
@@ -39,12 +41,9 @@ struct AttachedPoolTests {
             "open", .init("id", .text(id)), .init("amount", .integer(9)),
             .init(maker.isEmpty ? "other" : "maker", .text(maker)))
         cluster.call(.attach(TestCluster.room, PoolName(.rain, id)))
-        let body = cluster.call(.query(TestCluster.room, .summary))?.reply(isForHTTP: true).body
-        let fields: [Value.Field] = [
-            .init("kind", .text("rain")), .init("id", .text(id)),
-            .init("of_viewer", .boolean(isViewers)),
-        ]
-        #expect(body == .array([.map(fields)]))
+        let pools = attached(cluster) ?? []
+        #expect(pools.map { $0.pool } == [PoolName(.rain, id)])
+        #expect(pools.map { $0.isViewers } == [isViewers])
     }
 
     @Test("viewers on any node learn of the opening, a pause and its end")

@@ -143,6 +143,8 @@ public enum ProtocolVersion {
     public static let retiredGroupPools: UInt16 = 24
     /// A pool records its maker and its events, and a prize's name may have spaces.
     public static let poolRecords: UInt16 = 24
+    /// The bus has tags for `Value.boolean`. A link of an earlier version carries 0 or 1 instead.
+    public static let busBooleans: UInt16 = 25
     public static let newest: UInt16 = 24
 }
 

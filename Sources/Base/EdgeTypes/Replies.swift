@@ -113,13 +113,17 @@ public struct Reply: BitwiseCopyable, Sendable {
 /// The body of a reply that is not on the hot path. The server encodes it as RESP or JSON.
 public enum Value: Hashable, Sendable {
     case null
-    /// RESP2 encodes it as the number 0 or 1.
+    /// RESP2 encodes it as the number 0 or 1. Read it with `isTrue`.
     case boolean(Bool)
     case integer(Int64)
     case text(String)
     case array([Value])
     /// An ordered map: its keys are written in this order.
     case map([Field])
+
+    /// Reads a boolean, also one that a node before `ProtocolVersion.busBooleans` has sent or passed
+    /// on as a number.
+    public var isTrue: Bool { self == .boolean(true) || self == .integer(1) }
 
     public struct Field: Hashable, Sendable {
         public var key: String

@@ -48,14 +48,16 @@ public enum BusCodec {
 
     /// Appends an answer and its value.
     ///
+    /// - Parameter version: the protocol of the link.
     /// - Returns: false where the value is beyond what `BusLimits` allow; then nothing was
     ///   appended.
     public static func encode(
-        _ reply: Reply, _ value: Value, id: UInt64, into sink: inout ByteSink
+        _ reply: Reply, _ value: Value, id: UInt64, version: UInt16, into sink: inout ByteSink
     ) -> Bool {
         let start = sink.count
         _ = sink.extend(by: BusFrame.replyBytes)
-        guard BusValue.write(value, endingAt: start + BusLimits.messageBytes, into: &sink) else {
+        let end = start + BusLimits.messageBytes
+        guard BusValue.write(value, endingAt: end, version: version, into: &sink) else {
             sink.truncate(to: start)
             return false
         }
@@ -166,7 +168,7 @@ public enum BusCodec {
         sink.append(integer: head(.closing, 0, 0, length: BusFrame.headBytes))
     }
 
-    /// Appends any message.
+    /// Appends any message, in the form of the latest protocol.
     ///
     /// - Parameter attached: the entries, the piece or the message about rooms; otherwise empty.
     /// - Returns: false where an answer's value is beyond what `BusLimits` allow; then nothing was
@@ -182,7 +184,7 @@ public enum BusCodec {
             encode(request, payload, id: id, hops: hops, into: &sink)
         case .reply(let id, let reply, nil): encode(reply, id: id, into: &sink)
         case .reply(let id, let reply, let value?):
-            return encode(reply, value, id: id, into: &sink)
+            return encode(reply, value, id: id, version: .max, into: &sink)
         case .frame(let shard, let frame): encode(frame, for: shard, into: &sink)
         case .replica(let shard, let message): encode(message, for: shard, into: &sink)
         case .entries(let shard, let epoch, let first):

@@ -2,7 +2,8 @@ import EdgeMemory
 import EdgeTypes
 
 /// Values of answers ↔ bytes: a byte that says what follows, then a number (8 bytes), a text (its
-/// length in 4 bytes) or members (their count in 4; a map's each behind its key).
+/// length in 4 bytes) or members (their count in 4; a map's each behind its key). Null, false and
+/// true are only that byte.
 enum BusValue {
     private enum Tag: UInt8 {
         case null = 0
@@ -10,27 +11,36 @@ enum BusValue {
         case text
         case array
         case map
+        case `false`
+        case `true`
     }
 
     /// Appends a value.
     ///
-    /// - Parameter end: how long the sink may become.
+    /// - Parameters:
+    ///   - end: how long the sink may become.
+    ///   - version: the protocol of the link.
     /// - Returns: false where it does not fit, or is deeper or has more parts than `BusLimits`
     ///   allow. What was written by then is the caller's to take back.
-    static func write(_ value: Value, endingAt end: Int, into sink: inout ByteSink) -> Bool {
+    static func write(
+        _ value: Value, endingAt end: Int, version: UInt16, into sink: inout ByteSink
+    ) -> Bool {
         var left = BusLimits.values
-        return write(value, depth: 1, &left, end, &sink)
+        return write(value, depth: 1, &left, end, version, &sink)
     }
 
     private static func write(
-        _ value: Value, depth: Int, _ left: inout Int, _ end: Int, _ sink: inout ByteSink
+        _ value: Value, depth: Int, _ left: inout Int, _ end: Int, _ version: UInt16,
+        _ sink: inout ByteSink
     ) -> Bool {
         guard left > 0, depth <= BusLimits.valueDepth, end - sink.count >= 9 else { return false }
         left -= 1
         switch value {
         case .null: sink.append(byte: Tag.null.rawValue)
+        case .boolean(let isTrue) where version >= ProtocolVersion.busBooleans:
+            sink.append(byte: (isTrue ? Tag.true : Tag.false).rawValue)
         case .boolean(let isTrue):
-            // Nodes have no tag for it: a former release would not know one.
+            // The peer would close the link on a tag that it does not know.
             sink.append(byte: Tag.integer.rawValue)
             sink.append(integer: Int64(isTrue ? 1 : 0))
         case .integer(let number):
@@ -44,7 +54,9 @@ enum BusValue {
             sink.append(byte: Tag.array.rawValue)
             sink.append(integer: UInt32(members.count))
             for member in members {
-                guard write(member, depth: depth + 1, &left, end, &sink) else { return false }
+                guard write(member, depth: depth + 1, &left, end, version, &sink) else {
+                    return false
+                }
             }
         case .map(let fields):
             guard fields.count <= left else { return false }
@@ -52,7 +64,7 @@ enum BusValue {
             sink.append(integer: UInt32(fields.count))
             for field in fields {
                 guard write(field.key, end, &sink),
-                    write(field.value, depth: depth + 1, &left, end, &sink)
+                    write(field.value, depth: depth + 1, &left, end, version, &sink)
                 else { return false }
             }
         }
@@ -93,6 +105,8 @@ enum BusValue {
             offset += 1
             switch tag {
             case .null: return .null
+            case .false: return .boolean(false)
+            case .true: return .boolean(true)
             case .integer:
                 guard rest >= 8 else { return nil }
                 defer { offset += 8 }

@@ -41,7 +41,7 @@ public struct ViewerRef: Hashable, Sendable {
 
 extension UInt64 {
     /// Epochs and client ids are shown in this form.
-    var hexText: String { String(self, radix: 16) }
+    package var hexText: String { String(self, radix: 16) }
 }
 
 /// The text of a message's id; nil if the bytes cannot be one.

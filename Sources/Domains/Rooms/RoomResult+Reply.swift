@@ -12,7 +12,7 @@ extension RoomResult {
         switch self {
         case .ok: return (.ok, .tryAgain, nil)
         case .failure(let code, let text): return (.error, code, .text(text))
-        case .history, .presence, .muted, .messages, .json, .refused, .shared:
+        case .history, .presence, .muted, .messages, .json, .refused, .shared, .summary:
             return (.error, .unknown, .text(Self.unexpectedText))
         case .host(let host): body = host?.value ?? .null
         case .published(let offset, let isRepeat):
@@ -34,7 +34,6 @@ extension RoomResult {
             body = .array([.text(String(cursor)), .array(items.map(\.value))])
         case .sanctions(let cursor, let items):
             body = .array([.text(String(cursor)), .array(items.map(\.value))])
-        case .summary(let summary): body = summary.attachedPools
         case .connections(let count): body = number(count)
         case .sent(let id, let isRepeat):
             body = .array([.text(isRepeat ? "repeat" : "sent"), .text(id)])

@@ -13,15 +13,9 @@ public struct RoomSummary: Hashable, Sendable {
         (view, isShielded, pools) = (RoomView(state), state.isShielded, state.pools)
     }
 
-    /// For the admin API: each attached pool's kind and id, and whether a viewer has sent it.
-    var attachedPools: Value {
-        .array(
-            pools.map {
-                .map([
-                    .init("kind", .text("\($0.pool.family)")), .init("id", .text($0.pool.id)),
-                    .init("of_viewer", .boolean($0.isViewers)),
-                ])
-            })
+    /// Each attached pool, and whether it is a viewer's own red packet.
+    public var attachedPools: [(pool: PoolName, isViewers: Bool)] {
+        pools.map { (pool: $0.pool, isViewers: $0.isViewers) }
     }
 
     func isHost(_ user: RoomUser) -> Bool { view.isLive && view.broadcast?.host == user }

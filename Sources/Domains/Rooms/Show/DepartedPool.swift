@@ -40,7 +40,7 @@ extension DepartedPool {
             case .integer(let atMs) = parts[2]
         else { return nil }
         self.init(
-            pool: PoolName(parts[0] == .boolean(true) ? .rain : .stock, id), atMs: atMs,
-            isClosed: parts[3] == .boolean(true))
+            pool: PoolName(parts[0].isTrue ? .rain : .stock, id), atMs: atMs,
+            isClosed: parts[3].isTrue)
     }
 }

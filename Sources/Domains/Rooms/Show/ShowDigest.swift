@@ -59,7 +59,7 @@ extension ShowDigest {
             case .integer(let nextMs) = parts[6]
         else { return nil }
         self.init(
-            room: room, title: title, isLive: parts[2] == .boolean(true), campaigns: campaigns,
+            room: room, title: title, isLive: parts[2].isTrue, campaigns: campaigns,
             open: open, paused: paused, nextMs: nextMs)
     }
 }

@@ -23,17 +23,13 @@ struct ShowPools: Sendable {
 
     /// The pools that a room has now.
     func attached(to id: String) async throws -> [(pool: PoolName, isViewers: Bool)] {
-        guard let room = RoomID(id.utf8) else {
-            throw AdminProblem.badRequest("\(id) is not the id of a room")
-        }
+        let room = try Self.room(id)
         guard await runner.loops[0].speaks(ProtocolVersion.sharedReads) else {
             throw AdminJSON.problem(.tryAgain, "not every node has been upgraded yet; try again")
         }
-        return try await runner.ask(.query(room, .summary)).items().map { item in
-            let fields = try CoreAnswer.body(item).fields()
-            let family: PoolFamily = fields.text("kind") == "rain" ? .rain : .stock
-            return (PoolName(family, fields.text("id")), fields["of_viewer"] == .boolean(true))
-        }
+        let result = await runner.loops[0].result(of: .query(room, .summary))
+        guard case .summary(let summary) = result else { throw Self.problem(result) }
+        return summary.attachedPools
     }
 
     /// The pools in the room and those that have left it, without viewers' own red packets.
@@ -42,7 +38,7 @@ struct ShowPools: Sendable {
     func members(of room: String) async throws -> [Member] {
         let attached = try await attached(to: room)
         let left = try await departed(from: room)
-        if attached.isEmpty, left.isEmpty, try await info(of: room).number("opened") == 0 {
+        if attached.isEmpty, left.isEmpty, try await info(of: room).broadcast == nil {
             throw AdminProblem(
                 status: .notFound, code: "not-found",
                 detail: "room \(room) has no rain or sale, and is not on air; check its id")
@@ -52,14 +48,25 @@ struct ShowPools: Sendable {
             + left.filter { !inRoom.contains($0.pool) }.map { Member(pool: $0.pool, departure: $0) }
     }
 
-    /// The fields of `ROOM.INFO`.
-    func info(of room: String) async throws -> [String: Value] {
-        let command = RoomCommand.info
-        guard let arguments = try? CommandArguments(command.spec, words: [Array(room.utf8)]) else {
-            throw AdminProblem.badRequest("\(room) is not the id of a room")
+    func info(of room: String) async throws -> RoomInfo {
+        let result = try await runner.loops[0].result(of: .info(Self.room(room)))
+        guard case .info(let info) = result else { throw Self.problem(result) }
+        return info
+    }
+
+    private static func room(_ id: String) throws -> RoomID {
+        guard let room = RoomID(id.utf8) else {
+            throw AdminProblem.badRequest("\(id) is not the id of a room")
         }
-        return try await runner.ask(command.call(arguments, settings: runner.options.rooms))
-            .fields()
+        return room
+    }
+
+    private static func problem(_ result: RoomResult) -> AdminProblem {
+        guard case .failure(let code, let detail) = result else {
+            return AdminJSON.problem(
+                .tryAgain, "the room's node gave an unexpected reply; try again")
+        }
+        return AdminJSON.problem(code, detail)
     }
 
     private func departed(from room: String) async throws -> [DepartedPool] {

@@ -56,7 +56,7 @@ struct ShowRoutes: Sendable {
         let room = try AdminPoolRequest.pool(inPathOf: context).description
         AdminDeadline.allow(waitMs: 10_000)
         let show = try await shows.tally(of: room) { last in
-            let epoch = try await ShowPools(runner: runner).info(of: room).text("epoch")
+            let epoch = try await ShowPools(runner: runner).info(of: room).position.epoch.hexText
             let attached = try? await ShowPools(runner: runner).attached(to: room)
                 .map { (isSale: $0.pool.family == .stock, id: $0.pool.id) }
             return try await AdminHistory.read(request, runner) { history in

@@ -575,16 +575,17 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
 
     private func reply(_ reply: Reply, _ body: Value?, _ request: Owed) {
         let connection = request.connection
+        let version = connection.version
         var fits = true
         let isTaken = connection.append { sink in
             if let body {
-                fits = BusCodec.encode(reply, body, id: request.id, into: &sink)
+                fits = BusCodec.encode(reply, body, id: request.id, version: version, into: &sink)
                 guard !fits else { return }
                 // The reply does not fit into a message, so the requester gets an error instead.
                 let refusal = Reply(ticket: reply.ticket, shape: .error, error: .badArgument)
                 fits = BusCodec.encode(
                     refusal, .text("the answer is too long: ask for less"), id: request.id,
-                    into: &sink)
+                    version: version, into: &sink)
             } else {
                 BusCodec.encode(reply, id: request.id, into: &sink)
             }

@@ -20,6 +20,7 @@ package final class RoomLoop {
         /// `allowed` limits the live list to the rooms of a token.
         case connection(Ticket, isHTTP: Bool, allowed: [RoomID]? = nil)
         case procedure((CoreAnswer) -> Void)
+        case result((RoomResult) -> Void)
     }
 
     unowned let loop: ServerLoop
@@ -165,6 +166,7 @@ package final class RoomLoop {
             reply.ticket = ticket
             loop.deliver(reply, body: body, needs: .now)
         case .procedure(let resume): resume(CoreAnswer(reply, body))
+        case .result(let resume): resume(result)
         }
     }
 
