@@ -72,7 +72,8 @@ select_domain() {
             ;;
         admin)
             domain_units=(EdgeAdminTests)
-            domain_files=('console*' 'observability*' operators command_line admin_replies)
+            domain_files=('console*' 'observability*' operators command_line admin_replies
+                replies_by_node)
             ;;
         client)
             domain_units=(DownpourClientTests)

@@ -13,8 +13,10 @@ from playwright.sync_api import expect
 
 import console
 import rooms
+from cluster import Cluster
 from console import CampaignForm, button, card, fill, translator
 from node import ROOT, downpour, eventually
+from one_owner import OTHER, SHARDS, gather_shards
 from rooms import command
 from test_console_approvals import person, settings
 from test_console_live import screenshot
@@ -23,20 +25,28 @@ from test_console_show import EVIL, sign_in
 browser, open_tab = console.browser, console.open_tab
 
 
-def start(start_node, **env):
-    """A node on which 小林 may spend ¥10,000 a day from a wallet with ¥30,000."""
-    node = start_node(env={**settings(), **rooms.SIGNED, **env})
-    command(node, "WALLET.TRANSFER external:bank merchant:7 3000000 funds")
-    eventually(lambda: balance(node))
-    return node
+@pytest.fixture
+def start(directory, make_node):
+    """Starts three nodes, and gives one that is the home of no room, pool or wallet.
+
+    小林 may spend ¥10,000 a day there, from a wallet with ¥30,000.
+    """
+    def start_cluster(**env):
+        env = {**settings(), **rooms.SIGNED, "DOWNPOUR_ADMIN_TOKEN": "a" * 32, **env}
+        cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=SHARDS, env=env)
+        node = gather_shards(cluster.start()).nodes[OTHER]
+        command(node, "WALLET.TRANSFER external:bank merchant:7 3000000 funds")
+        eventually(lambda: balance(node))
+        return node
+    return start_cluster
 
 
 def balance(node):
     return command(node, "WALLET.INFO merchant:7")["balance"]
 
 
-def test_a_replacement_counts_only_the_difference_and_is_checked_first(start_node):
-    node = start(start_node)
+def test_a_replacement_counts_only_the_difference_and_is_checked_first(start):
+    node = start()
     lin, wei = person(node, "小林"), person(node, "wei")
     command(node, "GROUP.SET night WINS 2")
     rain = {"id": "a", "amount": 900_000, "count": 9, "opens": "+1h", "from": "merchant:7",
@@ -129,11 +139,11 @@ class ViewersSite(http.server.SimpleHTTPRequestHandler):
 
 
 @pytest.fixture
-def evening(start_node):
+def evening(start):
     handler = functools.partial(ViewersSite, directory=ROOT / "Sources/downpour/Demo/Page")
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         site = f"http://127.0.0.1:{server.server_port}"
-        node = start(start_node, DOWNPOUR_CORS_ORIGINS=site)
+        node = start(DOWNPOUR_CORS_ORIGINS=site)
         server.session = {"token": rooms.token("ann"), "user": "ann", "name": "Ann", "room": "gala",
                           "products": [],
                           "nodes": [f"http://127.0.0.1:{node.port('http')}"]}
@@ -169,14 +179,15 @@ def look_at(page, name, widths=(390, 1280)):
     page.set_viewport_size(size)
 
 
-def test_a_short_evening_forgives_slips(start_node, open_tab):
-    node, t = start(start_node), translator("zh-CN")
+def test_a_short_evening_forgives_slips(start, open_tab):
+    node, t = start(), translator("zh-CN")
     lin, wei = person(node, "小林"), person(node, "wei")
     command(node, "ROOM.OPEN gala HOST anan TITLE 跨年夜")
     for group in "night", "day":
         command(node, "GROUP.SET", group, "WINS", 1)
     eventually(lambda: lin("search/wallets")["wallets"] and lin("search/shows")["rooms"])
     tab = sign_in(open_tab(node, "", "zh-CN", zone="UTC"), "小林")
+    expect(card(tab, t("Shows")).locator(".states")).to_have_text(t("live"))
     card(tab, t("Shows")).get_by_role("link", name="gala").click()
     form, order = CampaignForm(tab), card(tab, t("Campaigns"))
 
@@ -270,14 +281,18 @@ def test_a_short_evening_forgives_slips(start_node, open_tab):
     tab.locator("dialog button.solid").click()
     expect(card(tab, t("Orders"))).to_contain_text("ann")
 
-    # The show is paused, and resumed a quarter of an hour later than planned.
+    # The show is paused with a rain that has left it, and resumed a quarter of an hour late.
+    command(node, "RAIN.CREATE warm-up AMOUNT 500 COUNT 5 FROM merchant:7")
+    for verb in "ATTACH", "DETACH":
+        command(node, f"ROOM.{verb} gala RAIN warm-up")
     visit(tab, "rooms/gala")
     dialog = tab.get_by_role("dialog")
     button(order, t("Pause all")).click()
     button(dialog, t("Pause all")).click()
     expect(dialog).to_be_hidden()
+    assert lin("rains/warm-up")["state"] == "paused"
     button(order, t("Resume all")).click()
-    expect(dialog.get_by_role("link")).to_have_text(["tea", f"{first}.fix"])
+    expect(dialog.get_by_role("link")).to_have_text(["tea", "warm-up", f"{first}.fix"])
     dialog.locator("#shift").fill("1")
     tab.keyboard.press("Enter")
     tab.keyboard.type("5")
@@ -289,8 +304,8 @@ def test_a_short_evening_forgives_slips(start_node, open_tab):
 
 @pytest.mark.long
 @pytest.mark.parametrize(("locale", "width"), [("zh-CN", 390), ("en", 1280)])
-def test_an_evening_of_corrections(start_node, open_tab, locale, width):
-    node, t = start(start_node), translator(locale)
+def test_an_evening_of_corrections(start, open_tab, locale, width):
+    node, t = start(), translator(locale)
     lin = person(node, "小林")
     command(node, f"ROOM.OPEN gala HOST anan TITLE {EVIL}")
     tab = sign_in(open_tab(node, "rooms/gala", locale, width, zone="UTC"), "小林")
@@ -373,8 +388,8 @@ def test_an_evening_of_corrections(start_node, open_tab, locale, width):
 
 
 @pytest.mark.long
-def test_a_copy_keeps_its_end_and_spends_no_viewers_money(start_node, open_tab):
-    node = start(start_node)
+def test_a_copy_keeps_its_end_and_spends_no_viewers_money(start, open_tab):
+    node = start()
     command(node, "RAIN.CREATE brief AMOUNT 500 COUNT 5 CLOSES +90s")
     command(node, "RAIN.CREATE odd AMOUNT 500 COUNT 5 OPENS 4000000000000 CLOSES 4000000000001")
     command(node, "RAIN.CREATE anns AMOUNT 500 COUNT 5 MAKER viewer")
