@@ -39,6 +39,14 @@ def test_the_manual_has_the_strict_rules_of_the_program(directory):
     assert "`--strict-cron`" in page.read_text() and "`GIFT_SHARES`" in page.read_text()
 
 
+def test_the_manual_has_the_event_types_of_the_program(directory):
+    page = PAGE.with_name("Store.md")
+    copy = shutil.copy(page, directory)
+    assert downpour("manual-commands", "--events", "--update", copy).returncode == 0
+    assert page.read_text() == (directory / page.name).read_text(), "run Sources/regenerate"
+    assert "| `rain.closed` | A rain has closed. | rain | text: `rain` |" in page.read_text()
+
+
 def test_the_manual_has_the_table_of_methods_that_the_program_generates(directory):
     page = PAGE.with_name("WebSocket.md")
     copy = shutil.copy(page, directory)

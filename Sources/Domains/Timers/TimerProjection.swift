@@ -33,7 +33,7 @@ extension Projection {
         output.rows = [("timers", [.text(timer.name.description)], cells)]
         if type == .fired {
             let data = "{\"scheduled\":\(timer.lastMs),\"data\":\(timer.dataText ?? "null")}"
-            output.event = ("timer.fired", timer.name, data)
+            output.event = (.timerFired, timer.name, data)
         }
         return output
     }

@@ -23,7 +23,7 @@ public final class FlatRows {
 
     public let tables: [Projection.Table]
     /// The types of events that would be dropped, so that a projection need not make them.
-    public let skippedEvents: [String]
+    public let skippedEvents: [EventType]
     /// In the order in which they were added.
     public private(set) var rows: [Row] = []
     @usableFromInline var storedCells: [Cell] = []
@@ -31,7 +31,7 @@ public final class FlatRows {
     /// The tables that were named so far, by the address of the name.
     private var places: [(name: UnsafePointer<UInt8>, table: UInt16, columns: Int)] = []
 
-    public init(_ tables: [Projection.Table], skippedEvents: [String] = []) {
+    public init(_ tables: [Projection.Table], skippedEvents: [EventType] = []) {
         self.tables = tables
         self.skippedEvents = skippedEvents
     }

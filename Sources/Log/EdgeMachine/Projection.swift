@@ -123,7 +123,7 @@ public struct Projection: Sendable {
     public struct Output: Sendable {
         public var rows: [Change] = []
         /// `data` is a JSON object. The record's place in the log becomes the event's id.
-        public var event: (type: String, subject: Text64, data: String)?
+        public var event: (type: EventType, subject: Text64, data: String)?
         /// True for a record that was restored from the store without the contents of its rows.
         public var isAbridged = false
         /// True if the event is about the claim that is the next entry, and has the same time.

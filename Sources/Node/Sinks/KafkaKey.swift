@@ -1,8 +1,9 @@
+import EdgeTypes
 import EventQueues
 import Foundation
 
 extension QueuedEvent {
-    var isClaim: Bool { type == "rain.claimed" }
+    var isClaim: Bool { type == EventType.rainClaimed.rawValue }
 
     /// The key of the event's record in Kafka, which chooses its partition.
     ///

@@ -39,27 +39,28 @@ final class AuditedEvents {
         guard let claimMarks, claim.header.sequence > claimMarks[claim.header.shard] ?? 0 else {
             return
         }
-        try expect("rain.claimed", of: claim.header, &report)
+        try expect(.rainClaimed, of: claim.header, &report)
     }
 
     func check(_ header: EntryHeader, _ entry: Entry, _ report: inout AuditReport) throws {
         if let type = Self.eventType(of: entry) { try expect(type, of: header, &report) }
     }
 
-    private static func eventType(of entry: Entry) -> String? {
+    private static func eventType(of entry: Entry) -> EventType? {
         switch entry {
-        case .orderReserved: "order.reserved"
-        case .orderPaid: "order.paid"
-        case .orderCancelled, .orderWithdrawn: "order.cancelled"
-        case .orderExpired: "order.expired"
-        case .orderRefunded(let refund): refund.settles == nil ? "order.refunded" : "refund.settled"
-        case .paymentRefused: "refund.due"
-        case .stockWithdrawn(let step) where step.stamp != nil && step.units > 0: "stock.withdrawn"
+        case .orderReserved: .orderReserved
+        case .orderPaid: .orderPaid
+        case .orderCancelled, .orderWithdrawn: .orderCancelled
+        case .orderExpired: .orderExpired
+        case .orderRefunded(let refund): refund.settles == nil ? .orderRefunded : .refundSettled
+        case .paymentRefused: .refundDue
+        case .stockWithdrawn(let step) where step.stamp != nil && step.units > 0: .stockWithdrawn
         default: nil
         }
     }
 
-    private func expect(_ type: String, of header: EntryHeader, _ report: inout AuditReport) throws
+    private func expect(_ type: EventType, of header: EntryHeader, _ report: inout AuditReport)
+        throws
     {
         let (shard, id) = (header.shard, EntryID.of(shard: header.shard, sequence: header.sequence))
         _ = try rows.open(shard, at: header.sequence, countsOlder: false)
@@ -68,7 +69,7 @@ final class AuditedEvents {
             report.events += 1
         } else if try !mayHaveExpired(id, ageMs: nowMs - header.timeMs) {
             report.add(
-                .eventMissing, "event \(shard)-\(header.sequence)", "row", expected: type,
+                .eventMissing, "event \(shard)-\(header.sequence)", "row", expected: type.rawValue,
                 found: "none")
         } else {
             report.expiredEvents += 1

@@ -67,16 +67,16 @@ public final class BatchBooks {
     private var lastName: PoolName?
     private static let mostNames = 8_192
 
-    private let extraEvents: ExtraEvents
+    private let makesClaimEvents: Bool
     /// Gives wins their keys and events their source; nil where rows must stay as in schema 18.
     public var installation: Installation?
 
     /// - Parameter extraEvents: which events are made beside the usual ones.
     public init(extraEvents: ExtraEvents = []) {
-        self.extraEvents = extraEvents
+        makesClaimEvents = extraEvents.contains(.rainClaimed)
         rows = FlatRows(
             Projection.all.flatMap(\.tables),
-            skippedEvents: ExtraEvents.byName.map(\.name).filter { !extraEvents.admits($0) })
+            skippedEvents: EventType.extras.filter { !extraEvents.admits($0) })
     }
 
     // MARK: What is needed
@@ -200,7 +200,7 @@ public final class BatchBooks {
             slices[last].row.key.pool == record.pool
         {
             slices[last].row.books.claim(record.amountFen)
-            if extraEvents.contains(.rainClaimed) { try claimed(record, batch) }
+            if makesClaimEvents { try claimed(record, batch) }
             return
         }
         let index = try sliceAt(record.header, record.pool, record.slice)
@@ -209,7 +209,7 @@ public final class BatchBooks {
         }
         slices[index].row.books.claim(record.amountFen)
         lastSlices[shard] = Int32(index)
-        if extraEvents.contains(.rainClaimed) { try claimed(record, batch) }
+        if makesClaimEvents { try claimed(record, batch) }
     }
 
     private func claimed(_ record: ClaimRecord, _ batch: EntryBatch) throws(HistoryFault) {
@@ -221,10 +221,7 @@ public final class BatchBooks {
             json.add("fen", record.amountFen)
             addKey(grantID: record.grantID, record.timeMs, to: &json)
         }
-        events.append(
-            EventRow(
-                id: record.grantID, type: "rain.claimed", subject: rain.text, timeMs: record.timeMs,
-                data: data))
+        events.append(EventRow(.rainClaimed, rain.text, record.header, data: data))
     }
 
     private func addKey(grantID: Int64, _ timeMs: UnixMs, to json: inout JSONObject) {
@@ -244,19 +241,19 @@ public final class BatchBooks {
                 try record.cancel(header)
             }
             move(header, change.after, .cancelled)
-            try event(header, "order.cancelled", change.after, [])
+            try event(header, .orderCancelled, change.after)
         case .orderExpired(let order):
             let change = try change(header, order) { record throws(HistoryFault) in
                 try record.expire(header)
             }
             move(header, change.after, .expired)
-            try event(header, "order.expired", change.after, [])
+            try event(header, .orderExpired, change.after)
         case .orderWithdrawn(let order):
             // Its units came back when it expired.
             let change = try change(header, order) { record throws(HistoryFault) in
                 try record.withdraw(header)
             }
-            try event(header, "order.cancelled", change.after, [("expired", .flag(true))])
+            try event(header, .orderCancelled, change.after) { $0.add("expired", flag: true) }
         case .orderExtended(let extended):
             _ = try change(header, extended.order) { record throws(HistoryFault) in
                 try record.extend(header, extended)
@@ -265,12 +262,6 @@ public final class BatchBooks {
         case .orderRefunded(let refund)
         where refund.archived != nil && lacksOrder(of: refund):
             giveBackExported(header, refund)
-        case .paymentRefused(let refused)
-        where refused.archived != nil && orderIndex[refused.order] == nil:
-            payment(header, refused.order, refused.payment, refused.amountFen, .refundDue)
-            event(
-                header, "refund.due", exported: refused.order,
-                [("payment", .text(refused.payment)), ("fen", .integer(refused.amountFen))])
         case .orderRefunded(let refund): try giveBack(header, refund)
         case .paymentRefused(let refused): try refuse(header, refused)
         case .poolCreated(let definition, let actor):
@@ -321,7 +312,9 @@ public final class BatchBooks {
             throw HistoryFault(header, .unreadableRecord(record.domain))
         }
         for row in output.rows { rows.add(row) }
-        guard var event = EventRow(output, header), extraEvents.admits(event.type) else { return }
+        guard let type = output.event?.type, !rows.skippedEvents.contains(type),
+            var event = EventRow(output, header)
+        else { return }
         if output.precedesClaim, installation != nil {
             let key = JSONObject.text { addKey(grantID: header.id + 1, header.timeMs, to: &$0) }
             event.data = event.data.dropLast() + "," + key.dropFirst()
@@ -341,12 +334,10 @@ public final class BatchBooks {
                 timeMs: header.timeMs))
         guard step.stamp != nil else { return }
         let sku = pools[index].row.name
-        add(
-            header, "stock.withdrawn", sku,
-            [
-                ("sku", .text(sku)), ("units", .integer(step.units)),
-                ("pending", .integer(step.pendingUnits)),
-            ])
+        event(header, .stockWithdrawn, "sku", sku) {
+            $0.add("units", step.units)
+            $0.add("pending", step.pendingUnits)
+        }
     }
 
     private func close(_ header: EntryHeader, _ key: PoolKey) throws(HistoryFault) {
@@ -355,7 +346,7 @@ public final class BatchBooks {
         pools[index].row.standing.closedMs = header.timeMs
         let row = pools[index].row
         guard row.family == .rain else { return }
-        add(header, "rain.closed", row.name, [("rain", .text(row.name))])
+        event(header, .rainClosed, "rain", row.name) { _ in }
     }
 
     private func open(
@@ -403,7 +394,7 @@ public final class BatchBooks {
         orders.append(OrderWork(record: record, isNew: true, note: note))
         try moveBooks(header, from: nil, to: record)
         move(header, record, .reserved)
-        try event(header, "order.reserved", record, note: note) { json in
+        try event(header, .orderReserved, record, note: note) { json in
             json.add("price", record.priceFen)
             json.add("expiresAt", record.expiresMs)
             if let trace = reserved.trace { json.add("traceparent", trace.description) }
@@ -416,20 +407,26 @@ public final class BatchBooks {
         }
         payment(header, paid.order, paid.payment, paid.amountFen, paid.late ? .late : .captured)
         move(header, change.after, paid.late ? .paidLate : .paid)
-        try event(
-            header, "order.paid", change.after,
-            [
-                ("payment", .text(paid.payment)), ("fen", .integer(paid.amountFen)),
-                ("late", .flag(paid.late)),
-            ])
+        try event(header, .orderPaid, change.after) {
+            $0.add("payment", paid.payment)
+            $0.add("fen", paid.amountFen)
+            $0.add("late", flag: paid.late)
+        }
     }
 
     private func refuse(_ header: EntryHeader, _ refused: PaymentRefused) throws(HistoryFault) {
-        let record = orders[try orderAt(header, refused.order)].record
+        func fields(_ json: inout JSONObject) {
+            json.add("payment", refused.payment)
+            json.add("fen", refused.amountFen)
+        }
+        if refused.archived != nil, orderIndex[refused.order] == nil {
+            event(
+                header, .refundDue, "order", Text64(OrderIDText.text(refused.order)), more: fields)
+        } else {
+            let record = orders[try orderAt(header, refused.order)].record
+            try event(header, .refundDue, record, more: fields)
+        }
         payment(header, refused.order, refused.payment, refused.amountFen, .refundDue)
-        try event(
-            header, "refund.due", record,
-            [("payment", .text(refused.payment)), ("fen", .integer(refused.amountFen))])
     }
 
     private func giveBack(_ header: EntryHeader, _ refund: OrderRefunded) throws(HistoryFault) {
@@ -442,23 +439,26 @@ public final class BatchBooks {
                 fen: refund.amountFen, restocked: Int64(refund.restock), timeMs: header.timeMs,
                 settles: refund.settles))
         if let due = refund.settles {
-            return try event(
-                header, "refund.settled", change.after,
-                [
-                    ("request", .text(refund.request)), ("payment", .text(due.payment)),
-                    ("fen", .integer(refund.amountFen)), ("dueFen", .integer(due.dueFen)),
-                ])
+            return try event(header, .refundSettled, change.after) {
+                $0.add("request", refund.request)
+                $0.add("payment", due.payment)
+                $0.add("fen", refund.amountFen)
+                $0.add("dueFen", due.dueFen)
+            }
         }
         if refund.restock > 0 {
             move(header, change.after, .restocked, units: Int64(refund.restock))
         }
-        try event(
-            header, "order.refunded", change.after,
-            [
-                ("request", .text(refund.request)), ("fen", .integer(refund.amountFen)),
-                ("restocked", .integer(Int64(refund.restock))),
-                ("refundedFen", .integer(change.after.refundedFen)),
-            ])
+        try event(header, .orderRefunded, change.after) {
+            Self.addFields(of: refund, to: &$0)
+            $0.add("refundedFen", change.after.refundedFen)
+        }
+    }
+
+    private static func addFields(of refund: OrderRefunded, to json: inout JSONObject) {
+        json.add("request", refund.request)
+        json.add("fen", refund.amountFen)
+        json.add("restocked", refund.restock)
     }
 
     private func payment(
@@ -531,42 +531,22 @@ public final class BatchBooks {
                     id: header.id, pool: pool, order: refund.order, kind: .restocked, units: units,
                     timeMs: header.timeMs))
         }
-        event(
-            header, "order.refunded", exported: refund.order,
-            [
-                ("request", .text(refund.request)), ("fen", .integer(refund.amountFen)),
-                ("restocked", .integer(units)),
-            ])
-    }
-
-    private func event(
-        _ header: EntryHeader, _ type: String, exported order: OrderID,
-        _ more: [(StaticString, EventValue)]
-    ) {
-        let id = Text64(OrderIDText.text(order))
-        add(header, type, id, [("order", .text(id))] + more)
+        event(header, .orderRefunded, "order", Text64(OrderIDText.text(refund.order))) {
+            Self.addFields(of: refund, to: &$0)
+        }
     }
 
     // MARK: Events
 
     private func event(
-        _ header: EntryHeader, _ type: String, _ record: OrderRecord,
-        _ more: [(StaticString, EventValue)]
-    ) throws(HistoryFault) {
-        try event(header, type, record) { EventValue.add(more, to: &$0) }
-    }
-
-    private func event(
-        _ header: EntryHeader, _ type: String, _ record: OrderRecord, note: OrderNote? = nil,
-        more: (inout JSONObject) -> Void
+        _ header: EntryHeader, _ type: EventType, _ record: OrderRecord, note: OrderNote? = nil,
+        more: (inout JSONObject) -> Void = { _ in }
     ) throws(HistoryFault) {
         let name = try named(header, record.pool)
         guard name.family == .stock else {
             throw HistoryFault(header, .otherFamily(record.pool))
         }
-        let order = Text64(OrderIDText.text(record.order))
-        let data = JSONObject.text(lineFeed: .hexadecimal) { json in
-            order.withBytes { json.add("order", text: $0) }
+        event(header, type, "order", Text64(OrderIDText.text(record.order))) { json in
             json.add("sku", text: UnsafeRawBufferPointer(name.bytes))
             json.add("user", record.userName)
             // An erasure empties the note only if it follows the user directly.
@@ -574,18 +554,18 @@ public final class BatchBooks {
             json.add("qty", record.quantity)
             more(&json)
         }
-        events.append(
-            EventRow(id: header.id, type: type, subject: order, timeMs: header.timeMs, data: data))
     }
 
-    private func add(
-        _ header: EntryHeader, _ type: String, _ subject: Text64,
-        _ fields: [(StaticString, EventValue)]
+    /// Adds an event whose data begins with its subject, under the name `key`.
+    private func event(
+        _ header: EntryHeader, _ type: EventType, _ key: StaticString, _ subject: Text64,
+        more: (inout JSONObject) -> Void
     ) {
-        events.append(
-            EventRow(
-                id: header.id, type: type, subject: subject, timeMs: header.timeMs,
-                data: EventValue.json(fields)))
+        let data = JSONObject.text(lineFeed: .hexadecimal) { json in
+            json.add(key, subject)
+            more(&json)
+        }
+        events.append(EventRow(type, subject, header, data: data))
     }
 
     // MARK: Lookups
@@ -651,5 +631,11 @@ public final class PoolName {
     deinit {
         // SAFETY: allocated in init with this base address.
         UnsafeMutablePointer(mutating: bytes.baseAddress)?.deallocate()
+    }
+}
+
+extension JSONObject {
+    fileprivate mutating func add(_ key: StaticString, _ text: Text64) {
+        text.withBytes { add(key, text: $0) }
     }
 }

@@ -50,6 +50,6 @@ extension EventRow {
     /// The event of a projected record, if it has one.
     public init?(_ output: Projection.Output, _ header: EntryHeader) {
         guard let (type, subject, data) = output.event else { return nil }
-        self.init(id: header.id, type: type, subject: subject, timeMs: header.timeMs, data: data)
+        self.init(type, subject, header, data: data)
     }
 }

@@ -110,55 +110,28 @@ public struct StockMovement: Hashable, Sendable {
     public var timeMs: UnixMs
 }
 
-/// A value of an event's data.
-enum EventValue {
-    case text(Text64)
-    case integer(Int64)
-    case flag(Bool)
-
-    static func json(_ fields: [(StaticString, EventValue)]) -> String {
-        JSONObject.text(lineFeed: .hexadecimal) { add(fields, to: &$0) }
-    }
-
-    static func add(_ fields: [(StaticString, EventValue)], to json: inout JSONObject) {
-        for (key, value) in fields {
-            switch value {
-            case .text(let text): text.withBytes { json.add(key, text: $0) }
-            case .integer(let value): json.add(key, value)
-            case .flag(let value): json.add(key, flag: value)
-            }
-        }
-    }
-}
-
-/// Events that are made only where a node is told to: there are many of them.
+/// The types among `EventType.extras` that a node writes.
 public struct ExtraEvents: OptionSet, Sendable {
-    public let rawValue: UInt8
+    public let rawValue: UInt32
 
-    public init(rawValue: UInt8) { self.rawValue = rawValue }
+    public init(rawValue: UInt32) { self.rawValue = rawValue }
 
-    /// `rain.claimed`: one for each packet that is granted.
-    public static let rainClaimed = ExtraEvents(rawValue: 1)
-    /// `gift.sent`: one for each gift that is paid for.
-    public static let giftSent = ExtraEvents(rawValue: 2)
-    /// `chat.sent`: one for each chat message.
-    public static let chatSent = ExtraEvents(rawValue: 16)
-    /// `payout.confirmable`: one for each payout that its payee can confirm.
-    public static let payoutConfirmable = ExtraEvents(rawValue: 32)
+    /// Empty for a type that every node writes.
+    private init(type: EventType) {
+        rawValue = EventType.extras.firstIndex(of: type).map { UInt32(1) << $0 } ?? 0
+    }
 
-    /// By the type that events have.
-    public static let byName: [(name: String, events: ExtraEvents)] = [
-        ("rain.claimed", .rainClaimed), ("gift.sent", .giftSent), ("chat.sent", .chatSent),
-        ("payout.confirmable", .payoutConfirmable),
-    ]
+    public static let rainClaimed = ExtraEvents(type: .rainClaimed)
+
+    public static let byName: [(name: String, events: ExtraEvents)] = EventType.extras.map {
+        ($0.rawValue, ExtraEvents(type: $0))
+    }
 
     /// The types in the set, sorted.
     public var names: [String] { Self.byName.filter { contains($0.events) }.map(\.name).sorted() }
 
     /// False if events of this type are made only on request, and are not in the set.
-    public func admits(_ type: String) -> Bool {
-        Self.byName.allSatisfy { $0.name != type || contains($0.events) }
-    }
+    public func admits(_ type: EventType) -> Bool { isSuperset(of: ExtraEvents(type: type)) }
 }
 
 /// An event for other systems, made by one entry.
@@ -187,6 +160,12 @@ public struct EventRow: Hashable, Sendable {
         self.data = data
     }
 
+    init(_ type: EventType, _ subject: Text64, _ header: EntryHeader, data: String) {
+        assert(type.declaration.describes(data), "\(type.rawValue) does not declare \(data)")
+        self.init(
+            id: header.id, type: type.rawValue, subject: subject, timeMs: header.timeMs, data: data)
+    }
+
     /// As consumers know it: `shard-sequence`.
     public var name: String { Self.name(of: id) }
 
@@ -200,6 +179,27 @@ public struct EventRow: Hashable, Sendable {
                 into: UnsafeMutableRawBufferPointer(rebasing: text[(dash + 1)...]))
             return String(
                 decoding: UnsafeRawBufferPointer(rebasing: text[...(dash + digits)]), as: UTF8.self)
+        }
+    }
+}
+
+extension EventDeclaration {
+    /// True if the JSON object has every required field, and only declared fields of their types.
+    package func describes(_ data: String) -> Bool {
+        Array(data.utf8).withUnsafeBytes { bytes in
+            let object = JSONSlice(validating: bytes, maximumDepth: .max, strings: .unchecked)
+            guard let found = object?.distinctFields(limit: fields.count) else { return false }
+            var rest = fields
+            for (key, value) in found {
+                guard let index = rest.firstIndex(where: { $0.name == key }) else { return false }
+                switch rest.remove(at: index).kind {
+                case .text: if value.text == nil { return false }
+                case .integer: if value.number == nil { return false }
+                case .flag: if value.boolean == nil { return false }
+                case .json: break
+                }
+            }
+            return !rest.contains(where: \.isRequired)
         }
     }
 }

@@ -1,4 +1,5 @@
 import EdgeReconciler
+import EdgeTypes
 
 /// The types of events that a consumer group or a sink gets.
 package struct EventFilter: Sendable {
@@ -6,18 +7,7 @@ package struct EventFilter: Sendable {
         package let description: String
     }
 
-    private static let knownTypes = [
-        "order.reserved", "order.paid", "order.expired", "order.cancelled", "order.refunded",
-        "stock.withdrawn",
-        "refund.due", "refund.settled", "rain.closed", "rain.claimed", "timer.fired", "room.opened",
-        "room.closed", "wallet.topped_up", "gift.sent", "payment.paid", "payment.closed",
-        "wallet.reversed", "order.funded", "order.completed", "order.repaid",
-        "order.repayment_failed", "order.held", "order.hold_ended",
-        "payment.failed", "payment.unapplied", "payment.suspended", "payment.settled",
-        "refund.succeeded", "refund.failed", "payout.succeeded", "payout.failed", "chat.sent",
-        "refund.stuck", "payout.stuck", "rain.prize", "case.opened", "case.closed",
-        "payout.confirmable", "rain.settled", "stock.closed",
-    ]
+    private static let knownTypes = EventType.allCases.map(\.rawValue)
 
     private var patterns = ["*"]
 
@@ -54,8 +44,8 @@ package struct EventFilter: Sendable {
     /// - Parameter reader: names the group or the sink.
     package func problem(of reader: String, _ written: ExtraEvents) -> String? {
         let awaited = patterns.flatMap { pattern -> [String] in
-            let types = Self.knownTypes.filter { Self.matches($0, pattern) }
-            return types.contains(where: written.admits) ? [] : types
+            let types = EventType.allCases.filter { Self.matches($0.rawValue, pattern) }
+            return types.contains(where: written.admits) ? [] : types.map(\.rawValue)
         }
         guard !awaited.isEmpty else { return nil }
         let list = Set(awaited).sorted().joined(separator: ",")

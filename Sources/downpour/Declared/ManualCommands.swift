@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIShared
 import EdgeMachine
+import EdgeTypes
 import EdgeWire
 import Foundation
 import Pools
@@ -8,7 +9,7 @@ import Rooms
 import Strictness
 
 /// Writes the entries of Commands.md from the `CommandSpec`s and their examples, the table of
-/// WebSocket.md from the `MethodSpec`s, or the tables of StrictRules.md.
+/// WebSocket.md from the `MethodSpec`s, the tables of StrictRules.md, or Store.md's table of events.
 package struct ManualCommands: ParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "manual-commands", abstract: "Print the manual's entries for RESP commands.",
@@ -20,6 +21,8 @@ package struct ManualCommands: ParsableCommand {
     var methods = false
     @Flag(help: "Take the tables of strict rules instead.")
     var rules = false
+    @Flag(help: "Take the table of events instead.")
+    var events = false
 
     package init() {}
 
@@ -38,7 +41,9 @@ package struct ManualCommands: ParsableCommand {
         let blocks =
             rules
             ? StrictRule.Part.allCases.map(Self.ruleBlock)
-            : methods ? [Self.methodBlock] : Self.sections.map { Self.block($0, examples) }
+            : methods
+                ? [Self.methodBlock]
+                : events ? [Self.eventBlock] : Self.sections.map { Self.block($0, examples) }
         guard let update else { return Console.say(blocks.joined(separator: "\n\n")) }
         var page = try String(contentsOfFile: update, encoding: .utf8)
         for block in blocks {
@@ -64,7 +69,7 @@ package struct ManualCommands: ParsableCommand {
     }
 
     private func readExamples() throws -> CommandExamples? {
-        guard let update, !rules, !methods else { return nil }
+        guard let update, !rules, !methods, !events else { return nil }
         let file = URL(fileURLWithPath: update).deletingLastPathComponent()
             .appending(path: CommandExamples.fileName)
         return CommandExamples(try String(contentsOf: file, encoding: .utf8))
@@ -127,6 +132,34 @@ package struct ManualCommands: ParsableCommand {
         ]
         let rows = ViewerMethod.allCases.map { row($0.manualCells) }
         return (head + rows + ["", end]).joined(separator: "\n")
+    }
+
+    /// Types with equal declarations share a row.
+    private static var eventBlock: String {
+        var lines = [
+            start(["event types"]), "", "| type | when | subject | fields of `data` |",
+            "|---|---|---|---|",
+        ]
+        for subject in EventDeclaration.Subject.allCases {
+            for type in EventType.allCases where type.declaration.subject == subject {
+                let declared = type.declaration
+                let types = EventType.allCases.filter { $0.declaration == declared }
+                guard types[0] == type else { continue }
+                let names = types.map { "`\($0.rawValue)`" }.joined(separator: ", ")
+                let extra = declared.isExtra ? " Only with `--extra-events \(type.rawValue)`." : ""
+                lines.append(
+                    row([names, declared.help + extra, "\(subject)", fields(of: declared)]))
+            }
+        }
+        return (lines + ["", end]).joined(separator: "\n")
+    }
+
+    private static func fields(of event: EventDeclaration) -> String {
+        EventDeclaration.Field.Kind.allCases.compactMap { kind -> String? in
+            let fields = event.fields.filter { $0.kind == kind }
+            let names = fields.map { "`\($0.name)`" + ($0.isRequired ? "" : "?") }
+            return names.isEmpty ? nil : "\(kind): " + names.joined(separator: ", ")
+        }.joined(separator: "; ")
     }
 
     private static func ruleBlock(_ part: StrictRule.Part) -> String {

@@ -130,7 +130,7 @@ extension Projection {
             $0.add("prize", grant.prize)
         }
         var output = Output([(rainPrizes.name, key, cells)])
-        output.event = ("rain.prize", grant.rain, String(decoding: data, as: UTF8.self))
+        output.event = (.rainPrize, grant.rain, String(decoding: data, as: UTF8.self))
         output.precedesClaim = true
         return output
     }

@@ -20,8 +20,8 @@ public struct PoolTotals: Hashable, Sendable {
     var pool: PoolKey { .of(family, name) }
 
     /// `rain.settled` or `stock.closed`.
-    var event: (type: String, subject: Text64, data: String) {
-        let data = JSONObject.make { json in
+    var event: (type: EventType, subject: Text64, data: String) {
+        let data = JSONObject.text { json in
             if family == .rain {
                 json.add("rain", name.description)
                 json.add("granted", granted)
@@ -38,8 +38,7 @@ public struct PoolTotals: Hashable, Sendable {
                 json.add("quarantined", quarantined)
             }
         }
-        let type = family == .rain ? "rain.settled" : "stock.closed"
-        return (type, name, String(decoding: data, as: UTF8.self))
+        return (family == .rain ? .rainSettled : .stockClosed, name, data)
     }
 
     func write(to fields: inout FieldWriter) {

@@ -66,7 +66,7 @@ extension Projection {
             $0.add("room", chat.room.name)
             chat.addFields(to: &$0)
         }
-        output.event = ("chat.sent", Text64(chat.room.name), data)
+        output.event = (.chatSent, Text64(chat.room.name), data)
         return output
     }
 
@@ -77,7 +77,7 @@ extension Projection {
             let key = [room, .text(record.epoch.hexText), .integer(Int64(record.offset))]
             output.rows.append(("room_events", key, [Cell(utf8: record.event), .integer(timeMs)]))
         }
-        func add(_ broadcast: Broadcast, closedMs: UnixMs?, event: String?) {
+        func add(_ broadcast: Broadcast, closedMs: UnixMs?, event: EventType?) {
             let cells: [Cell] = [
                 .text(closedMs == nil ? "live" : "closed"), Cell(utf8: broadcast.host.bytes),
                 .text(broadcast.title), .text(broadcast.cover), .integer(broadcast.openedMs),
@@ -99,9 +99,9 @@ extension Projection {
             for table in [roomMessages, roomMessageDetails] {
                 output.rows.append((table.name, [room, .text(id)], nil))
             }
-        case .opened(let broadcast): add(broadcast, closedMs: nil, event: "room.opened")
+        case .opened(let broadcast): add(broadcast, closedMs: nil, event: .roomOpened)
         case .retitled(let broadcast): add(broadcast, closedMs: nil, event: nil)
-        case .closed(let broadcast): add(broadcast, closedMs: timeMs, event: "room.closed")
+        case .closed(let broadcast): add(broadcast, closedMs: timeMs, event: .roomClosed)
         default: break
         }
         return output

@@ -100,7 +100,7 @@ extension TradeChange {
     }
 
     /// Its subject is the order.
-    var orderEvent: (type: String, subject: Text64, data: String)? {
+    var orderEvent: (type: EventType, subject: Text64, data: String)? {
         guard let type = orderEventType else { return nil }
         let data = JSONObject.text {
             $0.add("order", after.order)
@@ -119,16 +119,16 @@ extension TradeChange {
         return (type, Text64(after.order), data)
     }
 
-    private var orderEventType: String? {
+    private var orderEventType: EventType? {
         guard let before, after.kind != .charge else { return nil }
         if before.state == after.state {
             guard let account = OrderAccount(after), account.isHeld != OrderAccount(before)?.isHeld
             else { return nil }
-            return account.isHeld ? "order.held" : "order.hold_ended"
+            return account.isHeld ? .orderHeld : .orderHoldEnded
         }
         return after.kind == .order
-            ? (after.state == .paid ? "order.funded" : "order.completed")
-            : (after.state == .succeeded ? "order.repaid" : "order.repayment_failed")
+            ? (after.state == .paid ? .orderFunded : .orderCompleted)
+            : (after.state == .succeeded ? .orderRepaid : .orderRepaymentFailed)
     }
 }
 

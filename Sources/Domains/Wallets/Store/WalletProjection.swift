@@ -205,7 +205,7 @@ private struct WalletRows: Books {
         output.rows.append(("reversals", [id], fields.map(\.1) + [.integer(header.timeMs)]))
         let original = ReversalLeg.original(of: leg.transfer)
         let data = Self.json([("transfer", .text(original.description))] + fields)
-        output.event = ("wallet.reversed", original, data)
+        output.event = (.walletReversed, original, data)
     }
 
     private mutating func add(_ correction: Correction) {
@@ -273,14 +273,14 @@ private struct WalletRows: Books {
                 .integer(note.count), .integer(note.fen), .integer(paid.hostFen),
                 .integer(header.timeMs),
             ])
-        if flat.skippedEvents.contains("gift.sent") { return }
+        if flat.skippedEvents.contains(.giftSent) { return }
         let fields: [(StaticString, Cell)] = [
             ("room", .text(note.room.name)), ("user", Cell(utf8: note.user.bytes)),
             ("host", Cell(utf8: paid.host.id)), ("gift", .text(note.gift.description)),
             ("count", .integer(note.count)), ("fen", .integer(note.fen)),
             ("hostFen", .integer(paid.hostFen)),
         ]
-        output.event = ("gift.sent", Text64(note.room.name), Self.json(fields))
+        output.event = (.giftSent, Text64(note.room.name), Self.json(fields))
     }
 
     private mutating func add(_ payment: ProviderPayment) {
@@ -294,7 +294,7 @@ private struct WalletRows: Books {
             let fields: [(StaticString, Cell)] = [
                 ("provider", key[0]), ("payment", key[1]), ("wallet", wallet), ("fen", fen),
             ]
-            output.event = ("wallet.topped_up", payment.name.payment, Self.json(fields))
+            output.event = (.walletToppedUp, payment.name.payment, Self.json(fields))
         }
         output.rows.append(
             ("provider_payments", key, [wallet, order, fen, .integer(header.timeMs)]))

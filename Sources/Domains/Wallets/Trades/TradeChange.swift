@@ -141,11 +141,11 @@ public struct TradeChange: Sendable {
         }
     }
 
-    var event: (type: String, subject: Text64, data: String)? {
+    var event: (type: EventType, subject: Text64, data: String)? {
         if after.kind.isOfOrder { return orderEvent }
         let isConfirmable = after.awaitsPayee && before?.parameters != after.parameters
         guard isConfirmable || before?.state != after.state,
-            let type = isConfirmable ? "payout.confirmable" : eventType
+            let type = isConfirmable ? .payoutConfirmable : eventType
         else { return nil }
         let texts: [(StaticString, String)] = [
             ("id", after.id), ("provider", after.provider), ("wallet", after.wallet),
@@ -161,14 +161,14 @@ public struct TradeChange: Sendable {
         return (type, Text64(after.id), data)
     }
 
-    private var eventType: String? {
+    private var eventType: EventType? {
         switch after.kind {
         case .payment, .refund, .payout:
-            after.state == .pending ? nil : "\(after.kind.rawValue).\(after.state.rawValue)"
-        case .receipt where after.state == .suspense: "payment.suspended"
-        case .receipt: before?.state == .suspense ? "payment.settled" : nil
+            EventType(rawValue: "\(after.kind.rawValue).\(after.state.rawValue)")
+        case .receipt where after.state == .suspense: .paymentSuspended
+        case .receipt: before?.state == .suspense ? .paymentSettled : nil
         case .case:
-            after.state == .open ? "case.opened" : before?.state == .open ? "case.closed" : nil
+            after.state == .open ? .caseOpened : before?.state == .open ? .caseClosed : nil
         case .claim, .bill, .fee, .order, .charge, .repayment: nil
         }
     }
