@@ -47,6 +47,35 @@ struct PoolFactsTests {
         #expect(try core.word("RAIN.CREATE rp-2000 AMOUNT 90 COUNT 9 SLICES 3") == "ok")
     }
 
+    @Test(
+        "only a pool that is created at protocol 25 has an option block, and each keeps its form",
+        arguments: ["RAIN.CREATE p AMOUNT 90 COUNT 9", "STOCK.CREATE p UNITS 9"], [true, false])
+    func optionBlock(creation: String, fromSnapshots: Bool) throws {
+        let early = creation + " SLICES 3 MAKER shop"
+        let late = early.split(separator: " ").map { $0 == "p" ? "q" : String($0) }.joined(
+            separator: " ")
+        core.step { $0.spoken = ProtocolVersion.optionBlock - 1 }
+        try core.pool(early)
+        #expect(snapshotVersions.max() == SnapshotVersion.ownBooks)
+
+        core.step { $0.spoken = ProtocolVersion.optionBlock }
+        #expect(try core.word(early) == "ok")
+        #expect(snapshotVersions.max() == SnapshotVersion.ownBooks)
+        try core.pool(late)
+        let blocks: [Bool] = core.journal.compactMap {
+            if case .poolCreated(let pool, _) = $0.entry { pool.hasOptionBlock } else { nil }
+        }
+        #expect(blocks == [false, true])
+
+        try core.restart(fromSnapshots: fromSnapshots)
+        #expect(snapshotVersions.max() == SnapshotVersion.optionBlock)
+        for (line, id) in [(early, "p"), (late, "q")] {
+            #expect(try core.word(line) == "ok")
+            let maker = try facts("\(creation.prefix { $0 != "." }).INFO \(id)").maker
+            #expect(maker == .shop)
+        }
+    }
+
     @Test("pools of earlier releases are classed by their ids")
     func earlierMakers() {
         let digest = String(repeating: "0a", count: 12)
@@ -144,7 +173,7 @@ struct PoolFactsTests {
         try core.pool("RAIN.CREATE p AMOUNT 5000 COUNT 80 OPENS +1h REQUIRE vip")
         let old = try facts("RAIN.INFO p")
         var (retagged, untagged) = (PoolArguments(), PoolArguments())
-        (retagged.eligibility.tag, untagged.cleared) = ("friend", [.require])
+        (retagged.texts[.require], untagged.cleared) = ("friend", [.require])
         for given in [retagged, untagged] {
             let added = ([0, 2_000, 5_000] as [Fen]).map { old.addedFen(given, countedFen: $0) }
             #expect(added == [5_000, 3_000, 0])

@@ -219,6 +219,7 @@ struct SampleRandom: RandomNumberGenerator {
     private mutating func definitionWithMaker() -> PoolDefinition {
         var pool = definition()
         pool.recordedMaker = PoolMaker.allCases[Int(next() % 4)]
+        pool.hasOptionBlock = flag()
         return pool
     }
 

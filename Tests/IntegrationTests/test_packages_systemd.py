@@ -267,7 +267,7 @@ def test_an_upgrade_from_the_package_of_0_6_0_restarts_no_node_and_has_a_way_bac
         output_of(site, "sed -i /^DOWNPOUR_PROTOCOL=/d live/secrets.env && live/install nodes")
         for node in site.nodes:
             restart_and_win(node)
-        eventually(lambda: protocols() == (24, 24), what="the end of the upgrade")
+        eventually(lambda: protocols() == (25, 25), what="the end of the upgrade")
         output_of(site, "downpour backup verify /root/before")
 
         first.output("apt-get purge -y downpour")

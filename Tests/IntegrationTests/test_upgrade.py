@@ -12,7 +12,7 @@ from resp import Failure
 
 # An executable of a version before; without it today's is held back to former protocols.
 RELEASE_0_1_0 = find_release("0.1.0")
-TODAYS = 24
+TODAYS = 25
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "500ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"}
 
 

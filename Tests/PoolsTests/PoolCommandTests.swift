@@ -239,7 +239,7 @@ struct PoolCommandTests {
         case .seed: ["0", "f"].map { String(repeating: $0, count: 64) }
         case .regions: ["a=1", "b=1"]
         case .tiers: ["1x10", "1x20"]
-        case .tag, .room, .excludedTag, .group, .note: ["a", "b"]
+        case .tag, .name, .note: ["a", "b"]
         case .choice(let choice): Array(choice.words.suffix(2))
         }
     }

@@ -42,21 +42,24 @@ extension PoolDefinition {
 }
 
 /// The byte that encodes a pool's durability (low four bits) and maker (high four bits) in
-/// journals, messages and snapshots.
+/// journals, messages and snapshots. In place of a maker, 15 says that an `OptionBlock` ends the
+/// definition.
 public struct DurabilityByte: Sendable {
     public let rawValue: UInt8
-    public let durability: Durability
-    public let maker: PoolMaker?
+
+    public var durability: Durability { Durability(rawValue: rawValue & 15) ?? .journal }
+    public var maker: PoolMaker? { PoolMaker(rawValue: rawValue >> 4) }
+    public var hasOptionBlock: Bool { (rawValue >> 4) == 15 }
 
     public init(_ definition: PoolDefinition) {
-        (durability, maker) = (definition.durability, definition.recordedMaker)
-        rawValue = durability.rawValue | ((maker?.rawValue ?? 0) << 4)
+        let high: UInt8 = definition.hasOptionBlock ? 15 : definition.recordedMaker?.rawValue ?? 0
+        rawValue = definition.durability.rawValue | (high << 4)
     }
 
     public init?(rawValue: UInt8) {
-        let maker = PoolMaker(rawValue: rawValue >> 4)
-        guard let durability = Durability(rawValue: rawValue & 15), maker != nil || rawValue < 16
+        self.rawValue = rawValue
+        guard Durability(rawValue: rawValue & 15) != nil,
+            rawValue < 16 || maker != nil || hasOptionBlock
         else { return nil }
-        (self.rawValue, self.durability, self.maker) = (rawValue, durability, maker)
     }
 }

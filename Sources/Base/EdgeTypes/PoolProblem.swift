@@ -1,13 +1,15 @@
 /// The values that define a pool, by their keys in the admin API, a pool file and INFO.
 ///
-/// Creating, showing, copying and replacing a pool each switch over all of them, so the compiler
-/// finds a new option that one of these would drop.
+/// The pools' domain has one `OptionDeclaration` for each. INFO and a copied creation follow this order.
 public enum PoolOption: String, Sendable, CaseIterable {
     case id
     case amount, count, kind, min, max
     case units, price, hold
     case opens, closes, limit, slices, durability, seed, draw, rounds
     case from, tiers, require, room, exclude, group, regions, maker
+
+    /// The name in RESP and in errors.
+    public var keyword: String { rawValue.uppercased() }
 }
 
 /// Why a pool cannot be created or replaced, in a form that a page can show at the right field.

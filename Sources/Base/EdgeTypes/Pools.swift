@@ -133,6 +133,9 @@ public struct PoolDefinition: Hashable, Sendable {
     public var group: GroupLink?
     /// Nil if the pool has no layout. Hashes then decide the slices' shards and the users' slices.
     public var layout: SliceLayout?
+    /// True if the encoding has an `OptionBlock`, which needs `ProtocolVersion.optionBlock`. The block
+    /// then holds `regionRule` and `recordedMaker` too.
+    public var hasOptionBlock = false
 
     public init(
         name: Text64, kind: PoolKind, units: Int64, amountFen: Fen, minFen: Fen, maxFen: Fen,

@@ -17,6 +17,9 @@ extension PoolDefinition {
     /// True if only nodes with `ProtocolVersion.regionRules` can read this definition.
     public var needsRegionRules: Bool { regionRule != .optional }
 
+    /// The rule that the flags of an encoded definition hold.
+    public var flaggedRegionRule: RegionRule { hasOptionBlock ? .optional : regionRule }
+
     /// True if its creator gave `REGIONS all`.
     public var hasAllRegions: Bool {
         regionRule == .required && (regions.isEmpty || hasDefaultRegions)

@@ -315,7 +315,7 @@ extension JournalCodec {
     /// Then comes its layout.
     private static let layoutFlag: UInt8 = 32
     private static let localWinsFlag: UInt8 = 64
-    /// Its `regionRule` comes last.
+    /// Then comes its `regionRule`. This byte is full, so further options go into the `OptionBlock`.
     private static let regionRuleFlag: UInt8 = 128
 
     private static let pausedFlag: UInt8 = 1
@@ -339,7 +339,7 @@ extension JournalCodec {
         let seedFlag = definition.seedWasGiven ? seedGivenFlag : 0
         let rulesFlag = definition.needsDraws ? drawsFlag : 0
         let placeFlag = definition.layout == nil ? 0 : layoutFlag
-        let regionFlag = definition.needsRegionRules ? regionRuleFlag : 0
+        let regionFlag = definition.flaggedRegionRule == .optional ? 0 : regionRuleFlag
         sink.integer(
             seedFlag | secretFlag | moneyFlag | shopFlag | rulesFlag | placeFlag | regionFlag)
         sink.integer(RegionsByte(definition).rawValue)
@@ -362,7 +362,8 @@ extension JournalCodec {
         if definition.needsLiveShop { writeShopOptions(of: definition, to: &sink) }
         if definition.needsDraws { writeRules(of: definition, to: &sink) }
         if let layout = definition.layout { sink.blob(layout.storedBytes) }
-        if definition.needsRegionRules { sink.integer(definition.regionRule.rawValue) }
+        if regionFlag != 0 { sink.integer(definition.regionRule.rawValue) }
+        if definition.hasOptionBlock { sink.blob(OptionBlock.bytes(of: definition)) }
     }
 
     private static func writeShopOptions(
@@ -438,6 +439,9 @@ extension JournalCodec {
         if flags & regionRuleFlag != 0 {
             definition.regionRule = RegionRule(rawValue: reader.integer()) ?? .optional
             if !definition.needsRegionRules { reader.fail() }
+        }
+        if stored?.hasOptionBlock == true, !OptionBlock.read(reader.blob(), into: &definition) {
+            reader.fail()
         }
         if !definition.hasSoundSliceRegions { reader.fail() }
         return definition

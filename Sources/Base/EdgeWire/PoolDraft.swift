@@ -49,6 +49,25 @@ public struct PoolDraft: Hashable, Sendable {
         holdMs = Self.defaultHoldMs
     }
 
+    public init(emptyOf kind: PoolKind, name: Text64) {
+        self =
+            kind == .stock
+            ? Self(stock: name, units: 0) : Self(rain: name, kind: kind, amountFen: 0, packets: 0)
+    }
+
+    /// The creation that would make this pool again, with a new seed and automatic slices.
+    public init(_ pool: PoolDefinition) {
+        self.init(emptyOf: pool.kind, name: pool.name)
+        (units, amountFen, terms) = (pool.units, pool.amountFen, pool.initial)
+        (minFen, maxFen, holdMs) = (pool.minFen, pool.maxFen, pool.holdMs)
+        (funder, tiers, eligibility) = (pool.funder, pool.tiers, pool.eligibility)
+        (durability, maker, groupName) = (pool.durability, pool.maker, pool.group?.name ?? "")
+        draw = pool.draw.map { DrawRule(roundMs: $0.roundMs, rounds: $0.rounds) }
+        // The regions of a group or of the cluster were not asked for.
+        guard pool.group == nil else { return }
+        (hasAllRegions, regions) = (pool.hasAllRegions, pool.hasDefaultRegions ? [] : pool.regions)
+    }
+
     /// Copies the options that need no decision into a definition.
     public func addOptions(to definition: inout PoolDefinition) {
         (definition.funder, definition.tiers) = (funder, tiers)
@@ -96,7 +115,7 @@ public struct PoolDraft: Hashable, Sendable {
     ) -> PoolProblem {
         PoolProblem(
             option, .outOfRange, least: least, most: most,
-            "\(option.rawValue.uppercased()) must be between \(least) and \(most)\(unit), not \(value)"
+            "\(option.keyword) must be between \(least) and \(most)\(unit), not \(value)"
         )
     }
 
@@ -128,7 +147,7 @@ public struct PoolDraft: Hashable, Sendable {
         where !Eligibility.isTag(tag) {
             return PoolProblem(
                 option, .malformed,
-                "\(option.rawValue.uppercased()) takes one tag of 1-64 bytes of UTF-8 without "
+                "\(option.keyword) takes one tag of 1-64 bytes of UTF-8 without "
                     + "spaces or commas, not \(QuantityError.quoted(tag))")
         }
         guard tag.isEmpty || tag != eligibility.excludedTag else {

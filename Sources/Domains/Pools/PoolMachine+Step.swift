@@ -63,20 +63,10 @@ extension PoolMachine {
         {
             return
         }
-        if log.spoken < ProtocolVersion.poolRecords,
-            UpgradeChecks.rejectsPrizeNames(request, payload, into: &effects)
+        if log.spoken < ProtocolVersion.newest, case .definition(let pool, _) = payload,
+            let text = UpgradeChecks.problem(creating: pool, spoken: log.spoken)
         {
-            return
-        }
-        if log.spoken < ProtocolVersion.liveShop,
-            UpgradeChecks.rejectsShopOptions(request, payload, into: &effects)
-        {
-            return
-        }
-        if log.spoken < ProtocolVersion.draws,
-            UpgradeChecks.rejectsRules(request, payload, into: &effects)
-        {
-            return
+            return effects.fail(request.ticket, .tryAgain, text, waits: false)
         }
         if log.spoken < ProtocolVersion.wallets,
             UpgradeChecks.rejectsCorrection(request, into: &effects)

@@ -2,6 +2,7 @@ import EdgeCluster
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import EdgeWire
 
 /// Finds a user's shard. A pool identifies a user whose id is text by a keyed hash of the text
 /// (`UserKey`). A forwarded request carries the text, and each core that knows the pool computes the
@@ -52,13 +53,15 @@ extension PoolMachine {
         }
     }
 
-    /// The payload without the parts of a new pool that some node could not read.
+    /// The payload with a new pool in a form that every node can read.
     func readableByAll(_ payload: Payload?, _ log: borrowing ShardLog) -> Payload? {
-        guard log.spoken < ProtocolVersion.poolRecords,
-            case .definition(var definition, let actor) = payload
-        else { return payload }
-        definition.recordedMaker = nil
-        if !acceptsTextUsers(log) { definition.userSecret = nil }
+        guard case .definition(var definition, let actor) = payload else { return payload }
+        if log.spoken < ProtocolVersion.poolRecords {
+            definition.recordedMaker = nil
+            if !acceptsTextUsers(log) { definition.userSecret = nil }
+        }
+        definition.hasOptionBlock =
+            log.spoken >= ProtocolVersion.optionBlock && !OptionBlock.bytes(of: definition).isEmpty
         return .definition(definition, actor: actor)
     }
 }

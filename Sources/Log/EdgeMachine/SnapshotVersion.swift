@@ -47,7 +47,23 @@ public enum SnapshotVersion {
     public static let rainDisplays: UInt32 = 18
     /// Pools that owe their totals, what buyers were charged, and pending withdrawals of stock.
     public static let ownBooks: UInt32 = 18
-    public static let newest = ownBooks
+    /// Pools with an `OptionBlock`.
+    public static let optionBlock: UInt32 = 19
+    public static let newest = optionBlock
+
+    /// The oldest format that can hold a pool's definition.
+    public static func oldest(for pool: PoolDefinition) -> UInt32 {
+        if pool.hasOptionBlock { return optionBlock }
+        if pool.needsPoolRecords { return ownBooks }
+        if pool.layout?.isPeak == true { return peakLayouts }
+        if pool.hasLocalWins { return localWins }
+        if pool.needsRegionRules { return regionRules }
+        if pool.keepsEveryEntry { return sealedDraws }
+        if pool.layout != nil { return layouts }
+        if pool.needsDraws { return draws }
+        if pool.needsLiveShop { return liveShop }
+        return pool.userSecret == nil ? plain : textUsers
+    }
 }
 
 /// A snapshot's bytes do not hold a shard.

@@ -138,10 +138,8 @@ struct AdminPoolRequest {
             case .regions where fields.namesAllRegions(key): given.hasAllRegions = true
             case .regions: try fields.regions(key).map { given.regions = $0 }
             case .tiers: try tiers(key).map { given.tiers = $0 }
-            case .tag: try filled(key).map { given.eligibility.tag = $0 }
-            case .room: try filled(key).map { given.eligibility.room = $0 }
-            case .excludedTag: try filled(key).map { given.eligibility.excludedTag = $0 }
-            case .group: try filled(key).map { given.groupName = $0 }
+            case .tag(let option), .name(let option):
+                try filled(key).map { given.texts[option] = $0 }
             case .cursor: try cursor(key).map { given.cursor = $0 }
             case .choice(let choice):
                 try index(of: argument, in: choice.words).map { given.choose(choice, at: $0) }

@@ -43,7 +43,7 @@ package struct PoolValues {
             add(key, text, prizes?.joined(separator: " and ") ?? text)
         case .pool, .seed: body[key] = text
         case .order, .user, .region, .request, .refundID, .payment, .wallet, .feeWallet, .cursor,
-            .choice, .tag, .room, .excludedTag, .group, .note:
+            .choice, .tag, .name, .note:
             add(key, text, text)
         }
     }

@@ -17,6 +17,8 @@ final class UpgradeOracle: Oracle {
 
     private static func version(of entry: Entry) -> UInt16? {
         switch entry {
+        case .poolCreated(let definition, _) where definition.hasOptionBlock:
+            ProtocolVersion.optionBlock
         case .orderReserved(_, .some), .orderCancelled(_, isExcused: true),
             .poolFunded(_, _, _, _, .some):
             ProtocolVersion.ownBooks

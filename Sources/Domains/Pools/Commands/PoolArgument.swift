@@ -33,9 +33,8 @@ public struct PoolArgument: Sendable {
         case regions
         case cursor
         case tiers
-        /// The parts of an `Eligibility`.
-        case tag, room, excludedTag
-        case group
+        /// A token's tag, or the id of a room or a group, as the value of this option.
+        case tag(PoolOption), name(PoolOption)
         /// Only a reserve has one, and it has its own parser.
         case note
         case choice(PoolArguments.Choice)
@@ -48,9 +47,11 @@ public struct PoolArgument: Sendable {
     public let key: String
     /// Its help on the command line and in OpenAPI.
     public private(set) var help: String
+    /// In a replacement, the option that `clearingWord` removes; otherwise nil.
+    private(set) var clears: PoolOption?
 
     /// - Parameter manual: the default and the meaning, for the manual's table of options.
-    private init(
+    init(
         _ name: String, _ type: ValueType, _ form: CommandSpec.Argument.Form = .positional,
         value: String? = nil, key: String? = nil, help: String = "",
         manual: (default: String, help: String)? = nil
@@ -65,8 +66,8 @@ public struct PoolArgument: Sendable {
 
     private static func kind(of type: ValueType) -> CommandSpec.Argument.Kind {
         switch type {
-        case .pool, .region, .room, .group: .id
-        case .tiers, .tag, .excludedTag, .note: .text
+        case .pool, .region, .name: .id
+        case .tiers, .tag, .note: .text
         case .user: .user
         case .request, .refundID: .request
         case .count(_, let range, _): .number(UInt64(range.lowerBound)...UInt64(range.upperBound))
@@ -79,7 +80,7 @@ public struct PoolArgument: Sendable {
     }
 
     /// Changes how the manual and `COMMAND DOCS` show the value, but not how it is read.
-    private func shown(as kind: CommandSpec.Argument.Kind) -> Self {
+    func shown(as kind: CommandSpec.Argument.Kind) -> Self {
         var argument = self
         argument.spec.kind = kind
         return argument
@@ -110,37 +111,26 @@ extension PoolArgument {
 // MARK: Operators' commands
 
 extension PoolArgument {
-    private static let units = ValueType.count(.count, 1...Limits.unitsPerPool)
+    static let units = ValueType.count(.count, 1...Limits.unitsPerPool)
 
     private static let creationID = Self(
         "request", .request(isHeader: false), .option, value: "id",
         help: "An id that you choose, so that a retry succeeds even if the pool has closed since.",
         manual: ("none", "An id by which a retry gets `OK` even if the pool has closed since."))
 
-    private static let maker = Self(
-        "maker", .choice(.maker), .option,
-        help: "For back ends: viewer for a viewer's red packet; shop for a pool of the shop.",
-        manual: (
-            "the caller",
-            "`viewer` for a red packet that you send for a viewer. Our shop gives `shop`."
-        ))
-
-    static let rainCreation: [Self] =
-        ownOfRain + terms + layout(durability) + eligibility + sharing + [maker, creationID]
-    static let stockCreation: [Self] =
-        ownOfStock + terms + layout(durability.shown(as: .choice(["journal", "replicated"])))
-        + eligibility + sharing + [drawSeed, maker, creationID]
+    static func creation(of family: PoolFamily) -> [Self] {
+        let id: Self = family == .rain ? .rain : .sku
+        return [id] + OptionDeclaration.all(of: family).map(\.argument) + [creationID]
+    }
 
     /// The arguments of a creation that a replacement may change.
     static func corrections(of family: PoolFamily) -> [Self] {
-        let kept: [PoolOption?] = [nil, .seed, .slices, .durability, .regions, .maker]
-        let creation = family == .rain ? rainCreation : stockCreation
-        return creation.dropFirst().filter { !kept.contains(PoolOption(rawValue: $0.key)) }.map {
-            argument in
-            var option = argument
+        OptionDeclaration.all(of: family).filter { $0.replacement != .keeps }.map { declared in
+            var option = declared.argument
             (option.spec.form, option.spec.defaultValue) = (.option, "unchanged")
-            guard option.clears != nil else { return option }
+            guard declared.replacement == .removes else { return option }
             option.help += " \(clearingWord) removes it."
+            option.clears = declared.option
             return option
         }
     }
@@ -148,111 +138,7 @@ extension PoolArgument {
     /// The value with which a replacement leaves an option out.
     public static let clearingWord = "none"
 
-    /// The option that `clearingWord` removes; nil if a pool cannot do without it.
-    public var clears: PoolOption? {
-        let optional: [PoolOption] = [.from, .tiers, .require, .room, .exclude, .group, .draw]
-        return optional.first { $0.rawValue == key }
-    }
-
-    private static let eligibility: [Self] = [
-        Self(
-            "require", .tag, .option, value: "tag", help: "A tag that users need in their token.",
-            manual: (
-                "none", "A tag that users [need in their token](../guides/Access.md#who-may-win)."
-            )),
-        Self(
-            "room", .room, .option, help: "A room that users must be subscribed to.",
-            manual: (
-                "none",
-                "A room that users [must be subscribed to](../guides/Access.md#who-may-win)."
-            )),
-        Self(
-            "exclude", .excludedTag, .option, value: "tag", help: "A tag that keeps a token out.",
-            manual: (
-                "none",
-                "A tag that [keeps a token out](../guides/Draws.md#keep-risky-accounts-out)."
-            )),
-    ]
-
-    private static let sharing: [Self] = [
-        Self(
-            "draw", .seconds(.roundMs), .option, value: "seconds",
-            help: "Give the units away by lot, in rounds of this length: 30s, or seconds.",
-            manual: ("none", "The length of each round of a [draw](../guides/Draws.md).")),
-        Self(
-            "rounds", .count(.rounds, 1...DrawRule.mostRounds), .option, value: "n",
-            help: "The number of rounds of the draw.", manual: ("1", "The rounds of the draw.")),
-        Self(
-            "group", .group, .option, value: "name", help: "The group whose limits it shares.",
-            manual: ("none", "The [group](../guides/Draws.md#groups) whose limits it shares.")),
-    ]
-
-    private static let drawSeed = Self(
-        "seed", .seed, .option, value: "hex",
-        help: "The draw's seed: 64 hexadecimal digits; random by default.",
-        manual: ("random", "The draw's seed. Anyone who knows it knows every user's rank."))
-
-    private static let ownOfRain: [Self] = [
-        .rain,
-        Self(
-            "amount", .fen(.fen), .keyword, value: "fen",
-            help: "The total: whole fen, or yuan such as ¥1,000.00 or 1000元."),
-        Self("count", units, .keyword, value: "n", help: "The number of packets."),
-        Self(
-            "kind", .choice(.kind), .option, help: "spread, luck or equal.",
-            manual: ("`spread`", "How the amount is [divided](../guides/Rain.md#kinds-of-rain).")),
-        Self(
-            "min", .fen(.minFen, least: 1), .option, value: "fen",
-            help: "The smallest amount of a packet.", manual: ("1", "The smallest packet.")),
-        Self(
-            "max", .fen(.maxFen), .option, value: "fen", help: "The largest amount of a packet.",
-            manual: ("none", "The largest packet.")),
-        Self(
-            "seed", .seed, .option, value: "hex", help: "64 hexadecimal digits; random by default.",
-            manual: (
-                "random", "64 hexadecimal digits. Anyone who knows the seed knows all amounts."
-            )),
-        Self(
-            "from", .wallet, .option, value: "wallet",
-            help: "The wallet that pays for it, such as merchant:7.",
-            manual: (
-                "none",
-                "The wallet that [pays for the rain](../guides/Wallets.md#rains-with-money)."
-            )),
-        Self(
-            "tiers", .tiers, .option, value: "1x202500,100x8800",
-            help: "Fixed prizes within the total and the count: 1x202500,100x8800.",
-            manual: (
-                "none", "Fixed [prizes](../guides/Rain.md#prizes) within the total and the count."
-            )),
-    ]
-
-    private static let ownOfStock: [Self] = [
-        .sku, Self("units", units, .keyword, value: "n", help: "The number of units."),
-        Self(
-            "price", .fen(.fen), .option, value: "fen",
-            help: "The price of one unit: whole fen, or yuan such as ¥199.00.",
-            manual: ("0", "The price of a unit.")),
-        Self(
-            "hold", .seconds(.holdMs), .option, value: "seconds",
-            help: "How long a reservation holds its units: 15m, or seconds.",
-            manual: ("1800", "How long an unpaid order holds its units.")),
-    ]
-
-    static let terms: [Self] = [
-        Self(
-            "opens", .opens, .option, value: "time",
-            help: "When it opens: 2026-12-31T20:00:00+08:00, +5m, Unix milliseconds, or now.",
-            manual: ("now", "When the pool opens.")),
-        Self(
-            "closes", .closes, .option, value: "time",
-            help: "When it closes, written like --opens, or never.",
-            manual: ("never", "When it closes.")),
-        Self(
-            "limit", .count(.limit, 1...Int64(Limits.perUser), inAdminAPI: 0...Int64(UInt32.max)),
-            .option, value: "k", help: "Most packets or units that one user may take.",
-            manual: ("1", "The most packets or units for one user.")),
-    ]
+    static let terms = OptionDeclaration.terms.map(\.argument)
 
     static let offer: [Self] = [
         Self(
@@ -264,25 +150,6 @@ extension PoolArgument {
             help: "How long new orders hold their units: 15m, or seconds.",
             manual: ("unchanged", "How long new orders hold their units.")),
     ]
-
-    private static let durability = Self(
-        "durability", .choice(.durability), .option, help: "memory, journal or replicated.",
-        manual: ("the node's", "See [what an acknowledgement means](../concepts/Durability.md)."))
-
-    private static func layout(_ durability: Self) -> [Self] {
-        let slices = Self(
-            "slices", .slices, .option, value: "n",
-            help: "Slices that the pool is split into, or auto.",
-            manual: (
-                "`auto`",
-                "The number of [slices](../concepts/Architecture.md#slices-and-treasuries)."
-            ))
-        let regions = Self(
-            "regions", .regions, .option, value: "a=60,b=40",
-            help: "Shares of regions: a=60,b=40, or all.",
-            manual: ("the cluster's", "Each region's share, or `all`."))
-        return [slices, durability, regions]
-    }
 
     static let listing: [Self] = [
         Self("cursor", .cursor, .option, value: "c"),

@@ -45,14 +45,10 @@ extension PoolArguments {
                     "TIERS must be \(Tier.rule), not \(RESPRequests.quoted(bytes, range))")
             }
             tiers = list
-        case .tag:
-            guard !range.isEmpty else { throw .argument("REQUIRE is empty; give a tag") }
-            eligibility.tag = word.string(bytes)
-        case .excludedTag:
-            guard !range.isEmpty else { throw .argument("EXCLUDE is empty; give a tag") }
-            eligibility.excludedTag = word.string(bytes)
-        case .group: groupName = try RESPRequests.name(bytes, range).description
-        case .room: eligibility.room = try RESPRequests.name(bytes, range).description
+        case .tag(let option):
+            guard !range.isEmpty else { throw .argument("\(option.keyword) is empty; give a tag") }
+            texts[option] = word.string(bytes)
+        case .name(let option): texts[option] = try RESPRequests.name(bytes, range).description
         case .note: preconditionFailure("a reserve has its own parser")
         case .cursor:
             guard let text = RESPRequests.text(bytes, range), !text.isEmpty else {

@@ -54,8 +54,8 @@ public struct PoolArguments: Sendable {
     public var tiers: [Tier] = []
     /// The options that a replacement is to leave out.
     public var cleared: [PoolOption] = []
-    public var eligibility = Eligibility()
-    public var groupName = ""
+    /// The values of the options that are tags or names.
+    public var texts: [PoolOption: String] = [:]
     /// The last name of the previous page; empty for the first page.
     public var cursor = Text64()
     private(set) var kind: PoolKind?
@@ -73,6 +73,17 @@ public struct PoolArguments: Sendable {
     /// Nil if the argument was left out.
     public subscript(field: Number) -> Int64? {
         givenNumbers & (1 << field.rawValue) == 0 ? nil : numbers[Int(field.rawValue)]
+    }
+
+    /// The number that an argument of this type has set; nil if there is none.
+    func number(for type: PoolArgument.ValueType) -> Int64? {
+        switch type {
+        case .count(let field, _, _), .fen(let field, _), .seconds(let field): self[field]
+        case .opens: self[.opensMs]
+        case .closes: self[.closesMs]
+        case .slices: self[.slices]
+        default: nil
+        }
     }
 
     public mutating func set(_ field: Number, to value: Int64) {

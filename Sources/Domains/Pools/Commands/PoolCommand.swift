@@ -50,7 +50,7 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
 
     private func declare() -> PoolDeclaration {
         switch self {
-        case .rainCreate: Family.rain.create(PoolArgument.rainCreation)
+        case .rainCreate: Family.rain.create(PoolArgument.creation(of: .rain))
         case .rainGrab:
             PoolDeclaration(
                 "rain.grab", [.rain, .user, .request(.optional), .region, .walletRegion],
@@ -76,7 +76,7 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
         case .rainClose: Family.rain.close("The remaining packets count as returned.")
         case .rainResolve: Family.rain.resolve
 
-        case .stockCreate: Family.stock.create(PoolArgument.stockCreation)
+        case .stockCreate: Family.stock.create(PoolArgument.creation(of: .stock))
         case .stockReserve:
             PoolDeclaration(
                 "stock.reserve", [.sku, .user, .quantity, .request(), .region, .note], role: .app,

@@ -50,7 +50,7 @@ public struct PoolDeclaration: Sendable {
 
     /// The option that this value of an argument removes in a replacement; otherwise nil.
     public func cleared(by text: String?, of argument: PoolArgument) -> PoolOption? {
-        spec.verb == "replace" && text == PoolArgument.clearingWord ? argument.clears : nil
+        text == PoolArgument.clearingWord ? argument.clears : nil
     }
 
     /// The admin API's error for a request that lacks a required argument.

@@ -1,4 +1,5 @@
 public import EdgeMachine
+import EdgeTypes
 
 /// The replies of the commands of rains, SKUs and orders.
 public enum PoolReplies {
@@ -73,14 +74,23 @@ public enum PoolReplies {
     private static let ofRain: [ReplyField] = [
         .integer("amount"), .integer("count"), .integer("granted"), .integer("granted_fen"),
         .integer("remaining"), .integer("returned_fen"), .integer("min"), .integer("max"),
-        .text("from").orAbsent, .text("tiers").orAbsent,
     ]
     private static let ofStock: [ReplyField] = [
         .integer("units"), .integer("available"), .integer("sold"), .integer("price"),
         .integer("hold"), .integer("withdrawing").orAbsent,
     ]
-    public static let rain = ReplyType.map("Rain", ofPool + ofRain)
-    public static let stock = ReplyType.map("Stock", ofPool + ofStock)
+    public static let rain = ReplyType.map("Rain", completed(ofPool + ofRain, .rain))
+    public static let stock = ReplyType.map("Stock", completed(ofPool + ofStock, .stock))
+
+    /// Adds the options that have no fixed place in INFO.
+    private static func completed(_ fields: [ReplyField], _ family: PoolFamily) -> [ReplyField] {
+        let names = fields.map(\.name)
+        let further = OptionDeclaration.all(of: family).filter { !names.contains($0.argument.key) }
+        return fields
+            + further.map {
+                ReplyField($0.argument.key, $0.field.isNumber ? .integer : .text).orAbsent
+            }
+    }
 
     static let entry = ReplyType.map(
         "DrawEntry",

@@ -20,70 +20,29 @@ extension PoolMachine {
     /// The oldest snapshot format that can represent the shard. O(pools and slices of the core).
     private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
         let local = placement.localIndex(of: shard)
-        let packed = small.packed.sorted[local].lazy.map(Int.init)
-        if homes.contains(where: { treasuries[$0].owesTotals }) { return SnapshotVersion.ownBooks }
-        if books[local].needsOwnBooks || homes.contains(where: { treasuries[$0].needsOwnBooks }) {
-            return SnapshotVersion.ownBooks
+        var version = isPlain ? SnapshotVersion.plain : SnapshotVersion.archivedOrders
+        func need(_ format: UInt32, if isNeeded: Bool = true) {
+            if isNeeded { version = max(version, format) }
         }
-        if homes.contains(where: { treasuries[$0].needsPoolRecords })
-            || holds(local, homes: [], where: \.needsPoolRecords)
-            || packed.contains(where: { small.packed.items[$0].needsPoolRecords })
-        {
-            return SnapshotVersion.ownBooks
+        for home in homes { need(treasuries[home].snapshotVersion) }
+        for index in small.packed.sorted[local] {
+            need(small.packed.items[Int(index)].snapshotVersion)
         }
-        if groups[local].hasPeakLayouts
-            || holds(local, homes: homes, where: { $0.layout?.isPeak == true })
-        {
-            return SnapshotVersion.peakLayouts
-        }
-        if holds(local, homes: homes, where: \.hasLocalWins) { return SnapshotVersion.localWins }
-        if groups[local].needsRegionRules || holds(local, homes: homes, where: \.needsRegionRules)
-            || packed.contains(where: { small.packed.items[$0].needsRegionRules })
-        {
-            return SnapshotVersion.regionRules
-        }
-        if holds(local, homes: homes, where: \.keepsEveryEntry) {
-            return SnapshotVersion.sealedDraws
-        }
-        if groups[local].hasLayouts || holds(local, homes: homes, where: { $0.layout != nil }) {
-            return SnapshotVersion.layouts
-        }
-        if !groups[local].isEmpty || !openReleases(local).isEmpty
-            || holds(local, homes: homes, where: \.needsDraws)
-            || packed.contains(where: { small.packed.items[$0].needsDraws })
-        {
-            return SnapshotVersion.draws
-        }
-        if holds(local, homes: homes, where: \.needsLiveShop)
-            || packed.contains(where: { small.packed.items[$0].needsLiveShop })
-        {
-            return SnapshotVersion.liveShop
-        }
-        if !retired.shards[local].others.isEmpty { return SnapshotVersion.lifecycle }
-        if books[local].hasCorrections || homes.contains(where: { treasuries[$0].hasCorrections }) {
-            return SnapshotVersion.corrections
-        }
-        if !retired.shards[local].rains.isEmpty || books[local].hasSettlements {
-            return SnapshotVersion.retiredRains
-        }
-        var hasSecret =
-            homes.contains { treasuries[$0].definition.userSecret != nil }
-            || small.packed.sorted[local].contains { small.packed.items[Int($0)].hasSecret }
-        for slot in 0..<slices.count where !hasSecret && slices[slot].localShard == local {
-            hasSecret = pools[slices[slot].poolIndex].definition.userSecret != nil
-        }
-        if hasSecret || books[local].hasTextUsers { return SnapshotVersion.textUsers }
-        return isPlain ? SnapshotVersion.plain : SnapshotVersion.archivedOrders
-    }
-
-    /// True if an unpacked pool with a part on the shard matches.
-    private func holds(_ local: Int, homes: [Int], where matches: (PoolDefinition) -> Bool) -> Bool
-    {
         for slot in 0..<slices.count where slices[slot].localShard == local {
-            if matches(pools[slices[slot].poolIndex].definition) { return true }
+            need(SnapshotVersion.oldest(for: pools[slices[slot].poolIndex].definition))
         }
-        return homes.contains { matches(treasuries[$0].definition) }
-            || books[local].definitions.joined().contains(where: matches)
+        for sku in books[local].definitions.joined() { need(SnapshotVersion.oldest(for: sku)) }
+        need(SnapshotVersion.ownBooks, if: books[local].needsOwnBooks)
+        need(SnapshotVersion.peakLayouts, if: groups[local].hasPeakLayouts)
+        need(SnapshotVersion.regionRules, if: groups[local].needsRegionRules)
+        need(SnapshotVersion.layouts, if: groups[local].hasLayouts)
+        need(SnapshotVersion.draws, if: !groups[local].isEmpty || !openReleases(local).isEmpty)
+        need(SnapshotVersion.lifecycle, if: !retired.shards[local].others.isEmpty)
+        need(SnapshotVersion.corrections, if: books[local].hasCorrections)
+        need(SnapshotVersion.retiredRains, if: !retired.shards[local].rains.isEmpty)
+        need(SnapshotVersion.retiredRains, if: books[local].hasSettlements)
+        need(SnapshotVersion.textUsers, if: books[local].hasTextUsers)
+        return version
     }
 
     /// The approximate size in bytes of the pools of all served shards in snapshots.

@@ -161,10 +161,14 @@ enum PoolInfo {
     ) -> [Value.Field] {
         let definition = treasury.definition
         let state = treasury.state
-        let draft = PoolDraft(
-            definition, terms: treasury.terms, offer: treasury.offer, units: treasury.funded)
+        var current = PoolDraft(definition)
+        current.terms = treasury.terms
+        if definition.kind == .stock { current.units = treasury.funded }
+        if let offer = treasury.offer {
+            (current.amountFen, current.holdMs) = (offer.priceFen, offer.holdMs)
+        }
         func shown(_ option: PoolOption) -> Value.Field {
-            .init(option.rawValue, draft.value(of: option) ?? .integer(0))
+            .init(option.rawValue, current.value(of: option) ?? .integer(0))
         }
         // The rain's total is exact, so once it is closed, all money that is neither granted nor
         // quarantined has been returned. Before that, only the money that operators retired has.
@@ -244,7 +248,9 @@ enum PoolInfo {
         }
         for option in PoolOption.allCases
         where !fields.contains(where: { $0.key == option.rawValue }) {
-            if let value = draft.value(of: option) { fields.append(.init(option.rawValue, value)) }
+            if let value = current.value(of: option) {
+                fields.append(.init(option.rawValue, value))
+            }
         }
         return fields + treasury.timeline.fields(treasury)
     }
@@ -288,14 +294,6 @@ extension PoolDefinition {
         // The home chooses automatic slices to suit the draw.
         guard slices != 0, let text = PoolRules.drawSlicesProblem(planned) else { return nil }
         return PoolProblem(.slices, .conflict, text)
-    }
-
-    /// The text of an option that was left out is empty.
-    var shopOptions: [(key: String, text: String)] {
-        [
-            ("tiers", tiers.spelled), ("require", eligibility.tag), ("room", eligibility.room),
-            ("exclude", eligibility.excludedTag), ("group", group?.name ?? ""),
-        ]
     }
 }
 

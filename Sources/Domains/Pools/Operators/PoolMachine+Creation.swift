@@ -174,6 +174,7 @@ extension PoolDefinition {
         }
         wanted.userSecret = userSecret
         wanted.recordedMaker = recordedMaker
+        wanted.hasOptionBlock = hasOptionBlock
         wanted.hasLocalWins = hasLocalWins
         wanted.draw?.createdMs = draw?.createdMs ?? 0
         wanted.draw?.keepsEveryEntry = keepsEveryEntry

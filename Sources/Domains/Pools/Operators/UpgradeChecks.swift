@@ -6,44 +6,27 @@ import EdgeWire
 
 /// Rejects commands that some node could not read yet, during a rolling upgrade.
 enum UpgradeChecks {
-    /// Rejects a creation that nodes before `ProtocolVersion.liveShop` could not read.
-    static func rejectsShopOptions(
-        _ request: Request, _ payload: Payload?, into effects: inout EffectBuffer
-    ) -> Bool {
-        guard case .definition(let definition, _) = payload, definition.needsLiveShop else {
-            return false
+    /// Why some node could not read or replay a new pool; nil if all can.
+    static func problem(creating pool: PoolDefinition, spoken: UInt16) -> String? {
+        if spoken < ProtocolVersion.poolRecords, pool.tiers.hasSpacesInNames {
+            return PoolProblem.prizeNamesNeedUpgrade
         }
-        effects.fail(
-            request.ticket, .tryAgain,
-            "TIERS, REQUIRE and ROOM need protocol \(ProtocolVersion.liveShop) on every node; "
-                + "finish the upgrade", waits: false)
-        return true
-    }
-
-    /// Rejects a creation that nodes before `ProtocolVersion.draws` could not read.
-    static func rejectsRules(
-        _ request: Request, _ payload: Payload?, into effects: inout EffectBuffer
-    )
-        -> Bool
-    {
-        guard case .definition(let definition, _) = payload, definition.needsDraws else {
-            return false
+        let draft = PoolDraft(pool)
+        let declared = OptionDeclaration.all(of: pool.kind.family)
+        if let late = declared.first(where: {
+            $0.since > spoken && draft.value(of: $0.option) != nil
+        }) {
+            // The error names all options of that protocol, of rains and SKUs alike.
+            let all = OptionDeclaration.all(of: .rain) + OptionDeclaration.all(of: .stock)
+            let names = PoolOption.allCases.filter { option in
+                all.contains { $0.option == option && $0.since == late.since }
+            }.map(\.keyword)
+            return "\(names.listed(with: "and")) \(names.count == 1 ? "needs" : "need") "
+                + "protocol \(late.since) on every node; finish the upgrade"
         }
-        effects.fail(
-            request.ticket, .tryAgain,
-            "DRAW, GROUP, EXCLUDE and named prizes need protocol \(ProtocolVersion.draws) on every "
-                + "node; finish the upgrade", waits: false)
-        return true
-    }
-
-    /// Rejects a creation that nodes before `ProtocolVersion.poolRecords` would not replay.
-    static func rejectsPrizeNames(
-        _ request: Request, _ payload: Payload?, into effects: inout EffectBuffer
-    ) -> Bool {
-        guard case .definition(let definition, _) = payload, definition.tiers.hasSpacesInNames
-        else { return false }
-        effects.fail(request.ticket, .tryAgain, PoolProblem.prizeNamesNeedUpgrade, waits: false)
-        return true
+        guard spoken < ProtocolVersion.draws, pool.needsDraws else { return nil }
+        return "DRAW, GROUP, EXCLUDE and named prizes need protocol \(ProtocolVersion.draws) on "
+            + "every node; finish the upgrade"
     }
 
     /// Rejects a request that only `ProtocolVersion.wallets` has. Call it while some node runs an

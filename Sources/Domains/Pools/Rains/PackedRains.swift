@@ -21,11 +21,7 @@ struct PackedRain: Sendable {
     let isClosed: Bool
     let isArchived: Bool
     let quarantined: Int32
-    let hasSecret: Bool
-    let needsLiveShop: Bool
-    let needsDraws: Bool
-    let needsRegionRules: Bool
-    let needsPoolRecords: Bool
+    let snapshotVersion: UInt32
     /// See `KnownPool.isLive`.
     let isLive: Bool
     let claimCount: Int32
@@ -54,11 +50,7 @@ struct PackedRain: Sendable {
         isClosed = treasury.isClosed
         isArchived = slice.isArchived
         quarantined = Int32(slice.books.quarantined)
-        hasSecret = treasury.definition.userSecret != nil
-        needsLiveShop = treasury.definition.needsLiveShop
-        needsDraws = treasury.definition.needsDraws
-        needsRegionRules = treasury.definition.needsRegionRules
-        needsPoolRecords = treasury.needsPoolRecords
+        snapshotVersion = treasury.snapshotVersion
         claimCount = Int32(slice.claimCount)
         sender = treasury.definition.sender
         isLive = !treasury.isClosed && !treasury.definition.isSpent(granted: slice.books.granted)

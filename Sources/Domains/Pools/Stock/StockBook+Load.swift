@@ -204,10 +204,14 @@ struct StockLoader: ~Copyable {
         if try integer(UInt8.self) != 0 { definition.userSecret = try bits() }
     }
 
-    private mutating func layout() throws(StockSnapshotError) -> SliceLayout {
+    private mutating func blob() throws(StockSnapshotError) -> [UInt8] {
         var bytes: [UInt8] = []
         for _ in 0..<(try integer(UInt16.self)) { bytes.append(try integer(UInt8.self)) }
-        guard let layout = SliceLayout.stored(bytes) else { throw .inconsistent("layout") }
+        return bytes
+    }
+
+    private mutating func layout() throws(StockSnapshotError) -> SliceLayout {
+        guard let layout = SliceLayout.stored(try blob()) else { throw .inconsistent("layout") }
         return layout
     }
 
@@ -251,6 +255,9 @@ struct StockLoader: ~Copyable {
         }
         (definition.durability, definition.recordedMaker) = (stored.durability, stored.maker)
         definition.initial = try terms()
+        if stored.hasOptionBlock, !OptionBlock.read(try blob(), into: &definition) {
+            throw .inconsistent("options")
+        }
         return definition
     }
 

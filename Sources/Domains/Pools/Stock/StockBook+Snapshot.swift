@@ -167,20 +167,23 @@ extension StockBook {
         if !room.isEmpty { flags |= StockSnapshot.roomFlag }
         if definition.needsDraws { flags |= StockSnapshot.rulesFlag }
         if definition.layout != nil { flags |= StockSnapshot.layoutFlag }
-        flags |= (definition.regionRule.rawValue << StockSnapshot.regionRuleShift)
+        flags |= (definition.flaggedRegionRule.rawValue << StockSnapshot.regionRuleShift)
         sink.append(integer: flags)
         if !tag.isEmpty { write(Text64(tag), into: &sink) }
         if !room.isEmpty { write(Text64(room), into: &sink) }
         if definition.needsDraws { writeRules(of: definition, into: &sink) }
-        if let layout = definition.layout {
-            sink.append(integer: UInt16(layout.storedBytes.count))
-            layout.storedBytes.withUnsafeBytes { sink.append($0) }
-        }
+        if let layout = definition.layout { write(blob: layout.storedBytes, into: &sink) }
         write(definition.commitment, into: &sink)
         sink.append(integer: DurabilityByte(definition).rawValue)
         sink.append(integer: definition.initial.opensMs)
         sink.append(integer: definition.initial.closesMs)
         sink.append(integer: definition.initial.limit)
+        if definition.hasOptionBlock { write(blob: OptionBlock.bytes(of: definition), into: &sink) }
+    }
+
+    private static func write(blob: [UInt8], into sink: inout ByteSink) {
+        sink.append(integer: UInt16(blob.count))
+        blob.withUnsafeBytes { sink.append($0) }
     }
 
     private static func writeRules(of definition: PoolDefinition, into sink: inout ByteSink) {

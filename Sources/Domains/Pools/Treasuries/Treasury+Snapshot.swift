@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
@@ -13,8 +14,14 @@ extension Treasury {
         hasCorrectionLog || control.drains || control.withholds || doubtfulUnits > 0
     }
 
-    /// True if it holds what came with `ProtocolVersion.poolRecords`.
-    var needsPoolRecords: Bool { !events.isEmpty || definition.needsPoolRecords }
+    /// The oldest format of a snapshot that can store this treasury.
+    var snapshotVersion: UInt32 {
+        let version = SnapshotVersion.oldest(for: definition)
+        if needsOwnBooks || owesTotals || !events.isEmpty {
+            return max(version, SnapshotVersion.ownBooks)
+        }
+        return hasCorrections ? max(version, SnapshotVersion.corrections) : version
+    }
 
     /// In the byte of flags: the events follow it.
     private static let eventsFlag: UInt8 = 4

@@ -89,7 +89,7 @@ extension APIOperation {
     private static func schema(_ argument: PoolArgument) -> Schema {
         switch argument.type {
         case .pool, .order, .user, .region, .request, .refundID, .payment, .wallet, .feeWallet,
-            .seed, .cursor, .tiers, .tag, .room, .excludedTag, .group, .note:
+            .seed, .cursor, .tiers, .tag, .name, .note:
             .text
         case .count, .fen, .seconds, .opens, .closes, .slices: quantity
         case .regions: .oneOf([.scalar("object"), .text])
