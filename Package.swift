@@ -178,7 +178,8 @@ targets += layer(
     core: [
         module("EdgeLedger", at: "Pools/EdgeLedger", uses: "EdgeMemory", "EdgeTypes"),
         module(
-            "Pools", uses: "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMemory",
+            "Pools", uses: "Strictness", "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire",
+            "EdgeMemory",
             "EdgeTypes", "Quantities", "JSON", exclude: ["EdgeLedger", "README.md"]),
         // The ids and messages that rooms, inboxes and wallets share.
         module(
@@ -188,13 +189,14 @@ targets += layer(
         module("ViewerProtocol", at: "Rooms/ViewerProtocol", uses: "JSON", "EdgeMemory"),
         module("WordFilter", at: "Rooms/WordFilter", exclude: ["generate-tables.py"]),
         module(
-            "Rooms", uses: "RoomTypes", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWire",
+            "Rooms", uses: "Strictness", "RoomTypes", "EdgeMachine", "ViewerProtocol", "WordFilter",
+            "EdgeWire",
             "EdgeMemory", "EdgeTypes", "JSON",
             exclude: ["README.md", "RoomTypes", "ViewerProtocol", "WordFilter"]),
         domain("Inboxes", alsoUses: "RoomTypes"),
-        domain("Wallets", alsoUses: "RoomTypes", "EdgeCluster", "Quantities", "JSON"),
+        domain("Wallets", alsoUses: "Strictness", "RoomTypes", "EdgeCluster", "Quantities", "JSON"),
         domain("Locks"),
-        domain("Timers", alsoUses: "Quantities", "JSON"),
+        domain("Timers", alsoUses: "Strictness", "Quantities", "JSON"),
         domain("RateLimits"),
     ])
 
@@ -248,7 +250,8 @@ targets += layer(
     "Sources/Node",
     core: [
         module(
-            "EdgeCore", uses: "Pools", "Locks", "Timers", "RateLimits", "Rooms", "Inboxes",
+            "EdgeCore", uses: "Strictness", "Pools", "Locks", "Timers", "RateLimits", "Rooms",
+            "Inboxes",
             "Wallets", "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMemory",
             "EdgeTypes"),
         module(
@@ -262,7 +265,8 @@ targets += layer(
             "Procedures", uses: "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Inboxes",
             "Pools", "Quantities", "RoomTypes", "Rooms", "Wallets"),
         module(
-            "Cashier", uses: "EdgeMachine", "EdgeMemory", "EdgeTypes", "Procedures", "Quantities",
+            "Cashier", uses: "Strictness", "EdgeMachine", "EdgeMemory", "EdgeTypes", "Procedures",
+            "Quantities",
             "Wallets"),
         module("Admission", uses: "EdgeMachine"),
     ],
@@ -279,7 +283,8 @@ targets += layer(
             "EdgeBus", uses: "Authentication", "COpenSSL", "EdgeCluster", "EdgeMemory", "EdgeTypes",
             "EdgeWire", "NodeBasics", "NIOCore", "NIOPosix", exclude: ["README.md"]),
         module(
-            "Sinks", uses: "Authentication", "EdgeMachine", "EdgeReconciler", "EdgeStores",
+            "Sinks", uses: "Strictness", "Authentication", "EdgeMachine", "EdgeReconciler",
+            "EdgeStores",
             "EdgeTypes", "EventQueues", "HTTPCalls", "NodeBasics", "OutboundHTTP", "RedisSync",
             "Logging", "NIOPosix"),
         module(
@@ -364,7 +369,8 @@ targets += layer(
     "simulator",
     core: [
         module(
-            "Simulator", uses: "Cashier", "EdgeRecovery", "EdgeCore", "EdgeReconciler",
+            "Simulator", uses: "Strictness", "Cashier", "EdgeRecovery", "EdgeCore",
+            "EdgeReconciler",
             "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory",
             "EdgeTypes", "Rooms", "ViewerProtocol", "EdgeMachine", "Locks", "Timers", "RateLimits",
             "Inboxes", "RoomTypes", "Wallets", "JSON", "EdgeReplica", "Procedures", "RedisSync",
@@ -380,7 +386,8 @@ targets += layer(
             "EdgeCluster", "EdgeMemory", "EdgeTypes", "EdgeReconciler", "EdgeMachine", "Admission",
             "Rooms", "RoomTypes", "ViewerProtocol", "Histogram"),
         module(
-            "ScenarioFiles", uses: "StrictYAML", "CapacitySimulator", "Simulator", "EdgeTypes",
+            "ScenarioFiles", uses: "Strictness", "StrictYAML", "CapacitySimulator", "Simulator",
+            "EdgeTypes",
             "Quantities", "TopologyFiles", "EdgeCluster"),
     ])
 
@@ -427,35 +434,41 @@ targets += layer(
         test("ViewerProtocolTests", uses: "ViewerProtocol", "JSON", "EdgeMemory"),
         test("WordFilterTests", uses: "WordFilter", "TestRun"),
         test(
-            "RoomsTests", uses: "Rooms", "Inboxes", "RoomTypes", "ViewerProtocol", "EdgeMachine",
+            "RoomsTests", uses: "Strictness", "Rooms", "Inboxes", "RoomTypes", "ViewerProtocol",
+            "EdgeMachine",
             "EdgeMemory", "EdgeTypes"),
         test("TimersTests", uses: "Timers"),
         // Drives a node's cores as the server does, for the tests of each domain.
         module(
-            "CoreTestSupport", uses: "EdgeCore", "EdgeLedger", "EdgeMachine", "EdgeMemory",
+            "CoreTestSupport", uses: "Strictness", "EdgeCore", "EdgeLedger", "EdgeMachine",
+            "EdgeMemory",
             "EdgeTypes", "EdgeWire", "Pools", "Procedures", "Rooms", "ViewerProtocol", "Wallets"),
         test(
             "EdgeCoreTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeMachine",
             "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools"),
         test(
-            "CorePoolsTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeLedger",
+            "CorePoolsTests", uses: "Strictness", "CoreTestSupport", "EdgeCluster", "EdgeCore",
+            "EdgeLedger",
             "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools", "Procedures",
             "Quantities", "RoomTypes", "Timers", "Wallets"),
         test(
             "CoreRainsTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeLedger",
             "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools", "Procedures"),
         test(
-            "CoreStockTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeLedger",
+            "CoreStockTests", uses: "Strictness", "CoreTestSupport", "EdgeCluster", "EdgeCore",
+            "EdgeLedger",
             "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools"),
         test(
-            "CoreWalletsTests", uses: "Cashier", "CoreTestSupport", "EdgeCluster", "EdgeCore",
+            "CoreWalletsTests", uses: "Strictness", "Cashier", "CoreTestSupport", "EdgeCluster",
+            "EdgeCore",
             "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Procedures",
             "RoomTypes", "Rooms", "Wallets"),
         test(
             "CoreRoomsTests", uses: "CoreTestSupport", "EdgeCore", "EdgeMachine", "EdgeMemory",
             "EdgeTypes", "Rooms"),
         test(
-            "CoreCoordinationTests", uses: "CoreTestSupport", "EdgeCore", "EdgeMachine",
+            "CoreCoordinationTests", uses: "Strictness", "CoreTestSupport", "EdgeCore",
+            "EdgeMachine",
             "EdgeMemory", "EdgeTypes", "EdgeWire", "Timers"),
         test("EdgeRecoveryTests", uses: "EdgeRecovery", "EdgeLedger", "EdgeCluster", "EdgeTypes"),
         test(
@@ -463,7 +476,8 @@ targets += layer(
             "EdgeLedger", "EdgeCluster", "EdgeJournal", "EdgeReconciler", "EdgeTypes"),
         test("AdmissionTests", uses: "Admission", "EdgeMachine"),
         test(
-            "SimulatorTests", uses: "Simulator", "EdgeMachine", "EdgeReconciler", "EdgeRecovery",
+            "SimulatorTests", uses: "Strictness", "Simulator", "EdgeMachine", "EdgeReconciler",
+            "EdgeRecovery",
             "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster",
             "EdgeMemory", "EdgeTypes", "Rooms", "TestRun"),
     ],
@@ -535,7 +549,7 @@ if let purpose = environment["DOWNPOUR_BUILD"] {
         "Pools", "EdgeLedger", "RoomTypes", "ViewerProtocol", "WordFilter", "Inboxes", "Locks",
         "Timers", "RateLimits", "EdgeReconciler", "EdgeStores", "EdgeCore", "EdgeReplica",
         "Admission", "NodeBasics", "Authentication", "EdgeBus", "EdgeWebSocket", "EdgeServer",
-        "AllocationTest",
+        "AllocationTest", "Strictness",
         // The demo's rain pays into wallets, and the demo ends with an audit of every row.
         "Wallets", "Audit", "Checkpoints", "StoreRetention",
     ]

@@ -1,6 +1,7 @@
 import EdgeCore
 import EdgeMachine
 import EdgeTypes
+import Strictness
 import Testing
 
 @testable import CoreTestSupport
@@ -63,8 +64,8 @@ struct CoordinationInputTests {
     func cron(rest: String, readings: [String]) throws {
         let line =
             "timer.set t cron " + "0 0 20 \(rest)".split(separator: " ").joined(separator: "\t")
-        let strict = DomainCore(domains: Domain.all(ambiguousCron: OptionalRule(isOn: true)))
-        let lenient = DomainCore()
+        let strict = DomainCore()
+        let lenient = DomainCore(domains: Domain.all(rules: Rules(level: .off)))
         let (accepted, reply) = (try lenient.ask(line), try strict.ask(line))
         #expect((reply == accepted) == readings.isEmpty)
         for reading in readings { #expect("\(strict.answers)".contains(reading)) }

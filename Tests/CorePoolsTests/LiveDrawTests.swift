@@ -5,6 +5,7 @@ import EdgeTypes
 import EdgeWire
 import Pools
 import Procedures
+import Strictness
 import Testing
 
 @testable import CoreTestSupport
@@ -95,7 +96,7 @@ struct LiveDrawTests {
         "a last round without entries begins again at its first entry", arguments: [1, 4],
         [false, true])
     func emptyRound(slices: Int, isStrict: Bool) throws {
-        let core = DomainCore(shards: 16) { $0.lateRounds.isOn = isStrict }
+        let core = DomainCore(shards: 16) { $0.rules.set(.lateRounds, isOn: isStrict) }
         func grab(_ users: ClosedRange<Int>) throws -> Set<String> {
             try Set(users.map { try core.word("RAIN.GRAB r \($0)") })
         }

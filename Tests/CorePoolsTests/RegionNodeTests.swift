@@ -3,6 +3,7 @@ import EdgeCore
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Strictness
 import Testing
 
 @testable import CoreTestSupport
@@ -19,7 +20,7 @@ struct RegionNodeTests {
     /// home of pool `a`.
     private static func node(without: [ShardID] = [], isStrict: Bool = false) -> EdgeNode {
         var configuration = NodeConfiguration(shards: shards, node: 0, nodes: 4)
-        configuration.poolRegions.isOn = isStrict
+        configuration.rules.set(.poolRegions, isOn: isStrict)
         var node = EdgeNode(configuration)
         for shard in 0..<ShardID(shards) { node.setOwner(of: shard, to: owner(of: shard)) }
         for shard in without { node.setOwner(of: shard, to: EdgeNode.noOwner) }

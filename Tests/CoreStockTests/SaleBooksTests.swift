@@ -3,6 +3,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Strictness
 import Testing
 
 @testable import CoreTestSupport
@@ -10,9 +11,7 @@ import Testing
 
 @Suite("Sales beside a team's own books")
 struct SaleBooksTests {
-    private let core = DomainCore(shards: 16) {
-        ($0.keepsSaleBooks, $0.endedReservations.isOn) = (true, true)
-    }
+    private let core = DomainCore(shards: 16)
 
     /// The reply to a command, after time has passed for the rounds that it may need.
     private func reply(_ line: String) throws -> Value {
@@ -86,7 +85,7 @@ struct SaleBooksTests {
         "the retry of an ended reservation gets `ended` only under the rule",
         arguments: [false, true])
     func ended(isStrict: Bool) throws {
-        let core = DomainCore { $0.endedReservations.isOn = isStrict }
+        let core = DomainCore { $0.rules.set(.endedReservations, isOn: isStrict) }
         try core.pool("STOCK.CREATE s UNITS 9 HOLD 1")
         let orders = try (1...3).map { try core.order("STOCK.RESERVE s \($0) 1 r") }
         try core.pool("ORDER.CANCEL \(orders[0])")
@@ -181,7 +180,7 @@ struct SaleBooksTests {
 
     @Test("what a home held when it lost entries is not returned", arguments: [false, true])
     func totalsAfterLossOfHome(fromSnapshots: Bool) throws {
-        let core = DomainCore(shards: 4) { ($0.keepsSaleBooks, $0.settlesPools) = (true, true) }
+        let core = DomainCore(shards: 4)
         try core.pool("STOCK.CREATE s UNITS 1000 SLICES 4")
         for shard in core.node.shardIDs {
             core.step { $0.replicas = [.fence(shard), .lostEntries(shard)] }

@@ -5,6 +5,7 @@ import EdgeTypes
 import EdgeWire
 import Pools
 import Procedures
+import Strictness
 import Testing
 
 /// A store that has the node's journal so far.
@@ -160,7 +161,7 @@ final class StoredNode {
         else {
             return Answer(Reply(ticket: .unassigned, shape: .error, error: question.failure), .null)
         }
-        switch try question.answer(.unassigned, from: store) {
+        switch try question.answer(.unassigned, from: store, rules: .newest) {
         case .reply(let reply, let body): return Answer(reply, body ?? .null)
         case .again(let request, let payload): return node.send(Ask(request, payload))
         }

@@ -109,7 +109,6 @@ struct WalletBlameTests {
 
     @Test("refunds that keep getting a vague code hold up no others", arguments: [false, true])
     func vagueRefunds(isListed: Bool) throws {
-        till.debtRules = OptionalRule(isOn: true)
         paced.rejected = (1, vagueRejection(isListed: isListed))
         let payments = try (0..<41).map(paced.topUp)
         for (number, payment) in payments.dropLast().enumerated() {
@@ -129,7 +128,6 @@ struct WalletBlameTests {
 
     @Test("with the rule, the provider has to reject no refund that follows another too closely")
     func spacedRefunds() throws {
-        till.spacesRefunds = true
         let payment = try paced.topUp(1)
         for part in 0..<3 { try paced.begin(.refund, "\(payment) \(part) \(part + 1)") }
         try paced.pass(ms: 150_000, strideMs: 500)

@@ -161,11 +161,11 @@ struct WalletCaseTests {
 
     @Test("a cart's refund that came during an upgrade books itself afterwards")
     func upgrade() throws {
-        till.holdsCases = false
+        till.spoken = ProtocolVersion.heldCases - 1
         let (a, _, payment) = try till.cart()
         #expect(try till.bookRefund("n", 2_200, of: payment) == "case")
         #expect(try till.details(a, "state", "case") == ["paid", "-"])
-        till.holdsCases = true
+        till.spoken = ProtocolVersion.newest
         try till.wait(seconds: 20)
         #expect(try till.details(a, "state") == ["refunded"] && till.openCases.isEmpty)
     }

@@ -5,6 +5,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Procedures
+import Strictness
 import Testing
 import Wallets
 
@@ -21,13 +22,10 @@ final class Till {
     var lastReply: CoreAnswer?
     /// The calls that the provider rejects without acting on them.
     var rejected: [ProviderCall] = []
-    var accounts: [String: ProviderAccount] = [:]
-    var keepsRejectedPayouts = false
-    var spacesRefunds = false
-    var holdsCases = true
-    var knowsDebts = true
-    /// The rules `refundDebts` and `payoutHolds`.
-    var debtRules = OptionalRule()
+    var accounts = ["wx": ProviderAccount(key: "wx", names: ["wx"])]
+    var rules = Rules.newest
+    /// The protocol that the cashier takes the cluster to speak.
+    var spoken = ProtocolVersion.newest
     var rejectsAccount = false
     /// With `rejectsAccount`, the code does not say whose fault it is.
     var isAmbiguous = false
@@ -49,19 +47,20 @@ final class Till {
     }
 
     var cashier: Cashier {
-        var cashier = Cashier(
-            shards: 2, nowMs: core.now.wallMs + aheadMs, providers: ["wx"], booksOrders: false,
-            quietMs: 30_000
+        Cashier(
+            rules: rules, spoken: spoken, shards: 2, nowMs: core.now.wallMs + aheadMs,
+            accounts: accounts, booksOrders: false, quietMs: 30_000
         ) { bytes in
             (0..<16).map { salt in
                 UInt8(truncatingIfNeeded: bytes.withUnsafeBytes { Hash64.bytes($0, salt: salt) })
             }
         }
-        (cashier.accounts, cashier.keepsRejectedPayouts) = (accounts, keepsRejectedPayouts)
-        (cashier.holdsCases, cashier.spacesRefunds) = (holdsCases, spacesRefunds)
-        cashier.knowsDebts = knowsDebts && holdsCases
-        (cashier.refundDebts, cashier.payoutHolds) = (debtRules, debtRules)
-        return cashier
+    }
+
+    /// Sets the rules `refundDebts` and `payoutHolds`.
+    func setDebtRules(isOn: Bool) {
+        rules.set(.refundDebts, isOn: isOn)
+        rules.set(.payoutHolds, isOn: isOn)
     }
 
     /// The reply's fields as texts; none if the listener has died after `steps` steps.
@@ -425,7 +424,7 @@ struct WalletCashierTests {
         try till.reverseTopUp()
         let second = try till.topUp("s")
         #expect(try till.run(.payout, "wx q 701 wallet user:1 account a") == ["error": "frozen"])
-        till.knowsDebts = false
+        till.spoken = ProtocolVersion.refundDebts - 1
         #expect(try till.payout("q") == ["error": "frozen"])
         #expect(try till.run(.refund, "\(second) a 1") == ["error": "frozen"])
         #expect(try till.payout() == first)

@@ -3,6 +3,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
+import Strictness
 import Testing
 import Wallets
 
@@ -251,7 +252,7 @@ struct WalletFactsTests {
     @Test("under the strict setting, a rejected payout never pays", arguments: [false, true])
     func oneOutcome(isStrict: Bool) throws {
         let till = Till()
-        till.keepsRejectedPayouts = isStrict
+        till.rules.set(.rejectedPayouts, isOn: isStrict)
         let line = "wx p 100 wallet user:ann account a"
         #expect(try till.run(.payout, line)["error"] != nil)
         _ = try till.topUp()

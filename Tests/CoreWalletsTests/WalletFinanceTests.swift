@@ -4,6 +4,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
+import Strictness
 import Testing
 import Wallets
 
@@ -11,10 +12,13 @@ import Wallets
 
 @Suite("Looking up, reversing and freezing")
 struct WalletFinanceTests {
-    private func funded(_ change: (inout WalletSettings) -> Void = { _ in }) throws -> DomainCore {
+    private func funded(rules: Rules = .newest, _ change: (inout WalletSettings) -> Void = { _ in })
+        throws -> DomainCore
+    {
         var settings = WalletSettings()
         change(&settings)
-        let core = DomainCore(shards: 4, domains: Domain.all(hasStore: true, wallets: settings))
+        let core = DomainCore(
+            shards: 4, domains: Domain.all(rules: rules, hasStore: true, wallets: settings))
         _ = try core.settled("wallet.transfer external:bank user:1 1000 first")
         return core
     }
@@ -110,9 +114,8 @@ struct WalletFinanceTests {
         "a debt is shown, and under the strict rules stops all but its repayment",
         arguments: [false, true], ["user:2", "user@east:2"])
     func debtor(isStrict: Bool, wallet: String) throws {
-        var settings = WalletSettings()
-        settings.strictRules.isOn = isStrict
-        let core = DomainCore(shards: 32, domains: Domain.all(hasStore: true, wallets: settings))
+        let rules = Rules(level: isStrict ? .newest : .off)
+        let core = DomainCore(shards: 32, domains: Domain.all(rules: rules, hasStore: true))
         core.step { $0.regions = ClusterRegions(names: ["east"], ofNode: [0]) }
         let debts = try #require(WalletName(wallet)).debtWallet.description
         let id = try #require(
@@ -204,7 +207,7 @@ struct WalletFinanceTests {
 
     @Test("only the strict rule rejects paying oneself", arguments: [false, true])
     func selfPayment(isStrict: Bool) throws {
-        let core = try funded { $0.selfPayments.isOn = isStrict }
+        let core = try funded(rules: Rules(level: isStrict ? .newest : .off))
         _ = try core.create(.stock, "sku", fen: 10)
         #expect(try (buy(on: core, from: WalletName(user: 1)) == .text("paid")) != isStrict)
     }
@@ -269,7 +272,10 @@ extension DomainCore {
             command.spec, words: words.dropFirst().map { Array($0.utf8) })
         var procedure: (any Procedure)?
         if command == .find { procedure = try RequestFind(given) }
-        let cashier = Cashier(shards: shards, nowMs: 0, providers: [], booksOrders: false) { $0 }
+        let cashier = Cashier(
+            rules: .newest, spoken: ProtocolVersion.newest, shards: shards, nowMs: 0, accounts: [:],
+            booksOrders: false
+        ) { $0 }
         if command == .reverse { procedure = try cashier.reverse(given) }
         if command == .holdInfo { procedure = HoldFind(given) }
         var step = procedure?.start() ?? .command(command.declared, given)

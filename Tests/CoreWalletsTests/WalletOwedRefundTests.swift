@@ -37,8 +37,6 @@ struct WalletOwedRefundTests {
 
     private let till = Till()
 
-    init() { till.debtRules.isOn = true }
-
     @Test("a decision changes only where the money goes", arguments: 0..<4, [true, false])
     func decision(way: Int, isPriced: Bool) throws {
         let order = try till.paidOrder(isPriced: isPriced)
@@ -78,7 +76,7 @@ struct WalletOwedRefundTests {
         "another refund of the same amount leaves the case open, at every level",
         arguments: [true, false], [true, false])
     func sameAmount(isStrict: Bool, isPriced: Bool) throws {
-        till.debtRules.isOn = isStrict
+        till.setDebtRules(isOn: isStrict)
         let order = try till.paidOrder(isPriced: isPriced)
         let id = try till.reject(300, of: order)
         #expect(try till.order(.refund, "\(order) b 300")["state"] == "succeeded")
@@ -92,10 +90,10 @@ struct WalletOwedRefundTests {
         "a refund that has failed during an upgrade takes each decision afterwards",
         arguments: 0..<4)
     func upgrade(way: Int) throws {
-        till.knowsDebts = false
+        till.spoken = ProtocolVersion.refundDebts - 1
         let order = try till.paidOrder(isPriced: true)
         let id = try till.reject(1_100, of: order)
-        till.knowsDebts = true
+        till.spoken = ProtocolVersion.newest
         try till.run(.decide, "\(id) \(Self.decisions[way])")
         #expect(try till.destinations() == (0..<4).map { $0 == way ? 1_100 : 0 })
         #expect(try till.escrowFen(order) == 0 && till.openCases.isEmpty)
@@ -147,7 +145,7 @@ struct WalletOwedRefundTests {
 
     @Test("a failed refund that staff make in the console counts once", arguments: [true, false])
     func consoleRefundOfFailed(isPriced: Bool) throws {
-        till.debtRules.isOn = false
+        till.setDebtRules(isOn: false)
         let order = try till.paidOrder(isPriced: isPriced)
         let (id, payment) = (try till.reject(400, of: order), try till.details(order, "payment")[0])
         let failed = try #require(try till.order(.refund, "\(order) a 400")["id"])
@@ -173,7 +171,7 @@ struct WalletOwedRefundTests {
 
     @Test("a payout leaves what a case may take back", arguments: [true, false])
     func payoutDuringCase(isStrict: Bool) throws {
-        till.debtRules.isOn = isStrict
+        till.setDebtRules(isOn: isStrict)
         let (a, b, payment) = try till.cart()
         try till.order(.complete, a)
         _ = try till.bookRefund("n", 300, of: payment)

@@ -88,7 +88,6 @@ struct WalletPaidOnceTests {
         let order = try till.paidOrder(isPriced: true)
         let id = try till.reject(700, of: order)
         _ = try till.bookRefund("n", 600, of: till.details(order, "payment")[0])
-        till.debtRules.isOn = true
         try till.decide(id, "dismiss why")
         #expect(try till.details(order, "refundable") == ["500"])
         #expect(try till.order(.refund, "\(order) rest 100")["state"] == "succeeded")
@@ -191,7 +190,7 @@ struct WalletPaidOnceTests {
             "retry why", "dismiss why", "book why wallet user:1", "book why transaction t",
             "book why transaction u",
         ]
-        till.debtRules.isOn = isStrict
+        till.setDebtRules(isOn: isStrict)
         let id = try till.reject(300, of: till.paidOrder(isPriced: true))
         let first = try till.decide(id, decisions[index])
         #expect(first == (index == 1 ? "dismissed" : "closed"))
@@ -205,7 +204,6 @@ struct WalletPaidOnceTests {
 
     @Test("a decision can be repeated while its refund waits")
     func repeatWhileWaiting() throws {
-        till.debtRules.isOn = true
         let id = try till.reject(300, of: till.paidOrder(isPriced: false))
         _ = try till.core.settled("wallet.freeze \(Trade.ordersWallet)")
         for _ in 0..<2 { #expect(try till.decide(id, "book why transaction t") == "open") }
@@ -230,7 +228,7 @@ struct WalletPaidOnceTests {
 
     @Test("a bank's number pays one refund", arguments: [true, false], [true, false])
     func bankNumber(isStrict: Bool, isPriced: Bool) throws {
-        till.debtRules.isOn = isStrict
+        till.setDebtRules(isOn: isStrict)
         let (first, second) = try till.rejectTwo(of: till.paidOrder(isPriced: isPriced))
         #expect(try till.decide(first, "book why transaction t") == "closed")
         // Only the store has the first decision by then.
@@ -242,7 +240,7 @@ struct WalletPaidOnceTests {
 
     @Test("a refund in the console pays one refund", arguments: [true, false], [true, false])
     func consoleNumber(isStrict: Bool, isPriced: Bool) throws {
-        till.debtRules.isOn = isStrict
+        till.setDebtRules(isOn: isStrict)
         let order = try till.paidOrder(isPriced: isPriced)
         let (first, second) = try till.rejectTwo(of: order)
         _ = try till.bookRefund("n", 300, of: till.details(order, "payment")[0])
@@ -270,7 +268,6 @@ struct WalletPaidOnceTests {
 
     @Test("the number of a decision that was overtaken is free again", arguments: 11...15)
     func overtakenNumber(steps: Int) throws {
-        till.debtRules.isOn = true
         let (first, second) = try till.rejectTwo(of: till.paidOrder(isPriced: true))
         try till.run(.decide, "\(first) book why transaction t", steps: steps)
         try till.decide(first, "book other wallet user:1")

@@ -35,7 +35,7 @@ def test_status_names_the_level_and_each_difference_until_it_is_gone(directory, 
     assert "strict level: true\n  rules of level 0.4 are off, so: the creator of a draw" in text
     assert f"DOWNPOUR_STRICT: 0.7 on {first}, {second}; true on {odd}." in text
     assert f"DOWNPOUR_EXTRA_EVENTS: none on {first}, {second}; rain.claimed on {odd}." in text
-    assert "DOWNPOUR_STRICT is true, and rules of level 0.7 are off" in node.log()
+    assert "DOWNPOUR_STRICT is true, and rules of level 0.8 are off" in node.log()
     assert "DOWNPOUR_STRICT" not in cluster.nodes[first].log()
 
     restart(DOWNPOUR_STRICT_CRON="false", DOWNPOUR_ROOM_VIEWER_BYTES="off",

@@ -22,7 +22,7 @@ struct MarketSettingsTests {
     @Test("the market's strict level overrides the shared one")
     func levels() throws {
         func rules(_ shared: String, own: String = "") throws -> Set<StrictRule> {
-            let rules = try StrictSettings(
+            let rules = try Rules(
                 Settings(environment: [
                     "DOWNPOUR_STRICT": shared, "DOWNPOUR_MARKET_STRICT": own,
                 ]))

@@ -170,7 +170,7 @@ struct OperatorLimitTests {
         func dailyFen(_ given: [String: String]) throws -> Int64? {
             let settings = Settings(environment: given)
             return try OperatorLimits(
-                settings, rules: StrictSettings(settings), clock: MarketClock(offsetFile: nil)
+                settings, rules: Rules(settings), clock: MarketClock(offsetFile: nil)
             ).dailyFen
         }
         #expect(try [dailyFen(["DOWNPOUR_STRICT": "true"]), dailyFen([:])] == [1_000_000, nil])

@@ -1,5 +1,6 @@
 import EdgeTypes
 import RoomTypes
+import Strictness
 import Testing
 
 @testable import Rooms
@@ -49,7 +50,8 @@ struct AbuseTests {
     @Test("viewers are told of the deletion of exactly what they got", arguments: [false, true])
     func deletions(isStrict: Bool) {
         let cluster = show {
-            ($0.review, $0.followsStrictRules) = (ReviewPolicy(), isStrict)
+            $0.review = ReviewPolicy()
+            $0.rules.set(.roomPrivacy, isOn: isStrict)
             $0.sampleRate = RateLimit(perSecond: 20, burst: 20)
         }
         cluster.refuses = { _ in true }
@@ -136,7 +138,7 @@ struct AbuseTests {
 
     @Test("a strict node lists a room's members only for its host", arguments: [false, true])
     func rosters(isStrict: Bool) {
-        let cluster = show { $0.followsStrictRules = isStrict }
+        let cluster = show { $0.rules.set(.roomPrivacy, isOn: isStrict) }
         for command in [#""presence":{"channel":"room:a"}"#, rpc("room.members", #""room":"a""#)] {
             #expect(reply(to: command, 0, cluster).contains("u2"))
             #expect(reply(to: command, 1, cluster).contains(isStrict ? "only moderators" : "u2"))

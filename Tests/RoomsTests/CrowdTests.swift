@@ -106,7 +106,6 @@ struct CrowdTests {
         arguments: [true, false])
     func eachCaller(isUpgraded: Bool) {
         var settings = RoomSettings()
-        settings.followsStrictRules = true
         let crowd = Crowd(4, settings)
         if !isUpgraded { crowd.cluster.speak(ProtocolVersion.sharedReads - 1) }
         crowd.edit(.ban(Crowd.user(1), seconds: 5))

@@ -2,6 +2,7 @@ import EdgeTypes
 import Foundation
 public import Simulator
 public import StrictYAML
+import Strictness
 
 /// Scenarios in which faults are looked for, as files.
 ///
@@ -26,8 +27,9 @@ public import StrictYAML
 ///     half-failures: 12s # two links fail by half, each for so long; needs replicas
 ///     lasting-fault: 30s # one node is dead, cut off, full or stalled for so long; needs replicas
 ///     slow-node: 25s # a node has a slow disk, or keeps pausing, for so long; needs replicas
-///     retire: true      # small rains are packed, and retire when they are archived
+///     retire: true      # most rains are small, and are packed after every step
 ///     upgrade: 11       # nodes begin with this protocol (true: the oldest); a restart upgrades
+///     strict: 0.5       # the nodes' strict level; absent: mostly the newest, by the seed
 ///     rooms: {count: 3, viewers: 24} # live rooms beside the pools; needs a cluster
 ///     domains: [locks, timers, rates] # their clients run beside the pools; needs a cluster
 ///     clocks: {store-witness: true} # one machine's clock is wrong by hours and years
@@ -198,6 +200,12 @@ public enum FaultScenarioFile {
             } else {
                 scenario.isUpgraded = try upgrade.bool()
             }
+        }
+        if let strict = map.optional("strict") {
+            guard let level = StrictLevel(try strict.text()) else {
+                throw strict.unexpected("must be \(StrictLevel.choices)")
+            }
+            scenario.strict = level
         }
         if let rooms = map.optional("rooms") {
             scenario.rooms = try rooms.map { map throws(StrictYAMLError) in

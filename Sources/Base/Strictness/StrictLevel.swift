@@ -1,13 +1,14 @@
 /// The value of the setting `strict`. Each level has the rules of those before it.
-public enum StrictLevel: String, CaseIterable, Comparable, Sendable {
+public enum StrictLevel: String, CaseIterable, Comparable, Codable, Sendable {
     case off = "false"
     /// The rules of release 0.3.
     case first = "true"
     case second = "0.4"
     case third = "0.5"
     case fourth = "0.7"
+    case fifth = "0.8"
 
-    public static let newest = fourth
+    public static let newest = fifth
 
     /// The values, for an error message.
     public static let choices =

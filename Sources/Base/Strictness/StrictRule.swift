@@ -1,6 +1,6 @@
 /// A rule that a deployment should have, but that changes what an earlier release did for a
 /// legitimate call. Nodes, the shop, status, the console and the manual all read this table.
-public enum StrictRule: String, CaseIterable, Sendable {
+public enum StrictRule: Int, CaseIterable, Sendable {
     case debtors, staffLimits, recordedRefunds, rejectedPayouts, roomPrivacy, callbackStatus
     case selfPayments, staleRevocations, cleanChat, cronWeekdays, seededDraws, orderPrices
     case redirections, poolRegions, groupLayouts, lateRounds, refundDebts, payoutHolds
@@ -41,6 +41,9 @@ public enum StrictRule: String, CaseIterable, Sendable {
             (self.text, self.risk, self.chinese) = (text, risk, chinese)
         }
     }
+
+    /// The name in a node's status.
+    public var name: String { "\(self)" }
 
     public static func all(in part: Part) -> [Self] { allCases.filter { $0.entry.part == part } }
 

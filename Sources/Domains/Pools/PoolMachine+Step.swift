@@ -58,7 +58,7 @@ extension PoolMachine {
         {
             return
         }
-        if !configuration.keepsSaleBooks(log),
+        if log.spoken < ProtocolVersion.ownBooks,
             UpgradeChecks.rejectsOwnBooks(request, payload, into: &effects)
         {
             return

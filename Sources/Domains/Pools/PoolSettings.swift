@@ -1,5 +1,6 @@
 import EdgeMachine
 import EdgeTypes
+import Strictness
 
 /// The part of a core's configuration that pools need. `NodeConfiguration` describes the fields.
 package struct PoolSettings: Sendable {
@@ -15,14 +16,8 @@ package struct PoolSettings: Sendable {
     package var orderSalt: UInt64?
     package var groupSecret = Bits256.zero
     package var awaitsBans = false
-    package var lateRounds = OptionalRule()
-    package var closedPools = OptionalRule()
-    package var settlesPools = false
-    package var endedReservations = OptionalRule()
-    package var keepsSaleBooks = false
+    package var rules = Rules.newest
     package var takesLayoutAtAnySize = false
-    package var poolRegions = OptionalRule()
-    package var groupLayouts = OptionalRule()
     package var warn: @Sendable (String) -> Void = { _ in }
     package var zoneOffsetSeconds: @Sendable (String, UnixMs) -> Int? = { _, _ in nil }
     package var compactedRecords = Limits.compactedRecords
@@ -31,11 +26,6 @@ package struct PoolSettings: Sendable {
     var isArchiving: Bool { archiveAfterMs != .max || archivesOrders }
 
     package init() {}
-
-    /// True if sales may write the entries of `ProtocolVersion.ownBooks`.
-    func keepsSaleBooks(_ log: borrowing ShardLog) -> Bool {
-        keepsSaleBooks && log.spoken >= ProtocolVersion.ownBooks
-    }
 
     /// A number that differs between all cores of the cluster.
     var coreID: UInt64 { UInt64(node) << 32 | UInt64(core) }

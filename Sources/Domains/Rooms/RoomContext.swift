@@ -2,6 +2,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import RoomTypes
+import Strictness
 
 /// Where a `RoomCore` runs.
 public struct RoomPlace: Sendable {
@@ -80,10 +81,10 @@ struct RoomContext: ~Copyable {
 
     /// True if the node follows the rule. Otherwise the shell is told that it would have applied.
     mutating func applies(_ rule: RoomRule) -> Bool {
-        if !settings.followsStrictRules, !effects.skippedRules.contains(rule) {
+        if !settings.rules.has(.roomPrivacy), !effects.skippedRules.contains(rule) {
             effects.skippedRules.append(rule)
         }
-        return settings.followsStrictRules
+        return settings.rules.has(.roomPrivacy)
     }
 
     mutating func setTime(_ now: Instant) {

@@ -1,4 +1,5 @@
 public import EdgeTypes
+import Strictness
 public import WordFilter
 
 /// What an operator can set about rooms.
@@ -28,10 +29,7 @@ public struct RoomSettings: Sendable {
     public var messageRetentionMs: Int64 = 30 * 24 * 3_600_000
     public var bannedWords: WordFilter?
     public var bannedWordAction = BannedWordAction.mask
-    /// True if messages are cleaned as `ChatText` says, and blank ones are rejected.
-    public var isStrict = false
-    /// True if every `RoomRule` applies.
-    public var followsStrictRules = false
+    public var rules = Rules.newest
     /// True if WebSockets may use permessage-deflate.
     public var compresses = true
     public var review: ReviewPolicy?
@@ -42,7 +40,7 @@ public struct RoomSettings: Sendable {
     public init() {}
 }
 
-/// A rule that apps for earlier releases may not expect, so that it needs `--strict`.
+/// A rule that apps for earlier releases may not expect, so that it needs `StrictRule.roomPrivacy`.
 public enum RoomRule: Sendable {
     /// Only the host and moderators may list a room's members.
     case privateRosters

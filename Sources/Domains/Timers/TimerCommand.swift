@@ -1,6 +1,7 @@
 public import EdgeMachine
 import EdgeTypes
 import EdgeWire
+import Strictness
 
 /// The commands of timers. A case's place is its number on the bus: add at the end.
 enum TimerCommand: UInt8, CaseIterable {
@@ -69,12 +70,12 @@ enum TimerCommand: UInt8, CaseIterable {
 extension Domain {
     /// - Parameter zones: the rules by which `CRON … ZONE` finds local times.
     public static func timers(
-        zones: any TimeZoneRules, ambiguousCron: OptionalRule = OptionalRule()
+        zones: any TimeZoneRules, rules: Rules
     ) -> Domain {
         Domain(
             id: TimerRecord.domain, name: "timers", help: "Set, cancel and list timers.",
             commands: TimerCommand.allCases.map(\.spec), itemLimit: TimerMachine.timerLimit
-        ) { TimerMachine(zones: zones, ambiguousCron: ambiguousCron) }
+        ) { TimerMachine(zones: zones, rules: rules) }
     }
 }
 

@@ -2,6 +2,7 @@ public import EdgeMachine
 import EdgeMemory
 public import EdgeTypes
 import Quantities
+import Strictness
 
 /// The timers of one shard.
 ///
@@ -22,7 +23,7 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
     private static let firingsPerTick = 64
 
     private let zones: any TimeZoneRules
-    private let ambiguousCron: OptionalRule
+    private let rules: Rules
     /// True once a timer has had a request id, which older snapshots cannot hold.
     private var hasRequests = false
     private var timers = NamedTable<TimerRow>()
@@ -39,9 +40,9 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
     /// Firings that were due before this time fell into an outage.
     private var missedBeforeMs: UnixMs = 0
 
-    public init(zones: any TimeZoneRules, ambiguousCron: OptionalRule = OptionalRule()) {
+    public init(zones: any TimeZoneRules, rules: Rules) {
         self.zones = zones
-        self.ambiguousCron = ambiguousCron
+        self.rules = rules
     }
 
     public var status: MachineStatus {
@@ -104,7 +105,7 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
         }
         var dueMs = definition.atMs
         if let schedule = definition.schedule {
-            if let problem = schedule.ambiguity, ambiguousCron.rejects(problem) {
+            if let problem = schedule.ambiguity, rules.rejects(.cronWeekdays, problem) {
                 throw ArgumentError(problem)
             }
             guard let nextMs = schedule.next(afterMs: step.timeMs, zones) else {

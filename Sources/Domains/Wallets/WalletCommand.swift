@@ -1,6 +1,7 @@
 import EdgeMachine
 import EdgeTypes
 import EdgeWire
+import Strictness
 
 /// The commands of wallets. A case's place is its number on the bus: add at the end.
 public enum WalletCommand: UInt8, CaseIterable, Sendable {
@@ -84,7 +85,8 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
     /// The command as a listener submits it.
     public var declared: DeclaredCommand { Self.commands[Int(rawValue)] }
 
-    private static let commands = Domain.wallets(WalletSettings(), hasStore: false).commands
+    private static let commands = Domain.wallets(WalletSettings(), rules: .newest, hasStore: false)
+        .commands
 
     private static let request = Argument(
         "request", .request, help: "An id that makes a retry safe. It is scoped to the payer.")
@@ -314,13 +316,13 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
 
 extension Domain {
     /// - Parameter hasStore: without a store, providers' payments stay in memory for good.
-    public static func wallets(_ settings: WalletSettings, hasStore: Bool) -> Domain {
+    public static func wallets(_ settings: WalletSettings, rules: Rules, hasStore: Bool) -> Domain {
         var domain = Domain(
             id: WalletRecordType.domain, name: "wallets",
             help: "Move and hold money, and show wallets.",
             commands: WalletCommand.allCases.map(\.spec), itemLimit: WalletLimits.itemsPerCore,
             byteLimit: settings.requestLimit * RequestLog.bytesPerRequest
-        ) { WalletMachine(settings, hasStore: hasStore) }
+        ) { WalletMachine(settings, rules: rules, hasStore: hasStore) }
         domain.holdsMoney = true
         return domain
     }

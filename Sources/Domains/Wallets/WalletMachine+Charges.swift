@@ -1,6 +1,7 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Strictness
 
 /// Securing money for the pools: `Clearance` and `Charge` describe the steps.
 extension WalletMachine {
@@ -72,7 +73,7 @@ extension WalletMachine {
         guard payment.hold.from == payment.hold.to else { return }
         let problem =
             "WALLET is the wallet of the buyer of order \(payment.order.text); name the seller's"
-        if settings.selfPayments.rejects(problem) { throw WalletError(.badArgument, problem) }
+        if rules.rejects(.selfPayments, problem) { throw WalletError(.badArgument, problem) }
     }
 
     /// True if this payment has bought the order from a wallet.

@@ -1,6 +1,7 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Strictness
 
 /// The wallets of one shard, and the money of its rains and orders.
 ///
@@ -12,6 +13,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     private static let requestsPerForgetting = 4_096
 
     let settings: WalletSettings
+    let rules: Rules
     let hasStore: Bool
     var accounts = Accounts()
     var finance = FinanceState()
@@ -46,8 +48,9 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     private var nextForgettingMs = UnixMs.max
     private let passing = PassedByAddress()
 
-    public init(_ settings: WalletSettings, hasStore: Bool) {
+    public init(_ settings: WalletSettings, rules: Rules, hasStore: Bool) {
         self.settings = settings
+        self.rules = rules
         self.hasStore = hasStore
     }
 

@@ -11,10 +11,6 @@ public struct WalletSettings: Sendable {
     public var externalWallets: Set<WalletName>?
     /// The most that one transfer, hold or payout may move.
     public var largestTransferFen = Fen.max
-    /// About an order that is paid into its buyer's own wallet.
-    public var selfPayments = OptionalRule()
-    /// The strict rules that have no setting of their own.
-    public var strictRules = OptionalRule()
 
     public init() {}
 

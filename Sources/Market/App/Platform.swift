@@ -25,7 +25,7 @@ final class Platform: Sendable {
     let isBehindProxy: Bool
     /// After this time, a job or an event that a dead copy had taken goes to another copy.
     let leaseMs: Int64
-    let rules: StrictSettings
+    let rules: Rules
 
     /// Opens the database and brings its schema up to date. The edge need not be running yet.
     init(_ settings: Settings) async throws {
@@ -39,7 +39,7 @@ final class Platform: Sendable {
         logsRequests = try settings.flag("REQUEST_LOG")
         isBehindProxy = try settings.flag("BEHIND_PROXY")
         leaseMs = try settings.integer("LEASE_SECONDS", default: 30, in: 1...3_600) * 1_000
-        rules = try StrictSettings(settings)
+        rules = try Rules(settings)
         operatorLimits = try OperatorLimits(settings, rules: rules, clock: clock)
         edge = try Self.edge(settings)
         database = try await Self.database(settings)

@@ -12,7 +12,7 @@ struct OperatorLimits: Sendable {
     let dailyFen: Int64?
     private let clock: MarketClock
 
-    init(_ settings: Settings, rules: StrictSettings, clock: MarketClock) throws {
+    init(_ settings: Settings, rules: Rules, clock: MarketClock) throws {
         let isOn = rules.has(.operatorLimits)
         guard try isOn || settings.text(Self.setting) == nil else {
             throw SettingError(

@@ -2,6 +2,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
+import Strictness
 import Wallets
 
 /// The rules of payments, refunds and payouts, as procedures without I/O.
@@ -9,52 +10,50 @@ import Wallets
 /// A procedure may die after any step, and several may work on one record. So each decision is a
 /// compare-and-set, and the shard's `TradeDue` starts a new procedure until the record ends.
 public struct Cashier: Sendable {
+    let rules: Rules
+    /// The cluster's protocol.
+    private let spoken: UInt16
     let shards: Int
     let nowMs: UnixMs
-    /// The providers that can be called.
-    let providers: Set<String>
+    /// The providers that can be called, each with its account.
+    let accounts: [String: ProviderAccount]
     /// True if other providers' payments for orders are booked too.
     let booksOrders: Bool
+    let hasStore: Bool
+    /// False without one store for all nodes. A wallet's top-ups cannot be traced then.
+    let hasAllPostings: Bool
+    /// True while this node knows of a `HistoryGap` whose pause is not recorded yet.
+    let isPausing: Bool
     /// How long after its last attempt a refund or payout can no longer be on its way to the provider.
     let quietMs: Int64
-    /// False without one store for all nodes. A wallet's top-ups cannot be traced then.
-    public var hasAllPostings = true
-    /// The account of each name in `providers`.
-    public var accounts: [String: ProviderAccount] = [:]
-    /// False until the cluster speaks `ProtocolVersion.providerFacts`.
-    public var booksFacts = true
-
-    /// False until the cluster speaks `ProtocolVersion.heldCases`.
-    public var holdsCases = true
-    /// False until the cluster speaks `ProtocolVersion.refundDebts`.
-    public var knowsDebts = true
-    /// False until the cluster speaks `ProtocolVersion.providerBlame`.
-    public var knowsBlame = true
-    /// With this rule, a rejected refund stays pending until it is paid or waived.
-    public var refundDebts = OptionalRule()
-    /// With this rule, a payout leaves in its wallet what open cases may take from it.
-    public var payoutHolds = OptionalRule()
-    /// When a surplus whose refund was rejected is sent again.
-    public var resendMs: Int64 = 24 * 3_600_000
-    /// True while this node knows of a `HistoryGap` whose pause is not recorded yet.
-    public var isPausing = false
-    public var hasStore = true
-    /// True if a payout that its wallet cannot make uses up its request id.
-    public var keepsRejectedPayouts = false
-    /// True if the refunds of one payment are spaced before the provider has rejected any.
-    public var spacesRefunds = false
     private let digest: @Sendable ([UInt8]) -> [UInt8]
+
+    /// When a surplus whose refund was rejected is sent again.
+    static let resendMs: Int64 = 24 * 3_600_000
 
     /// - Parameter digest: a hash of at least 16 bytes whose collisions users cannot find.
     public init(
-        shards: Int, nowMs: UnixMs, providers: Set<String>, booksOrders: Bool,
-        quietMs: Int64 = 30 * 60_000, digest: @escaping @Sendable ([UInt8]) -> [UInt8]
+        rules: Rules, spoken: UInt16, shards: Int, nowMs: UnixMs,
+        accounts: [String: ProviderAccount], booksOrders: Bool, hasStore: Bool = true,
+        hasAllPostings: Bool = true, isPausing: Bool = false, quietMs: Int64 = 30 * 60_000,
+        digest: @escaping @Sendable ([UInt8]) -> [UInt8]
     ) {
-        (self.shards, self.nowMs, self.providers) = (shards, nowMs, providers)
-        (self.booksOrders, self.quietMs, self.digest) = (booksOrders, quietMs, digest)
+        (self.rules, self.spoken, self.shards, self.nowMs) = (rules, spoken, shards, nowMs)
+        (self.accounts, self.booksOrders) = (accounts, booksOrders)
+        (self.hasStore, self.hasAllPostings) = (hasStore, hasAllPostings)
+        self.isPausing = isPausing && spoken >= ProtocolVersion.providerFacts
+        (self.quietMs, self.digest) = (quietMs, digest)
     }
 
-    var keepsRefundsOwed: Bool { knowsDebts && refundDebts.isOn }
+    var providers: some Collection<String> { accounts.keys }
+
+    public var booksFacts: Bool { spoken >= ProtocolVersion.providerFacts }
+    var holdsCases: Bool { spoken >= ProtocolVersion.heldCases }
+    var knowsDebts: Bool { spoken >= ProtocolVersion.refundDebts }
+    var knowsBlame: Bool { spoken >= ProtocolVersion.providerBlame }
+
+    /// True if a rejected refund stays pending until it is paid or waived.
+    var keepsRefundsOwed: Bool { knowsDebts && rules.has(.refundDebts) }
 
     /// Does what can be done for a trade now, and replies with it.
     public func check(_ id: String) -> CashierProcedure {

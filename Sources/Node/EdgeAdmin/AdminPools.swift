@@ -163,7 +163,7 @@ struct AdminPools: Sendable {
     }
 
     private func definition(of draft: PoolDraft) throws -> PoolDefinition {
-        try PoolSeed.definition(of: draft, profile: runner.shared.settings.profile)
+        try PoolSeed.definition(of: draft, settings: runner.shared.settings)
             .mapError { AdminProblem($0) }.get()
     }
 

@@ -70,7 +70,7 @@ struct AdminReplacement: Sendable {
     private func listener(isForStaff: Bool, _ rejection: Rejection) async -> PoolReplace.Listener {
         var listener = PoolReplace.Listener(
             nowMs: { runner.shared.time.now().wallMs },
-            define: { PoolSeed.definition(of: $0, profile: runner.shared.settings.profile) })
+            define: { PoolSeed.definition(of: $0, settings: runner.shared.settings) })
         listener.rejected = { problem in rejection.cause.withLock { $0 = problem.cause } }
         if isForStaff { listener.checkOpening = { AdminPrechecks(runner).problem(opensMs: $0) } }
         listener.lacksPoolRecords = await !runner.loops[0].speaks(ProtocolVersion.poolRecords)

@@ -70,10 +70,10 @@ enum AdminStatus {
         }
         status.memoryBytes = ProcessMemory.usedBytes
         status.memoryLimitBytes = runner.options.maxMemoryBytes
-        status.strict = runner.options.strictness.level.rawValue
-        status.missingRules = runner.options.strictness.missing(in: .node).map {
+        status.strict = runner.options.rules.level.rawValue
+        status.missingRules = runner.options.rules.missing(in: .node).map {
             .init(
-                name: $0.rawValue, level: $0.entry.level.rawValue, risk: $0.entry.risk,
+                name: $0.name, level: $0.entry.level.rawValue, risk: $0.entry.risk,
                 riskChinese: $0.entry.chinese)
         }
         status.extraEvents = runner.options.extraEvents.names
@@ -146,7 +146,7 @@ enum AdminStatus {
                 of: "group \($0.name)", runner.options.extraEvents)
         }
         let warnings =
-            runner.options.passedCalls.lines + runner.options.unwrittenSinkEvents + unwritten
+            runner.passedCalls.lines + runner.options.unwrittenSinkEvents + unwritten
             + runner.options.acceptLossWarnings
         if !warnings.isEmpty { status.warnings = warnings }
         status.clock = AdminClock.reply(try await runner.clockReport(), runner)

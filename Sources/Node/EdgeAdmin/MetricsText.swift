@@ -174,7 +174,7 @@ enum MetricsText {
     }
 
     private static func addSettings(_ options: NodeOptions, _ text: inout Page) {
-        let rules = options.strictness
+        let rules = options.rules
         // Later rules would make this label differ between two releases with equal settings.
         let own = StrictRule.allCases.filter {
             $0.entry.level <= .third && rules.has($0) != ($0.entry.level <= rules.level)

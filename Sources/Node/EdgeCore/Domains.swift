@@ -4,6 +4,7 @@ import Locks
 import Pools
 import RateLimits
 import Rooms
+import Strictness
 import Timers
 import Wallets
 
@@ -11,19 +12,19 @@ extension Domain {
     /// The list of machines. The listeners, the admin API, the command line and the manual's
     /// reference take their commands from it.
     public static func all(
-        timeZones: any TimeZoneRules = OnlyUTC(), hasStore: Bool = false,
-        wallets: WalletSettings = WalletSettings(), ambiguousCron: OptionalRule = OptionalRule()
+        rules: Rules = .newest, timeZones: any TimeZoneRules = OnlyUTC(), hasStore: Bool = false,
+        wallets: WalletSettings = WalletSettings()
     ) -> [Domain] {
         [
             .locks,
-            .timers(zones: timeZones, ambiguousCron: ambiguousCron),
+            .timers(zones: timeZones, rules: rules),
             .rateLimits,
             .access,
             .winners,
             .draws,
             .rooms,
             .inboxes(hasStore: hasStore),
-            .wallets(wallets, hasStore: hasStore),
+            .wallets(wallets, rules: rules, hasStore: hasStore),
         ]
     }
 }

@@ -1,6 +1,7 @@
 import EdgeMachine
 public import EdgeTypes
 import Pools
+import Strictness
 public import Timers
 
 /// What a core is told when it is made.
@@ -36,24 +37,10 @@ public struct NodeConfiguration: Sendable {
     public var groupSecret = Bits256.zero
     /// True if draws wait for the first call of `EdgeNode.setBans`.
     public var awaitsBans = false
-    /// A draw's last round begins again at its first entry if no user has entered it.
-    public var lateRounds = OptionalRule()
-    /// A closed pool cannot be created again, except by a retry: see `RepeatedCreation`.
-    public var closedPools = OptionalRule()
-    /// True if a closed pool ends with its `PoolTotals`. Only tests and simulations go without them.
-    public var settlesPools = false
-    /// The retry of a reservation whose order is cancelled or expired gets `ended`.
-    public var endedReservations = OptionalRule()
-    /// True if sales use `ProtocolVersion.ownBooks` once the cluster speaks it: they drain before
-    /// they close, and keep their corrections apart. It is false only in tests, and in simulations
-    /// whose seeds were recorded without it.
-    public var keepsSaleBooks = false
+    /// The rules of the pools. The other machines get theirs through `domains`.
+    public var rules = Rules.newest
     /// True if small pools take the layout too, as those of a simulation must.
     public var takesLayoutAtAnySize = false
-    /// A new pool or group either requires regions or ignores them: see `RegionRule`.
-    public var poolRegions = OptionalRule()
-    /// A new group without `SLICES` takes the layout.
-    public var groupLayouts = OptionalRule()
     /// Logs that an operator's command has done less than it asked for. It must not block.
     public var warn: @Sendable (String) -> Void = { _ in }
     /// The zones in which groups count their days.
@@ -91,14 +78,11 @@ public struct NodeConfiguration: Sendable {
         settings.smallRains = smallRains
         settings.livePools = livePools
         settings.takesLayoutAtAnySize = takesLayoutAtAnySize
-        (settings.poolRegions, settings.groupLayouts) = (poolRegions, groupLayouts)
         settings.warn = warn
         settings.touchedOrders = touchedOrders
         settings.orderSalt = orderSalt
         (settings.groupSecret, settings.awaitsBans) = (groupSecret, awaitsBans)
-        settings.lateRounds = lateRounds
-        (settings.closedPools, settings.settlesPools) = (closedPools, settlesPools)
-        (settings.endedReservations, settings.keepsSaleBooks) = (endedReservations, keepsSaleBooks)
+        settings.rules = rules
         settings.zoneOffsetSeconds = { [timeZones] in timeZones.offsetSeconds(in: $0, atMs: $1) }
         settings.compactedRecords = compactedRecords
         return settings

@@ -12,7 +12,7 @@ extension NodeOptions {
     func paymentProviders(_ text: String, gates: AccountGates = AccountGates()) throws
         -> PaymentProviders
     {
-        try PaymentProviders(text, gates: gates, waitsByDefault: strictness.has(.unfundedPayouts))
+        try PaymentProviders(text, gates: gates, waitsByDefault: rules.has(.unfundedPayouts))
     }
 }
 

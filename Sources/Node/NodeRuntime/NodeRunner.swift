@@ -64,6 +64,7 @@ public final class NodeRunner: Sendable {
     package let installation: InstallationFile
     let timeKeeper: TimeKeeper
     package let log: Logger
+    package let passedCalls: PassedCalls
     /// Entries that the start replayed from the journal, beyond snapshots.
     package let replayedEntries: UInt64
 
@@ -87,6 +88,9 @@ public final class NodeRunner: Sendable {
         if let plan = options.cluster { try await NameCheck.run(options, at: plan.nodes[plan.own]) }
         var parts = try await ReplicaParts(options, directory, log)
         var options = options
+        let passedCalls = PassedCalls(log: log)
+        self.passedCalls = passedCalls
+        options.rules.report = { passedCalls.report($0, $1) }
         if let parts { options.cluster = parts.cluster }
         try options.raiseProtocol(to: max(directory.protocolFloor, parts?.protocolFloor ?? 0), log)
         self.options = options
@@ -108,7 +112,7 @@ public final class NodeRunner: Sendable {
         try await timeKeeper.begin(options, newestLogMs: newestLogMs)
         let installation = InstallationFile(
             directory, path: options.dataDirectory,
-            isFounding: options.strictness.has(.ownSource)
+            isFounding: options.rules.has(.ownSource)
                 && checked.facts.ends.allSatisfy { $0.sequence == 0 },
             nowMs: time.now().wallMs, log)
         self.installation = installation
@@ -129,7 +133,7 @@ public final class NodeRunner: Sendable {
         eventFeed = try Self.storeURL(options).map {
             EventFeed(
                 $0, deadLimit: options.sinks.deadLimit, time: time, written: options.extraEvents,
-                unwrittenEvents: OptionalRule(.unwrittenEvents, of: options.strictness, log: log))
+                rules: options.rules)
         }
         var settings = try Self.settings(options)
         settings.time = time
@@ -144,14 +148,6 @@ public final class NodeRunner: Sendable {
         settings.events = eventFeed
         settings.log = log
         settings.providers = try Self.providers(options, log: log)
-        settings.strictness = options.strictness
-        settings.closedPools = options.closedPools(log)
-        settings.pastOpenings = OptionalRule(.pastOpenings, of: options.strictness, log: log)
-        settings.refundDebts = OptionalRule(.refundDebts, of: options.strictness, log: log)
-        settings.payoutHolds = OptionalRule(.payoutHolds, of: options.strictness, log: log)
-        settings.staleSpending = OptionalRule(.staleRevocations, of: options.strictness, log: log)
-        settings.strictRules = OptionalRule(.staffLimits, of: options.strictness, log: log)
-        settings.profile.seededDraws = OptionalRule(.seededDraws, of: options.strictness, log: log)
         settings.rooms.bannedWords?.logWarnings(to: log)
         options.warnOfUnplannedCores(log)
         DescriptorBudget.fit(
@@ -212,7 +208,7 @@ public final class NodeRunner: Sendable {
         sinks = try EventSinks(
             options.sinks, store: Self.storeURL(options), reconciler, node: options.name,
             isInCluster: options.cluster != nil, time: time, startedMs: settings.profile.startedMs,
-            claimKeys: OptionalRule(.claimKeys, of: options.strictness, log: log), log: log)
+            rules: options.rules, log: log)
         let wake = reconciler.map { reconciler in { @Sendable in reconciler.wake() } }
         for core in 0..<options.cores { relays[core].connect(loops[core], wake: wake) }
         snapshotted = SavedSnapshots(try directory.snapshots.coveredSequences(keeping: 1))
@@ -289,6 +285,7 @@ public final class NodeRunner: Sendable {
         var settings = ServerShared.Settings(profile: profile)
         settings.limits = options.limits
         settings.rooms = options.rooms
+        (settings.rules, settings.rooms.rules) = (options.rules, options.rules)
         if let endpoint = options.chatReview, let policy = options.rooms.review {
             settings.reviewer = try ChatReviewer(endpoint, timeoutMs: policy.timeoutMs)
         }
@@ -407,7 +404,8 @@ public final class NodeRunner: Sendable {
         let service = try await ClusterService.start(
             plan, keys: keys, boot: replicas?.start.me.boot ?? .random(in: 1 ... .max),
             bind: options.bus, seeds: options.join, shards: options.shards, group: group,
-            loops: loops, writers: writers, toleratesLag: !options.sidelinesSlowNodes, view: view,
+            loops: loops, writers: writers, toleratesLag: !options.rules.has(.slowNodes),
+            view: view,
             replicas: replicas.map { parts in
                 ReplicaService(
                     parts, loops: loops, saved: snapshotted, reconciler: reconciler, prover: prover,

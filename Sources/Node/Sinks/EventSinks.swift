@@ -4,6 +4,7 @@ import EdgeTypes
 import EventQueues
 import Logging
 import NodeBasics
+import Strictness
 
 /// The workers of a node's sinks, and its watch over consumer groups.
 package struct EventSinks: Sendable {
@@ -15,14 +16,14 @@ package struct EventSinks: Sendable {
     /// - Parameter startedMs: a time before this process made its first event.
     package init(
         _ options: SinkOptions, store url: StoreURL?, _ reconciler: Reconciler?, node: String,
-        isInCluster: Bool, time: NodeTime, startedMs: UnixMs, claimKeys: OptionalRule, log: Logger
+        isInCluster: Bool, time: NodeTime, startedMs: UnixMs, rules: Rules, log: Logger
     ) throws {
         guard let url else { return }
         groups = GroupWatch(url, reconciler, time: time)
         var sinks: [(name: String, sink: any EventSink, filter: EventFilter)] = []
         if let kafka = options.kafka {
             let sink = KafkaSink(
-                kafka, timeoutMs: options.timeoutMs, claimKeys: claimKeys, log: log)
+                kafka, timeoutMs: options.timeoutMs, rules: rules, log: log)
             self.kafka = sink
             sinks.append(("kafka", sink, kafka.filter))
         }

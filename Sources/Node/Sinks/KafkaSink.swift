@@ -3,6 +3,7 @@ import EdgeTypes
 import EventQueues
 import Logging
 import NIOPosix
+import Strictness
 import Synchronization
 
 /// Produces events to Kafka, on a thread of its own.
@@ -27,14 +28,14 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
     package let senderLimit = Partitions.count
     private var options: KafkaOptions
     private let timeoutMs: Int64
-    private let claimKeys: OptionalRule
+    private let rules: Rules
     private let log: Logger
     private let thread = NIOThreadPool(numberOfThreads: 1)
     private let isInterrupted = Atomic(false)
     private var producer: KafkaProducer?
 
-    init(_ options: KafkaOptions, timeoutMs: Int64, claimKeys: OptionalRule, log: Logger) {
-        self.claimKeys = claimKeys
+    init(_ options: KafkaOptions, timeoutMs: Int64, rules: Rules, log: Logger) {
+        self.rules = rules
         self.log = log
         self.options = options
         self.timeoutMs = timeoutMs
@@ -58,8 +59,9 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
     private func deliver(_ events: [QueuedEvent]) -> SinkReport {
         var report = SinkReport(count: events.count)
         let deadline = ContinuousClock.now + Self.roundTime
-        if !claimKeys.isOn, events.contains(where: \.isClaim) {
-            claimKeys.warn("all rain.claimed events of a rain go to one partition of Kafka")
+        if !rules.has(.claimKeys), events.contains(where: \.isClaim) {
+            rules.report(
+                .claimKeys, "all rain.claimed events of a rain go to one partition of Kafka")
         }
         repeat {
             var keys: Set<String> = []
@@ -77,7 +79,7 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
     }
 
     private func key(of event: QueuedEvent) -> String {
-        event.kafkaKey(claimsByUser: claimKeys.isOn)
+        event.kafkaKey(claimsByUser: rules.has(.claimKeys))
     }
 
     /// Sends the rest one event at a time, because a broker rejects a whole batch for one record.

@@ -177,7 +177,7 @@ struct ArbiterCommand: AsyncParsableCommand {
                     "downpour cluster arbiter: DOWNPOUR_STRICT must be \(StrictLevel.choices)")
                 throw Exit.configuration
             }
-            return StrictSettings(level: level).has(.switchovers)
+            return Rules(level: level).has(.switchovers)
         }
         do { return try NodeSettings.flag(text) } catch {
             Console.note(

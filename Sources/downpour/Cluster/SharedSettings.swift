@@ -57,7 +57,7 @@ struct SharedSettings {
         var values = ["DOWNPOUR_EXTRA_EVENTS": events.isEmpty ? "none" : events]
         values["DOWNPOUR_STRICT"] = node.strict
         for (rule, variable) in ruleVariables where rule.entry.level <= .third {
-            values[variable] = "\(!(node.missingRules ?? []).contains { $0.name == rule.rawValue })"
+            values[variable] = "\(!(node.missingRules ?? []).contains { $0.name == rule.name })"
         }
         return values
     }

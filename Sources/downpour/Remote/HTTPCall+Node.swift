@@ -11,7 +11,7 @@ extension HTTPCall {
     /// `DOWNPOUR_STRICT`, because asking the node for its level would be such a call.
     static func toNode(_ url: String, timeoutMs: Int) -> HTTPCall {
         let level = (try? Secret.read("STRICT")).flatMap { StrictLevel($0) } ?? .off
-        let isStrict = StrictSettings(level: level).has(.directCommands)
+        let isStrict = Rules(level: level).has(.directCommands)
         var call = HTTPCall("GET", url, timeoutMs: timeoutMs)
         switch Proxies().route(toNode: url, isStrict: isStrict) {
         case .direct: call.usesProxy = false

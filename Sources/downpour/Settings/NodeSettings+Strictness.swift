@@ -1,6 +1,4 @@
-import EdgeServer
 import NodeRuntime
-import Rooms
 import Strictness
 
 extension NodeSettings {
@@ -15,25 +13,19 @@ extension NodeSettings {
     }
 
     func takeStrictness(_ options: inout NodeOptions) throws {
-        var rules = StrictSettings()
+        var rules = Rules(level: .off)
         try take("strict") {
             guard let level = StrictLevel($0) else {
                 throw Complaint("expected \(StrictLevel.choices)")
             }
-            rules.level = level
+            rules = Rules(level: level)
         }
         for rule in StrictRule.all(in: .node) {
             guard let name = rule.entry.setting else { continue }
             try take(name) {
-                rules.overrides[rule] = rule.entry.number == nil ? try Self.flag($0) : $0 != "off"
+                rules.set(rule, isOn: rule.entry.number == nil ? try Self.flag($0) : $0 != "off")
             }
         }
-        options.strictness = rules
-        options.sidelinesSlowNodes = rules.has(.slowNodes)
-        options.acceptsSwitchover = rules.has(.switchovers)
-        options.rooms.isStrict = rules.has(.cleanChat)
-        options.rooms.followsStrictRules = rules.has(.roomPrivacy)
-        options.payments.isStrict = rules.has(.callbackStatus)
-        options.payments.guardsPrices = rules.has(.orderPrices)
+        options.rules = rules
     }
 }

@@ -32,7 +32,7 @@ enum GeneralSection: SettingSection {
         .toggle(
             "strict",
             """
-            The level of the [strict rules](StrictRules.md), `0.7` for a new deployment. The flag \
+            The level of the [strict rules](StrictRules.md), `0.8` for a new deployment. The flag \
             means the level `true`.
             """
         ).shared,

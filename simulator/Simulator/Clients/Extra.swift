@@ -1,5 +1,4 @@
-/// Requests that clients send only if their scenario lists them under `extras`, so that the seeds of
-/// all other scenarios keep their meaning.
+/// Further requests of clients, and further sizes and settings, that a scenario lists under `extras`.
 public enum Extra: String, Sendable, Codable, CaseIterable {
     /// `STOCK.WITHDRAW`, `STOCK.ALTER` with a price or a hold, and `ORDER.EXTEND`.
     case corrections
@@ -9,8 +8,8 @@ public enum Extra: String, Sendable, Codable, CaseIterable {
     case textUsers = "text-users"
     /// Times such as `+5s` in `CREATE` and `ALTER`.
     case relativeTimes = "relative-times"
-    /// Pools end with their totals and cannot be created again, as on nodes at strict level 0.7, and a
-    /// team with its own books runs some rains: see `WinBooksWorkload`. It needs `cluster` and `redis`.
+    /// A team with its own books runs some rains, and the nodes write `rain.claimed`: see
+    /// `WinBooksWorkload`. It needs `cluster` and `redis`.
     case winBooks = "win-books"
     /// `LOCK.BREAK`, `TIMER.CANCEL`, and `RATE.TAKE` with a cost.
     case interventions
@@ -18,13 +17,12 @@ public enum Extra: String, Sendable, Codable, CaseIterable {
     case layouts
     /// With `layouts`: the topology has `peak-cores`, so groups and lasting pools take the peak layout.
     case peak
-    /// Pools require regions or ignore them, and groups take the layout, as at strict level 0.5. Users
-    /// of a pool without `REGIONS` name changing regions.
+    /// It changes nothing, since the strict level decides this. Files of earlier releases have it.
     case regionRules = "region-rules"
     /// Crowds of phones and back ends look at each pool, and pools have up to 48 slices.
     case looks
-    /// Sales drain before they close and keep their corrections apart, as on real nodes, and a team
-    /// with its own books runs some: see `SaleBooksWorkload`. It needs `cluster` and `redis`.
+    /// A team with its own books runs some sales: see `SaleBooksWorkload`. It needs `cluster` and
+    /// `redis`.
     case saleBooks = "sale-books"
 }
 

@@ -75,6 +75,9 @@ public indirect enum RESPAnswer: Sendable, Hashable {
         return []
     }
 
+    /// True for the reply to a reservation that has an order, new or earlier.
+    var isReservation: Bool { ["reserved", "repeat", "ended"].contains(items.first?.text) }
+
     /// A value of a map, which RESP2 writes as a flat array.
     public subscript(_ key: String) -> RESPAnswer? {
         let items = items

@@ -25,7 +25,7 @@ extension Script {
             guard scenario.has(.corrections), world.pools[operation.pool].isStock else { return }
             withdraw(operation, clients)
             changeOffer(operation, clients)
-        case .reserve where outcome == "reserved" || outcome == "repeat":
+        case .reserve where answer.isReservation:
             guard let order = answer.items[1].text else { return }
             if scenario.has(.corrections) { extend(order, operation, clients) }
             if scenario.followsOrders { look(at: order, operation, 30, clients) }

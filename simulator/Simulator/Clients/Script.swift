@@ -219,7 +219,7 @@ final class Script {
         let pool = world.pools[operation.pool]
         let outcome = answer.items.first?.text
         if outcome == "soldout" { world.probe(.soldOut) }
-        guard outcome == "reserved" || outcome == "repeat", let order = answer.items[1].text else {
+        guard answer.isReservation, let order = answer.items[1].text else {
             guard world.phase == .crowd, happens(0.5, id, 1) else { return }
             let again = reserve(
                 pool, operation.actor, "\(operation.request)a", operation.quantity)
@@ -310,7 +310,7 @@ final class Script {
         let outcome = answer.items.first?.text
         switch operation.kind {
         case .grab: return outcome == "granted" || outcome == "repeat"
-        case .reserve: return outcome == "reserved" || outcome == "repeat"
+        case .reserve: return answer.isReservation
         case .pay, .withdraw, .extend, .orderInfo: return answer.errorCode == nil
         case .refund: return outcome == "refunded"
         case .refill, .create: return answer.text == "OK"

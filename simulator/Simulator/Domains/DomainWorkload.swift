@@ -1,5 +1,6 @@
 import EdgeCore
 import EdgeMachine
+import Strictness
 import Wallets
 
 /// The clients of one domain in a fault run, with the oracle that judges what they see.
@@ -54,11 +55,13 @@ public enum DomainWorkloads {
     }
 
     /// The machines of a simulated core. `faulty` names the domain that gets a bug.
-    static func domains(faulty: String?, walletDefect: WalletDefect?, wallets: WalletSettings)
+    static func domains(
+        rules: Rules, faulty: String?, walletDefect: WalletDefect?, wallets: WalletSettings
+    )
         -> [Domain]
     {
-        Domain.all(hasStore: true, wallets: wallets).map { domain in
-            if let walletDefect { return walletDefect.wrap(domain, wallets) }
+        Domain.all(rules: rules, hasStore: true, wallets: wallets).map { domain in
+            if let walletDefect { return walletDefect.wrap(domain, wallets, rules) }
             guard domain.name == faulty else { return domain }
             return all.first { $0.name == faulty }?.faulty(domain) ?? domain
         }

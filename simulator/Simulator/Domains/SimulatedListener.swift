@@ -54,14 +54,11 @@ struct SimulatedListener {
         func proceed(hasTurn: Bool) {
             guard hasTurn else { return then(ProviderResult.noTurn) }
             provider.receive(call, trade, from: node.index) { answer in
-                // Only a queue that knows the blame changes a reply.
-                let knowsBlame = provider.moods != nil
                 stepQueue {
-                    let policy = knowsBlame ? cashier.policy(for: trade) : .notUpgraded
-                    let judged = $0.callEnded(call, trade, with: answer, policy, nowMs: $1)
-                    if knowsBlame { then(judged) }
+                    then(
+                        $0.callEnded(
+                            call, trade, with: answer, cashier.policy(for: trade), nowMs: $1))
                 }
-                if !knowsBlame { then(answer) }
             }
         }
         stepQueue { $0.requestCall(call, trade, from: self, proceed, nowMs: $1) }

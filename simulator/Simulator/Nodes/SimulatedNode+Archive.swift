@@ -4,6 +4,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Pools
+import Strictness
 
 /// An answer that waits for the store.
 struct AskedStore {
@@ -75,10 +76,10 @@ extension SimulatedNode {
         }
         switch question {
         case .retired(var question):
-            question.saysEnded = world.scenario.has(.saleBooks)
+            question.saysEnded = rules.has(.endedReservations)
             switch try? question.answer(
                 reply.ticket, from: ModelRows(store: store),
-                closedPools: OptionalRule(isOn: world.scenario.has(.winBooks)))
+                rules: rules)
             {
             case .reply(let answer, let body):
                 if answer.shape == .grab, answer.outcome == .repeat {
@@ -94,7 +95,7 @@ extension SimulatedNode {
             let (answer, body) = question.answerWithPrizes(reply, claims)
             self.answer(answer, body)
         case .archived(.orders(var question)):
-            question.saysEnded = world.scenario.has(.saleBooks)
+            question.saysEnded = rules.has(.endedReservations)
             let orders = store.orders(question)
             if !orders.isEmpty { world.probe(.archivedOrderAnswered) }
             switch question.answer(reply, orders, asOf: store.marks[shard].sequence) {
@@ -145,10 +146,9 @@ private struct ModelRows: RetiredRows {
 }
 
 extension Scenario {
-    var smallRains: SmallRainSettings? {
-        guard retiresRains else { return nil }
+    var smallRains: SmallRainSettings {
         var settings = SmallRainSettings(protocolAtStart: firstProtocol)
-        settings.unpacked = 0
+        if retiresRains { settings.unpacked = 0 }
         settings.hotRefusals = 8
         return settings
     }

@@ -9,7 +9,6 @@ extension SimulatedNode {
     /// a run has several layouts at once.
     func planLayout() {
         let scenario = world.scenario
-        guard scenario.has(.layouts) else { return }
         let members =
             replicas?.node.target.members
             ?? (0..<scenario.shards).map { [UInt16(scenario.owner(of: ShardID($0)))] }

@@ -9,6 +9,9 @@ extension SimulatedNode {
         isUpgraded ? ProtocolVersion.newest : world.scenario.firstProtocol
     }
 
+    /// The protocol that its cores speak.
+    var spoken: UInt16 { cores.first?.spoken ?? ProtocolVersion.oldest }
+
     /// After an upgrade has finished, every second start has a leftover `--protocol`.
     func startProtocol() {
         let nodes = world.scenario.isCluster ? knownNodes.count : 1

@@ -72,8 +72,10 @@ extension SimulatedNode {
         case .payload(let request, let payload):
             cores[core].batch.append(request, payload: payload)
         case .create(var request, let draft):
-            // These operators repeat a creation at any time. `WinBooksWorkload` tries the rejections.
-            if world.scenario.has(.winBooks) { request.requestHash = RepeatedCreation.knownRetry }
+            // The attempts of a first creation are retries. A later creation has no request id.
+            if world.clients.operations[operation].retryOf == nil {
+                request.requestHash = RepeatedCreation.knownRetry
+            }
             let definition = world.definition(of: draft, operation, attempt)
             cores[core].batch.append(
                 request, payload: .definition(definition, actor: "operator"))
@@ -138,6 +140,11 @@ extension SimulatedNode {
         if isMemoryFull { shell.batch.storageIsFull = true }
         shell.batch.isCaughtUp = shell.gate.isCaughtUp
         (shell.batch.laneEnd, shell.batch.laneSynced) = (shell.submitted, shell.gate.committed)
+        if world.poolDefect == .totalsForgotten {
+            // Pools close on the messages of their slices.
+            let isMail = shell.batch.requests.isEmpty
+            shell.batch.spoken = isMail ? ProtocolVersion.ownBooks - 1 : shell.spoken
+        }
         prepareTime(shell)
         shell.access?.denyBanned(in: &shell.batch, nowMs: now.wallMs)
         if let access = shell.access { shell.node.setBans(access) }
@@ -344,9 +351,6 @@ extension SimulatedNode {
         else { return }
         if reply.shape == .archived, let body { return askStore(reply, body) }
         close(slot)
-        // These clients only need the order of a retry. `SaleBooksOracle` checks which word it gets.
-        var reply = reply
-        if reply.outcome == .ended { reply.outcome = .repeat }
         var sink = ByteSink(capacity: 256)
         RESPEncoder.append(reply, body: body, resp3: false, to: &sink)
         world.answer(self, connection.operation, connection.attempt, Array(sink.bytes))

@@ -9,6 +9,7 @@ import EdgeRecovery
 import EdgeTypes
 import EdgeWire
 import Pools
+import Strictness
 
 /// Numbers for draws, one after the other.
 struct DrawCounter {
@@ -167,6 +168,7 @@ final class SimulatedNode {
     }
 
     var name: String { "n\(index)" }
+    var rules: Rules { world.rules.nodes[index] }
 
     func knows(_ peer: Int) -> Bool { peer < knownNodes.count }
 
@@ -250,25 +252,18 @@ final class SimulatedNode {
             smallRains: world.scenario.smallRains,
             // Few, so that more than these change.
             touchedOrders: 2,
+            orderSalt: world.random.word(.seeds, UInt64(index), UInt64(boot) << 32),
             // Few, so that orders change while their book is compacted.
             compactedRecords: 1,
             recentBytes: world.scenario.recentBytes,
             configure: {
-                $0.closedPools.isOn = world.scenario.has(.winBooks)
-                $0.settlesPools =
-                    (world.scenario.has(.winBooks) || world.scenario.has(.saleBooks))
-                    && world.poolDefect != .totalsForgotten
+                $0.rules = rules
                 $0.takesLayoutAtAnySize = world.scenario.has(.layouts)
-                $0.lateRounds.isOn = true
-                $0.keepsSaleBooks = world.scenario.has(.saleBooks)
-                $0.endedReservations.isOn = $0.keepsSaleBooks
-                $0.poolRegions.isOn = world.scenario.has(.regionRules)
-                $0.groupLayouts.isOn = $0.poolRegions.isOn && $0.takesLayoutAtAnySize
                 $0.poolWrapper = FaultyPools(world.mutant, startedMs: now.wallMs)
                 if let faulty = FaultyCore(world.mutant, on: self) { $0.poolWrapper = faulty }
                 if let defect = world.poolDefect { $0.poolWrapper = DefectivePools(defect: defect) }
                 $0.domains = DomainWorkloads.domains(
-                    faulty: world.faultyDomain, walletDefect: world.walletDefect,
+                    rules: rules, faulty: world.faultyDomain, walletDefect: world.walletDefect,
                     wallets: world.scenario.walletSettings)
             })
         let history = world.histories[index]

@@ -35,7 +35,7 @@ final class HoldsOracle: Oracle {
         _ world: World, _ operation: Operation, _ answer: RESPAnswer, sentNs: UInt64
     ) {
         guard operation.kind == .reserve, answer.items.count == 3,
-            let outcome = answer.items[0].text, outcome == "reserved" || outcome == "repeat",
+            let outcome = answer.items[0].text, answer.isReservation,
             let id = answer.items[1].text, let expiresMs = answer.items[2].integer,
             let order = OrderID(text: id)
         else { return }

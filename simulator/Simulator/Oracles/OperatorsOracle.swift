@@ -35,7 +35,10 @@ final class OperatorsOracle: Oracle {
         case .createOther:
             if answer.text == "OK" { world.fail(name, "\(plan.name) was created anew") }
         case .create:
-            if operation.retryOf != nil, answer.errorCode == "EXISTS" {
+            // `RefusalsOracle` judges the rejection of a closed pool.
+            if operation.retryOf != nil, answer.errorCode == "EXISTS",
+                !answer.description.hasSuffix("cannot open again; use another id")
+            {
                 world.fail(name, "\(plan.name) is not as it was created")
             }
         case .refill:

@@ -1,6 +1,7 @@
 import EdgeCore
 import EdgeMemory
 import EdgeTypes
+import Strictness
 
 /// No SKU is sold beyond its stock, what users are told of their orders is what was done, and a
 /// payment of a wrong amount buys nothing.
@@ -96,10 +97,10 @@ final class OrdersOracle: Oracle {
     private func reserved(
         _ world: World, _ operation: Operation, _ answer: RESPAnswer, _ sentNs: UInt64
     ) {
-        let outcome = answer.items.first?.text
-        guard outcome == "reserved" || outcome == "repeat", answer.items.count == 3,
+        guard answer.isReservation, answer.items.count == 3,
             let id = answer.items[1].text, let expiresMs = answer.items[2].integer
         else { return }
+        checkRetry(world, operation, answer.items[0].text, of: id, sentNs)
         if let known = pools[operation.pool].orders[id] {
             if known.user != operation.user {
                 fail(world, operation, "order \(id) is user \(known.user)'s")
@@ -118,6 +119,21 @@ final class OrdersOracle: Oracle {
         {
             fail(world, operation, "order \(id) is \(made), told was \(answer)")
         }
+    }
+
+    /// Under the rule `endedReservations`, a retry gets `ended` exactly if its order has ended unpaid.
+    private func checkRetry(
+        _ world: World, _ operation: Operation, _ outcome: String?, of id: String, _ sentNs: UInt64
+    ) {
+        guard outcome != "reserved", !world.lost.has(.order(id)) else { return }
+        let haveEnded = world.histories[operation.node].order(id, since: sentNs)
+            .map { $0.state == .cancelled || $0.state == .expired }
+        let isTrue =
+            outcome == "ended"
+            ? world.rules.someHave(.endedReservations) && haveEnded.contains(true)
+            : !world.rules.allHave(.endedReservations) || world.scenario.isUpgraded
+                || haveEnded.contains(false)
+        if !isTrue { fail(world, operation, "the retry of order \(id) gets \(outcome ?? "")") }
     }
 
     private func cancelled(

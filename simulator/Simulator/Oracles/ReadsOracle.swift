@@ -32,8 +32,7 @@ final class ReadsOracle: Oracle {
             let item = LossLedger.Item.claim(pool, packet: win.packet, timeMs: win.timeMs)
             note(key, Told(askedNs: sentNs, heardNs: world.nowNs, id: "\(win.packet)", item: item))
         case .reserve:
-            let outcome = answer.items.first?.text
-            guard outcome == "reserved" || outcome == "repeat", let order = answer.items[1].text
+            guard answer.isReservation, let order = answer.items[1].text
             else { return }
             let item = LossLedger.Item.reservation(order: order)
             note(key, Told(askedNs: sentNs, heardNs: world.nowNs, id: order, item: item))

@@ -1,5 +1,7 @@
+import EdgeCluster
 import EdgeMemory
 import EdgeTypes
+import Strictness
 
 /// A refusal is true: something was so, at a moment between question and answer, that the promise
 /// allows to refuse for.
@@ -46,7 +48,7 @@ final class RefusalsOracle: Oracle {
         _ world: World, _ operation: Operation, _ answer: RESPAnswer, _ sentNs: UInt64
     ) -> String? {
         guard let outcome = answer.items.first?.text,
-            !["granted", "reserved", "repeat"].contains(outcome)
+            !["granted", "reserved", "repeat", "ended"].contains(outcome)
         else { return nil }
         let plan = world.pools[operation.pool]
         let key = plan.key
@@ -155,7 +157,11 @@ final class RefusalsOracle: Oracle {
                 return true
             }
             return operation.isWrongAmount || operation.reusesRequest
-        case "EXISTS": return operation.kind == .createOther
+        case "EXISTS":
+            return operation.kind == .createOther
+                || (operation.retryOf != nil && world.rules.someHave(.closedPools)
+                    && (canBeClosed(world, operation, sentNs) || canBeOver(world, operation, sentNs)
+                        || world.isBroken(operation.pool)))
         case "BADARG":
             switch operation.kind {
             case .pause, .resume, .refill, .withdraw: return canBeClosed(world, operation, sentNs)
@@ -196,6 +202,15 @@ final class RefusalsOracle: Oracle {
     private func canBeClosed(_ world: World, _ operation: Operation, _ sentNs: UInt64) -> Bool {
         world.histories[operation.node].home(world.pools[operation.pool].key, since: sentNs)
             .contains(where: \.control.closing)
+    }
+
+    /// Whether the pool's closing time may have passed at its home.
+    private func canBeOver(_ world: World, _ operation: Operation, _ sentNs: UInt64) -> Bool {
+        let history = world.histories[operation.node]
+        let home = history.placement.home(of: world.pools[operation.pool].key)
+        let latestMs = history.timeMs(home, since: sentNs).upperBound
+        return operators.values(.closes, operation.pool, since: sentNs)
+            .contains { $0 != 0 && $0 <= latestMs }
     }
 
     /// Whether the pool would close before it opens.

@@ -159,8 +159,7 @@ final class SameAnswerOracle: Oracle {
         _ world: World, _ operation: Operation, _ answer: RESPAnswer, _ sentNs: UInt64
     ) {
         let key = Key(pool: operation.pool, user: operation.user, request: operation.request)
-        let outcome = answer.items.first?.text
-        if outcome == "reserved" || outcome == "repeat" {
+        if answer.isReservation {
             var told = Array(answer.items[1...])
             if let order = told.first?.text, let shownMs = told.last?.integer {
                 let history = world.histories[operation.node]

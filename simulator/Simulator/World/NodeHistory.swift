@@ -470,7 +470,7 @@ final class NodeHistory {
     private func mustRetire(_ pool: PoolKey) -> Bool {
         let isGrouped = live.definitions[pool]?.group != nil
         let needed = isGrouped ? ProtocolVersion.retiredGroupPools : ProtocolVersion.lifecycle
-        guard world.scenario.retiresRains, let definition = live.definitions[pool],
+        guard let definition = live.definitions[pool],
             definition.retiresBySlice,
             world.nodes.allSatisfy({ $0.newestVersion >= needed })
         else { return false }

@@ -1,6 +1,7 @@
 import EdgeCluster
 import EdgeMachine
 import EdgeTypes
+import Strictness
 
 /// What a run simulates: sizes, times and which faults may come. Everything else follows from it
 /// and the seed.
@@ -51,7 +52,7 @@ public struct Scenario: Sendable, Hashable, Codable {
     /// How long one node, or every node, has a slow disk or keeps pausing; nil if none does.
     public var slowNodeNs: UInt64?
     var checksLinks: Bool { halfFailureNs != nil || lastingFaultNs != nil || slowNodeNs != nil }
-    /// Most rains have one slice and are packed after every step. Archived pools retire.
+    /// Most rains have one slice and are packed after every step.
     public var retiresRains = false
     var isArchiving: Bool { archiveAfterNs > 0 || archiveOrdersAfterNs > 0 }
     /// Entries that each core keeps for replicas which miss a few, in bytes.
@@ -65,6 +66,8 @@ public struct Scenario: Sendable, Hashable, Codable {
     var firstProtocol: UInt16 {
         isUpgraded ? max(upgradesFrom ?? 0, ProtocolVersion.oldestReleased) : ProtocolVersion.newest
     }
+    /// The strict level of all nodes; nil: the seed chooses, see `ScenarioRules`.
+    public var strict: StrictLevel?
     /// Regions that the nodes of a cluster are in by turns, named as pools name theirs; 0: they know
     /// of none.
     public var regions = 0

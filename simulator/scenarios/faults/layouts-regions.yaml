@@ -1,5 +1,4 @@
 # Pools with layouts in two regions, whose treasuries lie on slices of the layout.
-# Each pool requires regions or ignores them.
 kind: faults
 name: layouts-regions
 nodes: 4
@@ -14,7 +13,7 @@ opens: 1s
 crowd: 12s
 patience: 120s
 snapshots: 2500ms
-extras: [layouts, text-users, region-rules]
+extras: [layouts, text-users]
 archive: 400ms
 retire: true
 archive-orders: 300ms

@@ -4,6 +4,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Strictness
 
 /// The replies of a retired pool.
 extension RetiredQuestion {
@@ -18,7 +19,7 @@ extension RetiredQuestion {
     /// - Parameter store: a store that has the entry `last`.
     /// - Throws: the store's errors.
     public func answer(
-        _ ticket: Ticket, from store: some RetiredRows, closedPools: OptionalRule = OptionalRule()
+        _ ticket: Ticket, from store: some RetiredRows, rules: Rules
     ) throws -> Answer {
         guard let record = try store.record(of: pool) else {
             return try answerUnknown(ticket, store)
@@ -29,7 +30,7 @@ extension RetiredQuestion {
         case .grab, .claims: return try answerClaims(ticket, record, store)
         case .reserve, .orders: return try answerOrders(ticket, record, store)
         case .poolWarm, .poolClose: return ok(ticket)
-        case .poolCreate: return answerCreation(ticket, record, closedPools)
+        case .poolCreate: return answerCreation(ticket, record, rules)
         case .poolResolve: return try resolve(ticket, record, seen: seen, store)
         case .poolInfo:
             if let next = nextLook(ticket, record) { return next }
@@ -66,7 +67,7 @@ extension RetiredQuestion {
         return .again(request, .definition(definition, actor: actor))
     }
 
-    private func answerCreation(_ ticket: Ticket, _ record: RetiredPool, _ rule: OptionalRule)
+    private func answerCreation(_ ticket: Ticket, _ record: RetiredPool, _ rules: Rules)
         -> Answer
     {
         guard case .poolCreated(var wanted, _) = creation else {
@@ -79,7 +80,7 @@ extension RetiredQuestion {
         }
         let mark = record.requests.first { $0.hash == RepeatedCreation.markHash }
         let problem = RepeatedCreation.problem(
-            closed: record.definition, mark: mark?.value, requestHash: requestHash, rule)
+            closed: record.definition, mark: mark?.value, requestHash: requestHash, rules)
         return problem.map { error(ticket, .exists, $0) } ?? ok(ticket)
     }
 

@@ -2,6 +2,7 @@ import EdgeCluster
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Strictness
 
 /// Leads the draws of one core's treasuries: it polls their slices, makes each round's salt, and
 /// shares out the units. `Treasury+Draws.swift` decides which of these steps comes next.
@@ -12,12 +13,12 @@ struct DrawLeader: ~Copyable {
     private var randomUses: UInt64 = 0
     private let secret: Bits256
     private let coreID: UInt64
-    private let lateRounds: OptionalRule
+    private let rules: Rules
 
     init(_ settings: PoolSettings) {
         secret = settings.groupSecret
         coreID = settings.coreID
-        lateRounds = settings.lateRounds
+        rules = settings.rules
     }
 
     // MARK: Time
@@ -171,7 +172,7 @@ struct DrawLeader: ~Copyable {
         let problem =
             "no user entered the last round of '\(treasuries[treasury].definition.name)', "
             + "so its units are served in order of arrival"
-        if wasEmpty, lateRounds.rejects(problem) {
+        if wasEmpty, rules.rejects(.lateRounds, problem) {
             return advance(
                 part, treasury, to: progress.with(.awaitingExtraRound), &treasuries, pools, &log,
                 into: &effects)

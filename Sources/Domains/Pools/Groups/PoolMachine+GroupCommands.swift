@@ -4,6 +4,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Quantities
+import Strictness
 
 /// The commands that run on a group's home shard, which is the shard of its first slice.
 extension PoolMachine {
@@ -171,7 +172,7 @@ extension PoolMachine {
     {
         if let text = planner.unknownRegion(asked, log) { throw GroupError(text: text) }
         let mayTakeLayout = asked.slices == 0 && log.spoken >= ProtocolVersion.layouts
-        let prefersLayout = log.hasPeak || configuration.groupLayouts.isOn
+        let prefersLayout = log.hasPeak || configuration.rules.has(.groupLayouts)
         if log.layout == nil, wantsLayout || (mayTakeLayout && prefersLayout) {
             throw GroupError(code: .tryAgain, text: SlicePlanner.startingText)
         }
@@ -187,7 +188,8 @@ extension PoolMachine {
         }
         if mayTakeLayout, let placed = planner.withLayout(asked, log),
             placed.servingSlices.count > 1,
-            configuration.groupLayouts.rejects(
+            configuration.rules.rejects(
+                .groupLayouts,
                 "group '\(asked.name)' has no layout, so few event loops serve all its pools; "
                     + "give LAYOUT current or SLICES")
         {

@@ -25,7 +25,7 @@ extension PoolMachine {
             if [.closing, .closed].contains(home.state(nowMs: log.now.wallMs)),
                 let problem = RepeatedCreation.problem(
                     closed: home.definition, mark: home.request(RepeatedCreation.markHash)?.value,
-                    requestHash: request.requestHash, configuration.closedPools)
+                    requestHash: request.requestHash, configuration.rules)
             {
                 log.counters.errors &+= 1
                 return effects.fail(request.ticket, .exists, problem)

@@ -15,7 +15,7 @@ extension PoolMachine {
     ) {
         guard !treasuries[treasury].isBranch, treasuries[treasury].canClose else { return }
         let key = treasuries[treasury].pool
-        if configuration.settlesPools, log.spoken >= ProtocolVersion.ownBooks,
+        if log.spoken >= ProtocolVersion.ownBooks,
             !treasuries[treasury].owesTotals
         {
             let local = placement.localIndex(of: placement.home(of: key))
@@ -79,7 +79,7 @@ extension PoolMachine {
     mutating func doubtUnallotted(_ treasury: Int, _ local: Int, _ log: borrowing ShardLog) {
         let (key, control) = (treasuries[treasury].pool, treasuries[treasury].control)
         let units = treasuries[treasury].unallotted
-        guard configuration.settlesPools, units > 0, !control.seals, let pool = pools.home(key),
+        guard units > 0, !control.seals, let pool = pools.home(key),
             !isYetToOpen(pool, control, local, .everything, log)
         else { return }
         unrecordedDoubts.append((key, units))

@@ -1,5 +1,6 @@
 import EdgeMachine
 import EdgeTypes
+import Strictness
 
 /// Tells the retry of a creation from an attempt to use a closed pool's id again.
 ///
@@ -14,11 +15,11 @@ public enum RepeatedCreation {
     ///
     /// - Parameter mark: the value that the pool has under `markHash`.
     static func problem(
-        closed pool: PoolDefinition, mark: Int64?, requestHash: UInt64, _ rule: OptionalRule
+        closed pool: PoolDefinition, mark: Int64?, requestHash: UInt64, _ rules: Rules
     ) -> String? {
         if requestHash == knownRetry || mark == Int64(bitPattern: requestHash) { return nil }
         let noun = pool.kind == .stock ? "SKU" : "rain"
         let text = "\(noun) '\(pool.name)' is closed, and cannot open again; use another id"
-        return rule.rejects(text) ? text : nil
+        return rules.rejects(.closedPools, text) ? text : nil
     }
 }

@@ -3,13 +3,14 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Strictness
 
 /// Decides the slices of a new pool or group: how many there are, on which shards they lie, and
 /// which regions they serve. It reads only the definition and the cluster's topology.
 struct SlicePlanner {
     private let isReplicated: Bool
     private let takesLayoutAtAnySize: Bool
-    private let poolRegions: OptionalRule
+    private let rules: Rules
 
     /// A smaller pool has one slice, or one for each region.
     private static let leastLayoutUnits: Int64 = 20_000
@@ -22,7 +23,7 @@ struct SlicePlanner {
     init(_ settings: PoolSettings) {
         isReplicated = settings.isReplicated
         takesLayoutAtAnySize = settings.takesLayoutAtAnySize
-        poolRegions = settings.poolRegions
+        rules = settings.rules
     }
 
     /// Validates a new pool's definition, and fills in its slices, layout and regions.
@@ -68,7 +69,8 @@ struct SlicePlanner {
     {
         var rule = placed.regionRule
         if rule == .optional, !placed.regions.isEmpty,
-            poolRegions.rejects(
+            rules.rejects(
+                .poolRegions,
                 "'\(placed.name)' has regions, and takes requests both with and without one, "
                     + "so a user may win twice")
         {

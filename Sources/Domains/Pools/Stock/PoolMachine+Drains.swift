@@ -8,7 +8,7 @@ extension PoolMachine {
     /// True if the pool drains before it seals. A draw's slices seal when their rounds have ended.
     func needsDrain(_ treasury: Int, _ log: borrowing ShardLog) -> Bool {
         let definition = treasuries[treasury].definition
-        return configuration.keepsSaleBooks(log) && definition.kind == .stock
+        return log.spoken >= ProtocolVersion.ownBooks && definition.kind == .stock
             && !definition.liesAtHome && definition.draw == nil
     }
 

@@ -4,6 +4,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Strictness
 
 extension PoolMachine {
     /// Executes one reservation: decides, journals, applies and replies.
@@ -63,7 +64,8 @@ extension PoolMachine {
         let state = books[local].state(of: order)
         guard state == .cancelled || state == .expired, log.spoken >= ProtocolVersion.ownBooks
         else { return false }
-        return configuration.endedReservations.rejects(
+        return configuration.rules.rejects(
+            .endedReservations,
             "a reservation was retried after its order had ended, and got the reply of a live one")
     }
 

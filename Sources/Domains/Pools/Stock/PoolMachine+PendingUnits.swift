@@ -14,7 +14,7 @@ extension PoolMachine {
     /// True if units are pending, or a request that would leave them pending still lacks some.
     func isOversold(_ treasury: Int, _ log: borrowing ShardLog) -> Bool {
         treasuries[treasury].pendingUnits > 0
-            || (configuration.keepsSaleBooks(log) && commands.leavesPending(treasury))
+            || (log.spoken >= ProtocolVersion.ownBooks && commands.leavesPending(treasury))
     }
 
     /// Gives the home's units to the pending withdrawals first, and then to a waiting request.

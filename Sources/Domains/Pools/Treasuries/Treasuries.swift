@@ -75,7 +75,9 @@ struct Treasuries: ~Copyable {
 
     /// The stamp for a refill or a withdrawal; nil while it must have the form of earlier releases.
     func stamp(for treasury: Int, _ log: borrowing ShardLog) -> CorrectionStamp? {
-        guard settings.keepsSaleBooks(log) || list[treasury].needsOwnBooks else { return nil }
+        guard log.spoken >= ProtocolVersion.ownBooks || list[treasury].needsOwnBooks else {
+            return nil
+        }
         let isTrusted = log.time.mayForget(
             retentionMs: CorrectionLog.retentionMs, monotonicNs: log.now.monotonicNs)
         return CorrectionStamp(timeMs: max(0, log.now.wallMs), forgets: isTrusted)

@@ -3,6 +3,7 @@ import EdgeMemory
 import EdgeTypes
 import JSON
 import RoomTypes
+import Strictness
 import ViewerProtocol
 import WordFilter
 
@@ -260,7 +261,7 @@ extension RoomHub {
     static func cleaned(_ text: [UInt8], _ context: inout RoomContext) -> [UInt8]? {
         let cleaned = ChatText.cleaned(text)
         if cleaned != text { context.counters.uncleanMessages += 1 }
-        return context.settings.isStrict ? cleaned : text
+        return context.settings.rules.has(.cleanChat) ? cleaned : text
     }
 
     /// Empty during an upgrade, so that messages still get through.

@@ -1,6 +1,7 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Strictness
 
 /// Debts, and what they stop.
 ///
@@ -30,7 +31,7 @@ extension WalletMachine {
     @inline(__always)
     func checkSpending(of wallet: WalletName) throws(WalletError) {
         guard finance.debts.count > 0, let problem = debtProblem(of: wallet),
-            settings.strictRules.rejects(problem)
+            rules.rejects(.debtors, problem)
         else { return }
         throw WalletError(.frozen, problem)
     }

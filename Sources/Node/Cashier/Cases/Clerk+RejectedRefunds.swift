@@ -1,5 +1,6 @@
 import EdgeMachine
 import EdgeTypes
+import Strictness
 import Wallets
 
 /// A rejected refund that has ended as `failed`, as it does without the rule `refundDebts`.
@@ -21,9 +22,10 @@ extension Clerk {
             reason: TradeCase.reason(ofRejection: refund.reason))
         (new.about, new.orders, new.transaction) = (repayment.id, [repayment.order], refund.payment)
         let saved = try add(new)
-        if !cashier.refundDebts.isOn {
+        if !cashier.rules.has(.refundDebts) {
             try once {
-                cashier.refundDebts.warn("rejected refund \(repayment.id) has ended as failed")
+                cashier.rules.report(
+                    .refundDebts, "rejected refund \(repayment.id) has ended as failed")
             }
         }
         return saved.isOpen ? saved.id : nil

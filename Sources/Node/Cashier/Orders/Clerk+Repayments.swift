@@ -204,7 +204,7 @@ extension Clerk {
             try record(repayment, fen: repayment.plan.dueFen, restock: 0)
             return try end(repayment)
         case .rejected(let refund):
-            let isDue = cashier.nowMs - refund.createdMs >= cashier.resendMs
+            let isDue = cashier.nowMs - refund.createdMs >= Cashier.resendMs
             let text =
                 "the provider has rejected it (\(refund.reason)); it is sent again every day, or pay it "
                 + "yourself and resolve it as succeeded"

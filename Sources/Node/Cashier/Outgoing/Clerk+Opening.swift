@@ -1,5 +1,6 @@
 import EdgeMachine
 import EdgeTypes
+import Strictness
 import Wallets
 
 /// New refunds and payouts: what may leave a wallet, and the hold of its money.
@@ -31,11 +32,12 @@ extension Clerk {
         return try open(new)
     }
 
-    /// `PAYOUT.CREATE`. With `keepsRejectedPayouts`, a payout that its wallet cannot make is recorded as
+    /// `PAYOUT.CREATE`. With `rejectedPayouts`, a payout that its wallet cannot make is recorded as
     /// failed. A late copy of the request then cannot pay after its sender was told that it had not.
     func payOut(_ new: Outgoing) throws -> Outgoing {
         do { return try open(new) } catch let rejection as Rejection {
-            guard [.insufficient, .frozen].contains(rejection.code), cashier.keepsRejectedPayouts,
+            guard [.insufficient, .frozen].contains(rejection.code),
+                cashier.rules.has(.rejectedPayouts),
                 cashier.booksFacts
             else { throw rejection }
             var failed = new

@@ -1,5 +1,6 @@
 import EdgeMachine
 import EdgeTypes
+import Strictness
 import Wallets
 
 /// Keeps a payee from withdrawing the money of an order that an open case may take back.
@@ -35,11 +36,12 @@ extension Clerk {
         guard cashier.knowsDebts else { return 0 }
         return try once {
             let found = try attempt { try heldFen(in: payout.wallet) }
-            if cashier.payoutHolds.isOn { return try found.get() }
+            if cashier.rules.has(.payoutHolds) { return try found.get() }
             if case .success(let fen) = found, fen > 0,
                 try wallet(payout.wallet).balanceFen - payout.debtFen - payout.fen < fen
             {
-                cashier.payoutHolds.warn(
+                cashier.rules.report(
+                    .payoutHolds,
                     "a payout takes money of wallet \(payout.wallet) that open cases may need")
             }
             return 0

@@ -2,6 +2,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
+import Strictness
 import Wallets
 
 /// Sends a refund or payout whose money is held, and captures or voids that on the provider's word.
@@ -109,7 +110,7 @@ extension Clerk {
             if isEarly || copy.waiting == .payment { copy.waiting = isEarly ? .payment : nil }
             return copy
         }
-        guard !isEarly || !cashier.spacesRefunds,
+        guard !isEarly || !cashier.rules.has(.spacedRefunds),
             try ifPossible({ try perform(.turn(marked(held).trade)) }) != nil
         else {
             return isEarly && held.waiting == nil ? try postpone(held, for: .payment) : held

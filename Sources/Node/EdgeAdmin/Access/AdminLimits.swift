@@ -26,7 +26,7 @@ struct AdminLimits {
     func limitFen() async -> Fen? {
         guard let account = AdminCaller.current.account else { return nil }
         if let fen = account.limitFen { return fen == .max ? nil : fen }
-        guard runner.options.strictness.has(.staffLimits), await runner.loops[0].keepsStaffLimits()
+        guard runner.options.rules.has(.staffLimits), await runner.loops[0].keepsStaffLimits()
         else { return nil }
         return AdminAccount.strictLimitFen
     }
@@ -46,7 +46,8 @@ struct AdminLimits {
                 fen > AdminAccount.strictLimitFen
             {
                 let text = fen == AdminAmounts.unknownFen ? "an unknown amount" : Money.text(fen)
-                runner.shared.settings.strictRules.warn("\(account.name) moves \(text) alone")
+                runner.shared.settings.rules.report(
+                    .staffLimits, "\(account.name) moves \(text) alone")
             }
             return try await command()
         }

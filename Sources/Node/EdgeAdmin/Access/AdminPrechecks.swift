@@ -8,6 +8,7 @@ import NodeRuntime
 import Pools
 import Procedures
 import Quantities
+import Strictness
 import Wallets
 
 /// Finds mistakes in a request before a second person is asked to approve it. It changes nothing.
@@ -43,7 +44,7 @@ struct AdminPrechecks {
         guard
             let problem = PoolProblem.past(
                 opensMs: opensMs, nowMs: runner.shared.time.now().wallMs),
-            runner.shared.settings.pastOpenings.rejects(problem.text)
+            runner.shared.settings.rules.rejects(.pastOpenings, problem.text)
         else { return nil }
         return problem
     }

@@ -22,7 +22,7 @@ struct AdminRedirections {
 
     /// Below the strict level that has this rule, a redirection is only logged.
     func needsApproval(_ spec: CommandSpec, _ given: CommandArguments) async throws -> Bool {
-        guard !runner.options.strictness.has(.redirections) else {
+        guard !runner.options.rules.has(.redirections) else {
             return try await redirects(spec, given)
         }
         if (try? await redirects(spec, given)) == true {

@@ -8,6 +8,7 @@ import NodeRuntime
 import Pools
 import Procedures
 import StoreQueries
+import Strictness
 import Wallets
 
 /// Finds the wallet whose money a command would move, and checks that the caller may spend it.
@@ -48,7 +49,8 @@ struct AdminSpending {
     func checkFunding(from wallet: String) throws {
         try caller.requireSpending(from: wallet)
         let problem = "spending from \(wallet), which holds the buyers' money"
-        if wallet == Trade.ordersWallet, runner.shared.settings.strictRules.rejects(problem) {
+        if wallet == Trade.ordersWallet, runner.shared.settings.rules.rejects(.staffLimits, problem)
+        {
             throw caller.denial(of: problem)
         }
     }
@@ -58,19 +60,20 @@ struct AdminSpending {
     private func checkCreator(_ command: PoolCommand, _ pool: Text64) async throws {
         let open: [PoolCommand] = [.stockCreate, .stockWarm, .stockPause, .rainWarm, .rainPause]
         guard !open.contains(command) else { return }
-        let (isRain, rules) = (command.poolFamily == .rain, runner.shared.settings.strictRules)
-        if rules.isOn {
+        let (isRain, rules) = (command.poolFamily == .rain, runner.shared.settings.rules)
+        let isStrict = rules.has(.staffLimits)
+        if isStrict {
             try await AdminPools.require(pool, isRain ? .rainInfo : .stockInfo, runner)
         }
-        guard let creator = await creator(of: pool, isRain ? .rains : .stock, waits: rules.isOn)
+        guard let creator = await creator(of: pool, isRain ? .rains : .stock, waits: isStrict)
         else {
-            guard rules.isOn else { return }
+            guard isStrict else { return }
             throw AdminJSON.problem(
                 .tryAgain,
                 "the store does not say who has created \(pool); try again, or ask an operator")
         }
         let problem = "changing \(pool), which \(creator.debugDescription) has created"
-        if creator != caller.account?.name, rules.rejects(problem) {
+        if creator != caller.account?.name, rules.rejects(.staffLimits, problem) {
             throw caller.denial(of: problem)
         }
     }
@@ -86,7 +89,7 @@ struct AdminSpending {
             return Text64(name.utf8)
         }
         guard old.maker == .staff, !isFunded, hasAccounts, runner.history != nil,
-            runner.shared.settings.strictRules.isOn
+            runner.shared.settings.rules.has(.staffLimits)
         else { return nil }
         throw AdminJSON.problem(
             .tryAgain, "the store does not say who has created \(pool); try again")

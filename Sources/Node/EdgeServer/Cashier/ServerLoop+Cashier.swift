@@ -16,12 +16,8 @@ import Wallets
 public struct PaymentOptions: Sendable {
     /// The text of `DOWNPOUR_PAYMENT_PROVIDERS`.
     public var providers: String?
-    /// True if a signed callback with an unknown `status` is ignored.
-    public var isStrict = false
     /// True if a signed callback for an order moves money in the books.
     public var booksOrders = false
-    /// True if `ORDER.PAY … WALLET` is rejected for a priced order.
-    public var guardsPrices = false
     /// Set by the node: the store with which it compares bills, and the restore that it starts from.
     package var store: StoreURL?
     package var restore: RestoredPayments?
@@ -55,29 +51,22 @@ struct CashierWork {
 extension ServerLoop {
     package final var cashier: Cashier {
         let providers = shared.providers.value
-        var cashier = Cashier(
-            shards: shared.settings.profile.shards, nowMs: shared.settings.clock().wallMs,
-            providers: Set(providers.byName.keys), booksOrders: shared.settings.payments.booksOrders
-        ) { ServerLoop.sha256($0) }
-        cashier.hasAllPostings = shared.settings.archive != nil && shared.settings.isStoreShared
-        (cashier.accounts, cashier.hasStore) = (providers.accounts, shared.settings.archive != nil)
-        cashier.keepsRejectedPayouts = shared.settings.strictness.has(.rejectedPayouts)
-        cashier.spacesRefunds = shared.settings.strictness.has(.spacedRefunds)
-        // The admin API also computes ids with it, on other threads.
-        cashier.booksFacts = eventLoop.inEventLoop && spoken >= ProtocolVersion.providerFacts
-        cashier.holdsCases = cashier.booksFacts && spoken >= ProtocolVersion.heldCases
-        cashier.knowsDebts = cashier.booksFacts && spoken >= ProtocolVersion.refundDebts
-        cashier.knowsBlame = cashier.booksFacts && spoken >= ProtocolVersion.providerBlame
-        cashier.refundDebts = shared.settings.refundDebts
-        cashier.payoutHolds = shared.settings.payoutHolds
-        cashier.isPausing =
-            cashier.booksFacts && !providers.accounts.isEmpty
+        let settings = shared.settings
+        let isPausing =
+            !providers.accounts.isEmpty
             && shared.historyGaps.withLock { gaps in
                 gaps.values.contains { paused in
                     providers.accounts.values.contains { !paused.contains($0.key) }
                 }
             }
-        return cashier
+        // The admin API also computes ids with it, on other threads.
+        return Cashier(
+            rules: settings.rules, spoken: eventLoop.inEventLoop ? spoken : ProtocolVersion.oldest,
+            shards: settings.profile.shards, nowMs: settings.clock().wallMs,
+            accounts: providers.accounts, booksOrders: settings.payments.booksOrders,
+            hasStore: settings.archive != nil,
+            hasAllPostings: settings.archive != nil && settings.isStoreShared, isPausing: isPausing
+        ) { ServerLoop.sha256($0) }
     }
 
     /// From any thread.

@@ -1,13 +1,14 @@
 import Cashier
 import EdgeTypes
 import NIOCore
+import Strictness
 
 /// `ORDER.PAY … WALLET` knows only the SKU's price, so the strict level 0.4 rejects it for a priced
 /// order. The check costs a hop, and so it is left out at lower levels.
 extension ServerLoop {
     /// The id of a wallet's payment that needs the check.
     final func guardedPayment(in payload: Payload) -> Text64? {
-        guard case .walletPayment(let id, _, _) = payload, shared.settings.payments.guardsPrices
+        guard case .walletPayment(let id, _, _) = payload, shared.settings.rules.has(.orderPrices)
         else { return nil }
         return id
     }

@@ -3,6 +3,7 @@ import EdgeMachine
 import EdgeTypes
 import NIOCore
 import Procedures
+import Strictness
 
 /// `ORDER.REFUND` sends nothing back of what the cashier has taken or what waits in escrow. The
 /// strict setting rejects it there, and otherwise it is carried out with a warning.
@@ -11,12 +12,14 @@ extension ServerLoop {
     final func record(
         refund request: Request, _ payload: Payload, then: @escaping (CoreAnswer, String?) -> Void
     ) {
-        let rule = shared.settings.strictRules
+        let rules = shared.settings.rules
         run(check(request, payload)) { [self] found in
-            if case .error = found, rule.isOn { return then(found.ofRead, nil) }
+            if case .error = found, rules.has(.recordedRefunds) { return then(found.ofRead, nil) }
             var warning: String?
             if case .body(.text(let problem)) = found {
-                if rule.rejects(problem) { return then(.error(.badArgument, problem), nil) }
+                if rules.rejects(.recordedRefunds, problem) {
+                    return then(.error(.badArgument, problem), nil)
+                }
                 warning = problem
             }
             ask(request, payload: payload) { [warning] in then($0, warning) }
@@ -43,7 +46,7 @@ extension ServerLoop {
             run(flow) { [self] found in
                 cashierWork.refundChecks -= 1
                 guard case .body(.text(let problem)) = found else { return }
-                _ = shared.settings.strictRules.rejects(problem)
+                shared.settings.rules.report(.recordedRefunds, problem)
             }
         }
     }

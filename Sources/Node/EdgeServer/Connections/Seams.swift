@@ -51,8 +51,6 @@ public struct NodeProfile: Sendable {
     public var isClustered = false
     /// Whether shards have backups: only then can a pool be `replicated`.
     public var replicates = false
-    /// Rejects a draw whose creator gives its seed.
-    package var seededDraws = OptionalRule()
 
     /// - Precondition: the name is 1–64 of `A-Z a-z 0-9 . _ : -` (it goes into headers as it is).
     public init(name: String, version: String) {

@@ -25,7 +25,7 @@ extension ServerLoop {
             return refuse(reply.ticket, "too many requests are for archived pools; try again")
         }
         if var question = body.flatMap(RetiredQuestion.init) {
-            question.saysEnded = shared.settings.strictness.has(.endedReservations)
+            question.saysEnded = shared.settings.rules.has(.endedReservations)
             return askStore(reply.ticket, question)
         }
         if let listing = body.flatMap(PoolListing.init) { return list(reply.ticket, listing) }
@@ -74,7 +74,7 @@ extension ServerLoop {
             let (answer, body) = question.answerWithPrizes(reply, claims)
             deliver(answer, body: body, needs: .now)
         case (.orders(let orders, let asOf), .orders(var question)?):
-            question.saysEnded = shared.settings.strictness.has(.endedReservations)
+            question.saysEnded = shared.settings.rules.has(.endedReservations)
             switch question.answer(reply, orders, asOf: asOf) {
             case .reply(let answer, let body): deliver(answer, body: body, needs: .now)
             case .decide(let request, let payload): askAgain(request, payload)

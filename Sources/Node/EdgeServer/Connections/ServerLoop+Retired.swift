@@ -21,7 +21,7 @@ extension ServerLoop {
         guard let archive = shared.settings.archive else {
             return finish(ticket, .error(.tryAgain, Self.noStore))
         }
-        let closedPools = shared.settings.closedPools
+        let rules = shared.settings.rules
         let seen = [question.last] + (question.marks ?? [])
         archive.read(
             seen: seen, importance: storeImportance(of: ticket), urgentOn: loopIfUrgent(ticket)
@@ -29,7 +29,7 @@ extension ServerLoop {
             try history.checkGaps(ofRetired: question.pool, on: EntryID.shard(of: question.last))
             let visits = try question.survey(ticket, history)
             guard visits.isEmpty else { return .survey(visits) }
-            let answer = try question.answer(ticket, from: history, closedPools: closedPools)
+            let answer = try question.answer(ticket, from: history, rules: rules)
             return .retired(try ExportedList.checking(answer, of: question.pool, in: history))
         } then: { [self] found in
             eventLoop.execute { [self] in answerRetired(ticket, question, found, attempt) }

@@ -30,15 +30,7 @@ public final class ServerShared: Sendable {
         public var hostNames: [String] = []
         public var rooms = RoomSettings()
         package var reviewer: ChatReviewer?
-        /// Whether all viewers stop spending while the copy of the revocations is stale.
-        package var staleSpending = OptionalRule()
-        /// The strict rules that have no setting of their own.
-        package var strictRules = OptionalRule()
-        package var closedPools = OptionalRule()
-        package var pastOpenings = OptionalRule()
-        package var refundDebts = OptionalRule()
-        package var payoutHolds = OptionalRule()
-        package var strictness = StrictSettings()
+        package var rules = Rules.newest
         public var paymentSecrets = PaymentSecrets()
         package var payments = PaymentOptions()
         package var providers = PaymentProviders()

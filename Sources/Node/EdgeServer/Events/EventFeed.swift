@@ -7,6 +7,7 @@ import EventQueues
 import Foundation
 import NIOCore
 import NodeBasics
+import Strictness
 import Synchronization
 
 /// Runs the `EVENTS` commands against the store.
@@ -21,7 +22,7 @@ public final class EventFeed: Sendable {
     private let time: NodeTime
     private let connections: EventConnections
     private let written: ExtraEvents
-    private let unwrittenEvents: OptionalRule
+    private let rules: Rules
     private let commandCount = Atomic(0)
     private let isStopping = Atomic(false)
     private let node = Mutex<(reconciler: Reconciler?, isUpgraded: @Sendable () -> Bool)>(
@@ -30,12 +31,11 @@ public final class EventFeed: Sendable {
     private let nextPolls = Mutex<[String: ContinuousClock.Instant]>([:])
 
     /// - Parameter deadLimit: the most dead letters of one group.
-    /// - Parameter unwrittenEvents: rejects the types that need more than the events in `written`.
     package init(
         _ store: StoreURL, deadLimit: Int, time: NodeTime, written: ExtraEvents,
-        unwrittenEvents: OptionalRule
+        rules: Rules
     ) {
-        (self.written, self.unwrittenEvents) = (written, unwrittenEvents)
+        (self.written, self.rules) = (written, rules)
         self.time = time
         connections = EventConnections(store, deadLimit: deadLimit)
     }
@@ -154,7 +154,7 @@ public final class EventFeed: Sendable {
     private func filter(of group: String, _ given: CommandArguments) throws -> EventFilter? {
         guard let filter = try given.text("types").map({ try EventFilter($0) }) else { return nil }
         if let problem = filter.problem(of: "group \(group)", written),
-            unwrittenEvents.rejects(problem)
+            rules.rejects(.unwrittenEvents, problem)
         {
             throw ArgumentError(problem)
         }

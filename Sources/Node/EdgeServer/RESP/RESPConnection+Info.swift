@@ -31,7 +31,7 @@ extension RESPConnection {
     /// This section waits for the store, so it is given only to a client that asks for it alone.
     private func describeConsumers() {
         let count = loop.shared.countConsumers.withLock { $0 }
-        let needsConsent = loop.shared.settings.strictness.has(.loadConsent)
+        let needsConsent = loop.shared.settings.rules.has(.loadConsent)
         Task { [loop = loop as ServerLoop, ticket] in
             let (groups, sinks) = await count()
             let text =

@@ -8,6 +8,7 @@ import Locks
 import NIOCore
 import Pools
 import Rooms
+import Strictness
 
 /// A RESP client. One handler is its whole pipeline (behind TLS, where there is TLS).
 final class RESPConnection: ClientConnection, ChannelInboundHandler {
@@ -304,7 +305,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
 
     /// `ORDER.REFUND` waits for its check only if that can reject it.
     private func record(refund request: Request, _ payload: Payload) {
-        guard loop.shared.settings.strictRules.isOn else {
+        guard loop.shared.settings.rules.has(.recordedRefunds) else {
             loop.warn(aboutRecording: request, payload)
             return enqueue(request, payload)
         }
@@ -386,7 +387,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     }
 
     private func create(_ request: Request, _ draft: PoolDraft) {
-        switch PoolSeed.definition(of: draft, profile: loop.shared.settings.profile) {
+        switch PoolSeed.definition(of: draft, settings: loop.shared.settings) {
         case .success(let definition):
             enqueue(request, .definition(definition, actor: userName))
         case .failure(let refusal): refuse(RESPRefusal("BADARG", refusal.text))

@@ -9,6 +9,7 @@ import NIOCore
 import Pools
 import RoomTypes
 import Rooms
+import Strictness
 import ViewerProtocol
 import Wallets
 
@@ -69,7 +70,7 @@ package final class RoomLoop {
         place.nodeName = settings.profile.name
         place.version = settings.profile.version
         core = RoomCore(place: place, settings: settings.rooms)
-        warnsOfUncleanText = !settings.rooms.isStrict
+        warnsOfUncleanText = !settings.rules.has(.cleanChat)
         core.isBanned = { [unowned loop] in loop.isBanned($0.bytes) }
     }
 

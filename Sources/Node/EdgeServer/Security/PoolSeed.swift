@@ -2,17 +2,19 @@ import COpenSSL
 import EdgeMachine
 public import EdgeTypes
 public import EdgeWire
+import Strictness
 
 /// Seeds and commitments of pools.
 public enum PoolSeed {
     /// Makes a draft definite: draws its seed where it has none, commits to it with SHA-256, and
     /// fills in the node's durability. A draft that names no maker is a back end's.
     public static func definition(
-        of draft: PoolDraft, profile: NodeProfile
+        of draft: PoolDraft, settings: ServerShared.Settings
     ) -> Result<PoolDefinition, PoolProblem> {
+        let profile = settings.profile
         if let problem = draft.problem { return .failure(problem) }
         let foreseeable = "a draw with SEED lets its creator choose the winners; leave SEED out"
-        if draft.draw != nil, draft.seed != nil, profile.seededDraws.rejects(foreseeable) {
+        if draft.draw != nil, draft.seed != nil, settings.rules.rejects(.seededDraws, foreseeable) {
             return .failure(PoolProblem(.seed, .conflict, foreseeable))
         }
         var durability = draft.durability ?? profile.durability

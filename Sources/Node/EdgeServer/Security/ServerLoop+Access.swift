@@ -5,6 +5,7 @@ import JSON
 import Pools
 import RoomTypes
 import Rooms
+import Strictness
 import Synchronization
 import ViewerProtocol
 
@@ -18,7 +19,8 @@ extension ServerLoop {
         guard shared.settings.tokens != nil else { return true }
         let standing = accessStanding.aged(ms: shared.accessAgeMs)
         return standing.allowsSpending(isRegional: isRegional, isEmpty: access.isEmpty) {
-            shared.settings.staleSpending.rejects(
+            shared.settings.rules.rejects(
+                .staleRevocations,
                 "a token has spent money while this node cannot read revocations")
         }
     }

@@ -5,6 +5,7 @@ import EdgeTypes
 import NodeBasics
 import Procedures
 import Providers
+import Strictness
 import Wallets
 
 /// The routes of the client listener that are about money.
@@ -44,7 +45,7 @@ extension HTTPConnection {
 
     private func take(_ callback: PaymentCallback) throws(HTTPProblem) {
         let report = callback.report
-        let isStrict = loop.shared.settings.payments.isStrict
+        let isStrict = loop.shared.settings.rules.has(.callbackStatus)
         if callback.status == .unpaid || (callback.status == .unknown && isStrict) {
             loop.warn(
                 "ignored a callback whose status is not a success", report.provider,

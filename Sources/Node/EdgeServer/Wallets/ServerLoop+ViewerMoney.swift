@@ -51,7 +51,7 @@ extension ServerLoop {
                     isForSubscribers: isForSubscribers,
                     waitMs: rainBuckets.take(user.key, nowMs: nowMs)
                 ) {
-                    PoolSeed.definition(of: $0, profile: shared.settings.profile)
+                    PoolSeed.definition(of: $0, settings: shared.settings)
                         .mapError { ArgumentError($0.text) }
                 }
                 run(procedure) { [self] in deliver($0, to: ticket) }

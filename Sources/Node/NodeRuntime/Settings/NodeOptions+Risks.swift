@@ -1,6 +1,3 @@
-import EdgeMachine
-import EdgeServer
-import Logging
 import Sinks
 import Strictness
 
@@ -17,15 +14,11 @@ extension NodeOptions {
         ]
     }
 
-    func closedPools(_ log: Logger?) -> OptionalRule {
-        passedCalls.watching(OptionalRule(.closedPools, of: strictness, log: log), as: .closedPools)
-    }
-
     /// The one warning of a start without all strict rules; empty with them.
     func strictWarnings() -> [String] {
-        let risks = strictness.missing(in: .node).map(\.entry.risk).joined(separator: "; ")
+        let risks = rules.missing(in: .node).map(\.entry.risk).joined(separator: "; ")
         guard !risks.isEmpty else { return [] }
-        let level = strictness.level == .off ? "off" : strictness.level.rawValue
+        let level = rules.level == .off ? "off" : rules.level.rawValue
         return [
             "DOWNPOUR_STRICT is \(level), and rules of level \(StrictLevel.newest.rawValue) are off, so: \(risks)"
         ]

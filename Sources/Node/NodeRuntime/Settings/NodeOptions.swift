@@ -17,8 +17,6 @@ public import Wallets
 public struct NodeOptions: Sendable {
     public var name = "node-1"
     public var dataDirectory = "downpour-data"
-    /// All copies of the options share it.
-    package let passedCalls = PassedCalls()
     public var cores = 1
     public var shards = 64
     public var http = ClientListeners.Address(host: "127.0.0.1", port: 7600)
@@ -42,10 +40,6 @@ public struct NodeOptions: Sendable {
     public var unknownVariables: [String] = []
     /// Whether a start goes on without shards whose only copy cannot be read.
     public var acceptsLoss = false
-    /// Whether the node votes to accept the database's new server after a switchover.
-    public var acceptsSwitchover = false
-    /// Whether the node hands over its shards when it is slow or unsteady.
-    public var sidelinesSlowNodes = false
     public var tokenKeys: String?
     /// A URL, a path, or the PEM or JWKS itself.
     public var tokenPublicKeys: String?
@@ -57,7 +51,7 @@ public struct NodeOptions: Sendable {
     public var paymentSecrets: String?
     public var payments = PaymentOptions()
     public var wallets = WalletSettings()
-    public var strictness = StrictSettings()
+    public var rules = Rules(level: .off)
     /// The settings that must be equal on all nodes, by variable, each value in one spelling.
     public var sharedSettings: [String: String] = [:]
     public var adminToken: String?
@@ -165,7 +159,7 @@ public struct NodeOptions: Sendable {
         found += unreadable()
         found += retentionProblems()
         found += sinks.problems(hasStore: storeURL != "none")
-        if strictness.has(.unwrittenEvents) { found += unwrittenSinkEvents }
+        if rules.has(.unwrittenEvents) { found += unwrittenSinkEvents }
         if drainMs < 0 || drainMs > 3_600_000 {
             found.append("--drain: expected 0s to 1h, got \(drainMs) ms")
         }

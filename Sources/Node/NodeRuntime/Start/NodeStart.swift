@@ -90,15 +90,6 @@ final class NodeStart: RecoveryHost {
         _ store: StoreURL?, _ log: Logger? = nil
     ) -> NodeRecovery {
         let cluster = options.cluster
-        let lateRounds = OptionalRule(.lateRounds, of: options.strictness, log: log)
-        let ended = OptionalRule(.endedReservations, of: options.strictness, log: log)
-        var wallets = options.wallets
-        wallets.selfPayments = OptionalRule(.selfPayments, of: options.strictness, log: log)
-        wallets.strictRules = OptionalRule(.debtors, of: options.strictness, log: log)
-        let cron = OptionalRule(.cronWeekdays, of: options.strictness, log: log)
-        let regions = OptionalRule(.poolRegions, of: options.strictness, log: log)
-        let layouts = OptionalRule(.groupLayouts, of: options.strictness, log: log)
-        let closedPools = options.closedPools(log)
         return NodeRecovery(
             shards: options.shards, cores: options.cores, node: cluster?.own ?? 0,
             nodes: cluster?.nodes.count ?? 1, owners: cluster?.owners ?? [],
@@ -110,17 +101,14 @@ final class NodeStart: RecoveryHost {
                     options.newestProtocol, cluster == nil ? .max : directory.spoken),
                 openRedPackets: options.openRedPackets),
             orderSalt: PoolSeed.random().words.0,
-            configure: { [wallets, cron, log] in
+            configure: { [log] in
                 ($0.timeZones, $0.groupSecret) = (SystemTimeZones(), PoolSeed.random())
                 $0.awaitsBans = true
-                $0.lateRounds = lateRounds
-                ($0.settlesPools, $0.closedPools) = (true, closedPools)
-                ($0.endedReservations, $0.keepsSaleBooks) = (ended, true)
-                ($0.poolRegions, $0.groupLayouts) = (regions, layouts)
+                $0.rules = options.rules
                 $0.warn = { log?.warning("\($0)") }
                 $0.domains = Domain.all(
-                    timeZones: $0.timeZones, hasStore: $0.hasStore, wallets: wallets,
-                    ambiguousCron: cron)
+                    rules: $0.rules, timeZones: $0.timeZones, hasStore: $0.hasStore,
+                    wallets: options.wallets)
             })
     }
 

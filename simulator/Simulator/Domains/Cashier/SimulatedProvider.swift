@@ -3,6 +3,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
+import Strictness
 import Wallets
 
 /// A payment provider that loses and delays calls, loses replies, rejects trades and makes bills.
@@ -43,15 +44,11 @@ final class SimulatedProvider {
     /// Nil unless the cluster has acknowledged a pause; then the amounts of the payouts asked for since.
     var pausedPayouts: Set<Fen>?
 
-    /// This many nodes have the rules `refundDebts` and `payoutHolds`.
-    private let strictNodes: Int
     private let limits: SimulatedLimits
-    /// Without them, the cashier acts as before `ProtocolVersion.providerBlame`.
     let moods: SimulatedMoods?
 
     init(_ clients: WalletWorkload) {
         self.clients = clients
-        strictNodes = clients.pick([0, 1, .max, .max])
         limits = SimulatedLimits(clients)
         moods = clients.scenario.hasProviderMoods == true ? SimulatedMoods(clients) : nil
         clients.wallets += [Self.external, Trade.suspenseWallet, Trade.feesWallet]
@@ -69,20 +66,14 @@ final class SimulatedProvider {
     static func cashier(at node: SimulatedNode, _ driver: DomainDriver) -> Cashier {
         let nowMs = node.now.wallMs
         if let provider = driver.provider { provider.latestMs = max(provider.latestMs, nowMs) }
-        var cashier = Cashier(
-            shards: driver.world.scenario.shards, nowMs: nowMs, providers: [name],
-            booksOrders: true,
-            quietMs: quietMs
+        return Cashier(
+            rules: node.rules, spoken: node.spoken, shards: driver.world.scenario.shards,
+            nowMs: nowMs, accounts: [name: account], booksOrders: true, quietMs: quietMs
         ) { bytes in
             (0..<16).map { salt in
                 UInt8(truncatingIfNeeded: bytes.withUnsafeBytes { Hash64.bytes($0, salt: salt) })
             }
         }
-        cashier.accounts = [name: account]
-        cashier.knowsBlame = driver.provider?.moods != nil
-        let rule = OptionalRule(isOn: node.index < driver.provider?.strictNodes ?? 0)
-        (cashier.refundDebts, cashier.payoutHolds) = (rule, rule)
-        return cashier
     }
 
     // MARK: The cashier's calls
@@ -144,7 +135,9 @@ final class SimulatedProvider {
             var result = ProviderResult(.absent, reason: "REJECTED")
             let isOfAccount = driver.below(3) == 0
             // The account's fault passes for a trade that every node sends again.
-            let isSentAgain = trade.kind == .refund ? strictNodes == .max : moods != nil
+            let isSentAgain =
+                clients.scenario.firstProtocol >= ProtocolVersion.providerBlame
+                && (trade.kind == .payout || driver.world.rules.allHave(.refundDebts))
             if !isOfAccount || !isSentAgain { trades[trade.id] = result }
             if isOfAccount { result.blame = .account }
             return result.answer

@@ -2,6 +2,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Pools
+import Strictness
 
 /// A crowd that enters draws and takes from the pools of a group. `DrawsOracle` judges the results.
 final class DrawWorkload: DomainWorkload {
@@ -105,6 +106,12 @@ final class DrawWorkload: DomainWorkload {
             [unowned self] result in
             if let value = result?.value { return then(value) }
             if driver.world.lost.lastNs != nil { return then(.null) }
+            // The reply to the creation was lost, and the pool's closing time has come.
+            if case .error(.exists, _)? = result, line.contains("CLOSES"),
+                driver.world.rules.someHave(.closedPools)
+            {
+                return then(.null)
+            }
             // An upgrade may leave a node behind for good, and then some pools cannot be created.
             let isOld = driver.world.nodes.contains {
                 $0.newestVersion < ProtocolVersion.sealedDraws

@@ -2,6 +2,7 @@ import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 import Pools
+import Strictness
 
 /// Recomputes the winners of draws from the seed and from what clients were told, and counts each
 /// user's wins in a group from the committed claims and orders.
@@ -201,7 +202,9 @@ final class DrawsOracle: Oracle {
             }
         case .treasuryAdvanced(let key, let seat, let part, let progress):
             let group = pools[key]?.definition?.group?.name ?? ""
-            if hasNewestProtocol { judge(key, world) { $0.checkEmptyRound(part: part, progress) } }
+            if hasNewestProtocol, world.rules.allHave(.lateRounds) {
+                judge(key, world) { $0.checkEmptyRound(part: part, progress) }
+            }
             judge(key, world) { model in
                 model.advance(part: part, isAtHome: seat == 0, to: progress) {
                     banned.contains($0) || uses[group]?[$0] != nil

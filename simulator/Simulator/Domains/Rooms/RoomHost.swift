@@ -45,7 +45,7 @@ final class RoomHost {
             shards: node.world.scenario.shards,
             boot: node.world.random.word(.rooms, UInt64(node.index) + 1, UInt64(node.boot)))
         var settings = Self.settings
-        settings.crowdScale = rooms.crowdScale
+        (settings.rules, settings.crowdScale) = (node.rules, rooms.crowdScale)
         machine =
             node.world.roomDefect.map {
                 FaultyRoomMachine($0, place: place, settings: settings)

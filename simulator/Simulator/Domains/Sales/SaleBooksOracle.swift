@@ -2,6 +2,7 @@ import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
 import JSON
+import Strictness
 
 /// A team that keeps its own books can rebuild its stock and its orders from events alone.
 ///
@@ -10,7 +11,8 @@ import JSON
 ///
 /// - nothing is reserved or paid late between the reply to a pending withdrawal and its last taking;
 /// - no slice of a sale without a draw seals while another slice has an unpaid order;
-/// - the retry of a reservation gets `ended` if its order has ended unpaid, and `repeat` if it is paid.
+/// - the retry of a reservation gets `ended` if its order has ended unpaid and the level has that
+///   rule, and otherwise `repeat`.
 ///
 /// A loss of acknowledged entries excuses all of this.
 final class SaleBooksOracle: Oracle {
@@ -73,6 +75,7 @@ final class SaleBooksOracle: Oracle {
     }
 
     func retried(_ order: String, expecting word: String, _ reply: Value, _ world: World) {
+        let word = world.rules.allHave(.endedReservations) ? word : "repeat"
         // A node that has yet to learn of the upgrade says `repeat`.
         guard world.lost.lastNs == nil, !world.scenario.isUpgraded,
             reply[0].text != word || reply[1].text != order

@@ -5,7 +5,7 @@ import EdgeTypes
 /// A team that lends units to a few sales, follows another channel with refills and pending
 /// withdrawals, and takes payments with postage. `SaleBooksOracle` compares its books with the events.
 ///
-/// The extra `sale-books` starts it, because it needs the nodes to be set up for it.
+/// The extra `sale-books` starts it.
 final class SaleBooksWorkload: DomainWorkload {
     static let name = "sale-books"
 

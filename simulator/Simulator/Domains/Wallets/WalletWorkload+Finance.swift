@@ -1,4 +1,5 @@
 import EdgeTypes
+import Strictness
 import Wallets
 
 /// The finance department's clients: they look transfers up and reverse them, and freeze wallets.
@@ -40,6 +41,41 @@ extension WalletWorkload {
                 finalErrors: [.noTransfer, .badArgument])
         }
         partlyReversed.append((transfer, fen))
+    }
+
+    /// Repays the debt for which a wallet may not spend, so that its clients can go on.
+    ///
+    /// - Returns: false if the error is about no debt, or if nothing in the run explains it.
+    func repaysDebt(namedBy error: String) -> Bool {
+        let debtors = wallets.compactMap { WalletName($0) }.filter {
+            error.hasSuffix("repay that to \($0.debtWallet) first")
+        }
+        guard driver.world.rules.someHave(.debtors), let debtor = debtors.first else {
+            return false
+        }
+        let (wallet, debts) = (debtor.description, debtor.debtWallet.description)
+        // Only a reversal and a provider's own refund make a debt.
+        guard wallets.contains(debts) || scenario.hasCashier == true else { return false }
+        guard driver.isBusy, repaying.insert(wallet).inserted else { return true }
+        if !wallets.contains(debts) { wallets.append(debts) }
+        insist(["wallet.info", wallet]) { [unowned self] info in
+            guard let fen = info["debt"].number, fen > 0 else {
+                repaying.remove(wallet)
+                return
+            }
+            let (from, id) = ("external:\(Self.provider)", "repayment-\(nextSerial())")
+            let request = record(
+                WalletRequest(
+                    forgettable: id, of: from, first: ["transferred"],
+                    moves: [.init(from: from, to: debts, fen: fen)]
+                ) { $0.credits("transfer").filter { $0.memo == id }.map(\.timeMs) })
+            insist(["wallet.transfer", from, debts, "\(fen)", id, "memo", id], request) {
+                [unowned self] _ in
+                // The debtor's shard learns of the repayment a moment later.
+                later(ms: 1_000) { [unowned self] in repaying.remove(wallet) }
+            }
+        }
+        return true
     }
 
     /// Nil if no transfer was reversed beyond its amount, and each debtor's shard knows the debt.

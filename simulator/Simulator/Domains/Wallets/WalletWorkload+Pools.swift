@@ -123,7 +123,8 @@ extension WalletWorkload {
             "STOCK.RESERVE", scenario.id(sku), user, "\(quantity)", "reserve-\(nextSerial())",
         ]
         insist(words, finalErrors: [.noStock], mayGiveUp: true) { [unowned self] reply in
-            guard ["reserved", "repeat"].contains(reply[0].text), let order = reply[1].text else {
+            guard ["reserved", "repeat", "ended"].contains(reply[0].text), let order = reply[1].text
+            else {
                 return
             }
             let move = WalletRequest.Move(

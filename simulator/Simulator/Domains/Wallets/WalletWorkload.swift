@@ -3,6 +3,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
+import Strictness
 import Wallets
 
 /// Clients that compete for the money of a few poor wallets, in every way that money can move.
@@ -23,7 +24,9 @@ final class WalletWorkload: DomainWorkload {
     /// The time that holds and credits get to end, after the cluster has settled.
     private static let settlingMs: Int64 = 8_000
 
-    static func faulty(_ domain: Domain) -> Domain { WalletDefect.lostCredit.wrap(domain) }
+    static func faulty(_ domain: Domain) -> Domain {
+        WalletDefect.lostCredit.wrap(domain, WalletSettings(), Rules(level: .off))
+    }
 
     unowned let driver: DomainDriver
     private var requests: [WalletRequest] = []
@@ -32,6 +35,8 @@ final class WalletWorkload: DomainWorkload {
     /// The transfers that clerks reverse in parts, and what was counted against a daily limit, by id.
     var partlyReversed: [(transfer: String, fen: Fen)] = []
     var staff: [String: Fen] = [:]
+    /// The wallets whose debts are being repaid.
+    var repaying: Set<String> = []
     var redPacketRates = UserBuckets(RainSend.rate, users: 16)
     /// Nil in a run without the cashier.
     private var finance: SimulatedStaff?
@@ -146,6 +151,7 @@ final class WalletWorkload: DomainWorkload {
                 .contains { $0.isDamaged(by: driver.world.lost) }
             switch result {
             case .value(let value): done(value)
+            case .error(.frozen, let text) where repaysDebt(namedBy: text): done(.null)
             case .error(let code, _) where finalErrors.contains(code): done(.null)
             // What a loss has damaged may be gone, or wait for good for a step that is lost.
             case _ where isDamaged && !driver.isBusy: break

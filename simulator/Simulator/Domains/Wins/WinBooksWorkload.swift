@@ -1,11 +1,12 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Strictness
 
 /// A team that lends a budget to a few rains, closes them, and then creates them again: as a retry, and
 /// as the next show would. `WinBooksOracle` compares its books with the events.
 ///
-/// The extra `win-books` starts it, because it needs the nodes and the store to be set up for it.
+/// The extra `win-books` starts it, because it needs the events `rain.claimed`.
 final class WinBooksWorkload: DomainWorkload {
     static let name = "win-books"
 
@@ -89,10 +90,11 @@ final class WinBooksWorkload: DomainWorkload {
             [unowned self] result in
             // A home that has crashed, or is not upgraded, may have the rain without its request id.
             let mayFail = !oracle.hasRequestID(String(creation.split(separator: " ")[1]))
-            switch (result, id == " REQUEST first") {
+            let isStrict = driver.world.rules.allHave(.closedPools)
+            switch (result, id == " REQUEST first" || !isStrict) {
             case _ where driver.world.lost.lastNs != nil: return
             case (.error(.exists, _), false), (.value, true): break
-            case (.error(.exists, _), true) where mayFail: break
+            case (.error(.exists, _), true) where mayFail && isStrict: break
             default: return driver.world.fail(Self.name, "closed: \(creation + id) got \(result)")
             }
             createAgain(creation, left: left - 1)

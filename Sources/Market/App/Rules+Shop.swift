@@ -1,7 +1,7 @@
 import Logging
 import Strictness
 
-extension StrictSettings {
+extension Rules {
     /// The level is `STRICT` or, where that is absent, the one that the market shares with the edge.
     init(_ settings: Settings) throws(SettingError) {
         let own = try settings.text("STRICT")
@@ -13,10 +13,10 @@ extension StrictSettings {
         self.init(level: level)
         for rule in StrictRule.all(in: .shop) {
             guard let name = rule.entry.setting, try settings.text(name) != nil else { continue }
-            overrides[rule] = try settings.flag(name)
+            set(rule, isOn: try settings.flag(name))
         }
         if let limit = try settings.text("UNPAID_PER_DAY") {
-            overrides[.unpaidOrders] = limit != "0"
+            set(.unpaidOrders, isOn: limit != "0")
         }
     }
 }
