@@ -1,4 +1,5 @@
 import Simulator
+import Strictness
 import Testing
 
 @Suite("Corrections, named refunds, text users and relative times in simulated worlds")
@@ -56,8 +57,16 @@ struct CorrectionWorldTests {
         (scenario.isCluster, scenario.nodes, scenario.replicas) = (true, 2, 2)
         (scenario.users, scenario.poolsPerNode, scenario.hasRedis) = (1, 1, true)
         (scenario.faults, scenario.extras) = ([.crash], [.saleBooks])
+        scenario.strict = .newest
         let found = failure(scenario, defect, seeds: defect == nil ? 1 : 5)
         #expect(found?.oracle == (defect == nil ? nil : "sale-books"), "\(found?.detail ?? "")")
+    }
+
+    @Test("an oracle finds a retried reservation that hides its order's end")
+    func findsHiddenEnd() {
+        var scenario = Self.sale
+        scenario.strict = .newest
+        #expect(failure(scenario, .endHidden, seeds: 20)?.oracle == "orders")
     }
 
     @Test("an oracle finds a node that does not wait for the end of an upgrade")

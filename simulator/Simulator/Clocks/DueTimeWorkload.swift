@@ -1,5 +1,6 @@
 import EdgeCore
 import EdgeTypes
+import Strictness
 
 /// A client with a correct watch. It creates things that are due in seconds or in half an hour, keeps
 /// asking about them, and judges the replies by the true time.
@@ -82,7 +83,18 @@ final class DueTimeWorkload {
 
     private func createRain(_ name: String, _ term: String, _ watched: Watched) {
         let terms = ["AMOUNT", "1000", "COUNT", "1000", "SLICES", "1", term, "\(watched.dueMs)"]
-        driver.insist(["RAIN.CREATE", name] + terms) { [unowned self] _ in watch(watched) }
+        let call = DomainCall(["RAIN.CREATE", name] + terms, driver.world)
+        driver.send(call, watcher: nil) { [unowned self] result in
+            switch result {
+            case .value?: watch(watched)
+            // An earlier attempt has created it, and its closing time has come.
+            case .error(.exists, _)? where driver.world.rules.someHave(.closedPools): watch(watched)
+            case .error?, nil:
+                driver.after(ms: 50 + driver.below(200)) { [unowned self] in
+                    createRain(name, term, watched)
+                }
+            }
+        }
     }
 
     private func openRain(_ name: String, _ lengthMs: Int64) {

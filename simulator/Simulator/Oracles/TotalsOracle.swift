@@ -1,5 +1,6 @@
 import EdgeLedger
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 import Pools
 

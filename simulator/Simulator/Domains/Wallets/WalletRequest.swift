@@ -31,6 +31,8 @@ final class WalletRequest: CallWatcher {
     var repeatErrors: [ErrorCode] = []
     /// Outcomes other than the repeats that a retry may get after the request was acknowledged.
     var lateOutcomes: [String] = []
+    /// The errors that such a retry may get.
+    var lateErrors: [ErrorCode] = []
     /// Is given each reply that is not an error.
     var inspect: (Value) -> Void = { _ in }
     /// The order, rain, hold or room that it needs. If a loss has damaged one, the request may stop
@@ -54,6 +56,7 @@ final class WalletRequest: CallWatcher {
     private var repeats = 0
     /// The reply to a retry that has denied an earlier acknowledgement.
     private var denial: Value?
+    private var lastError: ErrorCode?
 
     init(
         _ label: String, first: [String], repeated: [String] = ["repeat"], moves: [Move] = [],
@@ -85,7 +88,9 @@ final class WalletRequest: CallWatcher {
     func replied(_ result: CallResult) {
         switch result {
         case .error(let code, _) where repeatErrors.contains(code): repeats += 1
-        case .error(let code, _): if code != .unknown { rejections += 1 }
+        case .error(let code, _):
+            lastError = code
+            if code != .unknown { rejections += 1 }
         case .value(let value):
             inspect(value)
             let outcome = Self.outcome(of: value)
@@ -103,7 +108,7 @@ final class WalletRequest: CallWatcher {
     func repliedLate(_ value: Value) {
         let isAllowed =
             value == .null
-            ? !repeatErrors.isEmpty
+            ? !repeatErrors.isEmpty || lateErrors.contains { $0 == lastError }
             : (repeatOutcomes + lateOutcomes).contains(Self.outcome(of: value))
         if timesMs == nil, !isAllowed { denial = value }
     }

@@ -3,6 +3,7 @@ import EdgeLedger
 import EdgeMemory
 import EdgeTypes
 import Procedures
+import Strictness
 
 /// The clients of rains with a funder, and of orders that are paid from wallets.
 extension WalletWorkload {
@@ -43,6 +44,8 @@ extension WalletWorkload {
                     $0.key == key && $0.definition.funder?.description == funder
                 }
             })
+        // The rain may have closed by the time of a retry.
+        if driver.world.rules.someHave(.closedPools) { request.lateErrors = [.exists] }
         submit(
             ["RAIN.CREATE", name, "FROM", funder] + terms, request,
             finalErrors: [.insufficient, .exists]

@@ -86,7 +86,8 @@ final class WinBooksOracle: Oracle {
         for event in changes.events where event.type.hasPrefix("rain.") { events[event.id] = event }
     }
 
-    func checkBooks(_ world: World) {
+    func ended(_ world: World) {
+        guard world.scenario.has(.winBooks) else { return }
         let history = world.histories[0]
         guard world.lost.lastNs == nil, world.nodes[0].redis != nil, !history.isGone,
             !history.isShippingStopped

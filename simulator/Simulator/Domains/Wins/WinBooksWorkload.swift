@@ -31,7 +31,8 @@ final class WinBooksWorkload: DomainWorkload {
         driver.after(ms: driver.below(500)) { [unowned self] in begin() }
     }
 
-    func ended() { oracle.checkBooks(driver.world) }
+    /// The oracle checks the books by itself.
+    func ended() {}
 
     private func begin() {
         open("won-1", "SLICES \(max(1, driver.world.scenario.regions))")
