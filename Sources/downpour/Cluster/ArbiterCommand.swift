@@ -179,7 +179,7 @@ struct ArbiterCommand: AsyncParsableCommand {
                     "downpour cluster arbiter: DOWNPOUR_STRICT must be \(StrictLevel.choices)")
                 throw Exit.configuration
             }
-            return StrictSettings(level: level).has(.switchovers)
+            return Rules(level: level).has(.switchovers)
         }
         do { return try Parse.flag(text) } catch {
             Console.note(
