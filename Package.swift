@@ -269,6 +269,10 @@ targets += layer(
             "Quantities",
             "Wallets"),
         module("Admission", uses: "EdgeMachine"),
+        module(
+            "Coordinator", uses: "Admission", "Cashier", "EdgeCore", "EdgeLedger", "EdgeMachine",
+            "EdgeMemory", "EdgeTypes", "EdgeWire", "JSON", "Pools", "Procedures", "RoomTypes",
+            "Rooms", "Strictness", "Wallets"),
     ],
     others: [
         module(
@@ -295,7 +299,8 @@ targets += layer(
             "EdgeWebSocket", uses: "EdgeMemory", "COpenSSL", "CZstd", "NIOCore", "NIOHTTP1",
             "NIOWebSocket"),
         module(
-            "EdgeServer", uses: "Cashier", "Strictness", "EdgeRecovery", "EdgeCore", "EdgeJournal",
+            "EdgeServer", uses: "Coordinator", "Cashier", "Strictness", "EdgeRecovery", "EdgeCore",
+            "EdgeJournal",
             "EdgeReconciler", "EdgeStores", "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster",
             "EdgeMemory", "EdgeTypes", "Rooms", "EdgeMachine", "ViewerProtocol", "EdgeWebSocket",
             "COpenSSL", "Timers", "RoomTypes", "Wallets", "CSendRing", "JSON", "Locks", "Admission",
@@ -304,7 +309,8 @@ targets += layer(
             "Sinks", "StoreQueries", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1",
             "NIOPosix", "NIOSSL", "NIOTLS", "NIOWebSocket", exclude: ["Cluster/README.md"]),
         module(
-            "NodeRuntime", uses: "Cashier", "Strictness", "Supervision", "Arbiters", "Audit",
+            "NodeRuntime", uses: "Coordinator", "Cashier", "Strictness", "Supervision", "Arbiters",
+            "Audit",
             "Authentication", "COpenSSL", "Checkpoints", "EdgeBus", "EdgeCluster", "EdgeCore",
             "EdgeJournal", "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeReconciler",
             "EdgeRecovery", "EdgeReplica", "EdgeServer", "EdgeStores", "EdgeTypes", "EdgeWire",
@@ -321,7 +327,8 @@ targets += layer(
             "NodeBasics", "NodeRuntime", "PersonalData", "Procedures", "StoreRetention", "Wallets",
             "Logging", "NIOCore"),
         module(
-            "EdgeAdmin", uses: "Cashier", "Strictness", "EdgeServer", "EdgeCore", "EdgeJournal",
+            "EdgeAdmin", uses: "Coordinator", "Cashier", "Strictness", "EdgeServer", "EdgeCore",
+            "EdgeJournal",
             "EdgeReconciler", "EdgeStores", "EdgeLedger", "EdgeWire", "EdgeCluster", "EdgeMemory",
             "EdgeTypes", "Rooms", "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery",
             "Wallets", "Pages", "Admission", "HTTPCalls", "Authentication", "Backups",
@@ -426,7 +433,7 @@ targets += layer(
     "simulator",
     core: [
         module(
-            "Simulator", uses: "Strictness", "Cashier", "EdgeRecovery", "EdgeCore",
+            "Simulator", uses: "Coordinator", "Strictness", "Cashier", "EdgeRecovery", "EdgeCore",
             "EdgeReconciler",
             "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory",
             "EdgeTypes", "Rooms", "ViewerProtocol", "EdgeMachine", "Locks", "Timers", "RateLimits",

@@ -13,6 +13,7 @@ struct ImportTests {
         "EdgeCore", "Pools", "EdgeLedger", "Rooms", "RoomTypes", "ViewerProtocol", "WordFilter",
         "Inboxes", "Wallets", "Locks", "Timers", "RateLimits", "EdgeMachine", "EdgeCluster",
         "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON", "Quantities", "Procedures", "Cashier",
+        "Admission", "Coordinator",
         "Strictness",
     ]
 

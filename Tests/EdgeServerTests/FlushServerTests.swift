@@ -22,7 +22,7 @@ extension ServerTests {
                     // The loop is about to look at an earlier commit, and finds this one too.
                     loop.journalCommitted(upTo: 0)
                     let grab = ByteBuffer(string: "RAIN.GRAB r1 7\r\n")
-                    loop.table[0]?.context?.pipeline.fireChannelRead(grab)
+                    loop.connections.slots[0]?.context?.pipeline.fireChannelRead(grab)
                 }.get()
                 #expect(client.hasInput(withinMs: 5_000))
                 try #require(server.journals[0].submitted == 1)

@@ -104,7 +104,7 @@ extension ServerTests {
                     _ = try Self.call(target, users: 1..<2, server.http())
                     try await loop.eventLoop.submit {
                         for user in 4..<UInt64(2 * rate) {
-                            _ = loop.routeLimits.admit(
+                            _ = loop.access.routes.admit(
                                 .route(label), of: user, perSecond: rate, nowMs: loop.nowMs)
                         }
                     }.get()

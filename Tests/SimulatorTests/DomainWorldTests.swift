@@ -107,6 +107,15 @@ struct DomainWorldTests {
         #expect(isFound)
     }
 
+    @Test("the simulated shop finds a payment or refund that has bypassed the cashier")
+    func findsBypass() {
+        let isFound = (1...UInt64(8)).contains {
+            run(["wallets"], faulty: nil, defect: .uncheckedOrders, seed: $0, cashier: Mutant.none)?
+                .detail.contains("bypassed the cashier") == true
+        }
+        #expect(isFound)
+    }
+
     @Test(
         "the oracle of wallets finds a gift that is not counted once",
         arguments: [WalletDefect.lostGift, .doubledGift])

@@ -1,3 +1,4 @@
+import Coordinator
 import EdgeCore
 import EdgeMachine
 import EdgeMemory
@@ -77,10 +78,9 @@ struct AdminPools: Sendable {
         func send() async throws -> CoreAnswer {
             switch built {
             case .request(let request): await runner.ask(request, payload: nil)
-            case .payload(let request, let payload) where command == .orderRefund:
-                await record(refund: request, payload)
-            case .payload(let request, let payload) where command == .orderPay:
-                await runner.loops[0].pay(guarded: request, payload)
+            case .payload(let request, let payload)
+            where command == .orderRefund || command == .orderPay:
+                await run(checking: request, payload)
             case .payload(let request, let payload): await runner.ask(request, payload: payload)
             case .create(let request, let draft): try await create(request, draft, input)
             case .refused(let refusal): throw AdminProblem.badRequest(refusal.text)
@@ -167,8 +167,11 @@ struct AdminPools: Sendable {
             .mapError { AdminProblem($0) }.get()
     }
 
-    private func record(refund request: EdgeTypes.Request, _ payload: Payload) async -> CoreAnswer {
-        let (answer, warning) = await runner.loops[0].record(refund: request, payload)
+    private func run(checking request: EdgeTypes.Request, _ payload: Payload) async -> CoreAnswer {
+        let (answer, warning): (CoreAnswer, String?) = await runner.loops[0].coordinate {
+            coordinator, done in
+            coordinator.run(checking: request, payload) { done(($0, $1)) }
+        }
         guard let warning, case .outcome(let outcome) = answer else { return answer }
         return .body(
             .map([.init("outcome", .text(outcome.text)), .init("warning", .text(warning))]))

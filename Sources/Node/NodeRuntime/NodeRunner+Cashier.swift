@@ -1,4 +1,5 @@
 import Cashier
+import Coordinator
 import EdgeJournal
 import EdgeServer
 import EdgeTypes
@@ -60,10 +61,9 @@ extension NodeRunner {
     }
 
     private func succeeds(_ make: @escaping @Sendable (Cashier) -> CashierProcedure) async -> Bool {
-        let isKnown = try? await loops[0].eventLoop.submit { self.loops[0].cashier.booksFacts }
-            .get()
-        guard isKnown == true else { return false }
-        if case .error = await loops[0].runCashier(make) { return false }
+        guard await loops[0].speaks(ProtocolVersion.providerFacts) else { return false }
+        let answer: CoreAnswer = await loops[0].coordinate { $0.runCashier(make, then: $1) }
+        if case .error = answer { return false }
         return true
     }
 }

@@ -1,4 +1,5 @@
 import Cashier
+import Coordinator
 import EdgeServer
 import EdgeTypes
 import NodeBasics
@@ -16,7 +17,9 @@ extension NodeRunner {
     package var cashierProviders: [String] { shared.providers.value.byName.keys.sorted() }
 
     /// Gives the id that an order has among the trades if it is priced.
-    package var accountID: (OrderID) -> String { loops[0].cashier.accountID(of:) }
+    package var accountID: (OrderID) -> String {
+        shared.settings.coordinator.cashier().accountID(of:)
+    }
 
     /// The ids that the receipt of a provider's transaction would have, one for each provider.
     package func receiptIDs(ofTransaction id: String) -> [String] {
@@ -25,7 +28,7 @@ extension NodeRunner {
         return providers.sorted().map { provider in
             // An order puts the name of a second provider before the same id.
             let transaction = String(id.trimmingPrefix(provider + ":"))
-            return loops[0].cashier.receipt(
+            return shared.settings.coordinator.cashier().receipt(
                 for: PaymentReport(provider: provider, transaction: transaction, fen: 0)
             ).id
         }

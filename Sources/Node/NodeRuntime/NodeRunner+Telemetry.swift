@@ -12,7 +12,7 @@ extension CoreLoop where Core == EdgeNode {
     func startTracing(to exporter: TraceExporter, hasStore: Bool) {
         var sequences: (() -> LoopTracer.Sequences)?
         if hasStore { sequences = { [unowned self] in core.served(atNs: now.monotonicNs) } }
-        tracer = LoopTracer(self, exporter, sequences: sequences)
+        telemetry.tracer = LoopTracer(self, exporter, sequences: sequences)
     }
 
     /// This loop's part of each pool; nil for a pool that it does not know.
@@ -33,7 +33,7 @@ extension NodeRunner {
         guard let telemetry, telemetry.options.topCount > 0 else { return [] }
         var counts: [(pool: PoolKey, requests: Int64)] = []
         for loop in loops {
-            counts += try await loop.eventLoop.submit { loop.poolActivity.drain() }.get()
+            counts += try await loop.eventLoop.submit { loop.telemetry.poolActivity.drain() }.get()
         }
         // More than are shown, because clients also ask for pools that do not exist.
         let ranked = telemetry.pools.rank(adding: counts).prefix(

@@ -134,10 +134,7 @@ package struct UserData: Sendable {
 
     private func askShards(pseudonym: UserName?) async throws -> UserSurvey {
         let procedure = UserErase(user, pseudonym: pseudonym, shards: runner.options.shards)
-        let loop = runner.loops[0]
-        let answer: CoreAnswer = await withCheckedContinuation { continuation in
-            loop.eventLoop.execute { loop.run(procedure) { continuation.resume(returning: $0) } }
-        }
+        let answer = await runner.loops[0].reply(to: procedure)
         if case .body(let value) = answer, let survey = UserSurvey(value) { return survey }
         guard case .error(_, let text) = answer else { throw Failure.unavailable("\(answer)") }
         throw Failure.unavailable(text)

@@ -13,6 +13,8 @@ struct DomainCall {
     enum Work {
         /// The driver gives the request its ticket.
         case request(Request, Payload?)
+        /// A command that the coordinator runs.
+        case command(DeclaredCommand, CommandArguments)
         /// Makes the procedure for one copy of the call.
         case procedure(() throws -> any Procedure)
         /// The same, with the cashier of the node that gets the copy.
@@ -56,20 +58,9 @@ struct DomainCall {
         guard let arguments = try? CommandArguments(command.spec, words: given),
             let (request, payload) = try? command.request(arguments, .unassigned)
         else { preconditionFailure("a workload wrote an invalid command: \(words)") }
-        switch command.inListener {
-        case nil: work = .request(request, .command(payload))
-        case .rainTop: preconditionFailure("the model of the store has no query for winners")
-        case .cashier: work = .cashier { try $0.run(TradeCommand(command) ?? .info, arguments) }
-        case .order: work = .cashier { try $0.run(OrderCommand(command) ?? .details, arguments) }
-        case .giftSend: work = .procedure { try GiftSend(arguments) }
-        case .walletFind: work = .procedure { try RequestFind(arguments) }
-        case .walletHoldInfo: work = .procedure { HoldFind(arguments) }
-        case .walletReverse: work = .cashier { try $0.reverse(arguments) }
-        case .rainEntries, .stockEntries, .rainShares, .stockShares, .walletHistory,
-            .walletStatement, .walletFrozen,
-            .events:
-            preconditionFailure("\(words[0]) is not simulated")
-        }
+        work =
+            command.inListener == nil
+            ? .request(request, .command(payload)) : .command(command, arguments)
     }
 
     private static func parsePoolCommand(_ words: [String], _ world: World) -> (Request, Payload?) {

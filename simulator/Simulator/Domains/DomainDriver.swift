@@ -1,4 +1,5 @@
 import Cashier
+import Coordinator
 import EdgeCore
 import EdgeMemory
 import EdgeTypes
@@ -15,8 +16,6 @@ final class DomainDriver {
         let watcher: (any CallWatcher)?
         /// What is to be done with the reply; nil once that has been done.
         var done: ((CallResult?) -> Void)?
-        /// Set instead if the node itself has asked. Such a reply is never lost.
-        var resume: ((CoreAnswer) -> Void)?
         var profile: Eligibility?
     }
 
@@ -28,8 +27,6 @@ final class DomainDriver {
     private(set) var books: BooksOperator?
     /// Nil in a run without the cashier.
     var provider: SimulatedProvider?
-    /// By the index of their node.
-    var providerQueues: [Int: SimulatedQueue] = [:]
     /// Counts new primaries.
     var takeovers = 0
     /// By number.
@@ -105,19 +102,25 @@ final class DomainDriver {
         world.received.insert(call.name)
         calls[number].watcher?.delivered()
         localShow?.delivered(call, number: number, node: node.index)
+        let listener = node.listeners[core]
+        let done = { [unowned self] (answer: CoreAnswer) in reply(CallResult(answer), to: number) }
         func run(_ procedure: (any Procedure)?) {
             guard let procedure else {
                 preconditionFailure("a workload wrote an invalid call: \(call.text)")
             }
-            SimulatedListener(self, node, core: core).run(procedure) { [unowned self] in
-                reply(CallResult($0), to: number)
-            }
+            listener.coordinator.run(procedure, then: done)
         }
         switch world.distorted(call).work {
-        case .request(let request, let payload):
-            submit(request, payload, number, copy: copy, at: node, core: core)
+        case .request(var request, let payload):
+            if calls[number].profile != nil { request.ownOnly = true }
+            // The pools tell waiting requests apart by their tickets.
+            request.ticket = Ticket(
+                core: UInt16(core), generation: request.operation == .domain ? 0 : copy,
+                connection: Self.slot, position: UInt32(number))
+            listener.take(request, payload)
+        case .command(let command, let given): listener.coordinator.run(command, given, then: done)
         case .procedure(let make): run(try? make())
-        case .cashier(let make): run(try? make(SimulatedProvider.cashier(at: node, self)))
+        case .cashier(let make): run(try? make(listener.coordinator.cashier))
         }
     }
 
@@ -126,39 +129,18 @@ final class DomainDriver {
         _ request: Request, _ payload: Payload?, at node: SimulatedNode, core: Int,
         then resume: @escaping (CoreAnswer) -> Void
     ) {
-        calls.append(Call(watcher: nil, resume: resume))
-        world.note("call \(calls.count - 1): node \(node.index) asks \(request.operation)")
-        submit(request, payload, calls.count - 1, copy: 0, at: node, core: core)
+        node.listeners[core].coordinator.ask(
+            request, payload, generation: SimulatedListener.promptGeneration, then: resume)
     }
 
-    private func submit(
-        _ parsed: Request, _ payload: Payload?, _ number: Int, copy: UInt16, at node: SimulatedNode,
-        core: Int
-    ) {
-        var request = parsed
-        if calls[number].profile != nil { request.ownOnly = true }
-        // The pools tell waiting requests apart by their tickets.
-        request.ticket = Ticket(
-            core: UInt16(core), generation: request.operation == .domain ? 0 : copy,
-            connection: Self.slot, position: UInt32(number))
-        switch payload {
-        case .command(let command): node.cores[core].batch.append(request, command: command)
-        case let payload?: node.cores[core].batch.append(request, payload: payload)
-        case nil: node.cores[core].batch.requests.append(request)
-        }
-        node.scheduleTick(core)
+    /// Nil for a back end, and for a request that is not one of its calls.
+    func profile(of ticket: Ticket) -> Eligibility? {
+        ticket.connection == Self.slot ? calls[Int(ticket.position)].profile : nil
     }
-
-    func profile(of ticket: Ticket) -> Eligibility? { calls[Int(ticket.position)].profile }
 
     /// A node lets a reply go.
     func reply(_ reply: Reply, _ body: Value?) {
-        let (number, answer) = (Int(reply.ticket.position), CoreAnswer(reply, body))
-        guard let resume = calls[number].resume.take() else {
-            return self.reply(CallResult(answer), to: number)
-        }
-        world.note("reply to call \(number): \(answer)")
-        resume(answer)
+        self.reply(CallResult(CoreAnswer(reply, body)), to: Int(reply.ticket.position))
     }
 
     private func reply(_ result: CallResult, to number: Int) {

@@ -1,3 +1,4 @@
+import Coordinator
 import EdgeCore
 import EdgeJournal
 import EdgeMachine
@@ -69,8 +70,7 @@ extension SimulatedNode {
                 request.ownOnly = connection.operation % 8 != 0
             }
             cores[core].batch.requests.append(request)
-        case .payload(let request, let payload):
-            cores[core].batch.append(request, payload: payload)
+        case .payload(let request, let payload): listeners[core].take(request, payload)
         case .create(var request, let draft):
             // The attempts of a first creation are retries. A later creation has no request id.
             if world.clients.operations[operation].retryOf == nil {
@@ -257,13 +257,7 @@ extension SimulatedNode {
         let shell = cores[core]
         guard !shell.signals.isEmpty else { return }
         shell.signals.release(shell.gate) {
-            if let due = $0.body as? TradeDue, let driver = world.domains {
-                return SimulatedListener(driver, self, core: core).enqueue(due)
-            }
-            if let payouts = $0.body as? WaitingPayouts, let driver = world.domains {
-                return SimulatedListener(driver, self, core: core).enqueue(payouts)
-            }
-            if $0.body is TradesLost { return }
+            if listeners[core].coordinator.take($0) || $0.body is TradesLost { return }
             world.rooms?.signalled($0, at: self, core: core)
         }
     }
@@ -340,16 +334,17 @@ extension SimulatedNode {
     }
 
     func answer(_ reply: Reply, _ body: Value?) {
+        if reply.ticket.connection == Self.busSlot { return answerNode(reply, body) }
+        let listener = listeners[Int(reply.ticket.core)]
+        if reply.shape == .archived, let body { return listener.complete(reply, body) }
+        if reply.ticket.connection == Coordinator.askSlot { return listener.receive(reply, body) }
         if reply.ticket.connection == DomainDriver.slot {
-            if reply.shape == .archived, let body { return askStore(reply, body) }
             return world.domains?.reply(reply, body) ?? ()
         }
-        if reply.ticket.connection == Self.busSlot { return answerNode(reply, body) }
         let slot = Int(reply.ticket.connection)
         guard slot < connections.count, let connection = connections[slot],
             connection.generation == reply.ticket.generation
         else { return }
-        if reply.shape == .archived, let body { return askStore(reply, body) }
         close(slot)
         var sink = ByteSink(capacity: 256)
         RESPEncoder.append(reply, body: body, resp3: false, to: &sink)

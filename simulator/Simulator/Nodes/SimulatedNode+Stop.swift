@@ -1,3 +1,4 @@
+import Coordinator
 import EdgeCluster
 import EdgeCore
 import EdgeJournal
@@ -69,6 +70,7 @@ extension SimulatedNode {
         case .saving:
             if maintenance.isIdle {
                 stop = .flushing
+                for listener in listeners { listener.coordinator.halt() }
                 for core in cores.indices { demandSync(core) }
             }
         case .flushing:

@@ -1,3 +1,4 @@
+import Coordinator
 import EdgeCluster
 import EdgeCore
 import EdgeJournal
@@ -93,7 +94,10 @@ final class SimulatedNode {
     var asked = BusLedger<AskedRequest>()
     var owed = BusLedger<OwedAnswer>()
     /// What the store is being asked, for clients of this node.
-    var askedStore = BusLedger<AskedStore>()
+    /// By core.
+    private(set) var listeners: [SimulatedListener] = []
+    /// The queue of the provider's account; nil until this process needs it.
+    var providerQueue: AccountQueue?
     /// What came while the process stood still.
     var backlog: [Happening] = []
     /// When the last pause ended.
@@ -313,6 +317,7 @@ final class SimulatedNode {
         }
         recovered = report.sequences
         cores = made.reversed()
+        listeners = cores.indices.map { SimulatedListener(self, core: $0) }
         startClock()
         snapshotted = try directory.snapshots.coveredSequences(keeping: 1)
         openReconciler(directory, number)
@@ -411,7 +416,7 @@ final class SimulatedNode {
         stop = .none
         asked = BusLedger()
         owed = BusLedger()
-        askedStore = BusLedger()
+        (listeners, providerQueue) = ([], nil)
         breakConnections()
         world.rooms?.died(self)
     }

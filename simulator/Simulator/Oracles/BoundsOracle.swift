@@ -1,3 +1,4 @@
+import Coordinator
 import EdgeCore
 import EdgeJournal
 import EdgeMemory
@@ -62,8 +63,8 @@ final class BoundsOracle: Oracle {
         let owed = node.owed.items.map(\.number)
         var owedCounts = Array(repeating: 0, count: owed.count)
         func note(_ ticket: Ticket) {
-            // A domain's client has no connection, and may send a call twice.
-            if ticket.connection == DomainDriver.slot { return }
+            // A domain's client and the coordinator have no connection, and may ask twice.
+            if [DomainDriver.slot, Coordinator.askSlot].contains(ticket.connection) { return }
             guard ticket.connection == SimulatedNode.busSlot else {
                 return note(Int(ticket.connection), ticket.generation)
             }
@@ -74,7 +75,7 @@ final class BoundsOracle: Oracle {
             }
         }
         for item in node.asked.items { note(item.item.ticket) }
-        for item in node.askedStore.items { note(item.item.reply.ticket) }
+        for ticket in node.listeners.flatMap(\.held) { note(ticket) }
         for core in node.cores {
             for arrival in core.unread { note(arrival.slot, arrival.generation) }
             for index in 0..<core.batch.requests.count {

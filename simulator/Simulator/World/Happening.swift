@@ -46,8 +46,6 @@ enum Happening {
     /// Changes that have stood still at the arbiter are made, although no node waits for them.
     case arbiterResumes([ConfigurationChange])
     indirect case arbiterAnswers(node: Int, boot: Int, ArbiterReply)
-    /// A question about what has left memory has come to the store.
-    case storeAsked(node: Int, boot: Int, number: UInt64)
     case faultBegins(Int)
     case faultEnds(Int)
     case faultStrikes(Int, boot: Int)
@@ -121,8 +119,6 @@ enum Happening {
         case .follow(let node, let boot): return pack(28, node, boot)
         case .redisCommand(let server, let number): return pack(29, server, number)
         case .consume(let server): return pack(30, server)
-        case .storeAsked(let node, let boot, let number):
-            return pack(31, node, boot, Int(truncatingIfNeeded: number))
         case .hears(let node, let boot, let other): return pack(32, node, boot, other)
         case .leaves(let node, let boot): return pack(33, node, boot)
         case .rooms(let step): return pack(34, step.subject, step.name.utf8CodeUnitCount)
@@ -165,7 +161,6 @@ enum Happening {
         case .arbiterResumes(let changes): "the arbiter decides late: \(changes)"
         case .arbiterAsked(let node, _, let question): "\(node) asks the arbiter: \(question)"
         case .arbiterAnswers(let node, _, let reply): "the arbiter answers \(node): \(reply)"
-        case .storeAsked(let node, _, let number): "\(node) asks its store, question \(number)"
         case .faultBegins(let index): "fault \(index) begins"
         case .faultEnds(let index): "fault \(index) ends"
         case .faultStrikes(let index, _): "fault \(index) strikes"

@@ -1,6 +1,7 @@
 import EdgeCluster
 import EdgeMachine
 import EdgeTypes
+import Pools
 import Strictness
 
 /// What a run simulates: sizes, times and which faults may come. Everything else follows from it
@@ -177,5 +178,14 @@ public struct Scenario: Sendable, Hashable, Codable {
     func owner(of shard: ShardID) -> Int {
         if let topology { return Int(topology.members[Int(shard)][0]) }
         return isCluster ? firstNode(of: Int(shard)) : 0
+    }
+}
+
+extension Scenario {
+    var smallRains: SmallRainSettings {
+        var settings = SmallRainSettings(protocolAtStart: firstProtocol)
+        if retiresRains { settings.unpacked = 0 }
+        settings.hotRefusals = 8
+        return settings
     }
 }

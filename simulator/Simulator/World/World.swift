@@ -352,8 +352,6 @@ public final class World {
         case .arbiterAsked(let node, let boot, let question): arbitrate(node, boot, question)
         case .arbiterAnswers(let node, let boot, let reply):
             alive(node, boot)?.perform { [unowned self] in nodes[node].replicas?.receive(reply) }
-        case .storeAsked(let node, let boot, let number):
-            alive(node, boot)?.findInStore(number)
         case .faultBegins(let index): begin(index)
         case .faultEnds(let index): end(index)
         case .faultStrikes(let index, let boot): strike(index, boot: boot)

@@ -1,3 +1,4 @@
+import Coordinator
 import EdgeMachine
 import EdgeMemory
 import EdgeServer

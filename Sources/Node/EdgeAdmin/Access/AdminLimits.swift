@@ -97,7 +97,7 @@ struct AdminLimits {
         let reason = (header("X-Reason").removingPercentEncoding ?? header("X-Reason"))
             .trimmingCharacters(in: .whitespacesAndNewlines)
         var given = [
-            "id": ServerLoop.digestID(of: Array("\(person):\(call)".utf8) + body),
+            "id": Digest.id(of: Array("\(person):\(call)".utf8) + body),
             "person": person, "action": action.facts.withLock { $0.action }, "fen": "\(fen)",
             "limit": "\(limitFen)",
         ]

@@ -1,4 +1,5 @@
 import Authentication
+import Coordinator
 import EdgeMachine
 import EdgeServer
 import EdgeStores

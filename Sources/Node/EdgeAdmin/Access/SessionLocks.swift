@@ -1,4 +1,5 @@
 import Authentication
+import Coordinator
 import EdgeMachine
 import EdgeServer
 import EdgeTypes
@@ -26,7 +27,7 @@ struct SessionLocks: Sendable {
 
     func digest(of text: String) -> String {
         let signed = "\(account.name)\n\(account.password.text)\n\(text)"
-        return ServerLoop.digestID(of: SessionSecret.of(runner) + signed.utf8)
+        return Digest.id(of: SessionSecret.of(runner) + signed.utf8)
     }
 
     /// A free place, or else that of the session that ends first.

@@ -1,5 +1,6 @@
 import Bills
 import Cashier
+import Coordinator
 import EdgeStores
 import EdgeTypes
 import NIOCore
@@ -80,7 +81,9 @@ struct BillRun: Sendable {
         var problem = ""
         for pauseMs in [0, 100, 500, 2_000, 5_000] {
             try await Task.sleep(for: .milliseconds(pauseMs))
-            let answer = await loop.runCashier { $0.book(fact) }
+            let answer: CoreAnswer = await loop.coordinate {
+                $0.runCashier({ $0.book(fact) }, then: $1)
+            }
             if case .body(.map(let fields)) = answer, case .text(let outcome)? = fields.first?.value
             {
                 return outcome

@@ -1,5 +1,6 @@
 import Authentication
 import Cashier
+import Coordinator
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -15,15 +16,15 @@ extension HTTPConnection {
     func takeNotification(from name: String, _ provider: any PaymentProvider, _ body: [UInt8]) {
         current.shape = .verbatim
         let reply = { [loop, ticket] (problem: HTTPProblem?) in
-            loop.deliver(
+            loop.coordinator.reply(
                 Self.verbatim(problem?.status ?? .ok, provider.reply(to: problem)), to: ticket)
         }
         let bytes = fields.providerHeaders.reduce(body.count) {
             $0 + $1.key.utf8.count + $1.value.utf8.count
         }
-        loop.callbacks.add(from: name, heldBytes: bytes, arrivalNs: times.readNs) {
+        loop.host.providers.admit(from: name, heldBytes: bytes, arrivalNs: times.readNs) {
             [loop, headers = fields.providerHeaders] done in
-            loop.notify(name, provider, headers: headers, body: body) {
+            loop.host.providers.notify(name, provider, headers: headers, body: body) {
                 reply($0)
                 done()
             }
@@ -40,7 +41,7 @@ extension HTTPConnection {
                 .init(.notFound, "not-found", "only a provider with the format demo has a page"))
         }
         current.shape = .verbatim
-        loop.deliver(Self.verbatim(.ok, DemoProvider.page), to: ticket)
+        loop.coordinator.reply(Self.verbatim(.ok, DemoProvider.page), to: ticket)
         awaitReply()
     }
 
@@ -54,8 +55,8 @@ extension HTTPConnection {
             case .text(let text)? = parts.last,
             let status = HTTPStatusLine(rawValue: UInt16(clamping: code))
         else { return false }
-        loop.body.removeAll()
-        loop.body.append(text: text)
+        loop.json.body.removeAll()
+        loop.json.body.append(text: text)
         sink.append(status.text)
         let texts = loop.httpTexts
         (text.hasPrefix("{") ? texts.json : text.hasPrefix("<") ? texts.html : texts.plain)
@@ -84,7 +85,7 @@ extension HTTPConnection {
                     "the body must be a JSON object with provider and a whole number of fen, and may have order, method, payer and return"
                 ))
         }
-        if case let waitMs = loop.cashierWork.admit(payer: caller.user, nowMs: loop.nowMs),
+        if case let waitMs = loop.access.admit(payer: caller.user, nowMs: loop.nowMs),
             waitMs > 0
         {
             return refuse(
@@ -116,10 +117,10 @@ extension HTTPConnection {
             guard let user = Array(caller.name.utf8).withUnsafeBytes({ UserName($0) }) else {
                 throw ArgumentError(UserName.rule)
             }
-            let flow = try loop.cashier.run(
+            let flow = try loop.coordinator.cashier.run(
                 command, CommandArguments(command.declared.spec, named: given), user: user)
             current.shape = .pool
-            loop.run(flow) { [loop, ticket] in loop.deliver($0, to: ticket) }
+            loop.coordinator.run(flow) { [loop, ticket] in loop.coordinator.reply($0, to: ticket) }
             awaitReply()
         } catch {
             refuse(HTTPProblem(.badArgument, error.description))

@@ -225,7 +225,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
                 onFirstLoop {
                     $0.dialNow(number)
                     // The link before this one may have lost an announcement.
-                    if $0.accessAnnouncer == number { $0.loop.onAccessNews?() }
+                    if $0.accessAnnouncer == number { $0.loop.access.onNews?() }
                 }
                 if connection.purpose == .beacons { returnHeartbeatLink(to: number) }
                 replicas?.linkUp(connection, number)
@@ -334,7 +334,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
 
     /// True while the journal of any loop is far behind. The node then reads none of its data
     /// links, because entries for that loop's core arrive on all of them.
-    package var isOverloaded: Bool { loop.peers.contains { $0.isHeldBack } }
+    package var isOverloaded: Bool { loop.peers.contains { $0.disk.isHeldBack } }
 
     /// Resumes reading the links, after the loop has caught up.
     func resume() { for connection in connections { connection.resume() } }
@@ -448,11 +448,11 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
             return connection.close()
         case .request(let id, let hops, let request):
             if let request = owing(id, hops, request, connection) {
-                loop.takeForward(request, nil)
+                loop.mail.takeForward(request, nil, to: &loop.batch)
             }
         case .command(let id, let hops, let request, let payload):
             if let request = owing(id, hops, request, connection) {
-                loop.takeForward(request, payload)
+                loop.mail.takeForward(request, payload, to: &loop.batch)
             }
         case .reply(let id, var reply, let body):
             // Ignore a late reply from a link that broke: its client has had an error already.
@@ -481,7 +481,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
         case .rooms(let key) where key == Self.proofKey:
             return received(proof: attached, on: connection)
         case .rooms(let key) where key == Self.accessNewsKey:
-            return onFirstLoop { $0.loop.onAccessNews?() }
+            return onFirstLoop { $0.loop.access.onNews?() }
         case .rooms(let key):
             if !loop.rooms.received(attached, key: key) { statistics.unknown &+= 1 }
         case .closing: fallSilent(connection)

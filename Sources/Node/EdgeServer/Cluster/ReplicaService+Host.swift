@@ -18,9 +18,13 @@ extension ReplicaService: ReplicaHost {
 
     // MARK: Cores
 
-    package func tell(_ input: ReplicaInput, _ shard: ShardID) { loop.tell(input, shard) }
+    package func tell(_ input: ReplicaInput, _ shard: ShardID) {
+        loop.tell(input, core: Int(shard) % loops.count)
+    }
 
-    package func tellAll(_ input: ReplicaInput) { loop.tellAll(input) }
+    package func tellAll(_ input: ReplicaInput) {
+        for core in loops.indices { loop.tell(input, core: core) }
+    }
 
     private func onEveryLoop(_ body: @escaping @Sendable (NodeLoop) -> Void) {
         for loop in loops { loop.eventLoop.execute { body(loop) } }
@@ -111,10 +115,10 @@ extension ReplicaService: ReplicaHost {
 
     package var diskStallNs: UInt64 {
         let nowNs = machineTime.monotonicNs
-        return loops.reduce(0) { max($0, $1.diskStandsStillForNs(nowNs: nowNs)) }
+        return loops.reduce(0) { max($0, $1.disk.stallNs(nowNs: nowNs)) }
     }
 
-    package var isJournalExhausted: Bool { loops.contains { $0.journal?.isExhausted == true } }
+    package var isJournalExhausted: Bool { loops.contains { $0.disk.journal?.isExhausted == true } }
 
     package var isMemoryExhausted: Bool { loop.shared.isMemoryExhausted.load(ordering: .relaxed) }
 

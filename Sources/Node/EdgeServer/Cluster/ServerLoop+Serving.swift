@@ -8,10 +8,10 @@ extension ServerLoop {
     /// The problems of this node's disk and memory. Any thread may read it.
     final var symptoms: [Unfitness] {
         var found: [Unfitness] = []
-        if peers.contains(where: { $0.diskStall.load(ordering: .relaxed) }) {
+        if peers.contains(where: { $0.disk.isStalled }) {
             found.append(.diskStalled)
         }
-        if peers.contains(where: { $0.journal?.isFull == true }) { found.append(.diskFull) }
+        if peers.contains(where: { $0.disk.journal?.isFull == true }) { found.append(.diskFull) }
         if shared.isMemoryFull.load(ordering: .relaxed) { found.append(.memoryFull) }
         return found
     }
@@ -43,7 +43,7 @@ extension ServerLoop {
         {
             return "this node is unfit, because \(reason.text); use another node"
         }
-        guard accessStanding == .missing else { return nil }
+        guard access.standing == .missing else { return nil }
         return "this node accepts no token until it has read the revocations from shard 0"
     }
 

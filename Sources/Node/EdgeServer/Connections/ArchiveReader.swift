@@ -1,12 +1,12 @@
 import Admission
-public import EdgeLedger
-public import EdgeMachine
+import Coordinator
+import EdgeLedger
+import EdgeMachine
 import EdgeReconciler
 import EdgeTypes
 import Glibc
 import NIOCore
 import NIOPosix
-public import Pools
 import StoreQueries
 import Synchronization
 
@@ -28,27 +28,9 @@ public final class ArchiveReader: Sendable {
         public var failed: UInt64 = 0
     }
 
-    /// What the store says of a question.
-    public enum Found: Sendable {
-        /// The user's claims, in order.
-        case claims([ArchivedClaim])
-        /// What `ArchivedOrders` asks for, and how far the store had their shard.
-        case orders([StoredOrder], asOf: UInt64)
-        case retired(RetiredQuestion.Answer)
-        /// See `RetiredQuestion.survey`.
-        case survey([Request])
-        /// The names of closed pools.
-        case names([String])
-        /// The result of a `RowQuery`.
-        case rows([[Projection.Cell]])
-        case winners(WinnerScan)
-        /// The titles of pools, by id.
-        case titles([String: String])
-        /// Nothing now, for this reason.
-        case nothing(String, cause: Cause = .other)
-
-        public enum Cause: Sendable { case behind, gap, other }
-    }
+    /// A query's result has any type, since all queries share the queues.
+    private typealias Found = Result<any Sendable, StoreFailure>
+    private typealias Query = @Sendable (StoreHistory) throws -> any Sendable
 
     private let history: HistoryPool
     private let threads = NIOThreadPool(numberOfThreads: ArchiveReader.threadCount)
@@ -75,35 +57,31 @@ public final class ArchiveReader: Sendable {
 
     public var counters: Counters { told.withLock { $0 } }
 
-    /// Queries the store as `read` does.
-    func ask(
-        _ question: StoreQuestion, importance: Importance, urgentOn loop: (any EventLoop)? = nil,
-        then: @escaping @Sendable (Found) -> Void
+    /// Runs a query for an event loop. Call it on that loop, where `then` runs in a later turn.
+    func read<Rows: Sendable>(
+        _ terms: ReadTerms, for loop: ServerLoop,
+        _ query: @escaping @Sendable (StoreHistory) throws -> Rows,
+        then: @escaping (Result<Rows, StoreFailure>) -> Void
     ) {
-        let query: Query = { history in
-            switch question {
-            case .claims(let question): .claims(try history.claims(question))
-            case .orders(let question):
-                .orders(
-                    try history.orders(question),
-                    asOf: try history.watermarks()[EntryID.shard(of: question.last)].sequence)
+        let then = NIOLoopBound(then, eventLoop: loop.eventLoop)
+        read(
+            seen: terms.seen, importance: terms.importance,
+            urgentOn: terms.isUrgent ? loop.eventLoop : nil, { try query($0) }
+        ) { found in
+            let result = found.map { value -> Rows in
+                guard let rows = value as? Rows else {
+                    preconditionFailure("another query's result")
+                }
+                return rows
             }
+            loop.eventLoop.execute { withExtendedLifetime(loop) { then.value(result) } }
         }
-        read(seen: [question.last], importance: importance, urgentOn: loop, query, then: then)
     }
 
-    typealias Query = @Sendable (StoreHistory) throws -> Found
-
-    /// Runs a query on a store that has the entries `seen`, which are `EntryID`s.
-    ///
-    /// - Parameters:
-    ///   - loop: the caller's, if live grabs wait behind this request. It then does not wait for a
-    ///     silent store.
-    ///   - then: is called once, on any thread.
-    func read(
-        seen: [Int64], importance: Importance = .critical, urgentOn loop: (any EventLoop)? = nil,
-        _ query: @escaping Query,
-        then: @escaping @Sendable (Found) -> Void
+    /// `then` is called once, on any thread.
+    private func read(
+        seen: [Int64], importance: Importance, urgentOn loop: (any EventLoop)?,
+        _ query: @escaping Query, then: @escaping @Sendable (Found) -> Void
     ) {
         guard importance == .critical else {
             return limit(Job(seen: seen, query: query, then: then), importance)
@@ -113,13 +91,15 @@ public final class ArchiveReader: Sendable {
         if silence.withLock({ $0.isSilent(hasOpenQueries: isBusy, now: .now) }) {
             // The query serves as a probe.
             if isBusy { told.withLock { $0.refused += 1 } } else { submit(seen, query) { _ in } }
-            return then(.nothing(Self.silent))
+            return then(.failure(StoreFailure(Self.silent)))
         }
         // A promise keeps its first result.
         let found = loop.makePromise(of: Found.self)
         let pause = TimeAmount(StoreSilence.patience)
         let watch = loop.scheduleRepeatedTask(initialDelay: pause, delay: pause) { [self] _ in
-            if silence.withLock({ $0.givesUp(now: .now) }) { found.succeed(.nothing(Self.silent)) }
+            if silence.withLock({ $0.givesUp(now: .now) }) {
+                found.succeed(.failure(StoreFailure(Self.silent)))
+            }
         }
         found.futureResult.whenSuccess {
             watch.cancel()
@@ -162,7 +142,7 @@ public final class ArchiveReader: Sendable {
 
     private func reject(_ job: Job) {
         told.withLock { $0.refused += 1 }
-        job.then(.nothing(Self.tooLong))
+        job.then(.failure(StoreFailure(Self.tooLong)))
     }
 
     private func submit(
@@ -171,7 +151,7 @@ public final class ArchiveReader: Sendable {
         guard open.wrappingAdd(1, ordering: .relaxed).oldValue < Self.mostOpen else {
             open.wrappingSubtract(1, ordering: .relaxed)
             told.withLock { $0.refused += 1 }
-            return then(.nothing("too many ask for what has left memory"))
+            return then(.failure(StoreFailure("too many ask for what has left memory")))
         }
         let asked = ContinuousClock.now
         let isStuck = waiting.withLock { waiting in
@@ -182,7 +162,7 @@ public final class ArchiveReader: Sendable {
         if isStuck {
             open.wrappingSubtract(1, ordering: .relaxed)
             told.withLock { $0.refused += 1 }
-            return then(.nothing(Self.tooLong))
+            return then(.failure(StoreFailure(Self.tooLong)))
         }
         threads.submit { [self] state in
             waiting.withLock { waiting in
@@ -191,17 +171,16 @@ public final class ArchiveReader: Sendable {
             }
             let found: Found =
                 switch state {
-                case .cancelled: .nothing("the node stops")
+                case .cancelled: .failure(StoreFailure("the node stops"))
                 case .active: find(seen, query, asked)
                 }
-            let succeeded = if case .nothing = found { false } else { true }
+            let succeeded = if case .failure = found { false } else { true }
             silence.withLock { $0.queryEnded(succeeded: succeeded, after: .now - asked, now: .now) }
             open.wrappingSubtract(1, ordering: .relaxed)
             then(found)
         }
     }
 
-    static let behind = "it has left memory, and the store has not come as far again"
     /// The wait is the clients' default timeout, so they fail the call instead of retrying it.
     private static let silent = "this needs the store, which does not reply; wait 10000 ms"
     private static let tooLong = "the store takes too long for all who ask"
@@ -209,22 +188,22 @@ public final class ArchiveReader: Sendable {
     private func find(_ seen: [Int64], _ query: Query, _ asked: ContinuousClock.Instant) -> Found {
         guard ContinuousClock.now - asked < Self.patience else {
             told.withLock { $0.refused += 1 }
-            return .nothing(Self.tooLong)
+            return .failure(StoreFailure(Self.tooLong))
         }
         setpriority(Int32(PRIO_PROCESS.rawValue), 0, Self.niceness)  // 0: this thread
         do {
             let found = try history.read(seen: seen, query)
             told.withLock { $0.answered += 1 }
-            return found
+            return .success(found)
         } catch let gap as StoreGap {
             told.withLock { $0.failed += 1 }
-            return .nothing(gap.description, cause: .gap)
+            return .failure(StoreFailure(gap.description, cause: .gap))
         } catch StoreError.behind {
             told.withLock { $0.failed += 1 }
-            return .nothing(Self.behind, cause: .behind)
+            return .failure(.behind)
         } catch {
             told.withLock { $0.failed += 1 }
-            return .nothing("it has left memory, and the store does not answer")
+            return .failure(.down)
         }
     }
 

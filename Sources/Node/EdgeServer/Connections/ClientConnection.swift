@@ -179,7 +179,7 @@ class ClientConnection {
         let offset = reply.ticket.position &- nextOut
         if offset == 0 {
             loop.openRun(self, needs: needs)
-            encode(reply, body: body, to: &loop.sink)
+            encode(reply, body: body, to: &loop.output.sink)
             answered()
             if parked > 0 { unpark() }
         } else if offset < outstanding {
@@ -199,11 +199,11 @@ class ClientConnection {
         nextIn &+= 1
         if position == nextOut {
             loop.openRun(self, needs: .now)
-            write(&loop.sink)
+            write(&loop.output.sink)
             answered()
             loop.scheduleTick()
             // Short commands can have long replies, which must be able to pause the decoder.
-            if loop.sink.count > loop.limits.writeBytes { loop.closeRun() }
+            if loop.output.sink.count > loop.limits.writeBytes { loop.closeRun() }
         } else {
             var bytes = ByteSink(capacity: 256)
             write(&bytes)
@@ -238,10 +238,10 @@ class ClientConnection {
             case .nothing: return
             case .reply(let reply, let body, let needs):
                 loop.openRun(self, needs: needs)
-                encode(reply, body: body, to: &loop.sink)
+                encode(reply, body: body, to: &loop.output.sink)
             case .bytes(let bytes):
                 loop.openRun(self, needs: .now)
-                bytes.withUnsafeBytes { loop.sink.append($0) }
+                bytes.withUnsafeBytes { loop.output.sink.append($0) }
             }
             ring[index] = .nothing
             parked -= 1
@@ -257,7 +257,7 @@ class ClientConnection {
     /// - Parameter needs: what they wait for.
     final func accept(_ bytes: UnsafeRawBufferPointer, needs: Release) {
         guard context != nil, !bytes.isEmpty, !hasOverflowed else { return }
-        if out.capacity == 0 { out = loop.takeBuffer() }
+        if out.capacity == 0 { out = loop.output.takeBuffer() }
         out.writeBytes(bytes)
         let isFree = needs.position == 0 || loop.mayLeave(needs)
         if let last = marks.last {
@@ -291,7 +291,8 @@ class ClientConnection {
     final func scheduleFlush() {
         if isDirty { return }
         isDirty = true
-        loop.markDirty(self)
+        loop.output.dirty.append(self)
+        loop.scheduleTick()
     }
 
     /// Writes what may leave, with one call.
@@ -304,7 +305,7 @@ class ClientConnection {
             passCommitted()
             if !marks.isEmpty {
                 isWaiting = true
-                loop.waitForCommit(self)
+                loop.output.waiting.append(self)
             }
         }
         if released != times.recorded { recordReleased() }
@@ -331,7 +332,7 @@ class ClientConnection {
         }
         for index in marks.indices { marks[index].end -= size }
         // A copy, because `transmit` needs a buffer of its own.
-        var bytes = loop.takeBuffer()
+        var bytes = loop.output.takeBuffer()
         out.readWithUnsafeReadableBytes {
             bytes.writeBytes(UnsafeRawBufferPointer(rebasing: $0[..<size]))
         }
@@ -345,7 +346,7 @@ class ClientConnection {
         if bytes.readableBytes == 0 || transmit(&bytes) {
             var spare = ByteBuffer()
             swap(&spare, &bytes)
-            loop.giveBack(spare)
+            loop.output.giveBack(spare)
         }
         if pauses.contains(.output) { mayResume() }
         if isFinishing { finishIfDone() }
@@ -526,7 +527,8 @@ class ClientConnection {
     final func mayResume() {
         guard !isResumable else { return }
         isResumable = true
-        loop.mayResume(self)
+        loop.output.resumable.append(self)
+        loop.scheduleTick()
     }
 
     final func resume() {
@@ -604,7 +606,7 @@ class ClientConnection {
     final func closeNow() { context?.close(promise: nil) }
 
     final func cutOff() {
-        loop.statistics.cutOff &+= 1
+        loop.telemetry.statistics.cutOff &+= 1
         closeNow()
     }
 

@@ -110,7 +110,7 @@ final class HandshakeGate: ChannelDuplexHandler, RemovableChannelHandler {
         guard let connection, let beganMs, held == nil,
             nowMs - beganMs >= connection.loop.limits.stallMs
         else { return }
-        connection.loop.statistics.cutOff &+= 1
+        connection.loop.telemetry.statistics.cutOff &+= 1
         context?.close(promise: nil)
     }
 }

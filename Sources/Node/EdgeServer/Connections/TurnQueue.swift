@@ -1,4 +1,5 @@
 import Admission
+import Coordinator
 import EdgeBus
 import EdgeMachine
 import EdgeMemory
@@ -112,7 +113,7 @@ final class TurnQueue {
             let endNs = monotonicNowNs()
             if isTaken {
                 left -= 1
-                loop.statistics.turns &+= 1
+                loop.telemetry.statistics.turns &+= 1
                 queue.charge(turn, costNs: endNs &- nowNs, nowNs: endNs)
             } else {
                 numbers.hungUp &+= 1
@@ -124,7 +125,7 @@ final class TurnQueue {
     /// - Returns: false if the client has gone.
     private func give(_ turn: Turn, waitNs: UInt64) -> Bool {
         if turn.client & Self.dialBit != 0 { return admitDial(turn) }
-        guard let connection = loop.table[Int(UInt32(truncatingIfNeeded: turn.client))],
+        guard let connection = loop.connections.slots[Int(UInt32(truncatingIfNeeded: turn.client))],
             connection.generation == UInt16(truncatingIfNeeded: turn.client >> 32)
         else { return false }
         guard turn.client & Self.handshakeBit == 0 else {
@@ -170,8 +171,8 @@ final class TurnQueue {
         if importance == .critical { return cause.map { shed(turn?.lane ?? .phones, $0) } }
         // While a shard is slow, reads must not take all places for requests that wait for it.
         let hasRoom =
-            loop.asks.count < importance.share(of: ServerLoop.askLimit)
-            && loop.forwardsInFlight < importance.share(of: loop.limits.forwardsPerLoop)
+            loop.coordinator.openAsks < importance.share(of: Coordinator.askLimit)
+            && loop.mail.forwardsInFlight < importance.share(of: loop.limits.forwardsPerLoop)
         if cause == nil, hasRoom { return nil }
         return shed(Lane(ofPhones: importance), cause ?? .queueFull)
     }
@@ -192,7 +193,7 @@ final class TurnQueue {
         }
         let nowNs = monotonicNowNs()
         return queue.retryAfterMs(
-            for: lane, nowNs: nowNs, random: Hash64.mix(nowNs, loop.statistics.turns))
+            for: lane, nowNs: nowNs, random: Hash64.mix(nowNs, loop.telemetry.statistics.turns))
     }
 
     /// What every listener says to a client that it sheds. Clients read the time from it.
@@ -206,7 +207,7 @@ final class TurnQueue {
         let nowNs = monotonicNowNs()
         advanceWindow(nowNs: nowNs)
         var statistics = numbers
-        statistics.callbacks = loop.callbacks.counts
+        statistics.callbacks = loop.coordinator.callbacks.counts
         for lane in Lane.allCases {
             let longest = longestWaitsNs[lane.rawValue]
             statistics[lane].waiting = queue.count(in: lane)

@@ -1,4 +1,5 @@
 import Authentication
+import Coordinator
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -22,7 +23,9 @@ extension RESPConnection {
             if command.recordsActor { arguments.attribute(to: actor) }
             if command.mayWait { noteLockWait(command, &arguments) }
             if command.isListing {
-                loop.list(command, arguments, for: ticket)
+                loop.coordinator.run(command, arguments) { [loop, ticket] in
+                    loop.coordinator.reply($0.ofRead, to: ticket)
+                }
             } else if command.inListener != nil {
                 if command.inListener == .events, let groups, let group = arguments.text("group"),
                     !groups.matches(group)
@@ -33,7 +36,9 @@ extension RESPConnection {
                             "'\(userName)' may not use the group \(group); see its groups= in "
                                 + "DOWNPOUR_RESP_USERS"))
                 }
-                loop.run(command, arguments) { [loop, ticket] in loop.deliver($0, to: ticket) }
+                loop.coordinator.run(command, arguments) { [loop, ticket] in
+                    loop.coordinator.reply($0, to: ticket)
+                }
             } else {
                 let (request, payload) = try command.request(arguments, ticket)
                 loop.batch.append(request, command: payload)

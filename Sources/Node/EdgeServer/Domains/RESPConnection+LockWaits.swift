@@ -1,3 +1,4 @@
+import Coordinator
 import EdgeMachine
 import Locks
 
@@ -15,7 +16,7 @@ extension RESPConnection {
     func abandonLockWaits() {
         for (position, wait) in lockWaits where isUnanswered(position) {
             // If this is lost, the lock's ttl still ends the wait of the others.
-            loop.run(LockWait.abandon, wait.given) { _ in }
+            loop.coordinator.run(LockWait.abandon, wait.given) { _ in }
         }
         lockWaits = []
     }

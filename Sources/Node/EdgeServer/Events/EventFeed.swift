@@ -5,7 +5,6 @@ import EdgeTypes
 import EdgeWire
 import EventQueues
 import Foundation
-import NIOCore
 import NodeBasics
 import Strictness
 import Synchronization
@@ -187,20 +186,5 @@ public final class EventFeed: Sendable {
             $0.isUpgraded = isUpgraded()
             return try body($0)
         }
-    }
-}
-
-extension ServerLoop {
-    final func runEventCommand(
-        _ spec: CommandSpec, _ given: CommandArguments, then: @escaping (CoreAnswer) -> Void
-    ) {
-        guard let command = EventCommand.byName[spec.name] else {
-            preconditionFailure("\(spec.name) is no EVENTS command")
-        }
-        guard let feed = shared.settings.events else {
-            return then(.error(.badArgument, "this node has no store, and so no events"))
-        }
-        eventLoop.makeFutureWithTask { await feed.run(command, given) }
-            .assumeIsolated().whenSuccess(then)
     }
 }

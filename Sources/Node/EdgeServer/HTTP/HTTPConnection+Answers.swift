@@ -7,7 +7,8 @@ import NodeBasics
 extension HTTPConnection {
     func write(_ reply: Reply, _ body: Value?, _ exchange: HTTPExchange, to sink: inout ByteSink) {
         if exchange.shape == .verbatim, write(verbatim: body, exchange, to: &sink) { return }
-        if let problem = loop.writeJSON(reply, body, shape: exchange.shape) {
+        if let problem = loop.json.write(reply, body, shape: exchange.shape, nowMs: loop.now.wallMs)
+        {
             return write(problem, exchange, to: &sink)
         }
         loop.httpTexts.okJSON.withUnsafeBytes { sink.append($0) }
@@ -15,16 +16,16 @@ extension HTTPConnection {
     }
 
     func write(_ problem: HTTPProblem, _ exchange: HTTPExchange, to sink: inout ByteSink) {
-        loop.body.removeAll()
-        loop.body.append("{\"type\":\"urn:downpour:problem:")
-        loop.body.append(text: problem.code)
-        loop.body.append("\",\"title\":\"")
-        loop.body.append(problem.status.title)
-        loop.body.append("\",\"status\":")
-        loop.body.append(decimal: UInt64(problem.status.rawValue))
-        loop.body.append(",\"detail\":")
-        JSONWriter.append(text: problem.detail, to: &loop.body)
-        loop.body.append("}")
+        loop.json.body.removeAll()
+        loop.json.body.append("{\"type\":\"urn:downpour:problem:")
+        loop.json.body.append(text: problem.code)
+        loop.json.body.append("\",\"title\":\"")
+        loop.json.body.append(problem.status.title)
+        loop.json.body.append("\",\"status\":")
+        loop.json.body.append(decimal: UInt64(problem.status.rawValue))
+        loop.json.body.append(",\"detail\":")
+        JSONWriter.append(text: problem.detail, to: &loop.json.body)
+        loop.json.body.append("}")
         sink.append(problem.status.text)
         loop.httpTexts.problem.withUnsafeBytes { sink.append($0) }
         if problem.retryAfterSeconds > 0 {
@@ -46,7 +47,7 @@ extension HTTPConnection {
         writeRest(exchange, hasBody: true, to: &sink)
     }
 
-    /// What every answer ends with: the headers that differ, and `loop.body`.
+    /// What every answer ends with: the headers that differ, and `loop.json.body`.
     func writeRest(_ exchange: HTTPExchange, hasBody: Bool, to sink: inout ByteSink) {
         loop.httpTexts.appendDate(loop.now.wallMs, to: &sink)
         if let route = exchange.route {
@@ -70,8 +71,8 @@ extension HTTPConnection {
         }
         guard hasBody else { return sink.append("\r\n") }
         sink.append("Content-Length: ")
-        sink.append(decimal: UInt64(loop.body.count))
+        sink.append(decimal: UInt64(loop.json.body.count))
         sink.append("\r\n\r\n")
-        if !exchange.isHead { sink.append(loop.body.bytes) }
+        if !exchange.isHead { sink.append(loop.json.body.bytes) }
     }
 }

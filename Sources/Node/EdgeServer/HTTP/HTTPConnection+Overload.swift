@@ -76,10 +76,10 @@ extension HTTPConnection {
     @inline(never)
     func shed(_ route: HTTPRoute, of user: UserID, beyond perSecond: Int) -> Bool {
         let key = RouteLimits.Key.route(CommandLabel(route: route))
-        if loop.routeLimits.admit(key, of: user, perSecond: perSecond, nowMs: loop.nowMs) {
+        if loop.access.routes.admit(key, of: user, perSecond: perSecond, nowMs: loop.nowMs) {
             return false
         }
-        loop.statistics.shedReads &+= 1
+        loop.telemetry.statistics.shedReads &+= 1
         // Different times, so that the crowd does not come back at once.
         let seconds = Int64.random(in: 1...3)
         let detail =

@@ -136,7 +136,7 @@ extension HTTPConnection {
         }
         guard isGuest || admits(caller, to: route) else { return }
         if let waitMs = throttle(isGuest ? nil : caller.user) {
-            loop.statistics.throttled &+= 1
+            loop.telemetry.statistics.throttled &+= 1
             return refuse(
                 .init(
                     .tooManyRequests, "throttled", "too many requests; wait \(waitMs) ms",
@@ -164,12 +164,12 @@ extension HTTPConnection {
             let client = loop.shared.settings.trustedProxies.client(
                 behind: peer, fields.forwardedFor)
             let waitMs =
-                client.map { loop.httpClientBuckets.take($0, nowMs: loop.nowMs) }
+                client.map { loop.access.httpClients.take($0, nowMs: loop.nowMs) }
                 ?? bucket.take(loop.limits.httpRate, nowMs: loop.nowMs)
             if waitMs > 0 { return waitMs }
         }
         guard !loop.limits.httpUserRate.isOff, let user else { return nil }
-        let waitMs = loop.httpUserBuckets.take(user, nowMs: loop.nowMs)
+        let waitMs = loop.access.httpUsers.take(user, nowMs: loop.nowMs)
         return waitMs > 0 ? waitMs : nil
     }
 

@@ -28,7 +28,7 @@ extension HTTPConnection {
         let result = header.withUTF8 { bytes -> Result<TokenClaims, TokenFailure>? in
             guard let token = Self.bearerToken(UnsafeRawBufferPointer(bytes)) else { return nil }
             return tokens.verify(
-                token, nowMs: loop.now.wallMs, gate: loop.signatures,
+                token, nowMs: loop.now.wallMs, gate: loop.access.signatures,
                 isSuspect: lastToken.isSuspect)
         }
         switch result {
@@ -54,7 +54,9 @@ extension HTTPConnection {
             default: false
             }
         if takes, caller.hasProfile { current.authorization = lastToken.authorization }
-        guard let failure = loop.rejection(of: caller), failure != .banned || !takes else {
+        guard let failure = loop.access.rejection(of: caller, nowMs: loop.now.wallMs),
+            failure != .banned || !takes
+        else {
             return true
         }
         refuse(Self.problem(failure))

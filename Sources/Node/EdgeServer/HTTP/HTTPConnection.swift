@@ -1,5 +1,6 @@
 import Admission
 import Authentication
+import Coordinator
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -104,7 +105,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
         }
         // After its last request a connection's input means nothing; its answers still leave.
         if isFinishing { return }
-        loop.statistics.protocolErrors &+= 1
+        loop.telemetry.statistics.protocolErrors &+= 1
         refuseAndClose(.unreadable(error, loop.limits))
     }
 
@@ -193,7 +194,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
         guard outstanding == 0 else { return awaitsContinue = true }
         awaitsContinue = false
         loop.openRun(self, needs: .now)
-        loop.sink.append("HTTP/1.1 100 Continue\r\n\r\n")
+        loop.output.sink.append("HTTP/1.1 100 Continue\r\n\r\n")
         loop.scheduleTick()
     }
 
@@ -213,10 +214,10 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
 
     func look(_ request: Request) {
         looks.append(request)
-        loop.look(request) { [self, ticket] in
+        loop.coordinator.look(request) { [self, ticket] in
             guard let index = looks.firstIndex(where: { $0.ticket == ticket }) else { return }
             if looks.count == 1 { looks = [] } else { looks.remove(at: index) }
-            loop.deliver($0, to: ticket)
+            loop.coordinator.reply($0, to: ticket)
         }
         awaitReply()
     }
@@ -255,9 +256,9 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     ) {
         let exchange = closing(current)
         answer { sink in
-            loop.body.removeAll()
-            loop.body.append(text)
-            for line in more { loop.body.append(text: line) }
+            loop.json.body.removeAll()
+            loop.json.body.append(text)
+            for line in more { loop.json.body.append(text: line) }
             sink.append(status.text)
             loop.httpTexts.plain.withUnsafeBytes { sink.append($0) }
             if allow.utf8CodeUnitCount > 0 {
@@ -274,8 +275,8 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     func reply(json value: Value) {
         let exchange = closing(current)
         answer { sink in
-            loop.body.removeAll()
-            JSONWriter.append(value, to: &loop.body)
+            loop.json.body.removeAll()
+            JSONWriter.append(value, to: &loop.json.body)
             loop.httpTexts.okJSON.withUnsafeBytes { sink.append($0) }
             writeRest(exchange, hasBody: true, to: &sink)
         }
@@ -303,7 +304,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
         }
         let exchange = exchanges[nextOut]
         if exchange.authorization != nil {
-            loop.nameWinner(reply, body, of: exchange.pool) {
+            loop.coordinator.winners.name(after: reply, body, of: exchange.pool) {
                 token(at: nextOut)?.userAndInfo.map {
                     ($0.user, loop.rooms.core.publicInfo($0.info))
                 }
@@ -344,11 +345,11 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
             headSinceMs = nowMs
         }
         if headSinceMs != 0, nowMs - headSinceMs >= loop.limits.headerMs {
-            loop.statistics.cutOff &+= 1
+            loop.telemetry.statistics.cutOff &+= 1
             return refuseAndClose(.slowHead(loop.limits))
         }
         if partialSinceMs != 0, nowMs - partialSinceMs >= loop.limits.stallMs {
-            loop.statistics.cutOff &+= 1
+            loop.telemetry.statistics.cutOff &+= 1
             let detail = "the body did not arrive within \(loop.limits.stallMs / 1_000) s"
             return refuseAndClose(.init(.requestTimeout, "timeout", detail))
         }

@@ -34,7 +34,7 @@ final class ProxyHeaderReader: ChannelInboundHandler, RemovableChannelHandler {
 
     private func reject(_ context: ChannelHandlerContext) {
         let loop = connection.loop
-        loop.statistics.protocolErrors &+= 1
+        loop.telemetry.statistics.protocolErrors &+= 1
         if Self.warnings.admits(nowMs: loop.nowMs) {
             loop.shared.settings.log?.warning(
                 "closed a connection without a valid PROXY header; check the balancer and DOWNPOUR_PROXY_PROTOCOL",

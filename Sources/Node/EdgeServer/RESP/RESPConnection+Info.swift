@@ -1,3 +1,4 @@
+import Coordinator
 import EdgeTypes
 import EdgeWire
 import Glibc
@@ -37,7 +38,7 @@ extension RESPConnection {
             let text =
                 "# Consumers\r\nconsumer_groups:\(groups ?? -1)\r\nevent_sinks:\(sinks)\r\n"
                 + "load_needs_consent:\(needsConsent ? 1 : 0)\r\n"
-            loop.eventLoop.execute { loop.finish(ticket, .body(.text(text))) }
+            loop.eventLoop.execute { loop.coordinator.reply(.body(.text(text)), to: ticket) }
         }
         sent()
     }
@@ -71,7 +72,8 @@ extension RESPConnection {
         case .persistence: return ["loading:0"]
         case .stats:
             return [
-                "loop_requests:\(loop.statistics.requests)", "loop_steps:\(loop.statistics.steps)",
+                "loop_requests:\(loop.telemetry.statistics.requests)",
+                "loop_steps:\(loop.telemetry.statistics.steps)",
             ]
         // Every node accepts writes. Backups are per shard, and a client never connects to one.
         case .replication: return ["role:master", "connected_slaves:0", "master_repl_offset:0"]

@@ -1,4 +1,5 @@
 import Authentication
+import Coordinator
 import EdgeCluster
 import EdgeMachine
 import EdgeMemory
@@ -46,7 +47,7 @@ extension RESPConnection {
         case .shards: shards(bytes)
         }
         // These replies can be large. Handing them over lets unread output pause the decoding.
-        if loop.sink.count > 64 * 1_024 { loop.closeRun() }
+        if loop.output.sink.count > 64 * 1_024 { loop.closeRun() }
     }
 
     func simple(_ text: StaticString) {
@@ -246,7 +247,7 @@ extension RESPConnection {
             case .noPool = loop.shard(of: user, in: .of(.stock, name), region: region)
         else { return false }
         let placement = Placement(shards: loop.shared.settings.profile.shards, cores: 1)
-        loop.reply(
+        loop.coordinator.reply(
             to: ticket, homeOf: name, rain: row(Int(placement.home(of: key))),
             stock: row(Int(placement.home(of: .of(.stock, name)))))
         sent()

@@ -1,5 +1,6 @@
 import Admission
 import Authentication
+import Coordinator
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -116,7 +117,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         guard used < buffer.readableBytes, !isFinishing else { return }
         buffer.moveReaderIndex(forwardBy: used)
         // A copy, so that the socket's buffer can be used again.
-        pending = loop.takeBuffer()
+        pending = loop.output.takeBuffer()
         pending.writeBuffer(&buffer)
         noteRest()
     }
@@ -130,7 +131,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
             let buffer = pending
             pending = ByteBuffer()
             partialSinceMs = 0
-            loop.giveBack(buffer)
+            loop.output.giveBack(buffer)
             return
         }
         pending.discardReadBytes()
@@ -192,7 +193,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     }
 
     private func refuseProtocol(_ text: String) {
-        loop.statistics.protocolErrors &+= 1
+        loop.telemetry.statistics.protocolErrors &+= 1
         begin(.other)
         answer { RESPEncoder.append(error: "ERR", "Protocol error: \(text)", to: &$0) }
         finish()
@@ -282,37 +283,28 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         }
         let parsed = command.parse(bytes, loop.arguments, ticket: ticket, actor: userName)
         if let waitMs = throttle(parsed) {
-            loop.statistics.throttled &+= 1
+            loop.telemetry.statistics.throttled &+= 1
             refuse(RESPRefusal("THROTTLED", String(waitMs)))
             return true
         }
         switch parsed {
         case .request(let request) where request.operation == .poolInfo:
-            loop.look(request) { [loop, ticket] in loop.deliver($0, to: ticket) }
+            loop.coordinator.look(request) { [loop, ticket] in
+                loop.coordinator.reply($0, to: ticket)
+            }
             sent()
         case .request(let request): enqueue(request)
-        case .payload(let request, let payload) where command == .orderRefund:
-            record(refund: request, payload)
-        case .payload(let request, let payload) where loop.guardedPayment(in: payload) != nil:
-            loop.pay(guarded: request, payload) { [loop, ticket] in loop.deliver($0, to: ticket) }
+        case .payload(let request, let payload)
+        where loop.coordinator.holdsForCheck(request, payload):
+            loop.coordinator.run(checking: request, payload) { [loop, ticket] answer, _ in
+                loop.coordinator.reply(answer, to: ticket)
+            }
             sent()
         case .payload(let request, let payload): enqueue(request, payload)
         case .create(let request, let draft): create(request, draft)
         case .refused(let refusal): refuse(refusal, of: command.spec, bytes)
         }
         return true
-    }
-
-    /// `ORDER.REFUND` waits for its check only if that can reject it.
-    private func record(refund request: Request, _ payload: Payload) {
-        guard loop.shared.settings.rules.has(.recordedRefunds) else {
-            loop.warn(aboutRecording: request, payload)
-            return enqueue(request, payload)
-        }
-        loop.record(refund: request, payload) { [loop, ticket] answer, _ in
-            loop.deliver(answer, to: ticket)
-        }
-        sent()
     }
 
     /// A command of the `CommandSpec` table, or an unknown one.
@@ -345,7 +337,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         guard mayStart(effect, bytes) else { return false }
         let waitMs = isRated ? bucket.take(loop.limits.respRate, nowMs: loop.nowMs) : 0
         if waitMs > 0 {
-            loop.statistics.throttled &+= 1
+            loop.telemetry.statistics.throttled &+= 1
             refuse(RESPRefusal("THROTTLED", String(waitMs)))
         } else {
             submit(bytes)
@@ -382,7 +374,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         case .payload, .create, .refused: return nil
         }
         guard operation == .grab || operation == .reserve else { return nil }
-        let waitMs = loop.respUserBuckets.take(user, nowMs: loop.nowMs)
+        let waitMs = loop.access.respUsers.take(user, nowMs: loop.nowMs)
         return waitMs > 0 ? waitMs : nil
     }
 
@@ -402,7 +394,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     private func refuseUnknown(_ bytes: RawSpan) {
         // A browser was sent here by some page, and its form may hold commands: as Redis does.
         if ["post", "host:"].contains(word(bytes, 0).lowercased()) {
-            loop.statistics.protocolErrors &+= 1
+            loop.telemetry.statistics.protocolErrors &+= 1
             return finish()
         }
         guard role.includes(.signedIn) else {

@@ -1,5 +1,5 @@
+import Coordinator
 import EdgeMachine
-import NIOCore
 import StoreQueries
 
 /// The titles of the rains that this event loop's rooms announce. Only the store has titles, and an
@@ -47,15 +47,16 @@ final class AnnouncedTitles {
             .map(\.key)
         nextQueryMs = ids.isEmpty ? nowMs + Self.queryPauseMs : nil
         guard !ids.isEmpty else { return }
-        let found = loop.eventLoop.makePromise(of: ArchiveReader.Found.self)
-        found.futureResult.assumeIsolated().whenSuccess { [self] in take($0, of: ids) }
-        let query: ArchiveReader.Query = { .titles(try $0.titles(of: ids, .rains)) }
-        archive.read(seen: [], importance: .low, query) { found.succeed($0) }
+        archive.read(ReadTerms(importance: .low), for: loop) {
+            try $0.titles(of: ids, .rains)
+        } then: { [self] in
+            take(try? $0.get(), of: ids)
+        }
     }
 
-    private func take(_ found: ArchiveReader.Found, of ids: [String]) {
+    private func take(_ titles: [String: String]?, of ids: [String]) {
         let nowMs = loop.shared.nowMs
-        guard case .titles(let titles) = found else {
+        guard let titles else {
             return nextQueryMs = nowMs + Self.failurePauseMs
         }
         nextQueryMs = nowMs + Self.queryPauseMs

@@ -58,7 +58,9 @@ extension RoomLoop {
 
     private func pass(_ message: RoomMessage, key: UInt16) {
         let target = Int(key) % max(1, loop.peers.count)
-        guard target == Int(loop.index) else { return loop.outgoing[target].rooms.append(message) }
+        guard target == Int(loop.index) else {
+            return loop.mail.outgoing[target].rooms.append(message)
+        }
         core.receive(message)
         wake()
     }

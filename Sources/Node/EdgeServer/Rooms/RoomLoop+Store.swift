@@ -1,7 +1,6 @@
-import EdgeLedger
+import Coordinator
 import EdgeMachine
 import EdgeTypes
-import NIOCore
 import Rooms
 import StoreQueries
 
@@ -9,24 +8,21 @@ import StoreQueries
 extension RoomLoop {
     /// A store that lacks an entry usually has it a moment later.
     private static let retries = 12
-    private static let retryPause = TimeAmount.milliseconds(150)
+    private static let retryPauseNs: UInt64 = 150_000_000
 
     func read(_ query: RowQuery, id: UInt64, _ importance: Importance, retriesLeft: Int = retries) {
         guard let archive = loop.shared.settings.archive else {
             return storeReplied(id, .failed("this node has no store, so it keeps no history"))
         }
-        let seen = query.seen.map { [EntryID.of(shard: $0.shard, sequence: $0.sequence)] } ?? []
-        archive.read(seen: seen, importance: importance, { .rows(try $0.rows(query)) }) {
-            [loop] found in
-            loop.eventLoop.execute {
-                if case .rows(let rows) = found { return loop.rooms.storeReplied(id, .rows(rows)) }
-                guard retriesLeft > 0, !seen.isEmpty else {
-                    let text = "the store is down, busy or behind; try again"
-                    return loop.rooms.storeReplied(id, .failed(text))
-                }
-                loop.eventLoop.scheduleTask(in: Self.retryPause) {
-                    loop.rooms.read(query, id: id, importance, retriesLeft: retriesLeft - 1)
-                }
+        archive.read(ReadTerms(for: query, importance: importance), for: loop) {
+            try $0.rows(query)
+        } then: { [self] found in
+            if case .success(let rows) = found { return storeReplied(id, .rows(rows)) }
+            guard retriesLeft > 0, query.seen != nil else {
+                return storeReplied(id, .failed("the store is down, busy or behind; try again"))
+            }
+            loop.host.wait(ns: Self.retryPauseNs) { [self] in
+                read(query, id: id, importance, retriesLeft: retriesLeft - 1)
             }
         }
     }

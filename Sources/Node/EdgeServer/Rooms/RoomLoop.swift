@@ -1,4 +1,6 @@
 import Authentication
+import Cashier
+import Coordinator
 import EdgeCore
 import EdgeMachine
 import EdgeMemory
@@ -10,6 +12,7 @@ import Pools
 import RoomTypes
 import Rooms
 import Strictness
+import Synchronization
 import ViewerProtocol
 import Wallets
 
@@ -32,8 +35,9 @@ package final class RoomLoop {
     var replies = ReplyEncoder()
     lazy var frames = FanOutFrames()
     /// Viewers' reads of the catalogue of gifts, by the region whose copy is read.
-    private(set) lazy var catalogue = LoopReads<HomeRegion?>(loop) { [unowned loop] region, then in
-        loop.run(
+    private(set) lazy var catalogue = LoopReads<HomeRegion?>(loop.coordinator) {
+        [unowned loop] region, then in
+        loop.coordinator.run(
             WalletCommand.giftList.declared, region.map { ["region": $0.bytes] } ?? [:], then: then)
     }
     /// What the log's machines have said, until it is committed.
@@ -58,7 +62,7 @@ package final class RoomLoop {
     private lazy var titles = AnnouncedTitles(loop)
     private var timer: (dueMs: Int64, task: Scheduled<Void>)?
 
-    /// With `ServerLoop.askSlot`, this generation marks the tickets of queries about pools.
+    /// With `Coordinator.askSlot`, this generation marks the tickets of queries about pools.
     static let queryGeneration: UInt16 = 1
 
     init(_ loop: ServerLoop) {
@@ -72,7 +76,7 @@ package final class RoomLoop {
         place.version = settings.profile.version
         core = RoomCore(place: place, settings: settings.rooms)
         warnsOfUncleanText = !settings.rules.has(.cleanChat)
-        core.isBanned = { [unowned loop] in loop.isBanned($0.bytes) }
+        core.isBanned = { [unowned loop] in loop.host.isBanned($0.bytes) }
     }
 
     /// Has the core run at the end of this tick.
@@ -173,7 +177,7 @@ package final class RoomLoop {
 
     private func queryTicket(_ position: UInt32) -> Ticket {
         Ticket(
-            core: loop.index, generation: Self.queryGeneration, connection: ServerLoop.askSlot,
+            core: loop.index, generation: Self.queryGeneration, connection: Coordinator.askSlot,
             position: position)
     }
 
@@ -190,7 +194,7 @@ package final class RoomLoop {
     /// The reply to a query. An announcement promises nothing, so it does not wait for the disk.
     func poolReplied(_ reply: Reply, _ body: Value?) {
         guard let pool = poolQueries.removeValue(forKey: reply.ticket.position) else { return }
-        if let body { loop.prizes.observe(pool, body) }
+        if let body { loop.coordinator.prizes.observe(pool, body) { core.rooms(watching: pool) } }
         let title = body != nil && pool.family == .rain ? titles.title(ofRain: pool.id) : nil
         core.poolReported(pool, PoolReport(CoreAnswer(reply, body), title: title), now: now)
         wake()
@@ -199,12 +203,11 @@ package final class RoomLoop {
     // MARK: Running
 
     func releaseSignals(_ gate: CommitGate) {
-        guard !signals.isEmpty else { return }
         signals.release(gate) {
-            if let due = $0.body as? TradeDue { return loop.enqueue(due) }
-            if let payouts = $0.body as? WaitingPayouts { return loop.enqueue(payouts) }
-            if let lost = $0.body as? TradesLost { return loop.pauseCashier(after: lost) }
-            if let query = $0.body as? WinnersQuery { return loop.winnerScans.serve(query) }
+            if loop.coordinator.take($0) { return }
+            if let lost = $0.body as? TradesLost {
+                return loop.shared.historyGaps.withLock { $0[.loss(lost.period)] = [] }
+            }
             core.signalled($0)
             wake()
         }
@@ -280,7 +283,7 @@ package final class RoomLoop {
     private func recordFinishedCalls() {
         let nowNs = now.monotonicNs
         for (call, sinceNs) in effects.finishedCalls {
-            loop.durations.record(
+            loop.telemetry.durations.record(
                 CommandLabel(call: call), count: 1, durationNs: nowNs - min(nowNs, sinceNs))
         }
     }
@@ -322,7 +325,7 @@ package final class RoomLoop {
         func mayBeNew() -> Bool {
             tokens.issuerKeys.map { $0.isRefreshing || $0.generation != generation } ?? false
         }
-        switch tokens.viewer(token, nowMs: now.wallMs, gate: loop.signatures) {
+        switch tokens.viewer(token, nowMs: now.wallMs, gate: loop.access.signatures) {
         case .success(let (identity, tags)): admit(identity, tags: tags, viewer)
         case .failure(.expired): core.verified(slot: slot, .expired)
         case .failure(.unknownKey) where mayWait && mayBeNew():
@@ -335,7 +338,7 @@ package final class RoomLoop {
     }
 
     private func admit(_ identity: ViewerIdentity, tags: [String], _ viewer: ViewerConnection) {
-        guard loop.accessStanding != .missing else { return viewer.close(for: .noAccessList) }
+        guard loop.access.standing != .missing else { return viewer.close(for: .noAccessList) }
         guard let user = UserName(identity.user.description).map(AccessKey.init) else {
             return viewer.close(for: .subject)
         }
@@ -343,7 +346,8 @@ package final class RoomLoop {
         if viewer.outstanding > 0, let pass = viewer.pass, pass.user != user {
             return core.verified(slot: viewer.slot, .invalid)
         }
-        switch loop.rejection(of: user, issuedMs: identity.issuedMs) {
+        switch loop.access.rejection(of: user, issuedMs: identity.issuedMs, nowMs: loop.now.wallMs)
+        {
         case .revoked: core.verified(slot: viewer.slot, .expired)
         case let failure?: viewer.close(for: failure)
         case nil:

@@ -1,5 +1,6 @@
 import Admission
 import Authentication
+import Coordinator
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -132,7 +133,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
             message.withUnsafeReadableBytes { loop.rooms.receive($0, from: self) }
         case .pong(let payload): reply(payload.withUnsafeReadableBytes(ServerFrame.pong.encode))
         case .close(let code, let reason):
-            if !reason.isEmpty { loop.statistics.protocolErrors &+= 1 }
+            if !reason.isEmpty { loop.telemetry.statistics.protocolErrors &+= 1 }
             close(code, reason: reason)
         }
     }
@@ -267,12 +268,12 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         case .request(var request):
             request.ticket = ticket
             pool = request.pool
-            call.user.bytes.withUnsafeBytes { loop.enqueue(request, user: $0) }
+            call.user.bytes.withUnsafeBytes { loop.batch.append(request, named: $0) }
         case .noted(var request, let note):
             request.ticket = ticket
             pool = request.pool
-            call.user.bytes.withUnsafeBytes { loop.enqueue(request, user: $0, note: note) }
-        case .money(let task): loop.serve(task, of: call.user, in: call.walletRegion, to: ticket)
+            call.user.bytes.withUnsafeBytes { loop.batch.append(request, named: $0, note: note) }
+        case .money(let task): serve(task, of: call.user, in: call.walletRegion)
         }
         calls.set((call.commandID, call.method, pool), at: nextIn, oldest: released)
         nextIn &+= 1
@@ -283,9 +284,9 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     /// An rpc counts against the same limit as the user's HTTP requests. Sends the error if it is over.
     private func isWithinUserRate(_ call: RoomEffects.PoolCall) -> Bool {
         let key = call.user.bytes.withUnsafeBytes { UserName.number($0) ?? UserText($0)?.rateKey }
-        let waitMs = loop.httpUserBuckets.take(key ?? 0, nowMs: loop.nowMs)
+        let waitMs = loop.access.httpUsers.take(key ?? 0, nowMs: loop.nowMs)
         guard waitMs > 0 else { return true }
-        loop.statistics.throttled &+= 1
+        loop.telemetry.statistics.throttled &+= 1
         reject(call, 429, "throttled", "too many requests; wait \(waitMs) ms")
         return false
     }
@@ -305,20 +306,20 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         let (id, method, pool) = calls[reply.ticket.position]
         let rooms = loop.rooms
         if pass?.hasInfo == true {
-            loop.nameWinner(reply, body, of: pool) {
+            loop.coordinator.winners.name(after: reply, body, of: pool) {
                 rooms.core.identity(slot: slot).map { ($0.user.bytes, $0.info) }
             }
         }
         rooms.replies.removeAll()
         rooms.replies.begin(format)
         if method == .rainTop, case .array(let wins)? = body {
-            loop.body.removeAll()
-            loop.winners.writeForViewer(wins, to: &loop.body)
-            rooms.replies.rpcResult(id: id, loop.body.bytes)
-        } else if let problem = loop.writeJSON(reply, body, shape: .grab) {
+            loop.json.body.removeAll()
+            loop.coordinator.winners.writeForViewer(wins, to: &loop.json.body)
+            rooms.replies.rpcResult(id: id, loop.json.body.bytes)
+        } else if let problem = loop.json.write(reply, body, shape: .grab, nowMs: loop.now.wallMs) {
             rooms.replies.error(id: id, .http(UInt32(problem.status.rawValue), problem.detail))
         } else {
-            rooms.replies.rpcResult(id: id, loop.body.bytes)
+            rooms.replies.rpcResult(id: id, loop.json.body.bytes)
         }
         let start = sink.count
         ServerFrame(format).append(rooms.replies.sink.bytes, to: &sink)

@@ -1,7 +1,6 @@
 import EdgeJournal
 import EdgeMachine
 import EdgeTypes
-import NIOCore
 
 /// Measures how long a core's entries wait for their replicas. It follows one step at a time.
 struct AcknowledgementTimer {
@@ -21,12 +20,5 @@ struct AcknowledgementTimer {
         if awaited == nil, !gate.mayLeave(submitted, CommitStream.all) {
             awaited = (submitted, nowNs)
         }
-    }
-}
-
-extension ServerLoop {
-    /// From any thread.
-    package final func readAcknowledgementTimes() -> EventLoopFuture<LatencyHistogram> {
-        eventLoop.submit { [unowned self] in acknowledgements.times }
     }
 }

@@ -64,10 +64,10 @@ extension ClientConnection {
 
     /// Records the requests whose replies may leave.
     final func recordReleased() {
-        times.record(upTo: released, nowNs: loop.releaseNs, in: &loop.durations)
+        times.record(upTo: released, nowNs: loop.telemetry.releaseNs, in: &loop.telemetry.durations)
         guard !watched.isEmpty else { return }
         let count = watched.countBefore(released)
-        for request in watched[..<count] { report(request, atNs: loop.releaseNs) }
+        for request in watched[..<count] { report(request, atNs: loop.telemetry.releaseNs) }
         if count == watched.count { watched = [] } else { watched.removeFirst(count) }
     }
 
@@ -117,12 +117,5 @@ extension RESPConnection {
         guard index < loop.arguments.count else { return Text64() }
         let range = loop.arguments.range(index).prefix(64)
         return bytes.extracting(range).withUnsafeBytes { Text64($0) } ?? Text64()
-    }
-}
-
-extension ServerLoop {
-    /// From any thread.
-    package final func readDurations() -> EventLoopFuture<CommandDurations> {
-        eventLoop.submit { [unowned self] in durations }
     }
 }

@@ -169,7 +169,9 @@ package final class LoopTracer {
     }
 
     private func forward(_ ticket: Ticket, _ leg: TraceLeg, to route: Route, atNs nowNs: UInt64) {
-        guard !route.isCore else { return loop.outgoing[route.core].traces.append((ticket, leg)) }
+        guard !route.isCore else {
+            return loop.mail.outgoing[route.core].traces.append((ticket, leg))
+        }
         var forward = span("forward", .client, under: leg.context, atNs: nowNs)
         if let nodes = loop.bus?.plan.nodes, route.node < nodes.count {
             forward.attributes.append(("downpour.to_node", "\(nodes[route.node].name)"))

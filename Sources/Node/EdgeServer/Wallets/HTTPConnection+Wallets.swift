@@ -1,5 +1,6 @@
 import Authentication
 import Cashier
+import Coordinator
 import EdgeMachine
 import EdgeTypes
 import NodeBasics
@@ -16,8 +17,9 @@ extension HTTPConnection {
         given["wallet"] = WalletName.text(user: caller.name.utf8, in: caller.walletRegion)
         let command = query.declared
         current.shape = .pool
-        loop.run(command, given, importance: HTTPRoute.walletHistory.importance) { [loop, ticket] in
-            loop.deliver($0.ofRead.named(as: command.spec.reply), to: ticket)
+        loop.coordinator.run(command, given, importance: HTTPRoute.walletHistory.importance) {
+            [loop, ticket] in
+            loop.coordinator.reply($0.ofRead.named(as: command.spec.reply), to: ticket)
         }
         awaitReply()
     }
@@ -47,37 +49,38 @@ extension HTTPConnection {
         let report = callback.report
         let isStrict = loop.shared.settings.rules.has(.callbackStatus)
         if callback.status == .unpaid || (callback.status == .unknown && isStrict) {
-            loop.warn(
+            loop.host.providers.warn(
                 "ignored a callback whose status is not a success", report.provider,
                 report.transaction)
             return reply(json: .map([.init("outcome", .text("ignored"))]))
         } else if callback.isForeign {
-            loop.warn(
+            loop.host.providers.warn(
                 "rejected a callback in another currency", report.provider, report.transaction)
             throw HTTPProblem(.mismatch, "currency must be CNY")
         } else if callback.status == .unknown {
-            loop.warn(
+            loop.host.providers.warn(
                 "counted a callback with an unknown status; --strict-payments would not",
                 report.provider, report.transaction)
         }
         let hasReceipts = !loop.knowsProtocol || loop.spoken >= ProtocolVersion.liveShop
         let earlier: (any Procedure)? = hasReceipts ? nil : try callback.withoutReceipt()
         current.shape = .pool
-        loop.callbacks.add(from: report.provider, heldBytes: 0, arrivalNs: times.readNs) {
+        loop.host.providers.admit(from: report.provider, heldBytes: 0, arrivalNs: times.readNs) {
             [loop, ticket] done in
-            let procedure: any Procedure = earlier ?? loop.cashier.callback(report)
-            loop.run(procedure) { answer in
+            let procedure: any Procedure = earlier ?? loop.coordinator.cashier.callback(report)
+            loop.coordinator.run(procedure) { answer in
                 if case .error(let code, let text) = answer, code == .mismatch || code == .noOrder {
-                    loop.warn(
+                    loop.host.providers.warn(
                         "a payment could not be applied; see `downpour payment list`",
                         report.provider, text
                     )
                 }
-                loop.deliver(answer, to: ticket)
+                loop.coordinator.reply(answer, to: ticket)
                 done()
             }
         } reject: { [loop, ticket] in
-            loop.deliver(.error(.tryAgain, TurnQueue.overloadText(waitMs: $0)), to: ticket)
+            loop.coordinator.reply(
+                .error(.tryAgain, TurnQueue.overloadText(waitMs: $0)), to: ticket)
         }
         awaitReply()
     }

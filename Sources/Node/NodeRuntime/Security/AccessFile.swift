@@ -39,16 +39,16 @@ final class AccessFile: Sendable {
 
     /// Saves the loop's list in the background, if it has changed. Call it on that loop.
     func saveIfDue(_ loop: ServerLoop) {
-        let (changes, shared) = (loop.accessChanges, loop.shared)
+        let (changes, shared) = (loop.access.changes, loop.shared)
         let directory = state.withLock { state -> JournalDirectory? in
             guard changes != state.savedChanges, shared.nowMs >= state.dueMs,
-                state.exists || loop.needsAccessList
+                state.exists || loop.access.needsList
             else { return nil }
             state.dueMs = .max
             return state.directory
         }
         guard let directory else { return }
-        Task { [list = loop.access] in
+        Task { [list = loop.access.list] in
             do {
                 let count: Int = try await BackgroundThread.run {
                     let bytes = list.saved

@@ -1,3 +1,4 @@
+import Coordinator
 import EdgeReplica
 import EdgeServer
 import EdgeTypes
@@ -20,7 +21,7 @@ final class AccessPoller {
         self.monitor = monitor
         self.file = file
         published = monitor.standing
-        loop.onAccessNews = { [weak self] in self?.takeNews() }
+        loop.access.onNews = { [weak self] in self?.takeNews() }
     }
 
     private func takeNews() {
@@ -34,11 +35,11 @@ final class AccessPoller {
         // While shard 0 changed its node, neither may have announced a change.
         if announcer != former { monitor.hasNews = true }
         let turn = monitor.tick(
-            nowMs: loop.shared.nowMs, spoken: loop.spoken, isListEmpty: loop.access.isEmpty,
+            nowMs: loop.shared.nowMs, spoken: loop.spoken, isListEmpty: loop.access.list.isEmpty,
             hearsNews: announcer.flatMap { loop.bus?.hearsAccessNews(from: $0) } ?? false)
         publish(nil)
         if let query = turn.query { ask(query) }
-        if turn.warns, loop.needsAccessList {
+        if turn.warns, loop.access.needsList {
             let effect =
                 monitor.standing == .missing ? "accepts no token" : "uses its last copy of them"
             loop.shared.settings.log?.warning(
@@ -49,7 +50,7 @@ final class AccessPoller {
     }
 
     private func ask(_ query: AccessFollower) {
-        loop.run(AccessCommand.changes.declared, query.arguments) { [self] answer in
+        loop.coordinator.run(AccessCommand.changes.declared, query.arguments) { [self] answer in
             guard let update = monitor.take(answer, to: query, nowMs: loop.shared.nowMs) else {
                 return
             }
@@ -70,7 +71,7 @@ final class AccessPoller {
         published = standing
         for peer in loop.peers {
             peer.eventLoop.execute {
-                peer.accessStanding = standing
+                peer.access.standing = standing
                 if let update { peer.apply(update) }
             }
         }
@@ -89,8 +90,8 @@ extension NodeRunner {
         for loop in loops {
             try await loop.eventLoop.submit {
                 // Draws wait for this, even if the list is empty.
-                loop.access = saved ?? AccessList()
-                loop.accessStanding = monitor.standing
+                loop.setAccess(saved ?? AccessList())
+                loop.access.standing = monitor.standing
             }.get()
         }
         let loop = loops[0]
@@ -98,7 +99,9 @@ extension NodeRunner {
             AccessPoller(loop, monitor, file: AccessFile(directory)).run()
         }.get()
         for _ in 0..<100 {
-            if try await loop.eventLoop.submit({ loop.accessStanding == .current }).get() { return }
+            if try await loop.eventLoop.submit({ loop.access.standing == .current }).get() {
+                return
+            }
             try await Task.sleep(for: .milliseconds(20))
         }
     }

@@ -47,6 +47,6 @@ package enum PeerTicket {
     private func text(_ key: ClusterKeys.Key, endMs: UnixMs) -> String {
         let signed = "\(purpose.prefix)\(key.id).\(endMs)"
         let proof = KeyDerivation.hmac(key.bytes, Array("downpour \(signed)\(purpose.scope)".utf8))
-        return signed + "." + ServerLoop.digestID(of: proof)
+        return signed + "." + Digest.id(of: proof)
     }
 }

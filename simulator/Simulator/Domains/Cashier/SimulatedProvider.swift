@@ -62,19 +62,8 @@ final class SimulatedProvider {
         return account
     }
 
-    /// The cashier of a node, with the time that its clock shows now.
-    static func cashier(at node: SimulatedNode, _ driver: DomainDriver) -> Cashier {
-        let nowMs = node.now.wallMs
-        if let provider = driver.provider { provider.latestMs = max(provider.latestMs, nowMs) }
-        return Cashier(
-            rules: node.rules, spoken: node.spoken, shards: driver.world.scenario.shards,
-            nowMs: nowMs, accounts: [name: account], booksOrders: true, quietMs: quietMs
-        ) { bytes in
-            (0..<16).map { salt in
-                UInt8(truncatingIfNeeded: bytes.withUnsafeBytes { Hash64.bytes($0, salt: salt) })
-            }
-        }
-    }
+    /// A coordinator has read its node's clock.
+    func noteTime(_ nowMs: UnixMs) { latestMs = max(latestMs, nowMs) }
 
     // MARK: The cashier's calls
 

@@ -28,6 +28,8 @@ public enum WalletDefect: CaseIterable, Sendable {
     case unfundedPayoutFails
     /// A replacement overlooks that the old rain has granted a packet.
     case replacedAfterGrant
+    /// `ORDER.PAY` and `ORDER.REFUND` reach the pools without the cashier's check.
+    case uncheckedOrders
 
     /// The type of the record that carries credits to another shard.
     private static let credits: UInt8 = 3
@@ -59,7 +61,7 @@ public enum WalletDefect: CaseIterable, Sendable {
         case .ignoredRepair: wallets(.ignoredCommand(verb: WalletCommand.repair.rawValue))
         case .forgottenRequest: forgetful()
         case .redPacketPaidTwice, .unpacedPayouts, .throttleAsSilence, .unfundedPayoutFails: domain
-        case .replacedAfterGrant: domain
+        case .replacedAfterGrant, .uncheckedOrders: domain
         }
     }
 }

@@ -1,0 +1,33 @@
+import EdgeMemory
+import EdgeTypes
+
+extension RequestBatch {
+    @inline(__always)
+    mutating func append(_ request: Request, optional payload: Payload?) {
+        guard let payload else { return requests.append(request) }
+        append(request, payload: payload)
+    }
+
+    /// Appends a user's request to the  The caller schedules the tick.
+    ///
+    /// - Parameters:
+    ///   - request: a grab, a reservation, or a request about the user's claims or orders.
+    ///   - user: the UTF-8 bytes of a valid user id, numeric or text.
+    mutating func append(_ request: Request, named user: UnsafeRawBufferPointer) {
+        var request = request
+        if let number = UserName.number(user) {
+            request.user = number
+            return requests.append(request)
+        }
+        guard let text = UserText(user) else { preconditionFailure(UserName.rule) }
+        append(request, user: text)
+    }
+
+    /// The same for a reservation with a note.
+    mutating func append(_ request: Request, named user: UnsafeRawBufferPointer, note: OrderNote) {
+        guard let name = UserName(user) else { preconditionFailure(UserName.rule) }
+        var request = request
+        if case .number(let number) = name { request.user = number }
+        append(request, payload: .noted(note, name.text, nil))
+    }
+}
