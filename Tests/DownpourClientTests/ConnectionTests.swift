@@ -116,11 +116,14 @@ import Testing
         let client = try broken.client(and: healthy) {
             ($0.breakerThreshold, $0.breakerCooldown) = (2, .seconds(3_600))
         }
+        // A user's command would make the client ask for routes. The broken node replies to that,
+        // which would end its row of failures.
+        let command = Command.raw(["A"], safety: .idempotent)
         try await until {
-            try await client.call(.rainGrab("r", user: "u"))
+            try await client.call(command)
             return await client.breakers()[broken.address] == .open
         }
-        for _ in 0..<10 { try await client.call(.rainGrab("r", user: "u")) }
+        for _ in 0..<10 { try await client.call(command) }
         #expect(broken.received.count == 2)
     }
 }

@@ -24,11 +24,8 @@ extension ServerTests {
                     let grab = ByteBuffer(string: "RAIN.GRAB r1 7\r\n")
                     loop.connections.slots[0]?.context?.pipeline.fireChannelRead(grab)
                 }.get()
-                #expect(client.hasInput(withinMs: 5_000))
-                try #require(server.journals[0].submitted == 1)
-                if client.hasInput(withinMs: 0) {
-                    #expect(try client.value().hasPrefix("[granted 100 7 "))
-                }
+                #expect(try client.value().hasPrefix("[granted 100 7 "))
+                #expect(server.journals[0].submitted == 1)
             }
         }
     }

@@ -42,7 +42,7 @@ private final class GossipNode: Sendable {
     let port: UInt16
     let boot: BootID
 
-    /// Everything ten times as quick as in production, and a little more.
+    /// Ten times as quick as in production, except where a late reply would count as a death.
     static var configuration: MembershipConfiguration {
         var fast = MembershipConfiguration.lan
         fast.probeIntervalNs = 40_000_000
@@ -50,26 +50,28 @@ private final class GossipNode: Sendable {
         fast.relayTimeoutNs = 15_000_000
         fast.gossipIntervalNs = 20_000_000
         fast.gossipDelayNs = 2_000_000
-        fast.suspicionFloorNs = 100_000_000
+        fast.suspicionFloorNs = 600_000_000_000
         fast.recheckNs = 50_000_000
         fast.exchangeIntervalNs = 500_000_000
         fast.exchangeSpacingNs = 20_000_000
         fast.reconnectIntervalNs = 200_000_000
         fast.joinTimeoutNs = 200_000_000
-        fast.nameCheckNs = 50_000_000
+        fast.nameCheckNs = 10_000_000_000
         fast.leaveNs = 200_000_000
         return fast
     }
 
     init(
         _ name: Text64, boot: BootID, keys: ClusterKeys, seeds: [UInt16], cluster: Text64 = "shop",
-        host: String = "127.0.0.1", on group: MultiThreadedEventLoopGroup
+        host: String = "127.0.0.1", declaresDeaths: Bool = false,
+        on group: MultiThreadedEventLoopGroup
     ) async throws {
         let side = BusSide(name, boot: boot, keys: keys, cluster: cluster)
         self.side = side
         self.boot = boot
         var settings = GossipSettings()
         settings.membership = Self.configuration
+        if declaresDeaths { settings.membership.suspicionFloorNs = 100_000_000 }
         settings.seeds = seeds.map { GossipSeed(host: host, port: $0) }
         let recorder = side.owner
         // One port for both: of several tries, one finds it free.
@@ -128,8 +130,10 @@ extension ServerTests {
         func three() async throws {
             try await withGroup { group in
                 let keys = try BusKeys.ring(BusKeys.one)
-                let a = try await GossipNode("a", boot: 1, keys: keys, seeds: [], on: group)
-                let b = try await GossipNode("b", boot: 2, keys: keys, seeds: [a.port], on: group)
+                let a = try await GossipNode(
+                    "a", boot: 1, keys: keys, seeds: [], declaresDeaths: true, on: group)
+                let b = try await GossipNode(
+                    "b", boot: 2, keys: keys, seeds: [a.port], declaresDeaths: true, on: group)
                 #expect(try await eventually { try await a.alive() == [1, 2] })
                 #expect(try await eventually { try await b.alive() == [1, 2] })
                 let c = try await GossipNode("c", boot: 3, keys: keys, seeds: [a.port], on: group)

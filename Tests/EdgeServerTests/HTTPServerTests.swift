@@ -291,12 +291,14 @@ extension ServerTests {
         func stalls() async throws {
             var settings = TestServer.settings
             settings.limits.stallMs = 100
-            settings.limits.httpIdleMs = 300
             try await withServer(settings) { server in
                 let slow = try server.http()
                 try slow.send(
                     "POST /v1/rains/r1/grab HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nx")
                 #expect(try slow.rest().hasPrefix("HTTP/1.1 408 "))
+            }
+            (settings.limits.httpIdleMs, settings.limits.headerMs) = (300, 3_600_000)
+            try await withServer(settings) { server in
                 let silent = try server.http()
                 try silent.send("GET /healthz HTTP/1.1\r\nHos")
                 #expect(try silent.rest() == "")

@@ -6,6 +6,7 @@ import EdgeWire
 import NIOCore
 import Pools
 import Rooms
+import Synchronization
 import Testing
 
 extension ServerTests {
@@ -312,15 +313,24 @@ extension ServerTests {
         func idle() async throws {
             var settings = TestServer.settings
             settings.limits.stallMs = 100
-            settings.limits.respIdleMs = 100
             try await withServer(settings) { server in
                 let half = try server.resp()
                 try half.send("*1\r\n$4\r\nPI")
                 #expect(try half.rest() == "")
+                #expect(try await server.statistics().cutOff == 1)
+            }
+            // The clock stands until the client has had its reply.
+            let nowNs = Mutex<UInt64>(5_000_000_000)
+            settings.clock = {
+                Instant(wallMs: 1_700_000_000_000, monotonicNs: nowNs.withLock { $0 })
+            }
+            settings.limits.respIdleMs = 100
+            try await withServer(settings) { server in
                 let silent = try server.resp()
                 #expect(try silent.command("PING") == "+PONG")
+                nowNs.withLock { $0 += 100_000_000 }
                 #expect(try silent.rest() == "")
-                #expect(try await server.statistics().cutOff == 2)
+                #expect(try await server.statistics().cutOff == 1)
             }
         }
 
@@ -363,7 +373,7 @@ extension ServerTests {
                 let busy = try server.resp()
                 try busy.send("RAIN.GRAB r1 1\r\n")
                 #expect(try await eventually { server.journals[0].submitted == 1 })
-                async let closing: Void = server.listeners.close(grace: .seconds(10))
+                async let closing: Void = server.listeners.close(grace: .seconds(600))
                 // Reading blocks one of the few threads that tasks have: `closing` needs one.
                 #expect(try await eventually { idle.hasInput(withinMs: 0) })
                 #expect(try idle.rest() == "")

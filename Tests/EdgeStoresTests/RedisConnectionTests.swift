@@ -153,10 +153,11 @@ struct RedisConnectionTests {
         let server = try RedisServer()
         var address = try server.address
         address.timeoutMs = 200
-        let connection = try RedisConnection(address, name: "test")
+        // A running server could miss so short a limit too, so it stops before the first command.
         server.signal(SIGSTOP)
         defer { server.signal(SIGCONT) }
-        guard case .unreachable(let text) = failure({ try connection.call("PING") }) else {
+        let problem = failure { try RedisConnection(address, name: "test").call("PING") }
+        guard case .unreachable(let text) = problem else {
             Issue.record("it answered")
             return
         }

@@ -283,19 +283,27 @@ struct RedisEventTests {
         let connection = try server.connect()
         var rules = RetryRules()
         rules.deliveries = 2
-        rules.firstMs = 50
+        (rules.firstMs, rules.longestMs) = (600_000, 3_600_000)
         for index in 0..<50 {
             try connection.call("XADD", RedisKeys.events, "*", "id", "0-\(index)", "event", "{}")
         }
         try connection.call("XGROUP", "CREATE", RedisKeys.events, "g", "0")
-        _ = try read(connection, "g")
+        let entries = try read(connection, "g").map(\.entry)
+        // With JUSTID, a claim does not count as a delivery.
+        func setIdle(ms: Int) throws {
+            for entry in entries {
+                try connection.call(
+                    "XCLAIM", RedisKeys.events, "g", "c", "0", entry, "IDLE", "\(ms)", "JUSTID")
+            }
+        }
         #expect(try DeadLetters.sweep(connection, rules, limit: 1_000) == 0)
-        usleep(60_000)
+        try setIdle(ms: rules.firstMs)
         // Delivered once, idle: its consumers try again, nobody else.
         #expect(try DeadLetters.sweep(connection, rules, limit: 1_000) == 0)
         try connection.call("XAUTOCLAIM", RedisKeys.events, "g", "c", "50", "0")
+        try setIdle(ms: rules.firstMs)
         #expect(try DeadLetters.sweep(connection, rules, limit: 1_000) == 0)
-        usleep(110_000)
+        try setIdle(ms: 2 * rules.firstMs)
         #expect(try DeadLetters.sweep(connection, rules, limit: 20) == 20)
         let threads = try (0..<4).map { _ in
             let other = try server.connect()

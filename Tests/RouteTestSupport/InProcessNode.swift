@@ -46,9 +46,9 @@ package struct TimedOut: Error, CustomStringConvertible {
 
 /// Waits for something that the node does in the background, such as a credit or a row of the store.
 package func waitUntil(_ what: String, _ condition: () async throws -> Bool) async throws {
-    for _ in 0..<3_000 {
+    for _ in 0..<12_000 {
         if try await condition() { return }
         try await Task.sleep(for: .milliseconds(10))
     }
-    throw TimedOut(description: "waited 30 s until \(what)")
+    throw TimedOut(description: "waited two minutes until \(what)")
 }

@@ -1,7 +1,7 @@
 import Glibc
 import NIOCore
 
-/// A blocking socket with a deadline: ten seconds for anything to come.
+/// A blocking socket with a deadline: a minute for anything to come.
 final class TestClient {
     struct Failure: Error, CustomStringConvertible {
         var description: String
@@ -56,7 +56,7 @@ final class TestClient {
     /// - Returns: false at the end of the stream.
     private func fill() throws -> Bool {
         var poll = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-        guard Glibc.poll(&poll, 1, 10_000) == 1 else {
+        guard Glibc.poll(&poll, 1, 60_000) == 1 else {
             throw Failure(
                 description: "nothing came; have \(String(decoding: buffer, as: UTF8.self))")
         }

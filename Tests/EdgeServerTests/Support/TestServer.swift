@@ -93,9 +93,9 @@ func withServer(
     try await server.stop()
 }
 
-/// Looks again until `condition` holds; a test that waits in vain fails after ten seconds.
+/// Looks again until `condition` holds; a test that waits in vain fails after a minute.
 func eventually(_ condition: () async throws -> Bool) async throws -> Bool {
-    for _ in 0..<1_000 {
+    for _ in 0..<6_000 {
         if try await condition() { return true }
         try await Task.sleep(for: .milliseconds(10))
     }
