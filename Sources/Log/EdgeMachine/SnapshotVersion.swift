@@ -1,4 +1,5 @@
 public import EdgeTypes
+import EdgeWire
 
 /// The formats of a shard's snapshot. The oldest one that can hold a shard is written, so that an
 /// earlier release can read it for as long as possible.
