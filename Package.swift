@@ -426,7 +426,7 @@ targets += layer(
             "Logging"),
     ])
 
-// MARK: Simulators, benchmarks and tests
+// MARK: Simulators and tests
 
 // The simulators run the server's core with virtual clocks, disks, networks and stores.
 targets += layer(
@@ -453,25 +453,6 @@ targets += layer(
             "ScenarioFiles", uses: "Strictness", "StrictYAML", "CapacitySimulator", "Simulator",
             "EdgeTypes",
             "Quantities", "TopologyFiles", "EdgeCluster"),
-    ])
-
-targets += layer(
-    "bench",
-    core: [
-        program(
-            "downpour-engine", at: "Engine", uses: "EdgeCore", "Pools", "EdgeMemory", "EdgeTypes"),
-        program("downpour-events-bench", at: "LadderQueue", uses: "Simulator", "EdgeMemory"),
-        program(
-            "downpour-journal-bench", at: "Journal", uses: "EdgeJournal", "EdgeWire", "Simulator",
-            "EdgeMemory", "EdgeTypes"),
-        program("downpour-placement-bench", at: "Placement", uses: "EdgeCluster"),
-    ],
-    others: [
-        program(
-            "downpour-store-bench", at: "Stores", uses: "EdgeStores", "EdgeReconciler",
-            "EdgeLedger", "EdgeMemory", "EdgeTypes", "CMariaDB", "Audit",
-            exclude: ["backlog.py", "database.py", "rows.py", "steady.py"]),
-        program("downpour-client-bench", at: "Client", uses: "DownpourClient"),
     ])
 
 targets += layer(

@@ -1,19 +1,15 @@
 """Helpers of the tests of search and recommendations."""
 
-import sys
 import threading
 from contextlib import closing, contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 from urllib.error import HTTPError
 from urllib.request import ProxyHandler, Request, build_opener
 
 import pytest
 
 from cluster import free_ports
-
-sys.path.append(str(Path(__file__).resolve().parents[2] / "bench"))
-from harness.opensearch import NotInstalled, OpenSearch  # noqa: E402
+from opensearch_server import NotInstalled, OpenSearch
 
 
 @pytest.fixture(scope="module")

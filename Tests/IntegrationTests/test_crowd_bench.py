@@ -33,6 +33,7 @@ def test_viewers_join_over_tls(bench):
         assert figures[name]["early_viewers"]["other"] == 0
 
 
+@pytest.mark.long
 def test_each_arrival_is_counted_once_on_both_sides(bench, directory):
     figures = bench("overload --phones 20 --peak-requests 200 --seconds 0.2 --factors 0.5 3",
                     "--svg", directory / "plot.svg")

@@ -34,7 +34,7 @@ def compiled(tmp_path_factory):
         for code in examples("Java.md"):
             if name := re.search(r"^public class (\w+)", code, re.MULTILINE):
                 (folder / f"{name[1]}.java").write_text(code)
-        others = PROGRAMS.glob("java8/*.java") if version == 8 else ROOT.glob("bench/Java/*.java")
+        others = PROGRAMS.glob("java8/*.java") if version == 8 else []
         java = JDK(version).compile(
             folder, [*folder.glob("*.java"), *PROGRAMS.glob("*.java"), *others])
         # The name edge.test gets three addresses. Each version reads only its own options.

@@ -9,16 +9,16 @@ import tempfile
 import time
 from pathlib import Path
 
-from . import baseline, lean, orders, report, results, rooms, tls, tokens
+from . import baseline, report, results, rooms
 from .chart import chart
 from .downpour import find_binary
 from .process import BenchError
-from .rows import OURS, PEER, ROWS, Context, sampler
+from .rows import OURS, PEER, ROWS, Context, sample
 
 BENCH = Path(__file__).resolve().parent.parent
 ROOT = BENCH.parent
 PUBLISHED = BENCH / "results/latest.json"
-ALL_ROWS = ROWS + rooms.ROWS + tokens.ROWS + orders.ROWS + tls.ROWS + lean.ROWS + baseline.ROWS
+ALL_ROWS = ROWS + rooms.ROWS + baseline.ROWS
 KEYS = [row.key for row in ALL_ROWS]
 
 
@@ -61,40 +61,28 @@ def repetitions(row, options):
         return options.repeat
     if options.quick:
         return 2
-    return 3 if row.key in ("memory", "restart", "journal1", *rooms.HEAVY) else 5
+    return 3 if row.key in ("memory", "journal1", *rooms.HEAVY) else 5
 
 
-def any_sampler(row, context, options):
+def any_sample(row, context, side, options):
     if row in rooms.ROWS:
-        return lambda side: rooms.sample(row, context, side), lambda: None
-    if row in tokens.ROWS:
-        return lambda side: tokens.sample(context, side), lambda: None
-    if row in orders.ROWS:
-        return lambda side: orders.sample(context, side), lambda: None
-    if row in lean.ROWS:
-        return lambda side: lean.sample(row, context, side), lambda: None
-    if row in tls.ROWS:
-        return lambda side: tls.sample(context, side), lambda: None
+        return rooms.sample(row, context, side)
     if row in baseline.ROWS:
-        return lambda side: baseline.sample(row, context, side, options.baseline), lambda: None
-    return sampler(row, context)
+        return baseline.sample(row, context, side, options.baseline)
+    return sample(row, context, side)
 
 
 def run_row(row, context, sides, options):
     """Samples of both sides, taken in turns so that what drifts drifts for both."""
-    sample, close = any_sampler(row, context, options)
     samples = {side: [] for side in sides}
-    try:
-        for turn in range(repetitions(row, options)):
-            for side in sides:
-                began = time.monotonic()
-                taken = sample(side)
-                samples[side].append(taken)
-                print(f"{row.key:<12} {turn + 1} {side:<5} "
-                      f"{report.amount(taken[row.measure])} {row.unit} "
-                      f"({time.monotonic() - began:.0f} s)", file=sys.stderr, flush=True)
-    finally:
-        close()
+    for turn in range(repetitions(row, options)):
+        for side in sides:
+            began = time.monotonic()
+            taken = any_sample(row, context, side, options)
+            samples[side].append(taken)
+            print(f"{row.key:<12} {turn + 1} {side:<5} "
+                  f"{report.amount(taken[row.measure])} {row.unit} "
+                  f"({time.monotonic() - began:.0f} s)", file=sys.stderr, flush=True)
     return report.compare(row, samples)
 
 

@@ -60,9 +60,5 @@ def sample(row: Row, context: Context, side: str, baseline: Path) -> Sample:
         return rooms.sample(original, context, OURS)
     if original.key not in SHARED:
         return storeless(context, original.key)
-    measure, close = rows.sampler(original, context)
-    try:
-        taken: Sample = measure(OURS)
-        return taken
-    finally:
-        close()
+    taken: Sample = rows.sample(original, context, OURS)
+    return taken

@@ -10,21 +10,22 @@ import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
+from .calls import fields
+from .database import program
 from .downpour import find_binary
-from .fleet.cluster import Cluster, fields
+from .fleet.cluster import StoredCluster
 from .fleet.model import BASELINE, OURS, PEER, Shape
 from .fleet.peer import RedisFleet
 from .fleet.rounds import cpu_seconds
 from .generators import Sample, generator
-from .orders import HOLD_S, PRICE_FEN, head
 from .peers import MEAN_FEN
-from .process import BenchError, Server
+from .process import BenchError
 from .rows import Context
-from .wallets.servers import program
 
 ROOT = Path(__file__).resolve().parents[2]
 EVENTS = {"wins": ["rain.claimed"], "orders": ["order.reserved", "order.paid"]}
 CONNECTIONS = 50
+PRICE_FEN, HOLD_S = 19900, 1800
 # Below 8 million for each of three nodes, or the pool gets no layout and calls are forwarded.
 UNITS = 20_000_000
 # As in consumed.c, which also has the names of the group and the stream.
@@ -33,17 +34,23 @@ COLUMNS = {"servers_us": "servers µs", "database_us": "MariaDB µs", "total_us"
            "rate": "a second", "paced_rate": "paced at", "p50_ms": "p50 ms", "p99_ms": "p99 ms"}
 
 
+def head(*words: object, appended: int = 3) -> str:
+    """Encodes a command without its last arguments, which the generator appends."""
+    return f"*{len(words) + appended}\r\n" + "".join(
+        f"${len(str(word))}\r\n{word}\r\n" for word in words)
+
+
 def require(what: str, found: object, expected: object) -> None:
     if found != expected:
         raise BenchError(f"{what}: {found} instead of {expected}")
 
 
-class Nodes(Cluster):
+class Nodes(StoredCluster):
     """Downpour's side."""
 
     def __init__(self, context: Context, options: argparse.Namespace, shape: Shape, work: str,
                  stack: ExitStack) -> None:
-        super().__init__(context, options, shape, stack)
+        super().__init__(context, options, shape, stack, {"DOWNPOUR_EXTRA_EVENTS": "rain.claimed"})
         self.work, self.dialect = work, ("downpour", "alone")
         self.resp_ports = [ports["resp"] for ports in self.ports]
         self.call("EVENTS.SET", GROUP, "TYPES", ",".join(EVENTS[work]))
@@ -57,10 +64,6 @@ class Nodes(Cluster):
                       "HOLD", HOLD_S, "DURABILITY", "journal")
             self.call("STOCK.WARM", "sale")
             self.heads = [head("STOCK.RESERVE", "sale"), head("ORDER.PAY")]
-
-    def launch(self, node: int) -> Server:
-        self.env["DOWNPOUR_EXTRA_EVENTS"] = "rain.claimed"
-        return super().launch(node)
 
     def supply(self, places: list[int]) -> None:
         """The pool has enough from the start."""
@@ -208,7 +211,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--json", type=Path, metavar="FILE", help="also write the figures")
     parser.add_argument("--scratch", type=os.path.abspath, default="/var/tmp", metavar="DIRECTORY",
                         help="where the servers' data goes; choose a real disk (default /var/tmp)")
-    # `Cluster` asks for it.
+    # `StoredCluster` asks for it.
     parser.set_defaults(no_tokens=True)
     options = parser.parse_args()
     if not 1 <= options.rounds <= 10 or not 0.1 <= options.seconds <= 30:

@@ -1,40 +1,58 @@
-"""Our node under measurement: alone, on free ports, one core."""
+"""Starts one node. Every benchmark starts its nodes here, those of a cluster too."""
 
+import functools
 import json
 import os
-import secrets
 from pathlib import Path
 
 from .peers import http_request
-from .process import BenchError, Server, free_port
+from .process import BenchError, Server
 from .resp import Connection
+from .tls import SecureConnection
 
+LISTENERS = ("http", "resp", "bus", "admin")
 MEAN_FEN = 2000
 
 
 class Downpour:
-    """`downpour node` with its own data directory, which outlives `stop`."""
+    """`downpour node` with its own data directory, which outlives `stop`.
+
+    `tls` is a certificate and its key. A listener that `ports` does not name takes a free port.
+    Unless it `waits`, call `wait_ready` next.
+    """
 
     def __init__(self, binary, core, directory, durability="memory", options=(), env=None,
-                 timeout=300):
-        self.directory = Path(directory)
+                 tls=None, name="bench", host="127.0.0.1", ports=None, waits=True):
+        self.directory, self.host, self.tls = Path(directory), host, tls
         self.ready_path = self.directory / "ready.json"
         self.ready_path.unlink(missing_ok=True)
-        argv = [binary, "node", "--name", "bench", "--data", self.directory / "data",
-                "--cores", 1, "--http", "127.0.0.1:0", "--resp", "127.0.0.1:0",
-                "--bus", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--insecure",
+        argv = [binary, "node", "--name", name, "--data", self.directory / "data", "--cores", 1,
+                *(f"--{one}={host}:{(ports or {}).get(one, 0)}" for one in LISTENERS),
+                *(["--tls-cert", tls[0], "--tls-key", tls[1]] if tls else []), "--insecure",
                 "--durability", durability, "--drain", "0s", "--log-level", "warning",
                 "--ready-file", self.ready_path, *options]
-        self.server = Server("downpour", argv, core, self.directory, env)
+        self.server = Server(name, argv, core, self.directory, env)
+        if waits:
+            self.wait_ready()
+
+    def wait_ready(self):
         try:
-            ready = self.server.wait_until(self._ready, timeout=timeout, pause=0.002)
+            ready = self.server.wait_until(self._ready, timeout=300)
         except BaseException:
             self.server.stop(hard=True)
             raise
         self.resp_port = int(ready["resp"].rsplit(":", 1)[1])
         self.http_port = int(ready["http"].rsplit(":", 1)[1])
         self.admin_port = int(ready["admin"].rsplit(":", 1)[1])
-        self.connection = Connection(self.resp_port)
+
+    def connect(self):
+        if self.tls:
+            return SecureConnection(self.resp_port, self.tls[0])
+        return Connection(self.resp_port, self.host)
+
+    @functools.cached_property
+    def connection(self):
+        return self.connect()
 
     def _ready(self):
         ready = json.loads(self.ready_path.read_text())
@@ -68,118 +86,9 @@ class Downpour:
         return http_request(self.http_port, method, path, headers)
 
     def stop(self, hard=True):
-        self.connection.close()
+        if "connection" in vars(self):
+            self.connection.close()
         self.server.stop(hard=hard)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.stop()
-
-
-class Pair:
-    """Two nodes of one cluster on one core. With one copy: a rain of the second, which both can be
-    asked for. With two copies each node leads half of the shards and backs the others up; they
-    share a SQLite file, which is the arbiter and the store."""
-
-    LISTENERS = ("http", "resp", "bus", "admin")
-
-    def __init__(self, binary, core, directory, options=(), env=None, copies=1):
-        names = ("n1", "n2")
-        ports = {name: {one: free_port() for one in self.LISTENERS} for name in names}
-        topology = Path(directory) / "topology.yaml"
-        arbiter = "none" if copies == 1 else "store"
-        lines = [f"version: 1\ncluster: bench\nshards: 64\nreplicas: {copies}\n"
-                 f"arbiter: {arbiter}\nregions:\n  - name: here\n    nodes:\n"]
-        for name, taken in ports.items():
-            fields = ", ".join(f"{one}: {port}" for one, port in taken.items())
-            lines.append(f"      - {{name: {name}, zone: {name}, host: 127.0.0.1, {fields}}}\n")
-        topology.write_text("".join(lines))
-        env = {**(env or {}), "DOWNPOUR_CLUSTER_KEY": secrets.token_hex(32)}
-        if copies > 1:
-            env = {"DOWNPOUR_STORE_URL": f"sqlite:{directory}/shared.sqlite", **env}
-        self.nodes = []
-        try:
-            for name, taken in ports.items():
-                home = Path(directory) / name
-                home.mkdir()
-                listeners = [word for one, port in taken.items()
-                             for word in (f"--{one}", f"127.0.0.1:{port}")]
-                self.nodes.append(Downpour(
-                    binary, core, home, "memory",
-                    ["--topology", topology, "--name", name, *listeners, *options], env))
-            for node in self.nodes:
-                node.server.wait_until(lambda node=node: self._is_whole(node), timeout=60)
-        except BaseException:
-            self.stop()
-            raise
-
-    @staticmethod
-    def _cluster(node):
-        """The cluster as this node sees it."""
-        status, body = http_request(node.admin_port, "GET", "/v1/cluster", None)
-        if status != 200:
-            raise BenchError(f"downpour: /v1/cluster answered {status}")
-        return json.loads(body)
-
-    @classmethod
-    def _is_whole(cls, node):
-        """Whether all its links are up and no shard is short of a copy."""
-        seen = cls._cluster(node)
-        return not seen.get("short") and all(
-            one["linked"] and one["state"] == "alive" for one in seen["nodes"])
-
-    def create_rain_of_second(self, prefix, packets):
-        """A rain of one slice, which the second node has; its name."""
-        for number in range(64):
-            name = f"{prefix}-{number}"
-            self.nodes[0].create_rain(name, packets, "SLICES", 1)
-            before = self.nodes[1].grabs()
-            self.nodes[0].connection.call("RAIN.GRAB", name, 1)
-            if self.nodes[1].grabs() > before:
-                return name
-        raise BenchError("no rain is the second node's")
-
-    def lose_first(self, name):
-        """Kills the first node and waits until the second, which is returned, leads every shard
-        and answers for every slice of this rain."""
-        self.nodes[0].stop(hard=True)
-        survivor = self.nodes[1]
-
-        def leads():
-            seen = self._cluster(survivor)
-            return seen["nodes"][1]["shards"] == seen["shards"] == seen["short"]
-        survivor.server.wait_until(leads, timeout=60)
-        survivor.server.wait_until(lambda: self._answers(survivor, name), timeout=60)
-        return survivor
-
-    @staticmethod
-    def _answers(node, name):
-        try:
-            return node.info(name)
-        except BenchError as problem:
-            if "TRYAGAIN" in str(problem):
-                return None
-            raise
-
-    @property
-    def server(self):
-        return self
-
-    def cpu_seconds(self):
-        return sum(node.server.cpu_seconds() for node in self.nodes)
-
-    def background_seconds(self):
-        return sum(node.server.background_seconds() for node in self.nodes)
-
-    def require_alive(self):
-        for node in self.nodes:
-            node.server.require_alive()
-
-    def stop(self):
-        for node in self.nodes:
-            node.stop()
 
     def __enter__(self):
         return self

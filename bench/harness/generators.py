@@ -13,7 +13,7 @@ from .process import BenchError, die_with_parent
 from .rows import Context
 
 Sample = dict[str, float]
-LIBRARIES = {"handshakes": ["-lssl", "-lcrypto"], "consumer": ["-lhiredis", "-lmariadb"]}
+LIBRARIES = {"consumer": ["-lhiredis", "-lmariadb"]}
 
 
 @functools.cache

@@ -78,11 +78,11 @@ def pipes(program, ports, core, requests, pipeline, seed, command, tail=(), time
     return Load(requests, told["rate"], told["p50_ms"], told["p99_ms"])
 
 
-def wrk(port, core, seconds, path, *headers):
+def wrk(port, core, seconds, path):
     """64 keep-alive connections, distinct users; any error or non-2xx is a failed row."""
     output = run(
         ["wrk", "-t", 1, "-c", 64, "-d", f"{seconds}s", "-s", PEERS / "wrk.lua",
-         f"http://127.0.0.1:{port}", "--", path, *headers], core, seconds + 60)
+         f"http://127.0.0.1:{port}", "--", path], core, seconds + 60)
     found = re.search(
         r"RESULT requests=(\d+) seconds=([\d.]+) p50_us=(\d+) p99_us=(\d+) errors=(\d+) "
         r"non2xx=(\d+)", output)

@@ -169,9 +169,9 @@ class Nginx:
         self.stop()
 
 
-def http_request(port, method, path, headers=None, body=None):
+def http_request(port, method, path, headers=None, body=None, host="127.0.0.1"):
     """One request on its own connection: status and body."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
+    connection = http.client.HTTPConnection(host, port, timeout=10)
     try:
         connection.request(method, path, body=body, headers=headers or {})
         response = connection.getresponse()

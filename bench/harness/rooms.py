@@ -1,22 +1,20 @@
-"""The rows of live rooms and text users. RoomMeasurements.md and Rooms.md have their method."""
+"""The rows of live rooms. RoomMeasurements.md and bench/Scripts.md have their method."""
 
 import ctypes
 import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 
-from . import brokers, load
+from . import brokers
 from .brokers import Broker
 from .generators import Generator, Sample, generator
 from .process import BenchError, Server
-from .rows import OURS, USER_FIELD, Context, Row, require_mostly_granted
+from .rows import OURS, Context, Row
 
 Start = Callable[[Context, int], AbstractContextManager[Broker]]
 
 MEMBERS = 1000
 IDLE_MEMBERS = 15_000
-# redis-benchmark replaces the field with 12 digits, which makes 28 characters, as in an openid.
-TEXT_USER = "oUpF8uMuAJO_M2px" + USER_FIELD
 
 ROWS = [
     Row("fanout100", "Delivery, 1,000 members, 100 events a second", "nchan", "cpu_us", "µs CPU",
@@ -25,7 +23,6 @@ ROWS = [
         True, shows_p99=True),
     Row("idle", "Memory of an idle subscriber", "nchan", "bytes", "bytes", True),
     Row("rpc", "Grab by rpc, 1,000 connections", "our HTTP grab", "cpu_us", "µs CPU", True),
-    Row("text32", "RAIN.GRAB, text user, pipeline 32", "a numeric user", "cpu_us", "µs CPU", True),
 ]
 # These rows start the most servers or wait the longest, so they have fewer repetitions.
 HEAVY = ("fanout100", "fanout1", "idle")
@@ -106,27 +103,6 @@ def grab_by_transport(context: Context, side: str, rains: int) -> Sample:
         return sample
 
 
-def grab_by_user_kind(context: Context, side: str, requests: int) -> Sample:
-    """The load of `resp32`, with text users on our side and numeric users on the other."""
-    user = TEXT_USER if side == OURS else USER_FIELD
-    with brokers.node(context) as node:
-        def drive(name: str, count: int) -> load.Load:
-            result: load.Load = load.redis_benchmark(
-                node.resp_port, context.client_core, count, 32, ["RAIN.GRAB", name, user])
-            return result
-
-        node.create_rain("warm", requests // 20)
-        node.create_rain("rain", requests)
-        drive("warm", requests // 20)
-        before = cpu_ns(node.server)
-        result = drive("rain", requests)
-        used = cpu_ns(node.server) - before
-        granted = node.check("rain", requests)
-    require_mostly_granted(granted, requests)
-    return {"cpu_us": used / 1000 / requests, "rate": result.rate, "p50_ms": result.p50_ms,
-            "p99_ms": result.p99_ms, "requests": requests, "granted": granted}
-
-
 def sample(row: Row, context: Context, side: str) -> Sample:
     """Measures one side of a row once, with a fresh server."""
     quick = context.quick
@@ -139,6 +115,4 @@ def sample(row: Row, context: Context, side: str) -> Sample:
             return idle_memory(context, side, IDLE_MEMBERS // 10 if quick else IDLE_MEMBERS)
         case "rpc":
             return grab_by_transport(context, side, 30 if quick else 300)
-        case "text32":
-            return grab_by_user_kind(context, side, 200_000 if quick else 2_000_000)
     raise ValueError(f"{row.key} is not a row of rooms")

@@ -5,12 +5,13 @@ import functools
 import json
 import shutil
 import tempfile
-import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from . import load
-from .downpour import Downpour, Pair
+from .calls import page
+from .cluster import Cluster
+from .downpour import Downpour
 from .peers import Nginx, Redis, RedisPair, sample_body
 from .process import BenchError
 
@@ -96,29 +97,6 @@ def grab_over_resp(context, side, requests, pipeline, durability):
                 "p99_ms": result.p99_ms, "requests": requests, "granted": granted}
 
 
-def grab_over_two_nodes(context, side, requests, pipeline):
-    """Ours: the node that is asked does not have the slice. Peer: the one that has it. The CPU of
-    both nodes counts."""
-    with context.directory() as directory, Pair(
-            context.binary, context.server_core, directory, context.node_options,
-            context.node_env) as pair:
-        port = pair.nodes[0 if side == OURS else 1].resp_port
-
-        def drive(name, count):
-            return load.redis_benchmark(
-                port, context.client_core, count, pipeline, ["RAIN.GRAB", name, USER_FIELD])
-
-        # Its own rain: redis-benchmark may draw the same users twice.
-        drive(pair.create_rain_of_second("warm", requests // 20 + 1), requests // 20)
-        name = pair.create_rain_of_second("rain", requests + 1)
-        before = pair.nodes[1].grabs()
-        result, cpu_us = measured(pair, lambda: drive(name, requests))
-        granted = pair.nodes[1].grabs() - before
-        require_mostly_granted(granted, requests)
-        return {"cpu_us": cpu_us, "rate": result.rate, "p50_ms": result.p50_ms,
-                "p99_ms": result.p99_ms, "requests": requests, "granted": granted}
-
-
 # The users of the replicated rows are the same in every sample.
 WARM_SEED, SEED = 1, 2
 # Behind a batch of the peer; one behind each grab costs it twice as much.
@@ -141,8 +119,10 @@ def grab_replicated(context, side, requests, pipeline):
 def replicated_ours(context, directory, warm_requests, requests, pipeline):
     """Half of the connections to each node, so half of the grabs arrive where their shard is not
     led. In the end one node is killed and everybody comes again: the other knows them all."""
-    with Pair(context.binary, context.server_core, directory, context.node_options,
-              context.node_env, copies=2) as pair:
+    with contextlib.ExitStack() as stack:
+        pair = Cluster(context.binary, context.server_core, directory, stack, 2,
+                       durability="memory", options=context.node_options, env=context.node_env)
+
         def drive(ports, name, count, depth, seed):
             return load.pipes(context.pipes, ports, context.client_core, count, depth, seed,
                               resp_command(OURS, name))
@@ -159,12 +139,25 @@ def replicated_ours(context, directory, warm_requests, requests, pipeline):
         if not 0.4 <= led / requests <= 0.6:
             raise BenchError(f"the first node led {led} grabs of {requests}, not half")
         granted = pair.nodes[0].check(HALVED, requests)
-        survivor = pair.lose_first(HALVED)
+        survivor = lose_first(pair, HALVED)
         require_same(granted, survivor.check(HALVED, requests))
         drive([survivor.resp_port], HALVED, requests, 32, SEED)
         require_same(granted, survivor.check(HALVED, requests))
         return result, {"cpu_us": cpu_us, "background_us": background / requests * 1e6,
                         "granted": granted}
+
+
+def lose_first(pair, name):
+    """Kills the first node. Returns the second, once it serves every slice of this rain."""
+    pair.nodes[0].stop(hard=True)
+    survivor = pair.nodes[1]
+
+    def leads():
+        seen = json.loads(page(survivor, "/v1/cluster"))
+        return seen["nodes"][1]["shards"] == seen["shards"] == seen["short"]
+    survivor.server.wait_until(leads, timeout=60)
+    pair.call("RAIN.INFO", name, node=1)
+    return survivor
 
 
 def replicated_peer(context, directory, warm_requests, requests, pipeline):
@@ -238,15 +231,6 @@ def http_grab_peer(context, seconds):
         return {**sample, "nginx_us": cpu_us, "redis_us": redis_us}
 
 
-def http_constant(context, seconds):
-    with context.directory() as directory, \
-            Nginx(context.server_core, directory, sample_body()) as nginx:
-        load.wrk(nginx.port, context.client_core, 1, "/constant")
-        result, cpu_us = measured(nginx.server, lambda: load.wrk(
-            nginx.port, context.client_core, seconds, "/constant"))
-        return http_sample(result, cpu_us, None)
-
-
 def http_sample(result, cpu_us, granted):
     return {"cpu_us": cpu_us, "rate": result.rate, "p50_ms": result.p50_ms,
             "p99_ms": result.p99_ms, "requests": result.requests, "granted": granted}
@@ -291,89 +275,6 @@ def memory_per_claim(context, side, claims):
                 "after_bytes": after, "granted": granted}
 
 
-class Restart:
-    """Both sides load the same claims once; each sample starts a server on what they left.
-
-    Ours is judged as kill -9 left it; Redis by the faster of an RDB (a clean, compact dump) and
-    its append-only file as kill -9 left it, with Redis' default automatic rewriting.
-    """
-
-    def __init__(self, context, claims):
-        self.context, self.claims = context, claims
-        self.stack = contextlib.ExitStack()
-        self.directories, self.granted = {}, {}
-
-    def close(self):
-        self.stack.close()
-
-    def prepare(self, side):
-        directory = self.stack.enter_context(self.context.directory())
-        if side == OURS:
-            server, command, port = self._start_ours(directory)
-            server.create_rain("rain", self.claims)
-        else:
-            server = Redis(self.context.server_core, directory, {"appendonly": "yes"})
-            server.fill("packetsrain", self.claims)
-            command = resp_command(PEER, "rain", server.load_script("grab.lua"))
-            port = server.port
-        with server:
-            load.redis_benchmark(port, self.context.client_core, self.claims, 32, command)
-            granted = self._granted(side, server)
-            require_mostly_granted(granted, self.claims)
-            if side == PEER:
-                self._dump(server)
-        self.directories[side], self.granted[side] = directory, granted
-
-    def _start_ours(self, directory):
-        server = self.context.downpour(directory, "journal")
-        return server, ["RAIN.GRAB", "rain", USER_FIELD], server.resp_port
-
-    def _granted(self, side, server):
-        if side == OURS:
-            return server.check("rain", self.claims)
-        return server.check("packetsrain", "claimsrain", self.claims)
-
-    @staticmethod
-    def _dump(server):
-        """An RDB, once a rewrite of the append-only file that may be under way has ended."""
-        deadline = time.monotonic() + 300
-        while "aof_rewrite_in_progress:1" in server.connection.call("INFO", "persistence"):
-            if time.monotonic() > deadline:
-                raise BenchError("redis did not end its rewrite")
-            time.sleep(0.1)
-        server.connection.call("SAVE")
-
-    def sample(self, side):
-        if side not in self.directories:
-            self.prepare(side)
-        if side == OURS:
-            killed = self._start(side, hard=False)
-            # That one was stopped gracefully: the next start finds what a clean stop leaves,
-            # and its kill -9 leaves the crash that the next sample starts from.
-            clean = self._start(side, hard=True)
-            return {"seconds": killed, "after_kill_s": killed, "after_stop_s": clean}
-        rdb = self._start(side, {"appendonly": "no"})
-        aof = self._start(side, {"appendonly": "yes"})
-        return {"seconds": min(rdb, aof), "rdb_s": rdb, "aof_s": aof}
-
-    def _start(self, side, options=None, hard=True):
-        """Seconds from exec until it serves with every claim there."""
-        directory = self.directories[side]
-        if side == OURS:
-            server = self.context.downpour(directory, "journal")
-        else:
-            server = Redis(self.context.server_core, directory, options)
-        seconds = time.monotonic() - server.server.started_at
-        try:
-            granted = self._granted(side, server)
-            if granted != self.granted[side]:
-                raise BenchError(f"{side}: {granted} claims after the restart, "
-                                 f"{self.granted[side]} before")
-        finally:
-            server.stop(hard=hard)
-        return seconds
-
-
 @dataclass(frozen=True)
 class Row:
     """One line of the table.
@@ -399,66 +300,29 @@ ROWS = [
     Row("journal1", "RAIN.GRAB, journal, pipeline 1", "Redis, fsync always", "rate",
         "grabs/s", False),
     Row("http", "HTTP grab, 64 connections", "nginx + Lua + Redis", "cpu_us", "µs CPU", True),
-    Row("constant", "HTTP grab, against a constant", "nginx return 200", "cpu_us", "µs CPU", True),
     Row("memory", "Memory a claim, whole process", "Redis hash", "bytes", "bytes", True),
-    Row("forward1", "Grab by way of another node, pipeline 1", "the node that has it", "cpu_us",
-        "µs CPU", True),
-    Row("forward16", "Grab by way of another node, pipeline 16", "the node that has it", "cpu_us",
-        "µs CPU", True),
     Row("replicated32", "RAIN.GRAB, two copies, pipeline 32", "Redis, replica, WAIT 1", "cpu_us",
         "µs CPU", True),
-    Row("replicated1", "RAIN.GRAB, two copies, pipeline 1", "Redis, replica, WAIT 1", "cpu_us",
-        "µs CPU", True),
-    Row("restart", "Restart with its claims", "Redis, RDB or AOF", "seconds", "s", True),
 ]
 
 
-def sampler(row, context):
-    """A function of the side that makes one sample, and one that cleans up at the end."""
-    quick = context.quick
-    seconds = 2 if quick else 5
-    claims = 1_000_000 if quick else 10_000_000
-
-    def resp(requests, pipeline, durability):
-        count = requests // 10 if quick else requests
-        return lambda side: grab_over_resp(context, side, count, pipeline, durability)
-
-    def http(peer):
-        return lambda side: (
-            http_grab_ours(context, seconds) if side == OURS else peer(context, seconds))
-
-    def forward(requests, pipeline):
-        count = requests // 10 if quick else requests
-        return lambda side: grab_over_two_nodes(context, side, count, pipeline)
-
-    def replicated(requests, pipeline):
-        count = requests // 10 if quick else requests
-        return lambda side: grab_replicated(context, side, count, pipeline)
-
+def sample(row, context, side):
+    """Measures one side of a row once, with a fresh server."""
+    share = 10 if context.quick else 1
     match row.key:
-        case "restart":
-            restart = Restart(context, claims)
-            return restart.sample, restart.close
         case "memory":
-            measure = lambda side: memory_per_claim(context, side, claims)
+            return memory_per_claim(context, side, 10_000_000 // share)
         case "http":
-            measure = http(http_grab_peer)
-        case "constant":
-            measure = http(http_constant)
-        case "forward1":
-            measure = forward(300_000, 1)
-        case "forward16":
-            measure = forward(1_500_000, 16)
+            measure = http_grab_ours if side == OURS else http_grab_peer
+            return measure(context, 2 if context.quick else 5)
         case "replicated32":
-            measure = replicated(500_000, 32)
-        case "replicated1":
-            measure = replicated(400_000, 1)
+            return grab_replicated(context, side, 500_000 // share, 32)
         case "resp32":
-            measure = resp(2_000_000, 32, "memory")
+            return grab_over_resp(context, side, 2_000_000 // share, 32, "memory")
         case "resp1":
-            measure = resp(400_000, 1, "memory")
+            return grab_over_resp(context, side, 400_000 // share, 1, "memory")
         case "journal32":
-            measure = resp(1_000_000, 32, "journal")
+            return grab_over_resp(context, side, 1_000_000 // share, 32, "journal")
         case "journal1":
-            measure = resp(100_000, 1, "journal")
-    return measure, lambda: None
+            return grab_over_resp(context, side, 100_000 // share, 1, "journal")
+    raise ValueError(f"{row.key} is not a row of grabs")

@@ -1,18 +1,15 @@
 -- wrk: every request is a distinct user's grab. User k of a run is k * 2654435761 mod 2^32: a
--- bijection, so that no two are the same and they come in no order. Arguments: the path, and
--- optionally a file whose lines are sent in turn instead of X-User.
-local prefix, suffix, k, headers
+-- bijection, so that no two are the same and they come in no order. Argument: the path.
+local prefix, suffix, k
 
 function init(arguments)
     prefix = "POST " .. arguments[1] .. " HTTP/1.1\r\nHost: " .. wrk.host
         .. "\r\nContent-Length: 0\r\n"
-    headers = arguments[2] and assert(io.open(arguments[2]))
     suffix = "\r\n\r\n"
     k = 0
 end
 
 function request()
-    if headers then return prefix .. (headers:read("*l") or "X-End: 1") .. suffix end
     k = k + 1
     return prefix .. "X-User: " .. string.format("%.0f", k * 2654435761 % 4294967296) .. suffix
 end

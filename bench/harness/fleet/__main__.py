@@ -9,23 +9,21 @@ import sys
 import tempfile
 from pathlib import Path
 
+from ..database import program
 from ..downpour import find_binary
 from ..rows import Context
-from ..wallets.servers import program
 from . import plot, report
 from .parts import Run
 
 ROOT = Path(__file__).resolve().parents[3]
-PARTS = {"stored": Run.stored, "sizes": Run.sizes, "loops": Run.loops, "shards": Run.shards,
-         "idle": Run.idle, "failover": Run.failover, "draws": Run.draws, "peak": Run.peak,
-         "evening": Run.evening}
+PARTS = {"stored": Run.stored, "sizes": Run.sizes, "failover": Run.failover, "peak": Run.peak}
 LISTS = {"only": list(PARTS), "rains": ["plain", "funded"], "routes": ["routed", "any"],
          "transports": ["http", "websocket"]}
 NUMBERS = (
     ("rounds", 5, 1, 100, "rounds of each row, and kills (default 5)"),
     ("grabs", None, 100, 1_000_000, "grabs in a round (default 20000, and 40000 on one node)"),
     ("connections", 64, 1, 512, "connections for each event loop (default 64)"),
-    ("shards", 256, 64, 16384, "shards, except in the part `shards` (default 256)"),
+    ("shards", 256, 64, 16384, "shards, except in the part `peak` (default 256)"),
     ("idle-seconds", 5, 1, 30, "how long idle CPU is measured (default 5)"),
 )
 

@@ -4,12 +4,13 @@ import itertools
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from ..calls import fields
 from ..process import BenchError
-from .cluster import Cluster, fields
+from .cluster import StoredCluster
 from .rounds import USERS
 
 
-def gap_seconds(cluster: Cluster, victim: int) -> float:
+def gap_seconds(cluster: StoredCluster, victim: int) -> float:
     survivor = (victim + 1) % cluster.shape.nodes
     by_shard = {}
     for user in itertools.islice(USERS, 300):
@@ -26,12 +27,12 @@ def gap_seconds(cluster: Cluster, victim: int) -> float:
         return time.monotonic()
 
     killed = time.monotonic()
-    cluster.servers[victim].stop(hard=True)
+    cluster.nodes[victim].stop(hard=True)
     with ThreadPoolExecutor(len(by_shard)) as pool:
         return max(pool.map(win, by_shard.values())) - killed
 
 
-def gaps_seconds(cluster: Cluster, kills: int) -> list[float]:
+def gaps_seconds(cluster: StoredCluster, kills: int) -> list[float]:
     """Kills the nodes in turn, and restores the cluster between kills."""
     gaps = []
     for turn in range(kills):
@@ -40,6 +41,5 @@ def gaps_seconds(cluster: Cluster, kills: int) -> list[float]:
         time.sleep(1 + turn / kills)
         gaps.append(gap_seconds(cluster, victim))
         if turn + 1 < kills:
-            cluster.servers[victim] = cluster.launch(victim)
-            cluster.settle()
+            cluster.restart(victim)
     return gaps

@@ -1,12 +1,13 @@
 """Downpour's side of the part `stored`: a cluster whose rows are checked to the fen."""
 
+from ..calls import fields
 from ..generators import Sample
 from .books import ROWS, Books
-from .cluster import Cluster, fields
+from .cluster import StoredCluster
 from .model import Load
 
 
-class FundedCluster(Cluster):
+class FundedCluster(StoredCluster):
     def schema(self) -> str:
         """The statements that create the tables of a win, with all their indexes."""
         shown = self.sql(";".join(f"SHOW CREATE TABLE edge.{one}" for one in (*ROWS, "cursors")))

@@ -10,13 +10,13 @@ from dataclasses import replace
 from ..generators import Sample
 from ..rows import Context
 from . import report
-from .cluster import Cluster
+from .cluster import StoredCluster
 from .failover import gaps_seconds
 from .funded_cluster import FundedCluster
 from .funded_peer import FundedPeer
 from .model import BASELINE, OURS, PEAK, PEER, Fleet, Load, Rows, Shape
 from .peer import Peer
-from .rounds import Clocks, Rain, idle_ms, rest
+from .rounds import Clocks, Rain, rest
 from .sockets import SocketRain
 
 PLAIN = Load("plain", "routed")
@@ -43,7 +43,8 @@ class Run:
     def _measure(self, shapes: list[Shape], rains: list[str]) -> Rows:
         def start(servers: ExitStack) -> list[Fleet]:
             return [Peer(self.context, shape, servers) if shape.side == PEER
-                    else Cluster(self.context, self.options, shape, servers) for shape in shapes]
+                    else StoredCluster(self.context, self.options, shape, servers)
+                    for shape in shapes]
 
         routes = self.options.routes if shapes[0].nodes > 1 else ["routed"]
         loads = [Load(rain, route) for rain in rains for route in routes]
@@ -75,9 +76,9 @@ class Run:
                             print("times", *(f"{one:.3f},{end:.3f}" for one, end in rain.times_s))
         return rows
 
-    def _builds(self, nodes: int, loops: int = 1) -> list[Shape]:
+    def _builds(self, nodes: int) -> list[Shape]:
         sides = [OURS, BASELINE] if self.options.baseline else [OURS]
-        return [Shape(side, nodes, self.options.shards, loops) for side in sides]
+        return [Shape(side, nodes, self.options.shards) for side in sides]
 
     def stored(self) -> None:
         """A funded grab with a token until MariaDB has its rows, and a peer that does the same."""
@@ -110,34 +111,6 @@ class Run:
         for compare in (report.against_peer, report.growth, report.shares, report.against_baseline):
             self.ratios += compare(self.by_size)
 
-    def loops(self) -> None:
-        for nodes, loops in ((1, 8), (3, 4)):
-            one = Shape(OURS, nodes, self.options.shards)
-            rows = self._measure([one, *self._builds(nodes, loops)], self.options.rains)
-            for shape, load in rows:
-                if shape == replace(one, loops=loops):
-                    self.ratios += report.ratio(rows, (shape, load), (one, load))
-            self.ratios += [*report.shares(rows), *report.against_baseline(rows)]
-
-    def shards(self) -> None:
-        few, many = Shape(OURS, 3, 64), Shape(OURS, 3, 4096)
-        # Not in turns: the larger cluster's idle work would slow down only the smaller one.
-        rows = self._measure([few], ["funded"]) | self._measure([many], ["funded"])
-        for shape, load in rows:
-            if shape == many:
-                for figure in ("cpu_us", "burst_us"):
-                    self.ratios += report.ratio(rows, (many, load), (few, load), figure)
-
-    def draws(self) -> None:
-        """Entries into a draw of 10 packets, against plain grabs."""
-        entries = Load("draw", "routed")
-        for nodes in (1, 6):
-            shape = Shape(OURS, nodes, self.options.shards)
-            rows = self._measure([shape], ["plain", "draw"])
-            if (key := (shape, entries)) in rows:
-                self.ratios += report.ratio(rows, key, (shape, PLAIN))
-                self.ratios += report.shares({key: rows[key]})
-
     def peak(self) -> None:
         """A slice on each shard against one on each loop, with 4 and 64 shards on a loop."""
         for shards in (16, 256):
@@ -147,37 +120,11 @@ class Run:
                 if shape == peak:
                     self.ratios += report.ratio(rows, (peak, load), (usual, load))
 
-    def evening(self) -> None:
-        """Rains that were created on 3 nodes, once the cluster has 9, and 3 again."""
-        loads = {nodes: [Load(f"{kind}-{nodes}", "routed") for kind in ("pool", "group")]
-                 for nodes in (9, 3)}
-        options = Namespace(**vars(self.options) | {"rounds": 1, "grabs": 10_000, "connections": 8})
-        with self._attempt("evening") as stack:
-            cluster = Cluster(self.context, options, Shape(PEAK, 3, options.shards), stack)
-            for load in loads[9] + loads[3]:
-                cluster.open_rain(load, 0)
-            for nodes in loads:
-                cluster.resize(nodes)
-                for load in loads[nodes]:
-                    rain = Rain(self.context, options, cluster, load, stack)
-                    rain.round(Clocks(1, 0, 0))
-                    print(report.line(f"{cluster.shape} {load}", cluster.verify(rain.sent)))
-
-    def idle(self) -> None:
-        costs = []
-        for shape in self._builds(12):
-            with self._attempt(f"{shape} idle") as stack:
-                cluster = Cluster(self.context, self.options, shape, stack)
-                costs.append(idle_ms(cluster, rest([cluster], self.options.idle_seconds)[0]))
-                print(report.line(f"{shape} no rain", {"idle_ms": costs[-1]}))
-        if len(costs) == 2:
-            self.ratios.append(("an idle node among 12, against the baseline", costs[0] / costs[1]))
-
     def failover(self) -> None:
         gaps = []
         for shape in self._builds(3):
             with self._attempt(f"{shape} failover") as stack:
-                cluster = Cluster(self.context, self.options, shape, stack)
+                cluster = StoredCluster(self.context, self.options, shape, stack)
                 cluster.open_rain(PLAIN, 0)
                 samples = gaps_seconds(cluster, self.options.rounds)
                 gaps.append(statistics.median(samples))

@@ -13,8 +13,7 @@ COLUMNS = {"cpu_us": ("CPU µs", 1), "min_us": ("min", 1), "max_us": ("max", 1),
            "burst_us": ("burst", 1), "database_us": ("MariaDB", 1),
            "total_us": ("total", 1), "idle_ms": ("idle", 1),
            "rate": ("grabs/s", 0), "p99_ms": ("p99 ms", 0),
-           "forwarded_percent": ("fwd %", 0), "changed_percent": ("chg %", 0),
-           "busiest_node": ("node", 2), "busiest_loop": ("loop", 2)}
+           "forwarded_percent": ("fwd %", 0), "busiest_node": ("node", 2)}
 HEADING = f"{'NODESxLOOPS/SHARDS':36}" + "".join(f"{name:>8}" for name, _ in COLUMNS.values())
 
 
@@ -56,6 +55,5 @@ def growth(rows: Rows) -> Ratios:
 def shares(rows: Rows) -> Ratios:
     """For each cluster, the most uneven of its rains."""
     for shape in dict.fromkeys(shape for shape, _ in _ours(rows) if shape.nodes > 1):
-        for unit in ("node", "loop") if shape.loops > 1 else ("node",):
-            yield (f"the busiest {unit} of {shape}, against an even share",
-                   max(row[f"busiest_{unit}"] for (one, _), row in rows.items() if one == shape))
+        yield (f"the busiest node of {shape}, against an even share",
+               max(row["busiest_node"] for (one, _), row in rows.items() if one == shape))

@@ -15,20 +15,20 @@ def measure(setting: Setting, count: int, retries: bool, limit_seconds: float,
     """A polite client grabs at another node, from the burst until `after_seconds` after its end."""
     polite_grabs = int(POLITE_GRABS_A_SECOND * (limit_seconds + after_seconds + 10))
     with (nodes.cluster(setting) as trio,
-          phones(setting, "http", count, trio.nodes["n1"].http_port) as crowd,
-          phones(setting, "http", min(count, POLITE_CONNECTIONS), trio.nodes["n2"].http_port,
+          phones(setting, "http", count, trio.nodes[0].http_port) as crowd,
+          phones(setting, "http", min(count, POLITE_CONNECTIONS), trio.nodes[1].http_port,
                  count) as polite):
         crowd.prepare_tokens(count)
         polite.prepare_tokens(polite_grabs)
         for group in (crowd, polite):
             group.join(calm_rate(setting, "http"))
-        trio.wait_healthy()
-        earlier, before = trio.replicas(), nodes.serving_seconds(trio.nodes["n1"])
+        trio.settle()
+        earlier, before = nodes.replicas(trio), nodes.serving_seconds(trio.nodes[0])
 
         polite.offer(POLITE_GRABS_A_SECOND, ENDLESS)
         crowd.offer(AT_ONCE, count, retries=retries)
         seen = crowd.watch(lambda status: not status["unfinished"], limit_seconds)
-        used = nodes.serving_seconds(trio.nodes["n1"]) - before
+        used = nodes.serving_seconds(trio.nodes[0]) - before
         report = crowd.command("report")
         time.sleep(after_seconds)
         other = polite.finish()
@@ -39,7 +39,7 @@ def measure(setting: Setting, count: int, retries: bool, limit_seconds: float,
                 sum(pair) for pair in zip(each_second(seen, "served"),
                                           each_second(seen, "served_late"))],
             "server_cpu_s": round(used, 2),
-            "replica_changes": len(trio.replicas().keys() - earlier.keys()),
+            "replica_changes": len(nodes.replicas(trio).keys() - earlier.keys()),
             "other_node": requests(other),
             "generator": effort(report, is_scheduled=False),
-            "admission": nodes.admission(trio.nodes["n1"])}
+            "admission": nodes.admission(trio.nodes[0])}

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from ..messages.nodes import page
+from ..calls import page
 from . import join, nodes
 from .credentials import CERTIFICATES, TOKENS
 from .generator import AT_ONCE, calm_rate, phones
@@ -30,7 +30,7 @@ def shed(setting: Setting, count: int, served_us: float) -> Figures | None:
     None if the executable does not shed.
     """
     with nodes.single(setting) as node:
-        if "downpour_admission_" not in page(node.admin_port, "/metrics"):
+        if "downpour_admission_" not in page(node, "/metrics"):
             return None
     with (nodes.single(setting, ["--max-wait", "50ms"]) as node,
           phones(setting, "http", count, node.http_port) as crowd):

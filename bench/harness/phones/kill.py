@@ -24,21 +24,21 @@ def measure(setting: Setting, count: int, rate: float, drain_seconds: int | None
             limit_seconds: float) -> Figures:
     """SIGKILL, or with `drain_seconds` SIGTERM. Times count from the signal."""
     with (nodes.cluster(setting, ["--drain", f"{drain_seconds or 0}s"]) as trio,
-          phones(setting, "viewers", count, trio.nodes["n1"].http_port) as crowd,
-          phones(setting, "viewers", OTHER_VIEWERS, trio.nodes["n2"].http_port, count) as others):
-        survivors = [trio.nodes["n2"], trio.nodes["n3"]]
+          phones(setting, "viewers", count, trio.nodes[0].http_port) as crowd,
+          phones(setting, "viewers", OTHER_VIEWERS, trio.nodes[1].http_port, count) as others):
+        survivors = [trio.nodes[1], trio.nodes[2]]
         for group in (crowd, others):
             group.join(calm_rate(setting, "viewers"))
         crowd.command("ports", *(node.http_port for node in survivors))
         crowd.offer(rate, ENDLESS, RESERVATION_PERCENT)
         others.offer(OTHER_CALLS_A_SECOND, ENDLESS, RESERVATION_PERCENT)
         time.sleep(1)
-        trio.wait_healthy()
-        earlier, before = trio.replicas(), sum(map(nodes.serving_seconds, survivors))
+        trio.settle()
+        earlier, before = nodes.replicas(trio), sum(map(nodes.serving_seconds, survivors))
         for group in (crowd, others):
             group.command("reset")
 
-        trio.nodes["n1"].server.process.send_signal(
+        trio.nodes[0].server.process.send_signal(
             signal.SIGKILL if drain_seconds is None else signal.SIGTERM)
 
         def are_back(status: Figures) -> bool:
@@ -47,7 +47,7 @@ def measure(setting: Setting, count: int, rate: float, drain_seconds: int | None
         used = sum(map(nodes.serving_seconds, survivors)) - before
         others.command("stop")
         report, other = crowd.finish(), others.finish()
-        replicas = trio.replicas()
+        replicas = nodes.replicas(trio)
         return {
             "phones": count, "signal": "SIGKILL" if drain_seconds is None else "SIGTERM",
             "joined": seen[-1]["joined"],

@@ -7,59 +7,45 @@ import subprocess
 import tempfile
 from argparse import Namespace
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
+from ..calls import insist
+from ..cluster import Cluster, Location, all_cores
+from ..database import database
 from ..process import BenchError, die_with_parent
-from ..regions.cluster import KEY, LISTENERS, Cluster, Node, Shape, insist
-from ..regions.network import HOSTS, cut, direct_network, inside
+from ..rows import Context
+from ..tokens import KEY
+from .network import HOSTS, cut, direct_network, inside
 from .setting import Figures
 
 # The lost zone has the namespace b. The phones and the database are in a.
-ZONES = {"z1": [Node("a", 1), Node("a", 2)], "z2": [Node("a", 3), Node("a", 4)],
-         "lost": [Node("b", 1), Node("b", 2)]}
+LOCATIONS = [Location(zone, HOSTS[space], is_public=True, network=partial(inside, space))
+             for zone, space in (("z1", "a"), ("z2", "a"), ("lost", "b")) for _ in range(2)]
+LOST = [node for node, location in enumerate(LOCATIONS) if location.zone == "lost"]
 
 
-def url_of(node: Node) -> str:
-    return f"http://{HOSTS[node.region]}:{node.port('http')}"
+def lose_zone(cluster: Cluster, fault: str) -> None:
+    if fault == "cut":
+        cut()
+        return
+    for node in LOST:
+        cluster.servers[node].process.send_signal(signal.SIGSTOP)
 
 
-class ZonedCluster(Cluster):
-    def __init__(self, binary: str, directory: Path, stack: ExitStack) -> None:
-        super().__init__(Shape(binary, "store", round_trip_ms=0), directory, stack)
-        self.nodes = [node for nodes in ZONES.values() for node in nodes]
-
-    def _topology(self) -> str:
-        lines = ["version: 1\ncluster: bench\nshards: 64\nreplicas: 2\narbiter: store",
-                 "regions:\n  - name: here\n    nodes:"]
-        for zone, nodes in ZONES.items():
-            for node in nodes:
-                ports = ", ".join(f"{one}: {node.port(one)}" for one in LISTENERS)
-                lines.append(f"      - {{name: {node.name}, zone: {zone}, {ports}, "
-                             f'host: {HOSTS[node.region]}, public: "{url_of(node)}"}}')
-        return "\n".join(lines) + "\n"
-
-    def lose_zone(self, fault: str) -> None:
-        if fault == "cut":
-            cut()
-            return
-        for node in ZONES["lost"]:
-            self.running[node].process.send_signal(signal.SIGSTOP)
-
-
-def play(cluster: ZonedCluster, options: Namespace) -> Figures:
+def play(cluster: Cluster, options: Namespace) -> Figures:
     plan = {"client": str(options.client), "key": KEY, "phones": options.phones,
-            "url": url_of(cluster.nodes[0]), "lost": [url_of(node) for node in ZONES["lost"]],
+            "url": cluster.url(0), "lost": [cluster.url(node) for node in LOST],
             "spreadMs": 1000 * options.spread, "limitMs": 1000 * options.limit}
-    with inside("a"):
-        crowd = subprocess.Popen(
-            ["node", Path(__file__).with_name("zone.mjs")], stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent,
-            env={**os.environ, "PLAN": json.dumps(plan), "NODE_PATH": "/usr/share/nodejs"})
+    crowd = subprocess.Popen(
+        ["node", Path(__file__).with_name("zone.mjs")], stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent,
+        env={**os.environ, "PLAN": json.dumps(plan), "NODE_PATH": "/usr/share/nodejs"})
     with crowd:
         try:
             if not crowd.stdout or crowd.stdout.readline() != "ready\n":
                 raise BenchError("the phones did not all join")
-            cluster.lose_zone(options.fault)
+            lose_zone(cluster, options.fault)
             report, _ = crowd.communicate("tap\n", timeout=options.limit + 60)
         finally:
             crowd.kill()
@@ -75,20 +61,17 @@ def measure(options: Namespace) -> Figures:
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.scratch)))
         stack.enter_context(direct_network())
-        cluster = ZonedCluster(options.binary, directory, stack)
-        try:
-            cluster.start()
-            with cluster.nodes[0].resp() as edge:
-                # With this limit, a grab that counted twice would win two packets.
-                insist(edge, "RAIN.CREATE", "gala", "AMOUNT", 10**8, "COUNT", 10**6, "LIMIT", 2)
-                insist(edge, "RAIN.WARM", "gala")
-                insist(edge, "ROOM.ATTACH", "lobby", "RAIN", "gala")
-            figures = play(cluster, options)
-            with cluster.nodes[0].resp() as edge:
-                figures["packets_booked"] = sum(
-                    len(insist(edge, "RAIN.CLAIMS", "gala", f"u{number}"))
-                    for number in range(options.phones))
-            return {"fault": options.fault, **figures}
-        finally:
-            for node in list(cluster.running):
-                cluster.kill(node)
+        stack.enter_context(inside("a"))
+        context = Context(options.binary, directory, 0, 0, quick=False)
+        _, port, _ = stack.enter_context(database(context, 500, HOSTS["a"], all_cores()))
+        cluster = Cluster(options.binary, all_cores(), directory, stack, LOCATIONS, env={
+            "DOWNPOUR_STORE_URL": f"mysql://edge@{HOSTS['a']}:{port}/edge?tls=off",
+            "DOWNPOUR_TOKEN_KEY": KEY})
+        # With this limit, a grab that counted twice would win two packets.
+        cluster.call("RAIN.CREATE", "gala", "AMOUNT", 10**8, "COUNT", 10**6, "LIMIT", 2)
+        cluster.call("RAIN.WARM", "gala")
+        cluster.call("ROOM.ATTACH", "lobby", "RAIN", "gala")
+        figures = play(cluster, options)
+        booked = sum(len(insist(cluster.nodes[0].connection, "RAIN.CLAIMS", "gala", f"u{number}"))
+                     for number in range(options.phones))
+        return {"fault": options.fault, **figures, "packets_booked": booked}

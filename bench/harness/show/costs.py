@@ -8,16 +8,16 @@ import time
 from argparse import Namespace
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
+from pathlib import Path
 from typing import Any
 
 from ..fleet.rounds import Clocks, rest
-from ..process import BenchError, Server
-from ..regions.cluster import insist
+from ..process import BenchError
 from ..rows import Context
 from ..show_model.crowd import Crowd, frame, rpc
-from ..tls import SecureConnection, credentials
+from ..tls import credentials
 from .phone import Message, Phone, token
-from .site import Site
+from .site import UNLIMITED, Site
 
 NODES, MISSED_EVENTS, AT_ONCE = 3, 16, 30
 ROOM, CHANNEL = "hall", "room:hall"
@@ -32,17 +32,14 @@ FORMER_READS: list[tuple[str, Message]] = [
 
 
 class Hall(Site):
-    """A few phones stand for many, so their calls have no limit, and they see few of others'."""
+    """Its phones see few of the others' messages."""
 
-    def __init__(self, context: Context, options: Namespace, stack: ExitStack) -> None:
-        super().__init__(context, options, NODES, stack)
+    def __init__(self, context: Context, options: Namespace, stack: ExitStack,
+                 tls: tuple[Path, Path] | None = None) -> None:
+        super().__init__(context, options, NODES, stack, tls=tls, env=UNLIMITED | {
+            "DOWNPOUR_ROOM_PING_INTERVAL": "1h", "DOWNPOUR_ROOM_VIEWER_BYTES": "512"})
         self.call("ROOM.OPEN", ROOM, "HOST", "host")
         self.call("GIFT.SET", "rose", "PRICE", 100)
-
-    def launch(self, node: int) -> Server:
-        self.env |= {"DOWNPOUR_ROOM_CHAT_RATE": "0", "DOWNPOUR_ROOM_CALL_RATE": "0",
-                     "DOWNPOUR_ROOM_PING_INTERVAL": "1h", "DOWNPOUR_ROOM_VIEWER_BYTES": "512"}
-        return super().launch(node)
 
     def measure(self, name: str, load: Callable[[], int], idle: Clocks) -> None:
         """`load` returns how many calls it made. The rows that they cause count too."""
@@ -62,23 +59,12 @@ class Hall(Site):
               f"   {start.wall_s:.1f} to {end_s:.1f}")
 
 
-class SecureHall(Hall):
-    def launch(self, node: int) -> Server:
-        self.certificate, key = credentials(self.context.scratch, self.context.client_core)
-        self.env |= {"DOWNPOUR_TLS_CERT": str(self.certificate), "DOWNPOUR_TLS_KEY": str(key)}
-        return super().launch(node)
-
-    def call(self, *words: object, node: int = 0) -> Any:
-        with SecureConnection(self.ports[node]["resp"], self.certificate) as connection:
-            return insist(connection, *words)
-
-
 class Returns:
     """Phones that come from a lost node, and have missed the same events."""
 
-    def __init__(self, hall: SecureHall) -> None:
+    def __init__(self, hall: Hall, certificate: Path) -> None:
         self.hall, self.phones = hall, list[Phone]()
-        self.tls = ssl.create_default_context(cafile=hall.certificate)
+        self.tls = ssl.create_default_context(cafile=certificate)
         # As phones do. The machine's default may be P-384, which costs a node far more.
         self.tls.set_ecdh_curve("X25519")
         self.position: Message = {}
@@ -140,8 +126,9 @@ def _heading(hall: Hall) -> None:
 
 def returns(context: Context, options: Namespace) -> None:
     with ExitStack() as stack, asyncio.Runner() as runner:
-        hall = SecureHall(context, options, stack)
-        crowd = Returns(hall)
+        tls = credentials(context.scratch, context.client_core)
+        hall = Hall(context, options, stack, tls)
+        crowd = Returns(hall, tls[0])
         runner.run(crowd.prepare())
         runner.run(crowd.run(AT_ONCE, is_former=True))
         runner.run(crowd.leave())

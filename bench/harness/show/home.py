@@ -8,14 +8,13 @@ from argparse import Namespace
 from collections.abc import Callable
 from contextlib import ExitStack
 
-from ..fleet.cluster import Cluster
-from ..fleet.model import OURS, Shape
+from ..calls import page
 from ..fleet.rounds import Clocks
 from ..fleet.users import shard_of
-from ..process import BenchError, Server
+from ..process import BenchError
 from ..rows import Context
 from .phone import Message, Phone, token
-from .site import Site
+from .site import UNLIMITED, Site
 
 NODES, SHARDS, PHONES, PER_SECOND, LEAD_S = 4, 1024, 400, 5000, 3
 QUIET_VIEWERS, QUIET_MESSAGES = 50, 40
@@ -30,16 +29,10 @@ KINDS: dict[str, Send] = {
 
 
 class Hall(Site):
-    """A few phones stand for many, so a user's calls have no limit."""
-
     def __init__(self, context: Context, options: Namespace, stack: ExitStack) -> None:
-        Cluster.__init__(self, context, options, Shape(OURS, NODES, SHARDS), stack)
+        super().__init__(context, options, NODES, stack, shards=SHARDS, env=UNLIMITED)
         # On one core, the other nodes would shed calls before the home gets them.
-        self._pin({context.server_core, context.client_core})
-
-    def launch(self, node: int) -> Server:
-        self.env |= {"DOWNPOUR_ROOM_CHAT_RATE": "0", "DOWNPOUR_ROOM_CALL_RATE": "0"}
-        return super().launch(node)
+        self.pin({context.server_core, context.client_core})
 
     def open_room(self) -> int:
         """Returns the node of the room's home."""
@@ -48,7 +41,7 @@ class Hall(Site):
         self.call("GIFT.SET", "rose", "PRICE", 100)
         self.call("ROOM.INFO", "hall")
         return next(node for node in range(NODES)
-                    if "\ndownpour_rooms 1" in self._admin(node, "/metrics"))
+                    if "\ndownpour_rooms 1" in page(self.nodes[node], "/metrics"))
 
     def users_without(self, home: int) -> dict[int, int]:
         """Users of whose wallets that node has no copy, each with the node of the primary."""

@@ -10,35 +10,35 @@ import sys
 import tempfile
 import time
 from argparse import Namespace
-from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from ..fleet.cluster import Cluster, fields
+from ..calls import fields
+from ..database import program
+from ..fleet.cluster import StoredCluster
 from ..fleet.model import OURS, Shape
 from ..fleet.rounds import Clocks
 from ..process import BenchError, die_with_parent
 from ..rows import Context
 from ..tokens import KEY
-from ..wallets.servers import program
 
 SHARDS = 256
+# A few phones stand for many, so a user's calls have no limit.
+UNLIMITED = {"DOWNPOUR_ROOM_CHAT_RATE": "0", "DOWNPOUR_ROOM_CALL_RATE": "0"}
 NO_HABITS = {name: {"share": 0}
              for name in ("room.like", "chat", "gift.send", "gift.top", "rain.top")}
 
 
 @dataclass(frozen=True)
 class Played:
-    prefix: str
     report: dict[str, Any]
     # At the first arrival, at each mark, and at the end of the show.
     clocks: list[Clocks]
     # Each event loop's CPU time, from the last of those moments before the end.
     loops_s: list[float]
-    rows_read: Counter[str]
 
     def count(self, request: str, field: str = "count") -> int:
         return int(self.report["requests"].get(request, {}).get(field, 0))
@@ -55,16 +55,12 @@ class Played:
             raise BenchError(f"these checks failed: {'; '.join(failed)}")
 
 
-class Site(Cluster):
+class Site(StoredCluster):
     def __init__(self, context: Context, options: Namespace, nodes: int, stack: ExitStack,
-                 loops: int = 1) -> None:
-        super().__init__(context, options, Shape(OURS, nodes, SHARDS, loops), stack)
+                 loops: int = 1, shards: int = SHARDS, env: Mapping[str, str] | None = None,
+                 tls: tuple[Path, Path] | None = None) -> None:
+        super().__init__(context, options, Shape(OURS, nodes, shards, loops), stack, env, tls)
         self.prefixes = (f"s{number}-" for number in itertools.count())
-
-    def rows_read(self) -> Counter[str]:
-        rows = self.sql("SELECT table_name, rows_read FROM information_schema.table_statistics "
-                        "WHERE table_schema = 'edge'").split()
-        return Counter({table: int(count) for table, count in fields(rows).items()})
 
     def loop_seconds(self) -> list[float]:
         """The CPU time of each event loop, node by node, without the nodes' other threads."""
@@ -73,7 +69,7 @@ class Site(Cluster):
             loops_ns = []
             for thread in sorted(Path(f"/proc/{server.pid}/task").iterdir()):
                 try:
-                    if (thread / "comm").read_text().startswith(("loop-", "NIO-ELT")):
+                    if (thread / "comm").read_text().startswith("loop-"):
                         loops_ns.append(int((thread / "schedstat").read_text().split()[0]))
                 except (FileNotFoundError, ProcessLookupError):
                     continue
@@ -85,26 +81,17 @@ class Site(Cluster):
     def primaries(self) -> dict[int, str]:
         return {int(row["shard"]): row["node"] for row in map(fields, self.call("SHARDS"))}
 
-    def replica_changes(self) -> dict[tuple[int, int], str]:
-        """The primary of each shard and epoch that a node has logged as a change."""
-        entries = [json.loads(line) for server in self.servers
-                   for line in server.log_path.read_text(errors="replace").splitlines()
-                   if '"shard replicas changed"' in line and line.endswith("}")]
-        return {(int(one["shard"]), int(one["epoch"])): one["nodes"].split()[0] for one in entries}
-
-    def play(self, scenario: str | dict[str, Any], marks_s: Sequence[float] = (),
+    def play(self, scenario: str, marks_s: Sequence[float] = (),
              is_routed: bool = True) -> Played:
         """Measures from the first arrival to the show's end, without set-up and final checks."""
         prefix = next(self.prefixes)
         path, output = self.directory / "show.yaml", self.directory / "report.json"
-        path.write_text(scenario if isinstance(scenario, str)
-                        else json.dumps({"kind": "show", "name": "room", **scenario}))
-        words = [self.options.generator, "load", path, "--json", "--play-money", "--prefix", prefix]
+        path.write_text(scenario)
+        words = [str(self.binary), "load", str(path), "--json", "--play-money", "--prefix", prefix]
         if not is_routed:
             words.append("--no-route")
         for listener in ("resp", "http", "admin"):
             words += [f"--{listener}", ",".join(f"127.0.0.1:{one[listener]}" for one in self.ports)]
-        rows = self.rows_read()
         with output.open("w") as report, subprocess.Popen(
                 words, stdin=subprocess.DEVNULL, stdout=report, stderr=subprocess.PIPE, text=True,
                 env={**os.environ, "DOWNPOUR_TOKEN_KEY": KEY}, preexec_fn=die_with_parent) as load:
@@ -118,7 +105,6 @@ class Site(Cluster):
                 _await_note(load, "the show has ended")
                 clocks.append(Clocks.read(self))
                 loops = [after - before for after, before in zip(self.loop_seconds(), loops)]
-                rows = self.rows_read() - rows
                 notes = load.communicate()[1]
             finally:
                 load.kill()
@@ -126,7 +112,7 @@ class Site(Cluster):
                     server.require_alive()
         if not (text := output.read_text()):
             raise BenchError(f"downpour load gave no report: {notes}")
-        return Played(prefix, json.loads(text), clocks, loops, rows)
+        return Played(json.loads(text), clocks, loops)
 
 
 @contextmanager

@@ -13,12 +13,11 @@ from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 
+from ..database import program
 from ..downpour import find_binary
 from ..process import BenchError
 from ..rows import Context
 from ..show.site import Site, machine
-from ..show.whole import example
-from ..wallets.servers import program
 from . import floods, memory, probes
 from .gauges import Meter
 from .model import Figures, Model, Results, shape
@@ -51,7 +50,6 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--scratch", type=os.path.abspath, default="/var/tmp", metavar="DIRECTORY",
                         help="where the servers' data goes; choose a real disk (default /var/tmp)")
     options = parser.parse_args()
-    options.generator = options.binary
     if not program(str(options.binary)):
         parser.error("--binary does not name an executable")
     if not 1 <= options.seconds <= 10:
@@ -78,7 +76,7 @@ def read(path: Path, *keys: str) -> Results:
 
 def show_of(part: str, size: str) -> str:
     viewers = shape(size)[2]
-    return json.dumps(probes.busy_show(viewers)) if part == "busy" else example(viewers)
+    return json.dumps(probes.busy_show(viewers)) if part == "busy" else probes.example(viewers)
 
 
 def measure(options: argparse.Namespace) -> Results:
@@ -88,7 +86,7 @@ def measure(options: argparse.Namespace) -> Results:
         results = read(options.results, *results)
 
     def costs(context: Context, stack: ExitStack) -> None:
-        meter = Meter(floods.UnlimitedSite(context, options, floods.NODES, stack))
+        meter = Meter(Site(context, options, floods.NODES, stack, env=floods.SETTINGS))
         results["floods"] = results["floods"] or floods.Floods(meter, options.seconds).measure()
         reads = floods.Flood(**results["floods"]["cpu"]["wallet.info"])
         for name in probes.NAMES:

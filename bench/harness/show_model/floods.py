@@ -15,9 +15,9 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from ..fleet.users import shard_of
-from ..process import BenchError, Server
+from ..process import BenchError
 from ..resp import Connection
-from ..show.site import SHARDS, Site
+from ..show.site import SHARDS, UNLIMITED
 from .crowd import RECORDERS, REPLY, Crowd, Phone, frame, rpc
 from .gauges import Meter, Reading, metric, pipeline
 
@@ -26,6 +26,9 @@ NODES, PHONES = 4, 3000
 BUSY, LEAST_BUSY = 0.6, 0.45
 LARGE_EVENT_BYTES = 3000
 VIEWER_BYTES = 512
+# The nodes limit no calls, do not ping, and show viewers next to no chat or gifts.
+SETTINGS = UNLIMITED | {"DOWNPOUR_ROOM_PING_INTERVAL": "5m",
+                        "DOWNPOUR_ROOM_VIEWER_BYTES": str(VIEWER_BYTES)}
 
 
 @dataclass(frozen=True)
@@ -47,16 +50,6 @@ class Flood:
     @property
     def loops_s(self) -> float:
         return self.phones_s + self.wallets_backup_s + self.home_s + self.home_backup_s
-
-
-class UnlimitedSite(Site):
-    """Its nodes limit no calls, do not ping, and show viewers next to no chat or gifts."""
-
-    def launch(self, node: int) -> Server:
-        self.env |= {"DOWNPOUR_ROOM_CHAT_RATE": "0", "DOWNPOUR_ROOM_CALL_RATE": "0",
-                     "DOWNPOUR_ROOM_PING_INTERVAL": "5m",
-                     "DOWNPOUR_ROOM_VIEWER_BYTES": str(VIEWER_BYTES)}
-        return super().launch(node)
 
 
 class Floods:

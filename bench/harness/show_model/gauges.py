@@ -5,9 +5,9 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+from ..calls import page
 from ..fleet.rounds import Clocks
 from ..fleet.speed import speedometer
-from ..peers import http_request
 from ..process import BenchError, Server
 from ..resp import Connection
 from ..show.site import Site
@@ -15,9 +15,9 @@ from ..show.site import Site
 
 def metric(site: Site, name: str) -> list[float]:
     """By node, the sum of the series that begin with `name`."""
-    pages = (http_request(ports["admin"], "GET", "/metrics")[1].decode() for ports in site.ports)
-    return [sum(map(float, re.findall(rf"(?m)^{re.escape(name)}\S* (\S+)", page)))
-            for page in pages]
+    pages = (page(node, "/metrics") for node in site.nodes)
+    return [sum(map(float, re.findall(rf"(?m)^{re.escape(name)}\S* (\S+)", text)))
+            for text in pages]
 
 
 def journal_bytes(data: Path) -> int:

@@ -1,25 +1,33 @@
 """The memory of an event loop, of TLS and of a winner, and a winner's bytes in the journal."""
 
 import socket
-from argparse import Namespace
-from contextlib import ExitStack
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 
 from .. import tls
+from ..downpour import Downpour
 from ..rows import Context
-from ..show.lone_node import lone_node
+from ..tokens import KEY
 from .crowd import UPGRADE
 from .gauges import journal_bytes, pipeline
 
-OPTIONS = Namespace(node_options="")
 SOCKETS, WINNERS = 600, 100_000
 # From the row `memory` of bench/run, which needs millions of claims.
 GRANT_BYTES = 17
 
 
+@contextmanager
+def lone_node(context: Context, *words: str, durability: str = "memory") -> Iterator[Downpour]:
+    with context.directory() as directory, Downpour(
+            context.binary, context.server_core, directory, durability, words,
+            {"DOWNPOUR_TOKEN_KEY": KEY}) as node:
+        yield node
+
+
 def _socket_bytes(context: Context, has_tls: bool) -> float:
     certificate, key = tls.credentials(context.scratch, context.client_core)
     words = ["--tls-cert", str(certificate), "--tls-key", str(key)] if has_tls else []
-    with lone_node(context, OPTIONS, *words) as node, ExitStack() as stack:
+    with lone_node(context, *words) as node, ExitStack() as stack:
         sizes = []
         for count in (SOCKETS // 4, SOCKETS):
             for _ in range(count):
@@ -35,7 +43,7 @@ def _socket_bytes(context: Context, has_tls: bool) -> float:
 
 def _winner_bytes(context: Context, *terms: str) -> tuple[float, float]:
     """In memory and in the journal, after a warm-up."""
-    with lone_node(context, OPTIONS, durability="journal") as node:
+    with lone_node(context, durability="journal") as node:
         node.create_rain("rain", 2 * WINNERS, *terms)
         sizes = []
         for users in (range(WINNERS, WINNERS * 3 // 2), range(WINNERS)):
@@ -45,7 +53,7 @@ def _winner_bytes(context: Context, *terms: str) -> tuple[float, float]:
 
 
 def _idle_bytes(context: Context, loops: int) -> int:
-    with lone_node(context, OPTIONS, "--cores", str(loops)) as node:
+    with lone_node(context, "--cores", str(loops)) as node:
         return int(node.server.rss_bytes())
 
 

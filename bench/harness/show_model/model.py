@@ -10,7 +10,6 @@ from typing import Any
 
 from ..process import BenchError
 from ..show.site import SHARDS
-from ..show.whole import example
 from . import floods, probes
 from .runs import Run
 
@@ -90,7 +89,8 @@ class Model:
         """By how much the model overrates a probe, or the calm shows on average."""
         if name == "calm":
             return statistics.mean(
-                float(getattr(self.predict(example(shape(size)[2]), *shape(size)[:2]), figure)
+                float(getattr(self.predict(probes.example(shape(size)[2]), *shape(size)[:2]),
+                              figure)
                       / getattr(Figures.of(Run(**run)), figure)) - 1
                 for size, run in self.results["shows"].items())
         probe = self.results["probes"][name]
@@ -136,7 +136,7 @@ class Model:
         sizes = self.calibration["node"]["bytes"]
         size, run = min(self.results["shows"].items(), key=lambda one: shape(one[0]))
         sizes["memory/node"] = 0
-        rest = self.predict(example(shape(size)[2]), *shape(size)[:2]).memory_bytes
+        rest = self.predict(probes.example(shape(size)[2]), *shape(size)[:2]).memory_bytes
         sizes["memory/node"] = _rounded(run["memory_bytes"] - rest)
 
 

@@ -1,16 +1,24 @@
 """Shows for `downpour load`: those that measure work between nodes, and one for the comparison."""
 
+import re
+from pathlib import Path
 from typing import Any
 
 from ..show.site import NO_HABITS
 
 Fields = dict[str, Any]
+EXAMPLE = Path(__file__).resolve().parents[3] / "simulator/scenarios/shows/evening.yaml"
 VIEWERS, LEAD_S = 1000, 2
 RAIN = {"name": "rain", "kind": "rain", "packets": 100_000, "amount": 10_000_000, "funded": True}
 # In all probes but `join`, the viewers arrive during this part, which is not measured.
 LEAD = {"kind": "show", "name": "room", "viewers": VIEWERS, "join": "1500ms",
         "duration": f"{LEAD_S}s", "page": False, "mix": NO_HABITS}
 NAMES = ("join", "hops", "gifts", "taps")
+
+
+def example(viewers: int) -> str:
+    # `--users` would also shrink the rain, until it is too small for a layout.
+    return re.sub(r"(?m)^viewers: .*", f"viewers: {viewers}", EXAMPLE.read_text())
 
 
 def probe(name: str, reads_per_second: float, seconds: float) -> Fields:

@@ -122,8 +122,7 @@ extension StockBook {
     ///
     /// The last step changes positions in the log, which breaks any snapshot copy in progress.
     ///
-    /// Complexity: O(records + entries since the last step), at 0.2 to 0.4 µs each
-    /// (`bench/engine`).
+    /// Complexity: O(records + entries since the last step), at 0.2 to 0.4 µs each.
     ///
     /// - Parameter records: how many orders, payments and refunds to advance by; at least 1.
     /// - Returns: after the last step, the old tables for the caller to release; otherwise nil.

@@ -1,1 +1,0 @@
-"""The rows of bench/messages. bench/Rooms.md describes their method."""

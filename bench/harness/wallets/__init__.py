@@ -1,1 +1,0 @@
-"""The parts of bench/wallets. bench/Scripts.md describes their method."""
