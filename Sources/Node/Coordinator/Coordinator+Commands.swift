@@ -81,7 +81,9 @@ extension Coordinator {
 
     /// A banned host earns nothing, even before the room's home has ended the show.
     package func send(_ gift: GiftSend, then: @escaping (CoreAnswer) -> Void) {
-        run(gift.withheld { [self] in host.isBanned($0) }, then: then)
+        // SAFETY: the procedure runs only on this loop.
+        nonisolated(unsafe) let host = host
+        run(gift.withheld { host.isBanned($0) }, then: then)
     }
 
     package func run(_ procedure: any Procedure, then: @escaping (CoreAnswer) -> Void) {
