@@ -73,6 +73,7 @@ final class SimulatedShop {
                 "\(discount)", "fee", Self.fees, "\(Self.feePoints)", "reference", "shop-\(serial)",
             ]
             clients.insist(words, finalErrors: sku == Self.briefSKU ? [.mismatch] : []) {
+                [unowned self] in
                 guard $0 != .null else { return }
                 bypass(["ORDER.PAY", id, "plain", "WALLET", Self.payee], .orderPrices, .mismatch)
                 then(order)
