@@ -586,24 +586,22 @@ if environment["DOWNPOUR_FUZZ"] == "1" {
 // MARK: Build variants
 
 // DOWNPOUR_BUILD=demo or tests makes the development build (see topology/swift.sh). Optimising a
-// module takes over four times as long, so this build optimises only what the demo and the tests
-// spend their time in. Tests can import its internals, and it checks exclusive access.
+// module takes over four times as long. So the demo's build optimises nothing, and the tests' build
+// only what a node and the simulator spend their time in. Tests can import its internals, and it
+// checks exclusive access.
 if let purpose = environment["DOWNPOUR_BUILD"] {
-    var optimised: Set<String> = [
+    let optimised: Set<String> = [
         "EdgeTypes", "EdgeMemory", "EdgeWire", "JSON", "EdgeMachine", "EdgeCluster", "EdgeJournal",
         "Pools", "EdgeLedger", "RoomTypes", "ViewerProtocol", "WordFilter", "Inboxes", "Locks",
-        "Timers", "RateLimits", "EdgeReconciler", "EdgeStores", "EdgeCore", "EdgeReplica",
+        "Timers", "RateLimits", "Wallets", "EdgeReconciler", "EdgeStores", "EdgeCore", "EdgeReplica",
         "Admission", "NodeBasics", "Authentication", "EdgeBus", "EdgeWebSocket", "EdgeServer",
-        "AllocationTest", "Strictness",
-        // The demo's rain pays into wallets, and the demo ends with an audit of every row.
-        "Wallets", "Audit", "Checkpoints", "StoreRetention",
+        "Strictness", "Simulator", "CapacitySimulator", "AllocationTest",
     ]
-    if purpose == "tests" { optimised.formUnion(["Simulator", "CapacitySimulator"]) }
     for target in targets where target.swiftSettings != nil {
         var flags = ["-Xfrontend", "-enforce-exclusivity=checked"]
         if target.type == .regular { flags.append("-enable-testing") }
         // Without the second flag, another process would read the module again for its interface.
-        if !optimised.contains(target.name) {
+        if purpose == "demo" || !optimised.contains(target.name) {
             flags += ["-Onone", "-no-emit-module-separately-wmo"]
         }
         target.swiftSettings? += [.unsafeFlags(flags), .define("DEVELOPMENT_BUILD")]

@@ -4,18 +4,18 @@
 
 package_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
-# Both builds leave out the run-time checks of exclusive access to properties of classes: 8 % of the
-# CPU of an HTTP grab, most of it within SwiftNIO. The development build keeps them in our modules.
-# Both also leave out debug information, which is more than half of the executable. A backtrace
+# All builds leave out debug information, which is more than half of the executable. A backtrace
 # still names the functions.
 # With modules, the C++ compiler reads BoringSSL's headers once, and not for each of its files.
 common_flags=(-debug-info-format none
     -Xcxx -fmodules -Xcxx -fcxx-modules -Xcxx "-fmodules-cache-path=$package_root/.build/cxx-modules")
+# The run-time checks of exclusive access to properties of classes are 8 % of the CPU of an HTTP grab,
+# most of it within SwiftNIO. The development build keeps them in our modules.
 optimised_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked "${common_flags[@]}")
 
 # development_build demo|tests OPTION...: the build of the quickstart and the tests, in .build.
-# Package.swift and development-frontend say which modules it optimises. Swift's runtime is linked
-# dynamically, since Testing has no static library.
+# Package.swift says which of our modules it optimises. It optimises no dependency, so the tests reuse
+# those of the quickstart. Swift's runtime is linked dynamically, since Testing has no static library.
 development_build() (
     local toolchain
     toolchain=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
@@ -27,7 +27,8 @@ development_build() (
         # Otherwise the driver looks for the toolchain's libraries beside that script.
         export ADDITIONAL_SWIFT_DRIVER_FLAGS=-nonlib-dependency-scanner
     fi
-    DOWNPOUR_BUILD=$1 swift_build --package-path "$package_root" "${optimised_flags[@]}" "${@:2}"
+    DOWNPOUR_BUILD=$1 swift_build --package-path "$package_root" "${optimised_flags[@]}" \
+        -Xcxx -O0 -Xswiftc -use-ld=lld "${@:2}"
 )
 
 # debug_build OPTION...: nothing is optimised, and an edit compiles only the files that it affects.
