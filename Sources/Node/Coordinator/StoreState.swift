@@ -13,7 +13,7 @@ package protocol StoreState: RetiredRows {
     /// Throws if a gap in the store may hide a retired pool's record.
     func checkGaps(ofRetired pool: PoolKey, on shard: ShardID) throws
     /// Reads more of a rain's claims, from where the scan `last` has stopped.
-    func winners(of rain: Text64, _ totals: RainTotals, count: Int, after last: StoredWinners?)
+    func winners(of rain: Text64, _ totals: WinnerTotals, count: Int, after last: StoredWinners?)
         throws -> StoredWinners
 }
 

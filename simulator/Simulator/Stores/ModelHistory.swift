@@ -39,7 +39,7 @@ struct ModelHistory: StoreState {
         preconditionFailure("no simulated client lists pools")
     }
 
-    func winners(of rain: Text64, _ totals: RainTotals, count: Int, after last: StoredWinners?)
+    func winners(of rain: Text64, _ totals: WinnerTotals, count: Int, after last: StoredWinners?)
         -> StoredWinners
     {
         preconditionFailure("no simulated client asks for a rain's winners")

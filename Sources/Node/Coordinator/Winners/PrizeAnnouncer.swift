@@ -31,7 +31,7 @@ package final class PrizeAnnouncer {
 
     /// Takes the `INFO` of an attached pool.
     package func observe(_ pool: PoolName, _ info: Value, watchedBy: () -> [RoomID]) {
-        let (name, totals) = (Text64(pool.id), RainTotals(info))
+        let (name, totals) = (Text64(pool.id), WinnerTotals(info))
         guard let tiers = totals.tiers, coordinator.settings.hasStore else { return }
         let rooms = watchedBy()
         let rain = rains[name] ?? Rain()

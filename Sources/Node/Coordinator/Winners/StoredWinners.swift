@@ -35,7 +35,7 @@ package struct StoredWinners: Sendable {
 }
 
 /// The parts of `RAIN.INFO` that concern winners.
-package struct RainTotals: Sendable {
+package struct WinnerTotals: Sendable {
     package private(set) var granted: Int64 = 0
     package private(set) var slices: Int64 = 0
     package private(set) var createdMs: UnixMs = 0

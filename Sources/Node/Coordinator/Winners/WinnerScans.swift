@@ -13,7 +13,7 @@ final class WinnerScans {
         let rain: Text64
         let count: Int
         let beganMs: Int64
-        let totals: RainTotals
+        let totals: WinnerTotals
     }
 
     /// Beyond this, the scan that has gone unused for longest is forgotten.
@@ -59,7 +59,8 @@ final class WinnerScans {
         let request = Request(ticket: .unassigned, operation: .poolInfo, pool: .of(.rain, rain))
         coordinator.ask(request) { [self] answer in
             guard case .body(let info) = answer else { return then(answer) }
-            let round = Round(rain: rain, count: count, beganMs: beganMs, totals: RainTotals(info))
+            let round = Round(
+                rain: rain, count: count, beganMs: beganMs, totals: WinnerTotals(info))
             advance(round, then: then)
         }
     }

@@ -5,7 +5,7 @@ import StoreQueries
 
 extension StoreHistory: StoreState {
     package func winners(
-        of rain: Text64, _ totals: RainTotals, count: Int, after last: StoredWinners?
+        of rain: Text64, _ totals: WinnerTotals, count: Int, after last: StoredWinners?
     ) throws -> StoredWinners {
         var scan =
             last?.position as? WinnerScan ?? WinnerScan(rain: rain, limit: WinnerCommand.topLimit)

@@ -5,6 +5,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import NIOCore
+import NodeBasics
 import Pools
 import Procedures
 import Providers
