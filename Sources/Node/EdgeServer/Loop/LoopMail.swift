@@ -66,7 +66,7 @@ struct LoopMail {
 
     /// Sends a reply to the loop that has its connection, once the gate lets it leave.
     @inline(__always)
-    mutating func sendBack(_ reply: RemoteReply, needs: Release, _ gate: borrowing CommitGate) {
+    mutating func sendBack(_ reply: RemoteReply, needs: Release, _ gate: CommitGate) {
         if needs.position == 0 || gate.mayLeave(needs.position, needs.stream) {
             sendBack(reply)
         } else {
@@ -89,7 +89,7 @@ struct LoopMail {
     /// Sends the replies that may leave now.
     ///
     /// - Returns: the frames that may.
-    mutating func release(_ gate: borrowing CommitGate) -> [OutboundFrame] {
+    mutating func release(_ gate: CommitGate) -> [OutboundFrame] {
         if !heldReplies.isEmpty {
             let released = heldReplies.take { gate.mayLeave($0.position, $0.stream) }
             for reply in released { sendBack(reply) }
