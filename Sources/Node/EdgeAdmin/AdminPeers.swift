@@ -105,7 +105,7 @@ struct AdminPeers {
         guard let url = OutboundURL("http://" + address + route.rawValue),
             let ticket = PeerTicket.route(route.rawValue, node: peer.name).make(runner)
         else { throw Failure(description: "\(address) is not a valid address") }
-        let poster = HTTPPoster(url, timeoutMs: timeoutMs, replyLimitBytes: 8 << 20)
+        let poster = try HTTPPoster(url, timeoutMs: timeoutMs, replyLimitBytes: 8 << 20)
         let reply = try await poster.post(
             Array(try JSONEncoder().encode(body)),
             headers: [

@@ -64,16 +64,11 @@ struct LoopMail {
 
     // MARK: Waiting for commits
 
-    /// Sends a reply to the loop that has its connection, once the gate lets it leave.
-    @inline(__always)
-    mutating func sendBack(_ reply: RemoteReply, needs: Release, _ gate: CommitGate) {
-        if needs.position == 0 || gate.mayLeave(needs.position, needs.stream) {
-            sendBack(reply)
-        } else {
-            heldReplies.append(Held(needs: needs, item: reply))
-        }
+    mutating func hold(_ reply: RemoteReply, needs: Release) {
+        heldReplies.append(Held(needs: needs, item: reply))
     }
 
+    /// Sends a reply to the loop that has its connection.
     @inline(__always)
     mutating func sendBack(_ reply: RemoteReply) {
         outgoing[Int(reply.reply.ticket.core)].replies.append(reply)

@@ -302,8 +302,10 @@ public class ServerLoop: @unchecked Sendable {
                 ? Release(position: position, stream: reply.stream) : .now
             if reply.ticket.core == self.index {
                 deliver(reply, body: body, needs: needs)
+            } else if needs.position == 0 || mayLeave(needs) {
+                mail.sendBack(RemoteReply(reply: reply, body: body))
             } else {
-                mail.sendBack(RemoteReply(reply: reply, body: body), needs: needs, commit.gate)
+                mail.hold(RemoteReply(reply: reply, body: body), needs: needs)
             }
         }
         closeRun()
