@@ -183,12 +183,3 @@ struct LossCleanup {
         }
     }
 }
-
-extension Console {
-    /// Asks at a terminal. Without one, the answer is no.
-    static func confirms(_ question: String) -> Bool {
-        guard isatty(0) == 1, isTerminal else { return false }
-        note(question)
-        return readLine()?.trimmingCharacters(in: .whitespaces).lowercased() == "yes"
-    }
-}

@@ -1,5 +1,6 @@
 import EdgeMachine
 import EdgeServer
+import EdgeTypes
 import NodeRuntime
 import RedisSync
 import Rooms

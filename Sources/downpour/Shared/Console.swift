@@ -1,3 +1,4 @@
+import Foundation
 import Glibc
 import Logging
 import Supervision
@@ -15,6 +16,13 @@ package enum Console {
     }
 
     package static var isTerminal: Bool { isatty(2) == 1 }
+
+    /// Asks at a terminal. Without one, the answer is no.
+    package static func confirms(_ question: String) -> Bool {
+        guard isatty(0) == 1, isTerminal else { return false }
+        note(question)
+        return readLine()?.trimmingCharacters(in: .whitespaces).lowercased() == "yes"
+    }
 
     /// Columns of the terminal that results go to; 80 where there is none.
     package static var width: Int {
