@@ -60,7 +60,7 @@ package struct AdminClient: Sendable {
     }
 
     /// For a warning that the command can do without: nil after any failure, or after 3 s.
-    package func glance<Reply>(_ endpoint: Endpoint<Never, Reply>) async -> Answer<Reply>? {
+    package func glance<Body, Reply>(_ endpoint: Endpoint<Body, Reply>) async -> Answer<Reply>? {
         let answer = try? await send(endpoint, timeoutSeconds: 3)
         return answer?.status == 200 ? answer : nil
     }
