@@ -3,10 +3,6 @@ import Foundation
 
 // What the command line makes of the parts of a status.
 
-extension ClusterReply.Member {
-    var isHealthy: Bool { state == "alive" && linked && !sidelined }
-}
-
 extension ClusterReply {
     func isRemoved(_ member: Member) -> Bool { removed.contains { $0.name == member.name } }
 

@@ -1,5 +1,9 @@
 import EdgeAdmin
 
+extension ClusterReply.Member {
+    package var isHealthy: Bool { state == "alive" && linked && !sidelined }
+}
+
 extension ClusterReply.Stranded {
     /// Nil if no shard is stranded.
     package var advice: String? {
