@@ -105,8 +105,7 @@ struct CrowdTests {
         "bans, mutes and roles apply for each caller, also during an upgrade",
         arguments: [true, false])
     func eachCaller(isUpgraded: Bool) {
-        var settings = RoomSettings()
-        let crowd = Crowd(4, settings)
+        let crowd = Crowd(4, RoomSettings())
         if !isUpgraded { crowd.cluster.speak(ProtocolVersion.sharedReads - 1) }
         crowd.edit(.ban(Crowd.user(1), seconds: 5))
         crowd.edit(.mute(Crowd.user(2), seconds: 60))
