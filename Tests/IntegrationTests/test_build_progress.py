@@ -14,8 +14,8 @@ def shown(output):
 
 
 def test_a_module_counts_once_and_by_its_weight():
-    lines = shown("[1/9] Compiling Locks A.swift\n[2/9] Compiling EdgeServer A.swift\n"
-                  "[3/9] Compiling EdgeServer B.swift\n[4/9] Compiling Pools A.swift\n")
+    lines = shown("[1/9] Compiling Locks A.swift\n[2/9] Compiling Simulator A.swift\n"
+                  "[3/9] Compiling Simulator B.swift\n[4/9] Compiling Pools A.swift\n")
     small, large, again = (int(re.match(r" +(\d+) %", line)[1]) for line in lines[-4:-1])
     assert small < 2 and large > 5 and again == large
     assert "min left" in lines[-1]
