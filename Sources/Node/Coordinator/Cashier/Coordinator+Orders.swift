@@ -16,7 +16,7 @@ extension Coordinator {
     /// Without its rule, a refund is checked in the background for the sake of the warning.
     package func holdsForCheck(_ request: Request, _ payload: Payload) -> Bool {
         if case .walletPayment = payload { return settings.rules.has(.orderPrices) }
-        guard request.operation == .orderRefund else { return false }
+        guard request.operation == .orderRefund, mayHaveTrades else { return false }
         if settings.rules.has(.recordedRefunds) { return true }
         guard refundChecks < Self.backgroundCheckLimit else { return false }
         refundChecks += 1
@@ -48,9 +48,16 @@ extension Coordinator {
         }
     }
 
+    /// False during an upgrade from a release without the cashier. No trade exists then, and a read of
+    /// one would get `TRYAGAIN` until the last node is upgraded.
+    private var mayHaveTrades: Bool {
+        !host.knowsProtocol || host.spoken >= ProtocolVersion.liveShop
+    }
+
     private func record(
         refund request: Request, _ payload: Payload, then: @escaping (CoreAnswer, String?) -> Void
     ) {
+        guard mayHaveTrades else { return ask(request, payload) { then($0, nil) } }
         let rules = settings.rules
         run(check(refund: request, payload)) { [self] found in
             if case .error = found, rules.has(.recordedRefunds) { return then(found.ofRead, nil) }

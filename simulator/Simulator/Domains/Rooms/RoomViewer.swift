@@ -1,6 +1,7 @@
 import EdgeTypes
 import RoomTypes
 import Rooms
+import Strictness
 import ViewerProtocol
 
 /// A viewer of one room that behaves like an SDK: it answers pings, reconnects to any node, and
@@ -92,7 +93,7 @@ final class RoomViewer: RoomClient {
         }
         let method = [ViewerMethod.messages, .members, .giftTop, .info][Int(offset / 4 % 4)]
         let fields = #""room":"\#(rooms.ids[room].name)","count":1"#
-        socket?.sendToServer(rooms.frame(method, fields, as: .read))
+        socket?.sendToServer(rooms.frame(method, fields, as: method == .members ? .roster : .read))
     }
 
     private func subscribe() {
@@ -142,8 +143,11 @@ final class RoomViewer: RoomClient {
         case (.done(.call), _), (.failed(.call, code: 403), _), (.failed(.call, code: 429), _):
             break
         case (.done(.read), _), (.failed(.read, code: 429), _),
-            (.failed(.read, code: 503...504), _):
+            (.failed(.read, code: 503...504), _), (.failed(.roster, code: 429), _),
+            (.failed(.roster, code: 503...504), _):
             break
+        case (.done(.roster), _) where !world.rules.allHave(.roomPrivacy): break
+        case (.failed(.roster, code: 403), _) where world.rules.someHave(.roomPrivacy): break
         case (.failed(.history, code: 100), _), (.failed(.history, code: 111), _):
             awaitsHistory = false
         case (.history(let position), _) where awaitsHistory:

@@ -10,6 +10,8 @@ enum ViewerCommand: UInt64 {
     case history
     /// An `rpc` that many viewers send at once.
     case read
+    /// The same for the list of members, which the rule `roomPrivacy` keeps from viewers.
+    case roster
 
     static let pong = Array("{}".utf8)
 
