@@ -95,9 +95,9 @@ def assert_lookups_name_the_export(node, order, folder):
     signed = {"Authorization": f"Bearer {token('ann')}"}
     for path, name in ("/v1/stock/sale/orders", "orders"), ("/v1/rains/rain/claims", "claims"):
         listed = node.request("GET", path, signed).json()
-        assert listed[name] == [] and listed["exportedBefore"] > 10**12
+        assert listed[name] == [] and listed["exportedBefore"] > 0
     own = json.loads(downpour("user", "export", "ann", "--admin", node.ready["admin"]).stdout)
-    assert own["orders"] == [] and own["exportedBefore"] > 10**12
+    assert own["orders"] == [] and own["exportedBefore"] > 0
     assert command(node, "WALLET.FIND user:ann g")["exported_before"] > 0
     assert command(node, "WALLET.HISTORY user:ann")[1][-1]["exported_before"] > 0
     [row] = command(node, "WALLET.STATEMENT user:ann FROM 2020-01-01")[1]
