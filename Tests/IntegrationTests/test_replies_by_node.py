@@ -38,8 +38,9 @@ ABOUT_ONE_NODE = {
     "its executable, as Redis clients ask about it": "COMMAND CONFIG ROLE CLUSTER",
 }
 EXEMPT = {name for names in ABOUT_ONE_NODE.values() for name in names.split()}
-# These succeed only after a node has died, so their rejections are compared.
-NEED_A_CRASH = {"RAIN.RESOLVE", "rainResolve", "postNodesForget"}
+# Their rejections are compared. The first two succeed only after a node has died, and the others
+# take seconds, so they succeed in a long test.
+ONLY_REJECTED = {"RAIN.RESOLVE", "postNodesForget", "postAudit", "postUserDataErase"}
 
 
 def make_cluster(directory, make_node, binary=BINARY):
@@ -107,7 +108,7 @@ def test_every_command_replies_alike(cluster):
     compare(*twins, [*journeys.COMMANDS, journeys.other_commands])
     with operator(cluster, cluster.nodes[OWNER]) as connection:
         names = {name.upper().split("|")[0] for name in connection.call("COMMAND LIST")}
-    covered = twins[0].succeeded | (twins[0].rejected & NEED_A_CRASH)
+    covered = twins[0].succeeded | (twins[0].rejected & ONLY_REJECTED)
     assert (names | set(declared)) - covered - EXEMPT == set(), "add these to twin_journeys.py"
 
 
@@ -115,8 +116,14 @@ def test_every_route_replies_alike(cluster):
     twins = [over_http(cluster, OWNER, "Hown"), over_http(cluster, OTHER, "Hoth")]
     compare(*twins, [*journeys.COMMANDS, *journeys.ROUTES])
     ask = twins[0]
-    covered = set(map(ask.operation_of, ask.succeeded | (ask.rejected & NEED_A_CRASH)))
+    covered = set(map(ask.operation_of, ask.succeeded | (ask.rejected & ONLY_REJECTED)))
     assert set(ask.operations) - covered - EXEMPT == set(), "add these to twin_journeys.py"
+
+
+@pytest.mark.long
+def test_an_erasure_and_an_audit_reply_alike(cluster):
+    twins = [over_http(cluster, OWNER, "Lown"), over_http(cluster, OTHER, "Loth")]
+    compare(*twins, [journeys.erasure, journeys.audit])
 
 
 def open_show(ask):

@@ -8,6 +8,7 @@ from operator import itemgetter
 from typing import Any
 
 import tokens
+from one_owner import BACKUP
 from twins import Asker
 from viewer import Viewer
 from wallets import post_callback
@@ -346,12 +347,27 @@ def cluster(ask: Asker) -> None:
     ask("postTopologyAction", action="resume", ignoring=ignoring)
     topology = ask("getTopology", pools=1, until=has("groupLayouts"))
     ask("postTopology", version=topology["version"], ignoring=ignoring,
+        shardsAtOnce=topology["shardsAtOnce"],
         members=[shard["wanted"] for shard in topology["shards"]])
-    ask("getNodesForget", names="n2")
-    ask.error("postNodesForget", names="n2")
+    # The node that is named rejects these for that reason, so only the twins' own nodes are asked.
+    plan = ask.send(ask.node, "getNodesForget", {"names": BACKUP})
+    assert not plan.is_error, plan.body
+    ask.record("getNodesForget", plan)
+    ask.error("postNodesForget", names=BACKUP)
     ask("postLossesRepair", plan=ask("getLossesRepair")["plan"])
-    ask("postAudit", cluster="true")
-    ask("postUserDataErase", user="nobody~")
+    ask.error("postAudit")
+    ask.error("postUserDataErase", user="")
+
+
+def erasure(ask: Asker) -> None:
+    ask("ROOM.BAN", room="show~", user="troll~")
+    assert ask("postUserDataExport", user="troll~")["restrictions"]
+    assert ask("postUserDataErase", user="troll~", ignoring=("pseudonym", "rows"))["sanctions"]
+
+
+def audit(ask: Asker) -> None:
+    # Nodes write entries of their own between two audits.
+    assert ask("postAudit", cluster="true", ignoring=("entries", "summary"))["clean"]
 
 
 ROUTES = [phones, history, shows, letters, staff, cluster]

@@ -58,13 +58,11 @@ class Asker:
 
         reply = self.ask(name, given, is_awaited, set(ignoring))
         assert not reply.is_error, (name, given, reply.body)
-        self.succeeded.add(name)
         return reply.body
 
     def error(self, name: str, /, **given: Any) -> None:
         reply = self.ask(name, given, lambda _: True, set())
         assert reply.is_error, (name, given, reply.body)
-        self.rejected.add(name)
 
     def ask(self, name: str, given: dict[str, Any], is_awaited: Callable[[Reply], bool],
             ignored: set[str]) -> Reply:
@@ -87,15 +85,19 @@ class Asker:
             return reply
 
         if self.is_read(name):
-            return eventually(agreed, what=f"one reply to {name} {given}")
-        reply = eventually(awaited, what=f"a reply to {name} {given}")
-        self.writes.append((name, self.as_any_twins(masked(reply.body, GENERATED | ignored))))
+            reply = eventually(agreed, what=f"one reply to {name} {given}")
+            (self.rejected if reply.is_error else self.succeeded).add(name)
+        else:
+            reply = eventually(awaited, what=f"a reply to {name} {given}")
+            self.record(name, Reply(reply.is_error, masked(reply.body, ignored)))
         return reply
 
-    def as_any_twins(self, body: Any) -> str:
-        text = json.dumps(body, ensure_ascii=False).replace(self.tag, "~")
+    def record(self, name: str, reply: Reply) -> None:
+        """Keeps the reply in the form in which it must equal the twin's."""
+        text = json.dumps(masked(reply.body, GENERATED), ensure_ascii=False).replace(self.tag, "~")
         # Times, and the ids of trades, cases and approvals.
-        return re.sub(r"\b(\d{13}|\w[0-9a-f]{31})\b", "*", text)
+        self.writes.append((name, re.sub(r"\b(\d{13}|\w[0-9a-f]{31})\b", "*", text)))
+        (self.rejected if reply.is_error else self.succeeded).add(name)
 
 
 class OverRESP(Asker):
