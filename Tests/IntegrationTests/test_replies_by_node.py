@@ -99,7 +99,7 @@ def compare(at_owner, at_other, parts):
         for ask in at_owner, at_other:
             part(ask)
         for expected, got in zip(at_owner.writes, at_other.writes, strict=True):
-            assert got == expected
+            assert got == expected or None in (got[1], expected[1]), f"{got} is not {expected}"
 
 
 def test_every_command_replies_alike(cluster):

@@ -15,15 +15,19 @@ from cluster import Cluster
 from node import Node, eventually
 from resp import Connection, Failure
 
-# Fields that differ between two reads at one node, or that name the node which replies.
-OF_THE_MOMENT = {"now"}
+# Fields that follow the clock.
+OF_THE_MOMENT = {"now", "age"}
 # Fields that differ between twins, because the cluster draws or counts them.
-GENERATED = {"token", "order", "hold", "transfer"}
+GENERATED = {"token", "order", "hold", "transfer", *OF_THE_MOMENT}
 
 
 class Reply(NamedTuple):
     is_error: bool
     body: Any
+
+
+class InDoubt(AssertionError):
+    """The node does not know whether the request took effect, as happens on a busy machine."""
 
 
 def masked(value: Any, keys: set[str]) -> Any:
@@ -39,7 +43,8 @@ class Asker:
 
     def __init__(self, cluster: Cluster, writer: str, tag: str) -> None:
         self.cluster, self.node, self.tag = cluster, cluster.nodes[writer], tag
-        self.writes: list[tuple[str, str]] = []
+        # None stands for the reply to a write that was in doubt, and so may say `repeat`.
+        self.writes: list[tuple[str, str | None]] = []
         self.succeeded: set[str] = set()
         self.rejected: set[str] = set()
 
@@ -67,9 +72,15 @@ class Asker:
     def ask(self, name: str, given: dict[str, Any], is_awaited: Callable[[Reply], bool],
             ignored: set[str]) -> Reply:
         given = json.loads(json.dumps(given).replace("~", self.tag))
+        was_in_doubt = False
 
         def awaited() -> Reply:
-            reply = self.send(self.node, name, dict(given))
+            nonlocal was_in_doubt
+            try:
+                reply = self.send(self.node, name, dict(given))
+            except InDoubt:
+                was_in_doubt = True
+                raise
             assert is_awaited(reply), reply.body
             return reply
 
@@ -90,6 +101,8 @@ class Asker:
         else:
             reply = eventually(awaited, what=f"a reply to {name} {given}")
             self.record(name, Reply(reply.is_error, masked(reply.body, ignored)))
+            if was_in_doubt:
+                self.writes[-1] = name, None
         return reply
 
     def record(self, name: str, reply: Reply) -> None:
@@ -121,6 +134,8 @@ class OverRESP(Asker):
             reply = self.connections[node].call(*(str(word).encode() for word in words))
         except Failure as failure:
             assert failure.code != "TRYAGAIN", failure.text
+            if failure.code == "UNKNOWN":
+                raise InDoubt(failure.text) from None
             return Reply(True, failure.text)
         if command and command["reply"]["type"] == "row":
             names = [field["name"] for field in command["reply"]["fields"]]
@@ -172,5 +187,7 @@ class OverHTTP(Asker):
             path += "?" + urllib.parse.urlencode(query)
         reply = node.request(method, path, headers, given or None, listener)
         assert reply.status != 503, reply.body
+        if reply.status == 504:
+            raise InDoubt(reply.body)
         body = reply.json() if "json" in reply.headers["Content-Type"] else reply.body.decode()
         return Reply(reply.status != 200, body)
