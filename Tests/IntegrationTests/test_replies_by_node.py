@@ -83,15 +83,21 @@ def declarations():
     return {command["name"]: command for command in json.loads(downpour("declarations").stdout)}
 
 
+@functools.cache
+def operations_of(node):
+    def fetch(document):
+        reply = node.request("GET", document, listener="admin")
+        assert reply.status == 200, reply.body
+        return yaml.load(reply.body, getattr(yaml, "CSafeLoader", yaml.SafeLoader))["paths"]
+
+    return {prefix + operation["operationId"]: (method.upper(), path, operation)
+            for prefix, document in [("", "/openapi.yaml"), ("/", "/openapi-client.yaml")]
+            for path, methods in eventually(functools.partial(fetch, document)).items()
+            for method, operation in methods.items()}
+
+
 def over_http(cluster, writer, tag):
-    node, found = cluster.nodes[writer], {}
-    for prefix, document in ("", "/openapi.yaml"), ("/", "/openapi-client.yaml"):
-        text = node.request("GET", document, listener="admin").body
-        paths = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))["paths"]
-        for path, methods in paths.items():
-            for method, operation in methods.items():
-                found[prefix + operation["operationId"]] = method.upper(), path, operation
-    return OverHTTP(cluster, writer, tag, declarations(), found)
+    return OverHTTP(cluster, writer, tag, declarations(), operations_of(cluster.nodes[OTHER]))
 
 
 def compare(at_owner, at_other, parts):
