@@ -1,6 +1,7 @@
 import Cashier
 import EdgeMachine
 import EdgeTypes
+import Strictness
 import Testing
 import Wallets
 
@@ -18,7 +19,8 @@ extension Till {
     func reject(_ fen: Fen, of id: String) throws -> String {
         outcome = .absent
         let state = try order(.refund, "\(id) a \(fen)")["state"]
-        #expect(state == (debtRules.isOn && knowsDebts ? "pending" : "failed"))
+        let isOwed = rules.has(.refundDebts) && spoken >= ProtocolVersion.refundDebts
+        #expect(state == (isOwed ? "pending" : "failed"))
         outcome = .succeeded
         return try onlyCase(.rejected, fen: fen)
     }
