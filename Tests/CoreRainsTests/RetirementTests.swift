@@ -39,6 +39,20 @@ struct RetirementTests {
         return try stored.hear(ask)
     }
 
+    @Test("a retired rain that requires its one region still replies to its winners")
+    func oneRegion() throws {
+        let node = Self.node()
+        let regions = [RegionShare(name: "east", weight: 1)]
+        node.send([.rain("a", fen: 900, count: 9, regions: regions)])
+        node.send([.grab("a", 1, region: "east"), .on(.poolClose, "a")])
+        Self.retire(node)
+        #expect(Self.held(node) == 0)
+        var store = JournalStore()
+        try store.take(node)
+        #expect(try Self.heard(node, .grab("a", 1, region: "east"), store: store).result == .repeat)
+        #expect(try Self.heard(node, .grab("a", 1), store: store).failure == .badArgument)
+    }
+
     @Test(
         "a retired rain gives the replies that it gave in memory", arguments: [10, 2_000], [0, 9])
     func sameReplies(count: Int64, unpacked: Int) throws {

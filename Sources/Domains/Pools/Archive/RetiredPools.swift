@@ -196,9 +196,13 @@ struct RetiredPools: ~Copyable {
             last = max(last, books[local].lastArchivedChange)
         }
         log.counters.archivedQuestions &+= 1
+        // Only the long form has the request's region, which a rain of one slice may require too.
+        let hasOldReaders = (ProtocolVersion.retiredPools..<ProtocolVersion.lifecycle)
+            .contains(log.spoken)
+        let isLong = isOther || (request.region != 0 && !hasOldReaders)
         let question = RetiredQuestion(
             request, payload, last: EntryID.of(shard: shard, sequence: last),
-            shards: isOther ? log.placement.shards : nil, isFromHome: shard == home)
+            shards: isLong ? log.placement.shards : nil, isFromHome: shard == home)
         effects.passToShell(request.ticket, question.value)
         return true
     }

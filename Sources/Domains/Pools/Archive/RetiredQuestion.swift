@@ -19,8 +19,9 @@ public struct RetiredQuestion: Sendable {
     /// For CREATE, the entry that it would write.
     let creation: Entry?
 
-    /// The cluster's number of shards; nil if the pool can only be a rain of one slice. This and
-    /// the following fields are not sent then, so that earlier releases can read the query.
+    /// The cluster's number of shards; nil if the pool can only be a rain of one slice, and the
+    /// request names no region. This and the following fields are not sent then, so that earlier
+    /// releases can read the query.
     private(set) var shards: Int?
     private(set) var family = PoolFamily.rain
     private(set) var region: UInt32 = 0
