@@ -145,10 +145,10 @@ struct PoolReplaceTests {
     func audience() throws {
         try core.delivered("group.set g WINS 2")
         try core.pool("RAIN.CREATE p AMOUNT 5000 COUNT 80 OPENS +1h REQUIRE vpi ROOM a EXCLUDE bot")
-        #expect(try replace(fen: 500) { $0.groupName = "missing" } == "badArgument")
+        #expect(try replace(fen: 500) { $0.texts[.group] = "missing" } == "badArgument")
         #expect(try field("state", of: "RAIN.INFO p") == .text("scheduled"))
         let id = try replace(fen: 500) {
-            ($0.eligibility.tag, $0.groupName, $0.cleared) = ("vip", "g", [.room])
+            ($0.texts[.require], $0.texts[.group], $0.cleared) = ("vip", "g", [.room])
         }
         #expect(id == "p.fix")
         let shown = try ["require", "room", "exclude", "group"].map {
