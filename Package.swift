@@ -545,7 +545,8 @@ targets += layer(
             "StoreRetention", "TestRun", "EdgeCluster", "GRDB"),
         test("EdgeWebSocketTests", uses: "EdgeWebSocket"),
         test(
-            "EdgeServerTests", uses: "EdgeServer", "EdgeStores", "EdgeWire", "EdgeCluster",
+            "EdgeServerTests", uses: "Coordinator", "EdgeServer", "EdgeStores", "EdgeWire",
+            "EdgeCluster",
             "EdgeJournal", "EdgeMemory", "EdgeTypes", "EdgeMachine", "Pools", "Rooms", "COpenSSL",
             "CAllocationCounter", "EdgeReplica", "Authentication", "EdgeBus", "EventQueues",
             "NodeBasics", "NodeRuntime", "Providers", "Sinks", "Cashier", "Wallets", "Logging",
@@ -593,7 +594,8 @@ if let purpose = environment["DOWNPOUR_BUILD"] {
     let optimised: Set<String> = [
         "EdgeTypes", "EdgeMemory", "EdgeWire", "JSON", "EdgeMachine", "EdgeCluster", "EdgeJournal",
         "Pools", "EdgeLedger", "RoomTypes", "ViewerProtocol", "WordFilter", "Inboxes", "Locks",
-        "Timers", "RateLimits", "Wallets", "EdgeReconciler", "EdgeStores", "EdgeCore", "EdgeReplica",
+        "Timers", "RateLimits", "Wallets", "EdgeReconciler", "EdgeStores", "EdgeCore",
+        "EdgeReplica",
         "Admission", "NodeBasics", "Authentication", "EdgeBus", "EdgeWebSocket", "EdgeServer",
         "Strictness", "Simulator", "CapacitySimulator", "AllocationTest",
     ]

@@ -36,6 +36,8 @@ development_build() (
 debug_folder=$package_root/.build/debug
 debug_build() (
     unset DOWNPOUR_BUILD
+    # SwiftPM looks for XCTest's cases in the index. We have none, so an empty one serves.
+    mkdir -p "$package_root/.build/$(uname -m)-unknown-linux-gnu/debug/index/store"
     swift_build --package-path "$package_root" -c debug "${common_flags[@]}" --disable-index-store \
         -Xswiftc -driver-batch-size-limit -Xswiftc 100 -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify \
         -Xswiftc -Xfrontend -Xswiftc -sil-verify-none -Xswiftc -use-ld=lld "$@"

@@ -7,29 +7,6 @@ import Testing
 
 @testable import CoreTestSupport
 
-extension Ask {
-    static func withdraw(_ sku: Text64, _ units: Int64, _ request: Text64) -> Ask {
-        var ask = refill(sku, units, request)
-        ask.request.operation = .poolWithdraw
-        return ask
-    }
-
-    static func offer(_ sku: Text64, _ request: Text64, price: Fen = -1, holdMs: Int64 = 0) -> Ask {
-        var ask = alter(sku, request, family: .stock)
-        ask.request.amountFen = price
-        ask.request.quantity = holdMs
-        return ask
-    }
-
-    static func extend(_ order: OrderID, _ addedMs: Int64, _ request: Text64) -> Ask {
-        var ask = Ask.order(order)
-        ask.request.operation = .orderExtend
-        ask.request.quantity = addedMs
-        ask.request.requestHash = Hash64.text(request)
-        return ask
-    }
-}
-
 @Suite("Corrections of a sale")
 struct CorrectionTests {
     private let t0 = TestNode.startMs

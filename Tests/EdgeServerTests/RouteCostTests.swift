@@ -1,3 +1,4 @@
+import Coordinator
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -136,7 +137,7 @@ extension ServerTests {
                 try await loop.eventLoop.submit {
                     var open: [(CoreAnswer) -> Void] = []
                     var results: [Int: CoreAnswer] = [:]
-                    let reads = LoopReads<Int>(loop) { open.append($1) }
+                    let reads = LoopReads<Int>(loop.coordinator) { open.append($1) }
                     for caller in 1...3 { reads.ask(0, isPaced: false) { results[caller] = $0 } }
                     reads.sweep()
                     #expect(open.count == 1)
