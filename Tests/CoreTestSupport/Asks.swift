@@ -158,6 +158,27 @@ extension Ask {
                 ticket: ticket, operation: .orderInfo, family: .stock, user: user ?? 0,
                 order: order, ownOnly: user != nil))
     }
+
+    static func withdraw(_ sku: Text64, _ units: Int64, _ request: Text64) -> Ask {
+        var ask = refill(sku, units, request)
+        ask.request.operation = .poolWithdraw
+        return ask
+    }
+
+    static func offer(_ sku: Text64, _ request: Text64, price: Fen = -1, holdMs: Int64 = 0) -> Ask {
+        var ask = alter(sku, request, family: .stock)
+        ask.request.amountFen = price
+        ask.request.quantity = holdMs
+        return ask
+    }
+
+    static func extend(_ order: OrderID, _ addedMs: Int64, _ request: Text64) -> Ask {
+        var ask = Ask.order(order)
+        ask.request.operation = .orderExtend
+        ask.request.quantity = addedMs
+        ask.request.requestHash = Hash64.text(request)
+        return ask
+    }
 }
 
 /// The books of a pool as INFO tells them.
@@ -198,26 +219,5 @@ struct TestRandom {
 
     mutating func next(below bound: Int) -> Int {
         Int(next().multipliedFullWidth(by: UInt64(bound)).high)
-    }
-
-    static func withdraw(_ sku: Text64, _ units: Int64, _ request: Text64) -> Ask {
-        var ask = refill(sku, units, request)
-        ask.request.operation = .poolWithdraw
-        return ask
-    }
-
-    static func offer(_ sku: Text64, _ request: Text64, price: Fen = -1, holdMs: Int64 = 0) -> Ask {
-        var ask = alter(sku, request, family: .stock)
-        ask.request.amountFen = price
-        ask.request.quantity = holdMs
-        return ask
-    }
-
-    static func extend(_ order: OrderID, _ addedMs: Int64, _ request: Text64) -> Ask {
-        var ask = Ask.order(order)
-        ask.request.operation = .orderExtend
-        ask.request.quantity = addedMs
-        ask.request.requestHash = Hash64.text(request)
-        return ask
     }
 }
