@@ -146,6 +146,9 @@ def assert_few_rejections(rejections, served):
 class Crowd(threading.Thread):
     """Users who grab at any node, try again elsewhere, and write down what they were told."""
 
+    # Without a pause, a crowd takes a processor, and its test then checks each of its grabs.
+    PAUSE_SECONDS = 0 if os.environ.get("DOWNPOUR_LONG") == "1" else 0.01
+
     def __init__(self, cluster, number):
         super().__init__(daemon=True)
         self.cluster, self.random = cluster, random.Random(number)
@@ -163,6 +166,7 @@ class Crowd(threading.Thread):
                 if self.random.random() < 0.2:
                     again = self.random.choice(list(self.told))
                     assert self.grab(again) == self.told[again]
+                time.sleep(self.PAUSE_SECONDS)
         except Exception as problem:  # told by the test
             self.problem = problem
 

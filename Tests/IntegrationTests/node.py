@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import signal
+import sqlite3
 import subprocess
 import time
 from pathlib import Path
@@ -50,16 +51,19 @@ def eventually(check, timeout=20, what="the condition"):
     A timeout only ends a hang, and must not judge the machine, so none is below a minute.
     """
     timeout = max(timeout, 60)
-    deadline, last = time.monotonic() + timeout, None
-    while time.monotonic() < deadline:
+    began, last = time.monotonic(), None
+    while (asked := time.monotonic()) < began + timeout:
         try:
             answer = check()
             if answer:
                 return answer
             last = answer
-        except (OSError, AssertionError, ValueError) as problem:
+        # A node serves before its store has tables.
+        except (OSError, AssertionError, ValueError, sqlite3.OperationalError) as problem:
             last = problem
-        time.sleep(0.02)
+        # A costly check must not take the processors from the work that it waits for.
+        now = time.monotonic()
+        time.sleep(max(0.02, min(10 * (now - asked), (now - began) / 5, 0.3)))
     raise AssertionError(f"{what} did not come within {timeout} s; last: {last!r}")
 
 
@@ -196,10 +200,9 @@ class Node:
 
 
 def downpour(*arguments, env=None, timeout=60):
-    """Runs a subcommand to its end."""
-    if os.environ.get("DOWNPOUR_TEST_OCEANBASE"):
-        # A restore or a migration needs most of a minute there, for the tables alone.
-        timeout = max(timeout, 600)
+    """Runs a subcommand to its end. The timeout only ends a hang, as that of `eventually` does."""
+    # On OceanBase, a restore or a migration needs most of a minute for the tables alone.
+    timeout = max(timeout, 600 if os.environ.get("DOWNPOUR_TEST_OCEANBASE") else 300)
     return subprocess.run(
         [BINARY, *map(str, arguments)], stdin=subprocess.DEVNULL, capture_output=True,
         text=True, timeout=timeout, env=clean_environment(env), preexec_fn=_drop_capabilities)

@@ -1,7 +1,7 @@
 """Chooses the tests of a run. Without these variables, it leaves out only those marked `long`.
 
 DOWNPOUR_LONG=1               keeps those too, as does any `-m`.
-DOWNPOUR_TEST_CASES=journeys  keeps only the cases of journeys.txt, and `others` only the rest.
+DOWNPOUR_TEST_CASES=journeys  keeps only the cases of journeys.txt.
 DOWNPOUR_TEST_PART=load       keeps only the tests marked `load`, and `shared` only the rest.
 """
 
@@ -26,20 +26,27 @@ def entries_of(item: pytest.Item) -> set[str]:
 
 
 def pytest_configure() -> None:
-    if CASES not in ("all", "journeys", "others"):
-        raise pytest.UsageError(f"DOWNPOUR_TEST_CASES is '{CASES}'; give all, journeys or others")
+    if CASES not in ("all", "journeys"):
+        raise pytest.UsageError(f"DOWNPOUR_TEST_CASES is '{CASES}'; give all or journeys")
 
 
 def pytest_ignore_collect(collection_path: Path) -> bool | None:
-    """A file without a journey may import packages that the journeys do not install."""
-    if CASES == "journeys" and collection_path.is_file() and collection_path.name not in FILES:
+    if not collection_path.match("test_*.py"):
+        return None
+    # A file without a journey may import packages that the journeys do not install.
+    if CASES == "journeys" and collection_path.name not in FILES:
+        return True
+    # Importing all files takes longer than most tests do.
+    if PART == "load" and b"mark.load" not in collection_path.read_bytes():
         return True
     return None
 
 
 @pytest.hookimpl(tryfirst=True)  # An entry is not stale because `-k` leaves its test out.
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    if CASES == "journeys" and (stale := JOURNEYS.difference(*map(entries_of, items))):
+    # Only a run of the whole folder sees all tests.
+    sees_all = PART != "load" and config.args == [str(LIST.parent)]
+    if sees_all and (stale := JOURNEYS.difference(*map(entries_of, items))):
         # An exception here would reach the user as the crash of a worker.
         text = "\n".join(["Correct these entries; their tests are gone or long:", *sorted(stale)])
         config.hook.pytest_collectreport(report=pytest.CollectReport(LIST.name, "failed", text, []))
@@ -47,7 +54,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
     def runs(item: pytest.Item) -> bool:
         return ((takes_long or not item.get_closest_marker("long"))
-                and CASES in ("all", "journeys" if entries_of(item) else "others")
+                and (CASES == "all" or bool(entries_of(item)))
                 and PART in (None, "load" if item.get_closest_marker("load") else "shared"))
 
     config.hook.pytest_deselected(items=[one for one in items if not runs(one)])

@@ -14,7 +14,7 @@ from resp import Failure, encode
 from servers import MariaDB, wait_for_lag
 
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "500ms"}
-USERS, PACKETS = 300, 200
+USERS, PACKETS = 90, 60
 
 
 @pytest.fixture

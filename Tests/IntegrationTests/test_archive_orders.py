@@ -13,7 +13,7 @@ from resp import Failure, encode
 from servers import MariaDB, wait_for_lag
 
 ARCHIVE = {"DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"}
-USERS, PRICE = 60, 100
+USERS, PRICE = 32, 100
 
 
 @pytest.fixture

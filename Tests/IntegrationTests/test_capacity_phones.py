@@ -32,9 +32,10 @@ SHOW = """show:
 
 
 @pytest.mark.parametrize("fault, room, tap_ms", [
-    ("dead", "busy", None), ("dead", "quiet", 100), ("silent", "busy", None),
-    ("silent", "busy", 500), ("silent", "busy", 4000), ("silent", "quiet", None),
-    ("silent", "quiet", 3000)])
+    ("dead", "busy", None), ("silent", "busy", 500), ("silent", "quiet", None),
+    *(pytest.param(*case, marks=pytest.mark.long) for case in [
+        ("dead", "quiet", 100), ("silent", "busy", None), ("silent", "busy", 4000),
+        ("silent", "quiet", 3000)])])
 def test_the_model_returns_as_the_client_does(app, directory, fault, room, tap_ms):
     client = json.loads(test_phones.run(app, "node", "returns.mjs", fault, room, tap_ms,
                                         EDGE=json.dumps({"key": "simulated"})))

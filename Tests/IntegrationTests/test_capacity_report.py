@@ -211,6 +211,7 @@ def test_a_simulated_show_agrees_with_the_recorded_real_one(directory, nodes):
     assert "kind show" in downpour("load", path).stderr
 
 
+@pytest.mark.long
 def test_phones_that_do_not_fit_change_the_exit_code_only_under_a_named_limit(simulate):
     crowd = "rooms: [{name: r, viewers: 1M, events-per-second: 1}]\nslo: {p99: 1m}\n"
     report = simulate(crowd, "--json", "--plan", "--losses", 1)

@@ -147,6 +147,7 @@ def test_one_wrong_clock_of_three_decides_nothing_and_every_node_names_it(direct
     assert_unharmed(300)
 
 
+@pytest.mark.long
 def test_a_cluster_whose_clocks_were_all_ahead_goes_back_when_accepted(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1)
     nodes = first, _, last = list(cluster.nodes.values())
@@ -173,7 +174,7 @@ def test_a_cluster_whose_clocks_were_all_ahead_goes_back_when_accepted(directory
     assert_true_time(first)
 
 
-@pytest.mark.parametrize("how", ["running", "stop", "kill"])
+@pytest.mark.parametrize("how", ["running", pytest.param("stop", marks=pytest.mark.long), "kill"])
 def test_a_single_node_that_started_ahead_is_right_once_its_clock_is(make_node, how):
     node = make_node()
     clock = ShiftedClock.of(node, AHEAD_MS)

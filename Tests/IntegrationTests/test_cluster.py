@@ -10,6 +10,7 @@ import pytest
 from cluster import KEY, NAMES, Cluster, Crowd, rows
 from node import downpour, eventually
 from resp import Failure, encode
+from room_fixtures import shared_nodes, show_logs
 
 # Nodes killed in a row while users come; more for a long run by hand.
 KILLS = int(os.environ.get("DOWNPOUR_TEST_KILLS", 3))
@@ -21,8 +22,21 @@ def cluster(directory, make_node):
     return Cluster(directory, make_node).start()
 
 
-def test_any_node_answers_any_client(cluster):
-    first, second, third = (cluster.nodes[name].resp() for name in NAMES)
+@pytest.fixture(scope="module")
+def _lasting():
+    with shared_nodes() as (directory, make):
+        yield Cluster(directory, make).start()
+
+
+@pytest.fixture
+def lasting(_lasting, request):
+    """A cluster for the tests that stop no node, and have pools of their own."""
+    show_logs(request, _lasting.nodes.values())
+    return _lasting
+
+
+def test_any_node_answers_any_client(lasting):
+    first, second, third = (lasting.nodes[name].resp() for name in NAMES)
     first.call("RAIN.CREATE rain AMOUNT 300000 COUNT 300 SLICES 16")
     told = {}
     for user in range(150):
@@ -85,8 +99,8 @@ def test_clients_can_ask_which_node_serves_a_user(cluster):
             first.call("RAIN.GRAB", "rain", user)
 
 
-def test_orders_and_operators_commands_reach_their_shards(cluster):
-    first, second, third = (cluster.nodes[name].resp() for name in NAMES)
+def test_orders_and_operators_commands_reach_their_shards(lasting):
+    first, second, third = (lasting.nodes[name].resp() for name in NAMES)
     second.call("STOCK.CREATE sku UNITS 12 LIMIT 2 PRICE 500 HOLD 60 SLICES 4")
     orders = []
     for user in range(4):
@@ -138,12 +152,12 @@ def test_every_operators_command_can_be_given_to_any_node(cluster):
         assert connection.call("STOCK.CLOSE sku") == "OK"
 
 
-def test_the_admin_api_of_any_node_answers_for_all(cluster):
-    first = cluster.nodes["n1"].resp()
+def test_the_admin_api_of_any_node_answers_for_all(lasting):
+    first = lasting.nodes["n1"].resp()
     for number in range(12):
         first.call(f"RAIN.CREATE rain-{number} AMOUNT 1000 COUNT 10")
         first.call(f"STOCK.CREATE sku-{number} UNITS 10")
-    for node in cluster.nodes.values():
+    for node in lasting.nodes.values():
         for number in range(12):
             for path in (f"/v1/rains/rain-{number}", f"/v1/stock/sku-{number}"):
                 answer = node.request("GET", path, listener="admin")
@@ -155,19 +169,19 @@ def test_the_admin_api_of_any_node_answers_for_all(cluster):
         assert node.request("GET", "/v1/rains", listener="admin").status == 200
     # No question cost a link.
     for name in NAMES:
-        text = cluster.nodes[name].request("GET", "/metrics", listener="admin").body.decode()
+        text = lasting.nodes[name].request("GET", "/metrics", listener="admin").body.decode()
         assert 'downpour_bus_refusals_total{reason="unknown_message"} 0' in text
         assert "\ndownpour_rebalancing_frozen 0\n" in text
         assert "\ndownpour_gossip_local_health " in text
 
 
-def test_pipelined_answers_keep_their_order(cluster):
-    connection = cluster.nodes["n1"].resp()
-    connection.call("RAIN.CREATE rain AMOUNT 100000 COUNT 5000 SLICES 32")
+def test_pipelined_answers_keep_their_order(lasting):
+    connection = lasting.nodes["n1"].resp()
+    connection.call("RAIN.CREATE piped AMOUNT 100000 COUNT 5000 SLICES 32")
     users = list(range(2000))
-    connection.send(b"".join(encode("RAIN.GRAB", "rain", user) for user in users))
+    connection.send(b"".join(encode("RAIN.GRAB", "piped", user) for user in users))
     packets = [connection.read()[2] for _ in users]
-    connection.send(b"".join(encode("RAIN.GRAB", "rain", user) for user in users))
+    connection.send(b"".join(encode("RAIN.GRAB", "piped", user) for user in users))
     assert [connection.read()[2] for _ in users] == packets
     assert len(set(packets)) == len(users)
 

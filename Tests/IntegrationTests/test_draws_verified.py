@@ -115,7 +115,7 @@ def test_the_manual_and_verify_give_every_rank(trio, room, manual, seeded):
     assert "has no stored entry" in cli(node, "rain", "verify", room, "--user", "ann")
 
 
-@pytest.mark.parametrize("slices", [1, 4])
+@pytest.mark.parametrize("slices", [pytest.param(1, marks=pytest.mark.long), 4])
 def test_verify_explains_the_lot_and_finds_a_prize_that_was_moved(start_node, slices):
     node = start_node()
     command(node, "STOCK.CREATE", "s", "UNITS", 4, "DRAW", 600, "SLICES", slices)
@@ -152,7 +152,7 @@ def test_verify_explains_the_lot_and_finds_a_prize_that_was_moved(start_node, sl
         assert "who did not win" in problem_after("DELETE FROM draw_shares; DELETE FROM draw_salts")
 
 
-@pytest.mark.parametrize("slices", [1, 4])
+@pytest.mark.parametrize("slices", [pytest.param(1, marks=pytest.mark.long), 4])
 def test_verify_finds_a_packet_that_was_given_to_an_outsider(start_node, slices):
     node = start_node()
     command(node, "RAIN.CREATE", "r", "AMOUNT", 400, "COUNT", 4, "DRAW", 600, "SLICES", slices)

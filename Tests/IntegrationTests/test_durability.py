@@ -85,7 +85,7 @@ def require_balance(node, pool, amount, count):
     return info
 
 
-@pytest.mark.parametrize("slices", ["SLICES 1", ""])
+@pytest.mark.parametrize("slices", [pytest.param("SLICES 1", marks=pytest.mark.long), ""])
 @pytest.mark.load
 def test_kill_9_in_mid_rain_loses_nothing_that_was_told(start_node, slices):
     count, amount = 2_000_000, 2_000_000_000
@@ -154,13 +154,16 @@ def test_a_memory_rain_whose_node_died_is_lost_not_granted_again(start_node):
     node = start_node()
     with node.resp() as connection:
         connection.call("RAIN.CREATE m AMOUNT 1000 COUNT 10 DURABILITY memory SLICES 1")
-        assert connection.call("RAIN.GRAB m 1")[0] == "granted"
+        outcome, *prize = connection.call("RAIN.GRAB m 1")
+        assert outcome == "granted"
     node.kill()
     node.start()
     with node.resp() as connection:
         assert connection.call("RAIN.GRAB m 2")[0] == "lost"
-        assert connection.call("RAIN.GRAB m 1")[0] == "lost"
-        assert connection.mapping("RAIN.INFO m")["quarantined"] > 0
+        # The grab is written in the background, so the kill may have come before or after that.
+        info, again = connection.mapping("RAIN.INFO m"), connection.call("RAIN.GRAB m 1")
+        assert again == ["repeat", *prize] if info["granted"] else again[0] == "lost"
+        assert info["quarantined"] > 0
 
 
 def test_sigterm_drains(start_node):

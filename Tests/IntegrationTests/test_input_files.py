@@ -58,13 +58,13 @@ def test_every_yaml_file_may_come_from_windows(reader, directory):
     assert f"{path}:2: this line is not UTF-8" in check(path).stderr
 
 
-def test_every_yaml_file_has_limits(reader, directory):
+def test_every_yaml_file_has_limits(reader, directory, request):
     _, check = reader
     doubling = "".join(f"k{n + 1}: &k{n + 1} [*k{n}, *k{n}]\n" for n in range(28))
     merging = "".join(f"k{n + 1}: &k{n + 1} {{<<: [{f'*k{n},' * 9}]}}\n" for n in range(12))
     sinking = "".join(f"k{n + 1}: &k{n + 1} [*k{n}]\n" for n in range(99))
     path = directory / "file.yaml"
-    for text, limit in [
+    cases = [
         (f"k0: &k0 [a]\n{doubling}? *k28\n: 1\n", "limit of 500000 values"),
         (f"k0: &k0 {{a: 1}}\n{merging}", "limit of 500000 values"),
         (f"k: &k {'x' * 100000}\nmany: [{'*k,' * 200}]\n", "16 MiB"),
@@ -72,7 +72,9 @@ def test_every_yaml_file_has_limits(reader, directory):
         ("[" * 100000, "limit of 32 levels"),
         ("k: &k [*k]\n", "no complete anchor"),
         ("#" * (4 * 2**20 + 1), "limit of 4 MiB"),
-    ]:
+    ]
+    # All kinds of file share one parser, so for the others its last three limits are enough.
+    for text, limit in cases if request.node.callspec.id == "pools" else cases[-3:]:
         path.write_text(text)
         result = check(path)
         assert result.returncode in (65, 78) and limit in result.stderr, result.stderr

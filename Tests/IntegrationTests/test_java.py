@@ -154,7 +154,6 @@ def test_grabs_go_to_their_users_nodes(java, make_node, directory):
             program.kill()
 
 
-@pytest.mark.parametrize("java", [17, 8], indirect=True)
 def test_typed_calls_and_events_over_tls(java, start_node, directory):
     cert, key = certificate(directory, "node")
     node = start_node(

@@ -310,6 +310,7 @@ class Contest:
                    2 * PATIENCE_SECONDS, "new owners of every lock")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("victims", [1, pytest.param(3, marks=pytest.mark.long)])
 def test_killed_primaries_leave_one_owner_and_growing_tokens(directory, make_node, victims):
     nodes = start_three(Cluster(directory, make_node, replicas=2))

@@ -251,10 +251,10 @@ def test_impossible_addresses_and_misleading_names_are_rejected(market):
 
 @pytest.mark.parametrize(("step", "reply", "is_final"), [
     ("greeting", "554 not from your network", False),
-    ("MAIL", "550 unknown sender", False),
+    pytest.param("MAIL", "550 unknown sender", False, marks=pytest.mark.long),
     ("RCPT", "554 5.7.1 relaying denied", False),
     ("RCPT", "501 bad address", True),
-    ("DATA", "554 looks like spam", True),
+    pytest.param("DATA", "554 looks like spam", True, marks=pytest.mark.long),
 ])
 def test_only_a_fault_of_the_message_gives_a_mail_up(marketplace, request, step, reply, is_final):
     server = Mailbox()

@@ -121,6 +121,7 @@ def test_a_killed_node_is_replaced_and_comes_back_as_a_backup(cluster):
     assert int(info["granted"]) + int(info["returned"]) == 600
 
 
+@pytest.mark.long
 @pytest.mark.load
 def test_nothing_told_is_lost_however_often_nodes_are_killed(cluster):
     packets = 1_000_000

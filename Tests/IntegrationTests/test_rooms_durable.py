@@ -57,6 +57,7 @@ def test_events_and_attached_pools_survive_a_restart(start_node, join, how):
     assert (offset, data["state"]) == (offsets[-1] + 1, "soldout")
 
 
+@pytest.mark.long
 def test_each_event_is_published_once_while_its_primary_is_killed(directory, make_node, join):
     cluster = start_cluster(directory, make_node)
     nodes = list(cluster.nodes.values())

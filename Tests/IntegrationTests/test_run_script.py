@@ -32,7 +32,8 @@ class Checkout:
         for name in ("cpu_time.py", "pytest.ini", "selection.py", "journeys.txt"):
             shutil.copy(ROOT / "Tests/IntegrationTests" / name, tests)
         (tests / "conftest.py").write_text('pytest_plugins = ["selection", "cpu_time"]\n')
-        self.script(".build-venv/bin/pytest", f'exec {sys.executable} -m pytest "$@"')
+        self.script(".build-venv/bin/pytest", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 "
+                    f'exec {sys.executable} -m pytest -p xdist.plugin "$@"')
         for path in (tests / "requirements.txt", root / ".build-venv/lists",
                      root / ".build-venv/requirements.txt.installed"):
             path.touch()

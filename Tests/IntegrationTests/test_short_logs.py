@@ -176,7 +176,7 @@ def single(directory, make_node):
     return Single(directory, make_node)
 
 
-@pytest.mark.parametrize("fault", ["empty", "older", "cut"])
+@pytest.mark.parametrize("fault", ["empty", pytest.param("older", marks=pytest.mark.long), "cut"])
 def test_a_node_whose_store_is_ahead_grants_nothing(single, fault):
     node = single.node
     if fault == "cut":
@@ -355,6 +355,7 @@ def test_a_former_replica_that_has_more_than_the_store_continues(three):
     assert metric(three.n2, "downpour_shards_possibly_lost") > 0
 
 
+@pytest.mark.long
 def test_a_disk_that_is_lost_in_a_blackout_is_reported(three):
     wait_stored(three.store, claims=100, payments=60)
     for node in three.cluster.nodes.values():

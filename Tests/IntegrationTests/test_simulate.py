@@ -173,6 +173,7 @@ def test_a_topology_file_is_rehearsed(directory):
     assert "everything holds" in result.stdout and "moved" not in result.stdout
 
 
+@pytest.mark.long
 def test_a_move_to_another_file_is_rehearsed_under_faults(directory):
     lighter = directory / "lighter.yaml"
     lighter.write_text(LOCAL.read_text().replace("zone: c,", "zone: c, weight: 0.25,"))
@@ -203,6 +204,7 @@ def test_a_node_that_joins_is_rehearsed(directory):
     assert (move["copies"], move["handOvers"]) == (plan["copies"], plan["handOvers"])
 
 
+@pytest.mark.long
 def test_a_scenario_of_ones_own_is_run_on_the_cluster_of_a_file():
     result = downpour("simulate", "run", SCENARIOS / "faults" / "replicas.yaml",
                       "--topology", LOCAL, "--seed", "3")

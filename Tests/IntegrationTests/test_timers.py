@@ -360,7 +360,8 @@ def test_a_firing_near_the_end_of_a_long_pause_is_missed(start_node):
     assert sum(command(node, "TIMER.INFO", one)["fired"] for one in timers) == 0
 
 
-@pytest.mark.parametrize("victims", [1, pytest.param(3, marks=pytest.mark.long)])
+@pytest.mark.long
+@pytest.mark.parametrize("victims", [1, 3])
 def test_each_firing_is_one_event_when_primaries_are_killed(directory, make_node, victims):
     cluster = Cluster(directory, make_node, replicas=2)
     nodes = coordination.start_three(cluster)

@@ -208,7 +208,7 @@ def catch_a_packet(tab):
     tab.locator(".packet:not(.caught)").last.dispatch_event("pointerdown")
 
 
-def test_two_tabs_share_chat_counts_and_likes(demo, open_tab):
+def test_two_tabs_share_chat_counts_and_likes_and_markup_stays_text(demo, open_tab):
     first, second = open_tab(demo), open_tab(demo)
     assert user_of(first) != user_of(second)
     say(first, "新年快乐, second tab")
@@ -218,17 +218,13 @@ def test_two_tabs_share_chat_counts_and_likes(demo, open_tab):
     for _ in range(3):
         second.get_by_label("Like").tap()
     expect(first.locator("#likes")).to_have_text("3")
+    markup = "<script>alert(1)</script><img src=x onerror=alert(2)> &amp; <b>bold</b>"
+    say(second, markup)
+    for tab in (first, second):
+        expect(lines(tab, "<b>bold</b>")).to_have_text(user_of(second) + markup)
+        assert tab.locator("#chat script, #chat img, #chat b").count() == 0
     second.close()
     expect(first.locator("#members")).to_have_text("1")
-
-
-def test_markup_in_chat_stays_text(demo, open_tab):
-    sender, reader = open_tab(demo), open_tab(demo)
-    markup = "<script>alert(1)</script><img src=x onerror=alert(2)> &amp; <b>bold</b>"
-    say(sender, markup)
-    for tab in (sender, reader):
-        expect(lines(tab, "<b>bold</b>")).to_have_text(user_of(sender) + markup)
-        assert tab.locator("#chat script, #chat img, #chat b").count() == 0
 
 
 def test_a_tapped_packet_shows_the_amount_that_the_node_granted(demo, open_tab):
@@ -504,6 +500,7 @@ def test_a_bag_that_is_closed_before_its_draw_says_so(demo, open_tab):
     expect(tab.locator("#lucky-bag")).to_be_hidden()
 
 
+@pytest.mark.long
 def test_a_rain_in_waves_takes_one_entry_in_each(demo, open_tab):
     tab = open_tab(demo, "?room=waves")
     show_rain(demo, "waves", "waves", "AMOUNT 10000 COUNT 100 LIMIT 2 KIND equal DRAW 3 ROUNDS 100")
@@ -619,6 +616,7 @@ def test_in_chinese_a_late_viewer_sees_names_and_the_pin_and_pays_for_a_product(
     assert demo.admin("/v1/orders/" + lantern.get_attribute("data-order"))["state"] == "paid"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("open_tab", ["zh-CN"], indirect=True)
 def test_a_shed_reservation_and_payment_wait_and_keep_their_keys(demo, open_tab):
     overload, payments = Overload(), []
@@ -649,6 +647,7 @@ def test_a_shed_reservation_and_payment_wait_and_keep_their_keys(demo, open_tab)
     assert times[1] - times[0] >= 1 and times[2] - times[1] >= 1
 
 
+@pytest.mark.long
 def test_more_taps_neither_shorten_a_wait_nor_spend_more(demo, open_tab):
     overload = Overload()
     tab = open_tab(demo, overload=overload)
@@ -683,6 +682,7 @@ def test_a_shed_grab_is_sent_again_with_its_key(demo, open_tab):
     assert first == second and again_at - shed_at >= 1
 
 
+@pytest.mark.long
 def test_shed_likes_and_reads_are_made_up_for_without_a_notice(demo, open_tab):
     overload = Overload()
     overload.waits_ms = {"wallet.info": [300], "gift.list": [300], "presence_stats": [300],
@@ -775,6 +775,7 @@ def test_the_balance_is_read_only_when_it_may_have_changed(demo, open_tab):
         back_end.call("ROOM.CLOSE thrifty")
 
 
+@pytest.mark.long
 def test_a_connection_that_is_turned_away_waits_for_its_time(demo, open_tab):
     overload = Overload()
     tab = open_tab(demo, overload=overload)
