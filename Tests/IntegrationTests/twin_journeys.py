@@ -306,10 +306,12 @@ def shows(ask: Asker) -> None:
         ask("getShows", **today())
     ask.error("postShowsIdPause", id="none~")
     path = ask("getStore")["sqlite"]
-    with contextlib.closing(sqlite3.connect(path, timeout=30)) as store, store:
-        store.execute("INSERT INTO room_messages VALUES (?, '1', 'u', 'tea', ?)",
+    with contextlib.closing(sqlite3.connect(path, timeout=30, isolation_level=None)) as store:
+        store.execute("INSERT INTO room_messages VALUES (?, '1', 'u', 'made up', ?)",
                       ["live" + ask.tag, int(time.time() * 1000)])
-    ask("getShowsIdMessages", id="live~", text="tea", until=has("messages"))
+        ask("getShowsIdMessages", id="live~", text="made up", until=has("messages"))
+        # An audit would report the row, which no journal has.
+        store.execute("DELETE FROM room_messages WHERE room = ?", ["live" + ask.tag])
 
 
 def letters(ask: Asker) -> None:
@@ -367,7 +369,8 @@ def erasure(ask: Asker) -> None:
 
 def audit(ask: Asker) -> None:
     # Nodes write entries of their own between two audits.
-    assert ask("postAudit", cluster="true", ignoring=("entries", "summary"))["clean"]
+    report = ask("postAudit", cluster="true", ignoring=("entries", "summary"))
+    assert report["clean"], report["findings"]
 
 
 ROUTES = [phones, history, shows, letters, staff, cluster]
