@@ -179,8 +179,7 @@ targets += layer(
         module("EdgeLedger", at: "Pools/EdgeLedger", uses: "EdgeMemory", "EdgeTypes"),
         module(
             "Pools", uses: "Strictness", "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire",
-            "EdgeMemory",
-            "EdgeTypes", "Quantities", "JSON", exclude: ["EdgeLedger", "README.md"]),
+            "EdgeMemory", "EdgeTypes", "Quantities", "JSON", exclude: ["EdgeLedger", "README.md"]),
         // The ids and messages that rooms, inboxes and wallets share.
         module(
             "RoomTypes", at: "Rooms/RoomTypes", uses: "EdgeMachine", "EdgeWire", "EdgeMemory",
@@ -190,8 +189,7 @@ targets += layer(
         module("WordFilter", at: "Rooms/WordFilter", exclude: ["generate-tables.py"]),
         module(
             "Rooms", uses: "Strictness", "RoomTypes", "EdgeMachine", "ViewerProtocol", "WordFilter",
-            "EdgeWire",
-            "EdgeMemory", "EdgeTypes", "JSON",
+            "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON",
             exclude: ["README.md", "RoomTypes", "ViewerProtocol", "WordFilter"]),
         domain("Inboxes", alsoUses: "RoomTypes"),
         domain("Wallets", alsoUses: "Strictness", "RoomTypes", "EdgeCluster", "Quantities", "JSON"),
@@ -251,9 +249,8 @@ targets += layer(
     core: [
         module(
             "EdgeCore", uses: "Strictness", "Pools", "Locks", "Timers", "RateLimits", "Rooms",
-            "Inboxes",
-            "Wallets", "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMemory",
-            "EdgeTypes"),
+            "Inboxes", "Wallets", "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire",
+            "EdgeMemory", "EdgeTypes"),
         module(
             "EdgeRecovery", uses: "EdgeCore", "Pools", "EdgeMachine", "EdgeJournal", "EdgeWire",
             "EdgeCluster", "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes", "Wallets"),
@@ -266,8 +263,7 @@ targets += layer(
             "Pools", "Quantities", "RoomTypes", "Rooms", "Wallets"),
         module(
             "Cashier", uses: "Strictness", "EdgeMachine", "EdgeMemory", "EdgeTypes", "Procedures",
-            "Quantities",
-            "Wallets"),
+            "Quantities", "Wallets"),
         module("Admission", uses: "EdgeMachine"),
         module(
             "Coordinator", uses: "Admission", "Cashier", "EdgeCore", "EdgeLedger", "EdgeMachine",
@@ -288,9 +284,8 @@ targets += layer(
             "EdgeWire", "NodeBasics", "NIOCore", "NIOPosix", exclude: ["README.md"]),
         module(
             "Sinks", uses: "Strictness", "Authentication", "EdgeMachine", "EdgeReconciler",
-            "EdgeStores",
-            "EdgeTypes", "EventQueues", "HTTPCalls", "NodeBasics", "OutboundHTTP", "RedisSync",
-            "Logging", "NIOPosix"),
+            "EdgeStores", "EdgeTypes", "EventQueues", "HTTPCalls", "NodeBasics", "OutboundHTTP",
+            "RedisSync", "Logging", "NIOPosix"),
         module(
             "Providers", uses: "Cashier", "Authentication", "Bills", "COpenSSL", "EdgeMemory",
             "EdgeTypes", "HTTPCalls", "JSON", "NodeBasics", "OutboundHTTP", "Procedures",
@@ -300,19 +295,18 @@ targets += layer(
             "NIOWebSocket"),
         module(
             "EdgeServer", uses: "Coordinator", "Cashier", "Strictness", "EdgeRecovery", "EdgeCore",
-            "EdgeJournal",
-            "EdgeReconciler", "EdgeStores", "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster",
-            "EdgeMemory", "EdgeTypes", "Rooms", "EdgeMachine", "ViewerProtocol", "EdgeWebSocket",
-            "COpenSSL", "Timers", "RoomTypes", "Wallets", "CSendRing", "JSON", "Locks", "Admission",
-            "EdgeReplica", "HTTPCalls", "Arbiters", "Authentication", "Bills", "Checkpoints",
-            "EdgeBus", "EventQueues", "NodeBasics", "OutboundHTTP", "Procedures", "Providers",
-            "Sinks", "StoreQueries", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1",
-            "NIOPosix", "NIOSSL", "NIOTLS", "NIOWebSocket", exclude: ["Cluster/README.md"]),
+            "EdgeJournal", "EdgeReconciler", "EdgeStores", "EdgeLedger", "EdgeWire", "Pools",
+            "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "EdgeMachine", "ViewerProtocol",
+            "EdgeWebSocket", "COpenSSL", "Timers", "RoomTypes", "Wallets", "CSendRing", "JSON",
+            "Locks", "Admission", "EdgeReplica", "HTTPCalls", "Arbiters", "Authentication", "Bills",
+            "Checkpoints", "EdgeBus", "EventQueues", "NodeBasics", "OutboundHTTP", "Procedures",
+            "Providers", "Sinks", "StoreQueries", "Logging", "NIOConcurrencyHelpers", "NIOCore",
+            "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS", "NIOWebSocket",
+            exclude: ["Cluster/README.md"]),
         module(
             "NodeRuntime", uses: "Coordinator", "Cashier", "Strictness", "Supervision", "Arbiters",
-            "Audit",
-            "Authentication", "COpenSSL", "Checkpoints", "EdgeBus", "EdgeCluster", "EdgeCore",
-            "EdgeJournal", "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeReconciler",
+            "Audit", "Authentication", "COpenSSL", "Checkpoints", "EdgeBus", "EdgeCluster",
+            "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeReconciler",
             "EdgeRecovery", "EdgeReplica", "EdgeServer", "EdgeStores", "EdgeTypes", "EdgeWire",
             "JSON", "NodeBasics", "Pools", "Procedures", "Providers", "EventQueues", "RedisStore",
             "RedisSync", "Rooms", "Sinks", "StoreDumps", "StoreQueries", "StoreRetention",
@@ -328,14 +322,14 @@ targets += layer(
             "Logging", "NIOCore"),
         module(
             "EdgeAdmin", uses: "Coordinator", "Cashier", "Strictness", "EdgeServer", "EdgeCore",
-            "EdgeJournal",
-            "EdgeReconciler", "EdgeStores", "EdgeLedger", "EdgeWire", "EdgeCluster", "EdgeMemory",
-            "EdgeTypes", "Rooms", "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery",
-            "Wallets", "Pages", "Admission", "HTTPCalls", "Authentication", "Backups",
-            "Checkpoints", "EdgeBus", "EventQueues", "NodeBasics", "NodeRuntime", "OutboundHTTP",
-            "PersonalData", "Procedures", "RedisStore", "RedisSync", "Sinks", "StoreQueries",
-            "UserRequests", "StrictYAML", "TopologyFiles", "EdgeReplica", "ChildNodes", "RoomTypes",
-            "NIOCore", "NIOPosix", "NIOHTTP1", "Logging", "Hummingbird", "HummingbirdCore",
+            "EdgeJournal", "EdgeReconciler", "EdgeStores", "EdgeLedger", "EdgeWire", "EdgeCluster",
+            "EdgeMemory", "EdgeTypes", "Rooms", "EdgeMachine", "JSON", "Quantities", "Pools",
+            "EdgeRecovery", "Wallets", "Pages", "Admission", "HTTPCalls", "Authentication",
+            "Backups", "Checkpoints", "EdgeBus", "EventQueues", "NodeBasics", "NodeRuntime",
+            "OutboundHTTP", "PersonalData", "Procedures", "RedisStore", "RedisSync", "Sinks",
+            "StoreQueries", "UserRequests", "StrictYAML", "TopologyFiles", "EdgeReplica",
+            "ChildNodes", "RoomTypes", "NIOCore", "NIOPosix", "NIOHTTP1", "Logging", "Hummingbird",
+            "HummingbirdCore",
             exclude: ["Console/Page"]),
     ])
 
@@ -434,11 +428,10 @@ targets += layer(
     core: [
         module(
             "Simulator", uses: "Coordinator", "Strictness", "Cashier", "EdgeRecovery", "EdgeCore",
-            "EdgeReconciler",
-            "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory",
-            "EdgeTypes", "Rooms", "ViewerProtocol", "EdgeMachine", "Locks", "Timers", "RateLimits",
-            "Inboxes", "RoomTypes", "Wallets", "JSON", "EdgeReplica", "Procedures", "RedisSync",
-            "Quantities",
+            "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster",
+            "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol", "EdgeMachine", "Locks", "Timers",
+            "RateLimits", "Inboxes", "RoomTypes", "Wallets", "JSON", "EdgeReplica", "Procedures",
+            "RedisSync", "Quantities",
             exclude: ["Domains/Rooms/README.md"]),
         program("downpour-swarm", at: "Swarm", uses: "Simulator", "EdgeTypes"),
         program("downpour-replication", at: "ReplicationRuns", uses: "Simulator", "EdgeTypes"),
@@ -451,8 +444,7 @@ targets += layer(
             "Rooms", "RoomTypes", "ViewerProtocol", "Histogram"),
         module(
             "ScenarioFiles", uses: "Strictness", "StrictYAML", "CapacitySimulator", "Simulator",
-            "EdgeTypes",
-            "Quantities", "TopologyFiles", "EdgeCluster"),
+            "EdgeTypes", "Quantities", "TopologyFiles", "EdgeCluster"),
     ])
 
 targets += layer(
@@ -480,41 +472,36 @@ targets += layer(
         test("WordFilterTests", uses: "WordFilter", "TestRun"),
         test(
             "RoomsTests", uses: "Strictness", "Rooms", "Inboxes", "RoomTypes", "ViewerProtocol",
-            "EdgeMachine",
-            "EdgeMemory", "EdgeTypes"),
+            "EdgeMachine", "EdgeMemory", "EdgeTypes"),
         test("TimersTests", uses: "Timers"),
         // Drives a node's cores as the server does, for the tests of each domain.
         module(
-            "CoreTestSupport", uses: "Strictness", "EdgeCore", "EdgeLedger", "EdgeMachine",
-            "EdgeMemory",
-            "EdgeTypes", "EdgeWire", "Pools", "Procedures", "Rooms", "ViewerProtocol", "Wallets"),
+            "CoreTestSupport", uses: "EdgeCluster", "Strictness", "EdgeCore", "EdgeLedger",
+            "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools", "Procedures", "Rooms",
+            "ViewerProtocol", "Wallets"),
         test(
             "EdgeCoreTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeMachine",
             "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools"),
         test(
             "CorePoolsTests", uses: "Strictness", "CoreTestSupport", "EdgeCluster", "EdgeCore",
-            "EdgeLedger",
-            "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools", "Procedures",
-            "Quantities", "RoomTypes", "Timers", "Wallets"),
+            "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools",
+            "Procedures", "Quantities", "RoomTypes", "Timers", "Wallets"),
         test(
             "CoreRainsTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeLedger",
             "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools", "Procedures"),
         test(
             "CoreStockTests", uses: "Strictness", "CoreTestSupport", "EdgeCluster", "EdgeCore",
-            "EdgeLedger",
-            "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools"),
+            "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools"),
         test(
             "CoreWalletsTests", uses: "Strictness", "Cashier", "CoreTestSupport", "EdgeCluster",
-            "EdgeCore",
-            "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Procedures",
-            "RoomTypes", "Rooms", "Wallets"),
+            "EdgeCore", "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire",
+            "Procedures", "RoomTypes", "Rooms", "Wallets"),
         test(
             "CoreRoomsTests", uses: "CoreTestSupport", "EdgeCore", "EdgeMachine", "EdgeMemory",
             "EdgeTypes", "Rooms"),
         test(
             "CoreCoordinationTests", uses: "Strictness", "CoreTestSupport", "EdgeCore",
-            "EdgeMachine",
-            "EdgeMemory", "EdgeTypes", "EdgeWire", "Timers"),
+            "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Timers"),
         test("EdgeRecoveryTests", uses: "EdgeRecovery", "EdgeLedger", "EdgeCluster", "EdgeTypes"),
         test(
             "EdgeReplicaTests", uses: "EdgeReplica", "EdgeRecovery", "Pools", "EdgeMachine",
@@ -522,9 +509,8 @@ targets += layer(
         test("AdmissionTests", uses: "Admission", "EdgeMachine"),
         test(
             "SimulatorTests", uses: "Strictness", "Simulator", "EdgeMachine", "EdgeReconciler",
-            "EdgeRecovery",
-            "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster",
-            "EdgeMemory", "EdgeTypes", "Rooms", "TestRun"),
+            "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
+            "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "TestRun"),
     ],
     others: [
         module(

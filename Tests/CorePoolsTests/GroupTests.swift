@@ -22,6 +22,7 @@ struct GroupTests {
     func startingWithPeak() throws {
         let large = "RAIN.CREATE large AMOUNT 900 COUNT 900"
         core.node.setHasPeak(true)
+        core.nextLayout = nil
         #expect(try core.delivered("group.set g wins 1") == .text("tryAgain"))
         #expect(try core.word(large) == "tryAgain")
         #expect(try core.word("RAIN.CREATE small AMOUNT 9 COUNT 9") == "ok")

@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeCore
 import EdgeMachine
 import EdgeMemory
@@ -21,6 +22,8 @@ final class DomainCore {
     var messages: [ShardMessage] = []
     var signals: [Signal] = []
     var isStorageFull = false
+    /// What the next step is given: at first the layout of a node with one event loop.
+    var nextLayout: ClusterLayout?
     private var sent: UInt32 = 0
 
     init(
@@ -32,6 +35,12 @@ final class DomainCore {
         configure(&configuration)
         self.configuration = configuration
         node = EdgeNode(configuration)
+        nextLayout = ownLayout
+    }
+
+    private var ownLayout: ClusterLayout {
+        ClusterLayout(
+            members: Array(repeating: [0], count: configuration.shards), loops: [1], regions: nil)
     }
 
     /// The reply to a command that does not wait.
@@ -85,7 +94,7 @@ final class DomainCore {
     func step(_ fill: (inout RequestBatch) -> Void) {
         var batch = RequestBatch(capacity: 4)
         var effects = EffectBuffer(capacity: 4)
-        batch.storageIsFull = isStorageFull
+        (batch.storageIsFull, batch.layout) = (isStorageFull, nextLayout.take())
         fill(&batch)
         node.step(batch, now: now, into: &effects)
         take(effects)
@@ -108,6 +117,7 @@ final class DomainCore {
         for shard in mayHaveLost { fresh.mayHaveLost(shard) }
         fresh.finishRecovery(cleanStop: false, now: now, into: &effects)
         node = fresh
+        nextLayout = ownLayout
         take(effects)
     }
 
