@@ -307,9 +307,9 @@ def shows(ask: Asker) -> None:
     ask.error("postShowsIdPause", id="none~")
     path = ask("getStore")["sqlite"]
     with contextlib.closing(sqlite3.connect(path, timeout=30, isolation_level=None)) as store:
-        store.execute("INSERT INTO room_messages VALUES (?, '1', 'u', 'made up', ?)",
+        store.execute("INSERT INTO room_messages VALUES (?, '1', 'u', 'tea', ?)",
                       ["live" + ask.tag, int(time.time() * 1000)])
-        ask("getShowsIdMessages", id="live~", text="made up", until=has("messages"))
+        ask("getShowsIdMessages", id="live~", text="tea", until=has("messages"))
         # An audit would report the row, which no journal has.
         store.execute("DELETE FROM room_messages WHERE room = ?", ["live" + ask.tag])
 
