@@ -186,14 +186,17 @@ def test_sigterm_drains(start_node):
         assert connection.call("RAIN.GRAB r 2")[0] == "repeat"
 
 
-def test_clients_that_go_on_asking_are_told_that_the_connection_ends(start_node):
+@pytest.mark.parametrize("path", ["/healthz", "/v1/rains/r/claims"], ids=["listener", "core"])
+def test_clients_that_go_on_asking_are_told_that_the_connection_ends(start_node, path):
     node = start_node("--drain", "0s")
+    with node.resp() as connection:
+        connection.call("RAIN.CREATE r AMOUNT 1000 COUNT 10")
     clients = [http.client.HTTPConnection("127.0.0.1", node.port("http")) for _ in range(5)]
     told = set()
 
     def ask(number):
         # One that closes without a word raises here.
-        clients[number].request("GET", "/healthz")
+        clients[number].request("GET", path, headers={"X-User": str(number + 1)})
         answer = clients[number].getresponse()
         answer.read()
         if answer.headers["Connection"] == "close":

@@ -18,7 +18,7 @@ enum AdminHistory {
 
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
         routes.get(
-            "/v1/users/{user}/claims", "A user's claims, from the store.",
+            "/v1/users/{id}/claims", "A user's claims, from the store.",
             query: [.optional("rain"), count, seen]
         ) { request, context in
             let user = try AdminUser.inPath(context)
@@ -32,7 +32,7 @@ enum AdminHistory {
             return ClaimHistory(claims: rows, exportedBefore: exportedMs, gaps: gaps)
         }
         routes.get(
-            "/v1/users/{user}/orders", "A user's orders, from the store.", query: [count, seen]
+            "/v1/users/{id}/orders", "A user's orders, from the store.", query: [count, seen]
         ) { request, context in
             let user = try AdminUser.inPath(context)
             let limit = try limit(request)

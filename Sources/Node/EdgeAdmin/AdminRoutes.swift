@@ -48,7 +48,9 @@ struct AdminRoutes {
 
     func add(_ operation: APIOperation, use handler: @escaping Handler<Response>) {
         contract.add(operation)
-        router.on(RouterPath(operation.path), method: .init(operation.method)!, use: handler)
+        // The router wants one name for a parameter at one place. The contract keeps the released name.
+        let path = operation.path.replacing("/v1/users/{id}/", with: "/v1/users/{user}/")
+        router.on(RouterPath(path), method: .init(operation.method)!, use: handler)
     }
 
     private func add(_ operation: APIOperation, json handler: @escaping Handler<any ReplyPart>) {

@@ -179,7 +179,7 @@ class ClientConnection {
         let offset = reply.ticket.position &- nextOut
         if offset == 0 {
             loop.openRun(self, needs: needs)
-            encode(reply, body: body, to: &loop.output.sink)
+            encode(reply, body: body, to: &loop.sink)
             answered()
             if parked > 0 { unpark() }
         } else if offset < outstanding {
@@ -199,11 +199,11 @@ class ClientConnection {
         nextIn &+= 1
         if position == nextOut {
             loop.openRun(self, needs: .now)
-            write(&loop.output.sink)
+            write(&loop.sink)
             answered()
             loop.scheduleTick()
             // Short commands can have long replies, which must be able to pause the decoder.
-            if loop.output.sink.count > loop.limits.writeBytes { loop.closeRun() }
+            if loop.sink.count > loop.limits.writeBytes { loop.closeRun() }
         } else {
             var bytes = ByteSink(capacity: 256)
             write(&bytes)
@@ -238,10 +238,10 @@ class ClientConnection {
             case .nothing: return
             case .reply(let reply, let body, let needs):
                 loop.openRun(self, needs: needs)
-                encode(reply, body: body, to: &loop.output.sink)
+                encode(reply, body: body, to: &loop.sink)
             case .bytes(let bytes):
                 loop.openRun(self, needs: .now)
-                bytes.withUnsafeBytes { loop.output.sink.append($0) }
+                bytes.withUnsafeBytes { loop.sink.append($0) }
             }
             ring[index] = .nothing
             parked -= 1

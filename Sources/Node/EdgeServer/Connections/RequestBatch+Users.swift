@@ -8,7 +8,7 @@ extension RequestBatch {
         append(request, payload: payload)
     }
 
-    /// Appends a user's request to the  The caller schedules the tick.
+    /// Appends a user's request.
     ///
     /// - Parameters:
     ///   - request: a grab, a reservation, or a request about the user's claims or orders.

@@ -194,7 +194,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
         guard outstanding == 0 else { return awaitsContinue = true }
         awaitsContinue = false
         loop.openRun(self, needs: .now)
-        loop.output.sink.append("HTTP/1.1 100 Continue\r\n\r\n")
+        loop.sink.append("HTTP/1.1 100 Continue\r\n\r\n")
         loop.scheduleTick()
     }
 

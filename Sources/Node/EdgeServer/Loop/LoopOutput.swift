@@ -1,10 +1,8 @@
-import EdgeMemory
 import NIOCore
 
 /// A loop's replies on their way to the sockets, and the connections that wait for their turn.
-struct LoopOutput: ~Copyable {
-    /// Gathers one *run*: consecutive replies to one connection that wait for the same commit.
-    var sink = ByteSink(capacity: 64 * 1_024)
+struct LoopOutput {
+    /// The connection whose replies are in `ServerLoop.sink`, and the commit that they wait for.
     var run: ClientConnection?
     var runNeeds = Release.now
     /// The connections with output to write at the end of the tick.

@@ -44,6 +44,9 @@ public class ServerLoop: @unchecked Sendable {
     final var commit: LoopCommit
     final var mail: LoopMail
     final var output: LoopOutput
+    /// Gathers one *run*: consecutive replies to one connection that wait for the same commit. It is
+    /// not a part of `output`, which a connection may use while it encodes a reply.
+    final var sink = ByteSink(capacity: 64 * 1_024)
     final var json: ReplyJSON
     final let httpTexts: HTTPTexts
     final private(set) var timers: LoopTimers!
@@ -342,7 +345,7 @@ public class ServerLoop: @unchecked Sendable {
 
     // MARK: Output
 
-    /// Makes `output.sink` the place for a connection's next replies.
+    /// Makes `sink` the place for a connection's next replies.
     @inline(__always)
     final func openRun(_ connection: ClientConnection, needs: Release) {
         if output.run === connection, output.runNeeds == needs { return }
@@ -351,12 +354,12 @@ public class ServerLoop: @unchecked Sendable {
         output.runNeeds = needs
     }
 
-    /// Moves the replies in `output.sink` to their connection.
+    /// Moves the replies in `sink` to their connection.
     final func closeRun() {
         guard let connection = output.run.take() else { return }
-        let (bytes, needs) = (output.sink.bytes, output.runNeeds)
+        let (bytes, needs) = (sink.bytes, output.runNeeds)
         connection.accept(bytes, needs: needs)
-        output.sink.removeAll()
+        sink.removeAll()
     }
 
     private final func flushDirty() {

@@ -47,7 +47,7 @@ extension RESPConnection {
         case .shards: shards(bytes)
         }
         // These replies can be large. Handing them over lets unread output pause the decoding.
-        if loop.output.sink.count > 64 * 1_024 { loop.closeRun() }
+        if loop.sink.count > 64 * 1_024 { loop.closeRun() }
     }
 
     func simple(_ text: StaticString) {
