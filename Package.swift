@@ -439,7 +439,8 @@ targets += layer(
     ],
     others: [
         module(
-            "CapacitySimulator", at: "Capacity", uses: "Simulator", "EdgeCore", "Pools",
+            "CapacitySimulator", at: "Capacity", uses: "Strictness", "Simulator", "EdgeCore",
+            "Pools",
             "EdgeCluster", "EdgeMemory", "EdgeTypes", "EdgeReconciler", "EdgeMachine", "Admission",
             "Rooms", "RoomTypes", "ViewerProtocol", "Histogram"),
         module(

@@ -33,14 +33,14 @@ development_build() (
 
 # debug_build OPTION...: nothing is optimised, and an edit compiles only the files that it affects.
 # Its programs are in $debug_folder. Large batches save parsing each module's files many times.
+# The index stays on, because SwiftPM cannot link tests without it.
 debug_folder=$package_root/.build/debug
 debug_build() (
     unset DOWNPOUR_BUILD
-    # SwiftPM looks for XCTest's cases in the index. We have none, so an empty one serves.
-    mkdir -p "$package_root/.build/$(uname -m)-unknown-linux-gnu/debug/index/store"
-    swift_build --package-path "$package_root" -c debug "${common_flags[@]}" --disable-index-store \
-        -Xswiftc -driver-batch-size-limit -Xswiftc 100 -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify \
-        -Xswiftc -Xfrontend -Xswiftc -sil-verify-none -Xswiftc -use-ld=lld "$@"
+    swift_build --package-path "$package_root" -c debug "${common_flags[@]}" \
+        -Xswiftc -index-ignore-system-modules -Xswiftc -driver-batch-size-limit -Xswiftc 100 \
+        -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify -Xswiftc -Xfrontend -Xswiftc -sil-verify-none \
+        -Xswiftc -use-ld=lld "$@"
 )
 
 # production_build OPTION...: the fully optimised build of packages and benchmarks, with Swift's

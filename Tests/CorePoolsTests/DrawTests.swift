@@ -6,13 +6,14 @@ import EdgeWire
 import Pools
 import Procedures
 import RoomTypes
+import Strictness
 import Testing
 
 @testable import CoreTestSupport
 
 @Suite("Draws")
 struct DrawTests {
-    private let core = DomainCore(shards: 4)
+    private var core = DomainCore(shards: 4)
     private let crowd = (1...120).map { $0 % 2 == 0 ? "\($0)" : "fan-\($0)" }
 
     private func create(_ line: String, beforeUpgrade: Bool) throws {
@@ -54,7 +55,9 @@ struct DrawTests {
     @Test(
         "a round has its share and what earlier rounds left; the rest goes in order of arrival",
         arguments: [false, true])
-    func rounds(beforeUpgrade: Bool) throws {
+    mutating func rounds(beforeUpgrade: Bool) throws {
+        // With this rule, the last round would wait for its first entry.
+        core = DomainCore(shards: 4) { $0.rules.set(.lateRounds, isOn: false) }
         try create(
             "RAIN.CREATE r AMOUNT 900 COUNT 9 DRAW 1 ROUNDS 3 OPENS +1s",
             beforeUpgrade: beforeUpgrade)

@@ -52,7 +52,7 @@ struct OperatorNodeTests {
         ] {
             #expect(restarted.send(.on(.poolClose, "a")).isOK)
             #expect(restarted.send(.on(.poolWarm, "a")).isOK)
-            #expect(restarted.send(.rain("a", fen: 1_000, count: 10, slices: 3)).isOK)
+            #expect(restarted.send(.rain("a", fen: 1_000, count: 10, slices: 3)).failure == .exists)
             #expect(restarted.send(.info("a"))["state"] == .text("closed"))
         }
     }
@@ -66,7 +66,8 @@ struct OperatorNodeTests {
         var kept: [TestNode.Entry] = []
         for (bytes, entry) in zip(node.journal, try node.entries()) {
             switch entry {
-            case .sliceCredited, .sliceControlled, .sliceReturned, .poolTookBack, .poolClosed:
+            case .sliceCredited, .sliceControlled, .sliceReturned, .poolTookBack, .poolClosed,
+                .record:
                 continue
             case .sliceOpened where isOpenLost: continue
             default: kept.append(bytes)

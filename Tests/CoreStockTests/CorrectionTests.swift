@@ -48,7 +48,7 @@ struct CorrectionTests {
         first.send(.stock("s", units: 100, slices: slices))
         for user in 0..<10 { first.send(.reserve("s", UserID(user))) }
         #expect(first.send(.withdraw("s", 70, "w")).body == .integer(70))
-        #expect(versions(first).contains(SnapshotVersion.corrections))
+        #expect(versions(first).max() == SnapshotVersion.ownBooks)
         for node in try restarts(of: first) {
             #expect(node.send(.withdraw("s", 70, "w")).body == .integer(70))
             #expect(node.send(.withdraw("s", 71, "w")).failure == .mismatch)

@@ -127,14 +127,16 @@ final class StoredNode {
         var turns = 0
         while told.shape == .archived {
             if follows { try store.take(node) }
-            if let question = RetiredQuestion(told.body) {
+            if var question = RetiredQuestion(told.body) {
+                question.saysEnded = true
                 told = try answer(question)
                 continue
             }
-            guard case .orders(let question)? = StoreQuestion(told.body) else {
+            guard case .orders(var question)? = StoreQuestion(told.body) else {
                 Issue.record("no question: \(told)")
                 return told
             }
+            question.saysEnded = true
             let reply = Reply(
                 ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0),
                 shape: told.shape, outcome: told.outcome, waitsForJournal: told.waits)

@@ -148,10 +148,21 @@ import Testing
     }
 
     @Test("the address of a name that has failed is tried last")
-    func addresses() throws {
+    func addresses() async throws {
         let all = try (1...3).map { try SocketAddress(ipAddress: "127.0.0.\($0)", port: 1) }
-        let base = NIORandomizedDNSResolver(loop: MultiThreadedEventLoopGroup.singleton.next())
-        #expect(
-            AvoidingResolver(base: base, avoided: all[0]).ordered(all) == [all[1], all[2], all[0]])
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let base = FixedResolver(addresses: loop.makeSucceededFuture(all))
+        let query = AvoidingResolver(base: base, avoided: all[0]).initiateAQuery(host: "a", port: 1)
+        #expect(try await query.get() == [all[1], all[2], all[0]])
     }
+}
+
+private struct FixedResolver: Resolver, Sendable {
+    let addresses: EventLoopFuture<[SocketAddress]>
+
+    func initiateAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> { addresses }
+    func initiateAAAAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> {
+        addresses
+    }
+    func cancelQueries() {}
 }

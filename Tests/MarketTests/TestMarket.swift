@@ -44,7 +44,9 @@ struct TestMarket: Sendable {
                         "DOWNPOUR_MARKET_CLOCK_OFFSET_PATH": "\(node.folder)/market-clock",
                         "DOWNPOUR_MARKET_PASSWORD_COST": "10",
                         "DOWNPOUR_MARKET_PAYMENT_PROVIDERS": "demo",
-                    ].merging(settings.map { (Settings.prefix + $0, $1) }) { $1 }))
+                    ].merging(settings.map { (Settings.prefix + $0, $1) }) { $1 }),
+                // The tests share their threads with the nodes, so only a hang may end a call.
+                edgeTimeout: .seconds(300))
             var registry = Registry(platform)
             try await Services.register(in: &registry, isDemo: isDemo)
             let guest = RouteClient(registry.routes.router(for: platform).buildResponder())

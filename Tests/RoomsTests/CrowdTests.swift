@@ -2,6 +2,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import RoomTypes
+import Strictness
 import Testing
 import ViewerProtocol
 
@@ -17,7 +18,10 @@ struct CrowdTests {
     private func check(_ cost: CrowdCost, of command: String) {
         if case .limited(let perSecond) = cost { return checkLimit(perSecond, of: command) }
         let isJoin = command == Crowd.subscribe
-        let crowd = Crowd(200, subscribes: !isJoin)
+        // With this rule, a crowd may not list the members at all.
+        var settings = RoomSettings()
+        settings.rules.set(.roomPrivacy, isOn: false)
+        let crowd = Crowd(200, subscribes: !isJoin, settings)
         crowd.sendWithinASecond(command)
         #expect(crowd.replies().count(where: \.isResult) == crowd.size)
         var byShard: [ShardID: Int] = [:]

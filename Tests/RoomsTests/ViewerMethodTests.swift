@@ -1,6 +1,7 @@
 import EdgeTypes
 import RoomTypes
 import Rooms
+import Strictness
 import Testing
 
 extension MethodSpec.Field {
@@ -43,6 +44,8 @@ private struct Session {
     init(host name: String = "u0") throws {
         var settings = RoomSettings()
         settings.callRate = .off
+        // The declared access is that without this rule, which narrows `room.members`.
+        settings.rules.set(.roomPrivacy, isOn: false)
         cluster = TestCluster(nodes: 1, settings)
         cluster.join(0)
         let host = try #require(RoomUser(Array(name.utf8)))

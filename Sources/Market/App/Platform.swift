@@ -28,7 +28,7 @@ final class Platform: Sendable {
     let rules: Rules
 
     /// Opens the database and brings its schema up to date. The edge need not be running yet.
-    init(_ settings: Settings) async throws {
+    init(_ settings: Settings, edgeTimeout: Duration = .seconds(5)) async throws {
         self.settings = settings
         log = SystemLog.logger(label: "market")
         tokens = try Tokens(settings)
@@ -41,7 +41,7 @@ final class Platform: Sendable {
         leaseMs = try settings.integer("LEASE_SECONDS", default: 30, in: 1...3_600) * 1_000
         rules = try Rules(settings)
         operatorLimits = try OperatorLimits(settings, rules: rules, clock: clock)
-        edge = try Self.edge(settings)
+        edge = try Self.edge(settings, timeout: edgeTimeout)
         database = try await Self.database(settings)
         census = Census(database, clock)
         databaseID = try await database.readLatest {
@@ -77,13 +77,13 @@ final class Platform: Sendable {
         return database
     }
 
-    private static func edge(_ settings: Settings) throws -> DownpourClient {
+    private static func edge(_ settings: Settings, timeout: Duration) throws -> DownpourClient {
         let nodes = try settings.text("EDGE") ?? "127.0.0.1:7601"
         var configuration = DownpourClient.Configuration(
             nodes: nodes.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) },
             username: try settings.text("EDGE_USER") ?? "default",
             password: try settings.text("EDGE_PASSWORD"))
-        configuration.timeout = .seconds(5)
+        configuration.timeout = timeout
         if try settings.flag("EDGE_TLS") || settings.text("EDGE_CA") != nil {
             var tls = TLSConfiguration.makeClientConfiguration()
             if let file = try settings.text("EDGE_CA") {
