@@ -37,7 +37,7 @@ development_build() (
 debug_folder=$package_root/.build/debug
 debug_build() (
     unset DOWNPOUR_BUILD
-    swift_build --package-path "$package_root" -c debug "${common_flags[@]}" \
+    swift_build --package-path "$package_root" --scratch-path "${debug_folder%/*}" "${common_flags[@]}" \
         -Xswiftc -index-ignore-system-modules -Xswiftc -driver-batch-size-limit -Xswiftc 100 \
         -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify -Xswiftc -Xfrontend -Xswiftc -sil-verify-none \
         -Xswiftc -use-ld=lld "$@"
