@@ -28,6 +28,8 @@ final class SimulatedLimits {
     private var emptyMs: Range<UInt64> = 0..<0
     private var crowdMs: UInt64 = 0
     private var crowdStarts = 0
+    /// The payout that `WalletDefect.throttleAsSilence` has hit.
+    private var silenced: String?
 
     init(_ clients: WalletWorkload) {
         self.clients = clients
@@ -40,15 +42,19 @@ final class SimulatedLimits {
     func rejection(of call: ProviderCall, _ trade: Trade, isNew: Bool) -> CoreAnswer? {
         let (lane, nowMs) = (CallLane(call, trade.kind), nowMs)
         if lane == .payout, trade.account == Self.crowdAccount { checkPace() }
+        if trade.id == silenced { return .error(.unknown, "429") }
         guard let limit = Self.published[lane] else { return nil }
         let recent = acceptedMs[lane, default: []].filter { nowMs - $0 < 1_000 }
         guard recent.count < limit.callsPerSecond / sharers else {
-            return .error(defect == .throttleAsSilence ? .unknown : ProviderResult.busyError, "429")
+            if defect == .throttleAsSilence, trade.account == Self.crowdAccount, silenced == nil {
+                silenced = trade.id
+            }
+            return .error(trade.id == silenced ? .unknown : ProviderResult.busyError, "429")
         }
         acceptedMs[lane] = recent + [nowMs]
         guard lane == .payout, isNew, emptyMs.contains(nowMs) else { return nil }
         var result = ProviderResult(.absent, reason: Self.emptyReason)
-        result.blame = defect == .unfundedPayoutFails ? .account : .funds
+        result.blame = defect == .unfundedPayoutFails ? .trade : .funds
         return result.answer
     }
 

@@ -22,7 +22,7 @@ public enum WalletDefect: CaseIterable, Sendable {
     case ignoredRepair
     /// The nodes' queues do not know the provider's limits.
     case unpacedPayouts
-    /// A 429 is taken for a provider that gives no reply.
+    /// After a 429, every call about that payout counts as one without a reply.
     case throttleAsSilence
     /// A payout fails because the merchant's account is empty.
     case unfundedPayoutFails
