@@ -6,9 +6,22 @@ import Pools
 
 /// Each closed pool ends with one record of its totals, which agrees with the store's books.
 ///
-/// A pool that closes during an upgrade may have none. A loss of a pool's entries excuses that pool.
+/// A pool has none if it closes before the nodes have agreed on a protocol with totals. A loss of
+/// a pool's entries excuses that pool.
 final class TotalsOracle: Oracle {
     let name = "totals"
+
+    /// The pools whose latest closing came while every process spoke such a protocol.
+    private var owing: Set<PoolKey> = []
+
+    func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
+        guard case .poolClosed(let pool) = entry else { return }
+        if world.nodes.allSatisfy({ $0.isDown || $0.spoken >= ProtocolVersion.ownBooks }) {
+            owing.insert(pool)
+        } else {
+            owing.remove(pool)
+        }
+    }
 
     func ended(_ world: World) {
         guard !world.lost.has(.storedEntry) else { return }
@@ -38,7 +51,7 @@ final class TotalsOracle: Oracle {
     ) -> String? {
         if world.lost.has(.pool(pool)) { return nil }
         guard let totals = all.first else {
-            return world.scenario.isUpgraded ? nil : "it has closed without its totals"
+            return owing.contains(pool) ? "it has closed without its totals" : nil
         }
         if all.count > 1 { return "it has several totals: \(all)" }
         let funded = world.histories[node.index].live.homes[pool]?.funded
