@@ -423,13 +423,13 @@ struct WalletCashierTests {
         let first = try till.payout()
         try till.reverseTopUp()
         let second = try till.topUp("s")
-        #expect(try till.run(.payout, "wx q 701 wallet user:1 account a") == ["error": "frozen"])
+        #expect(try till.run(.payout, "wx large 701 wallet user:1 account a") == ["error": "frozen"])
         till.spoken = ProtocolVersion.refundDebts - 1
         #expect(try till.payout("q") == ["error": "frozen"])
         #expect(try till.run(.refund, "\(second) a 1") == ["error": "frozen"])
         #expect(try till.payout() == first)
         _ = try till.core.settled("wallet.transfer user:1 \(WalletName(user: 1).debtWallet) 300 d")
-        #expect(try till.payout("q")["state"] == "succeeded")
+        #expect(try till.payout("later")["state"] == "succeeded")
     }
 
     @Test(

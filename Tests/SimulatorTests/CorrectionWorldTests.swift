@@ -43,7 +43,7 @@ struct CorrectionWorldTests {
             (.priceIgnored, "terms"), (.holdIgnored, "terms"), (.relativeTimeLate, "terms"),
             (.extendsMore, "order changes"), (.settlesLess, "order changes"),
             (.dueHidden, "order changes"), (.mismatchAccepted, "operators"),
-            (.textUserFolded, "winners"),
+            (.textUserFolded, "orders"),
         ])
     func finds(defect: PoolDefect, oracle: String) {
         #expect(failure(Self.sale, defect, seeds: 20)?.oracle == oracle)
