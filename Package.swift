@@ -488,7 +488,8 @@ targets += layer(
             "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools",
             "Procedures", "Quantities", "RoomTypes", "Timers", "Wallets"),
         test(
-            "CoreRainsTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeLedger",
+            "CoreRainsTests", uses: "Strictness", "CoreTestSupport", "EdgeCluster", "EdgeCore",
+            "EdgeLedger",
             "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools", "Procedures"),
         test(
             "CoreStockTests", uses: "Strictness", "CoreTestSupport", "EdgeCluster", "EdgeCore",

@@ -1,4 +1,5 @@
 import EdgeTypes
+import Strictness
 import Testing
 
 @testable import CoreTestSupport
@@ -291,7 +292,9 @@ struct RainNodeTests {
 
     @Test("without a region, a hash of the user over the weights chooses one for good")
     func regionByHash() {
-        let node = TestNode(cores: 2)
+        // With this rule, a rain with regions requires one in each request.
+        let node = TestNode(
+            cores: 2, rules: Rules(level: .newest, overrides: [.poolRegions: false]))
         let regions = [
             RegionShare(name: "east", weight: 3), RegionShare(name: "west", weight: 1),
         ]

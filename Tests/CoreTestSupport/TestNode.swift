@@ -4,6 +4,7 @@ import EdgeTypes
 import EdgeWire
 import Pools
 import Procedures
+import Strictness
 
 /// One answer, with its body, as a test compares it.
 struct Answer: Equatable, CustomStringConvertible {
@@ -146,7 +147,7 @@ final class TestNode {
     init(
         cores: Int = 1, shards: Int = 8, archiveAfterMs: Int64 = .max,
         archiveOrdersAfterMs: Int64 = .max, smallRains: SmallRainSettings? = nil,
-        livePools: Int = Limits.pools
+        livePools: Int = Limits.pools, rules: Rules = .newest
     ) {
         self.smallRains = smallRains
         self.archiveAfterMs = archiveAfterMs
@@ -162,6 +163,7 @@ final class TestNode {
             configuration.archiveOrdersAfterMs = archiveOrdersAfterMs
             configuration.smallRains = smallRains
             configuration.livePools = livePools
+            configuration.rules = rules
             nodes.append(EdgeNode(configuration))
         }
     }

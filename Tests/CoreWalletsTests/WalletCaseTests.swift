@@ -174,6 +174,7 @@ struct WalletCaseTests {
         "a rejected refund reaches the buyer once, whichever decision comes first",
         arguments: Array(stride(from: 8, to: 48, by: 3)))
     func rejectedRefund(steps: Int) throws {
+        till.setDebtRules(isOn: false)
         let (order, id) = try till.rejectedRefund()
         #expect(try till.order(.complete, order)["error"] == "frozen")
         for options in ["", "wallet user:2", "wallet user:1 transaction t"] {
@@ -197,6 +198,7 @@ struct WalletCaseTests {
         "attempts at one refund share a case, which ends with a success or a dismissal",
         arguments: [true, false])
     func retriedRefund(succeeds: Bool) throws {
+        till.setDebtRules(isOn: false)
         let (order, _) = try till.rejectedRefund()
         let first = try #require(try till.order(.refund, "\(order) a 400 restock 1")["id"])
         let second = try #require(try till.order(.refund, "\(order) \(first) 400")["id"])
@@ -215,6 +217,7 @@ struct WalletCaseTests {
 
     @Test("a back end's next attempt does not repeat what staff have paid")
     func attemptAfterDecision() throws {
+        till.setDebtRules(isOn: false)
         let (order, id) = try till.rejectedRefund()
         let failed = try #require(try till.order(.refund, "\(order) a 400 restock 1")["id"])
         try till.run(.decide, "\(id) book why wallet user:1")
@@ -238,6 +241,7 @@ struct WalletCaseTests {
 
     @Test("neither a second person nor the provider's report repeats a refund paid by hand")
     func paidByHand() throws {
+        till.setDebtRules(isOn: false)
         let (order, id) = try till.rejectedRefund()
         try till.run(.decide, "\(id) book why transaction n")
         #expect(try till.run(.decide, "\(id) book other wallet user:1")["error"] == "mismatch")

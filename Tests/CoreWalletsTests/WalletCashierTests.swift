@@ -57,7 +57,7 @@ final class Till {
         }
     }
 
-    /// Sets the rules `refundDebts` and `payoutHolds`.
+    /// Sets the rules `refundDebts` and `payoutHolds`. Only without them does a rejected refund fail.
     func setDebtRules(isOn: Bool) {
         rules.set(.refundDebts, isOn: isOn)
         rules.set(.payoutHolds, isOn: isOn)
@@ -423,7 +423,8 @@ struct WalletCashierTests {
         let first = try till.payout()
         try till.reverseTopUp()
         let second = try till.topUp("s")
-        #expect(try till.run(.payout, "wx large 701 wallet user:1 account a") == ["error": "frozen"])
+        #expect(
+            try till.run(.payout, "wx large 701 wallet user:1 account a") == ["error": "frozen"])
         till.spoken = ProtocolVersion.refundDebts - 1
         #expect(try till.payout("q") == ["error": "frozen"])
         #expect(try till.run(.refund, "\(second) a 1") == ["error": "frozen"])

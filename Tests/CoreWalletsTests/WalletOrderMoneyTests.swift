@@ -202,6 +202,7 @@ struct WalletOrderMoneyTests {
 
     @Test("a refund that the provider rejects is not called refunded, and can be made anew")
     func rejectedRefund() throws {
+        till.setDebtRules(isOn: false)
         let id = try till.bought(fromWallet: false)
         try till.order(.complete, id)
         till.outcome = .absent
@@ -227,6 +228,7 @@ struct WalletOrderMoneyTests {
 
     @Test("what a reserve has paid for a rejected refund is not released to the payee")
     func rejectedAdvance() throws {
+        till.setDebtRules(isOn: false)
         let id = try till.bought(fromWallet: false)
         try till.order(.complete, id)
         try till.fund("platform:reserve", 400)

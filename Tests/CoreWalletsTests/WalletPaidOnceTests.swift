@@ -43,6 +43,7 @@ struct WalletPaidOnceTests {
         "after a refund in the console, a failed one is paid only once staff call it another",
         arguments: [400, 150] as [Fen], [true, false])
     func unrelatedConsoleRefund(fen: Fen, isPriced: Bool) throws {
+        till.setDebtRules(isOn: false)
         let order = try till.paidOrder(isPriced: isPriced)
         let id = try till.reject(400, of: order)
         let failed = try #require(try till.order(.refund, "\(order) a 400")["id"])
@@ -76,6 +77,7 @@ struct WalletPaidOnceTests {
 
     @Test("the rest of a whole order is paid without a further case")
     func restAfterConsoleRefund() throws {
+        till.setDebtRules(isOn: false)
         let order = try till.paidOrder(isPriced: true)
         let id = try till.reject(1_100, of: order)
         _ = try till.bookRefund("n", 300, of: till.details(order, "payment")[0])
@@ -85,6 +87,7 @@ struct WalletPaidOnceTests {
 
     @Test("a dismissal after a smaller refund in the console leaves the rest refundable")
     func dismissalAfterConsoleRefund() throws {
+        till.setDebtRules(isOn: false)
         let order = try till.paidOrder(isPriced: true)
         let id = try till.reject(700, of: order)
         _ = try till.bookRefund("n", 600, of: till.details(order, "payment")[0])
@@ -99,6 +102,7 @@ struct WalletPaidOnceTests {
 
     @Test("a retry that fails during a decision is paid once", arguments: 0..<20)
     func retryFailsDuringDecision(steps: Int) throws {
+        till.setDebtRules(isOn: false)
         let order = try till.paidOrder(isPriced: true)
         let id = try till.reject(300, of: order)
         let failed = try #require(try till.order(.refund, "\(order) a 300")["id"])
@@ -125,6 +129,7 @@ struct WalletPaidOnceTests {
 
     @Test("staff who have paid by hand learn that a retry came first", arguments: 0..<36)
     func retryDuringBooking(steps: Int) throws {
+        till.setDebtRules(isOn: false)
         let id = try till.reject(300, of: till.paidOrder(isPriced: true))
         till.outcome = .pending
         till.interruption = (steps, { [till] in try till.decide(id, "retry other") })
@@ -140,6 +145,7 @@ struct WalletPaidOnceTests {
         "a booking whose node dies is not confirmed by the refund that came first",
         arguments: 8..<36, [true, false])
     func lostBooking(steps: Int, isByStaff: Bool) throws {
+        till.setDebtRules(isOn: false)
         let order = try till.paidOrder(isPriced: true)
         let id = try till.reject(300, of: order)
         let failed = try #require(try till.order(.refund, "\(order) a 300")["id"])
@@ -165,6 +171,7 @@ struct WalletPaidOnceTests {
 
     @Test("a case names the decision that has paid, not one that began", arguments: 8..<36)
     func decisionAfterLostBooking(steps: Int) throws {
+        till.setDebtRules(isOn: false)
         let id = try till.reject(300, of: till.paidOrder(isPriced: true))
         try till.run(.decide, "\(id) book why transaction t", steps: steps)
         let reply = try till.decide(id, "book other wallet user:1")
@@ -282,6 +289,7 @@ struct WalletPaidOnceTests {
         "a dismissal empties the escrow, wherever its node dies",
         arguments: 10...19, [true, false])
     func dismissal(steps: Int, isCompleted: Bool) throws {
+        till.setDebtRules(isOn: false)
         let order = try till.paidOrder(isPriced: true)
         if isCompleted { try till.order(.complete, order) }
         let id = try till.reject(1_100, of: order)
@@ -295,6 +303,7 @@ struct WalletPaidOnceTests {
 
     @Test("a refund and a completion take back what dismissals have written off")
     func writeBack() throws {
+        till.setDebtRules(isOn: false)
         let order = try till.paidOrder(isPriced: true)
         let (first, second) = try till.rejectTwo(of: order)
         for id in [first, second] { try till.decide(id, "dismiss why") }
