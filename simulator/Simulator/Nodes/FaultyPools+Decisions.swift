@@ -156,7 +156,7 @@ extension FaultyPools {
         let control = book.control(slot: slot)
         let units = Int64(book.unitsOfUser(slot: slot, user: request.user)) + request.quantity
         guard (0..<2_000).contains(nowMs - control.terms.closesMs), units <= control.terms.limit,
-            book.holdings(slot: slot) >= request.quantity, book.loggedOrders > 0, !book.hasArchived,
+            book.holdings(slot: slot) >= request.quantity, book.loggedOrders > 0,
             let user = book.user(ofOrderAt: book.loggedOrders - 1, slot: slot),
             let newest = book.orders(slot: slot, user: user).map(\.order.number).max()
         else { return nil }
