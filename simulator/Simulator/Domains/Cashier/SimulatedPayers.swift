@@ -152,7 +152,10 @@ final class SimulatedPayers {
         ]
         clients.insist(words, finalErrors: [.insufficient, .badArgument, .frozen]) {
             [unowned self] in
-            guard let id = $0["id"].text, provider.state(of: id) == .absent else { return then() }
+            // Under the rule `rejectedPayouts`, the retry of a rejected payout finds it failed.
+            guard let id = $0["id"].text, $0["state"] != .text("failed"),
+                provider.state(of: id) == .absent
+            else { return then() }
             moods.begin(.failing, forMs: 2_000 + driver.below(4_000))
             provider.move(.payout, id, fen, note: wallet)
             clients.moved(fen, from: wallet, to: Self.external)
