@@ -16,19 +16,22 @@ optimised_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked "${common_fl
 # development_build demo|tests OPTION...: the build of the quickstart and the tests, in .build.
 # Package.swift says which of our modules it optimises. It optimises no dependency, so the tests reuse
 # those of the quickstart. Swift's runtime is linked dynamically, since Testing has no static library.
+# The file $last_purpose says which of the two was built last.
+last_purpose=$package_root/.build/last-purpose
 development_build() (
     local toolchain
+    mkdir -p "$package_root/.build"
     toolchain=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
     # With a toolchain that is laid out differently, all dependencies are optimised.
     if [[ -x $toolchain/bin/swift-frontend ]]; then
-        mkdir -p "$package_root/.build"
         ln -sf "$toolchain/bin/swift-frontend" "$package_root/.build/swift-frontend"
         export SWIFT_DRIVER_SWIFT_FRONTEND_EXEC=$package_root/topology/development-frontend
         # Otherwise the driver looks for the toolchain's libraries beside that script.
         export ADDITIONAL_SWIFT_DRIVER_FLAGS=-nonlib-dependency-scanner
     fi
     DOWNPOUR_BUILD=$1 swift_build --package-path "$package_root" "${optimised_flags[@]}" \
-        -Xcxx -O0 -Xswiftc -use-ld=lld "${@:2}"
+        -Xcxx -O0 -Xswiftc -use-ld=lld "${@:2}" || exit
+    echo "$1" >"$last_purpose"
 )
 
 # debug_build OPTION...: nothing is optimised, and an edit compiles only the files that it affects.
