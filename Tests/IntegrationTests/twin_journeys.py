@@ -268,8 +268,8 @@ def today() -> dict[str, int]:
 
 
 def history(ask: Asker) -> None:
-    ask("getUsersUserClaims", user="ann~", until=has("claims"))
-    ask("getUsersUserOrders", user="bob~", until=has("orders"))
+    ask("getUsersIdClaims", id="ann~", until=has("claims"))
+    ask("getUsersIdOrders", id="bob~", until=has("orders"))
     ask("getStockIdOrders", id="s~", until=has("orders"))
     ask("getRainsIdAmounts", id="r~", until=has("counts"))
     ask("getRainsIdGrants", id="r~", until=has("grants"))
