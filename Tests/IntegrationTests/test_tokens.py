@@ -196,7 +196,7 @@ def test_a_remembered_signature_does_not_outlast_the_expiry(node):
 
 @pytest.mark.load
 def test_wrong_signatures_are_throttled_and_others_still_sign_in(node):
-    """The throttle begins when they take a quarter of a processor, so the node must get that much."""
+    """The throttle begins at a quarter of a processor, so the node must get that much."""
     good = PAIRS["EdDSA"].token(**OURS)
     wrong = KeyPair("EdDSA").token(**OURS)
     request = f"GET /v1/rains/none HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {wrong}\r\n\r\n"
