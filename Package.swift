@@ -204,6 +204,9 @@ targets += layer(
         module(
             "EdgeReconciler", uses: "Timers", "Rooms", "Inboxes", "Wallets", "EdgeMachine",
             "EdgeJournal", "EdgeLedger", "Pools", "EdgeWire", "JSON", "EdgeMemory", "EdgeTypes"),
+        module(
+            "EventDelivery", uses: "EdgeLedger", "EdgeMachine", "EdgeReconciler", "EdgeTypes",
+            "EdgeWire", "Pools", "Wallets", exclude: ["README.md"]),
         module("RedisSync", uses: "EdgeLedger", "EdgeReconciler", "EdgeTypes"),
     ],
     others: [
@@ -216,6 +219,7 @@ targets += layer(
             "EdgeStores", "EdgeTypes", "RedisSync"),
         module(
             "EventQueues", uses: "EdgeLedger", "EdgeReconciler", "EdgeStores", "EdgeTypes",
+            "EventDelivery",
             "RedisSync"),
         module(
             "Arbiters", uses: "CCurl", "EdgeCluster", "EdgeMemory", "EdgeReconciler", "EdgeStores",
@@ -283,7 +287,11 @@ targets += layer(
             "EdgeBus", uses: "Authentication", "COpenSSL", "EdgeCluster", "EdgeMemory", "EdgeTypes",
             "EdgeWire", "NodeBasics", "NIOCore", "NIOPosix", exclude: ["README.md"]),
         module(
-            "Sinks", uses: "Strictness", "Authentication", "EdgeMachine", "EdgeReconciler",
+            "EventRuntime", uses: "EdgeJournal", "EdgeLedger", "EdgeReconciler", "EdgeStores", "EdgeTypes",
+            "EventDelivery", "EventQueues", "NodeBasics", "Logging", "NIOCore", "NIOPosix"),
+        module(
+            "Sinks", uses: "EventDelivery", "EventRuntime", "Strictness", "Authentication",
+            "EdgeMachine", "EdgeReconciler",
             "EdgeStores", "EdgeTypes", "EventQueues", "HTTPCalls", "NodeBasics", "OutboundHTTP",
             "RedisSync", "Logging", "NIOPosix"),
         module(
@@ -299,7 +307,8 @@ targets += layer(
             "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "EdgeMachine", "ViewerProtocol",
             "EdgeWebSocket", "COpenSSL", "Timers", "RoomTypes", "Wallets", "CSendRing", "JSON",
             "Locks", "Admission", "EdgeReplica", "HTTPCalls", "Arbiters", "Authentication", "Bills",
-            "Checkpoints", "EdgeBus", "EventQueues", "NodeBasics", "OutboundHTTP", "Procedures",
+            "Checkpoints", "EdgeBus", "EventDelivery", "EventQueues", "EventRuntime", "NodeBasics",
+            "OutboundHTTP", "Procedures",
             "Providers", "Sinks", "StoreQueries", "Logging", "NIOConcurrencyHelpers", "NIOCore",
             "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS", "NIOWebSocket",
             exclude: ["Cluster/README.md"]),
@@ -308,7 +317,8 @@ targets += layer(
             "Audit", "Authentication", "COpenSSL", "Checkpoints", "EdgeBus", "EdgeCluster",
             "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeReconciler",
             "EdgeRecovery", "EdgeReplica", "EdgeServer", "EdgeStores", "EdgeTypes", "EdgeWire",
-            "JSON", "NodeBasics", "Pools", "Procedures", "Providers", "EventQueues", "RedisStore",
+            "JSON", "NodeBasics", "Pools", "Procedures", "Providers", "EventDelivery",
+            "EventQueues", "EventRuntime", "RedisStore",
             "RedisSync", "Rooms", "Sinks", "StoreDumps", "StoreQueries", "StoreRetention",
             "Wallets", "WordFilter", "RoomTypes", "Logging", "NIOCore", "NIOPosix",
             "ServiceLifecycle", "UnixSignals"),
@@ -325,7 +335,8 @@ targets += layer(
             "EdgeJournal", "EdgeReconciler", "EdgeStores", "EdgeLedger", "EdgeWire", "EdgeCluster",
             "EdgeMemory", "EdgeTypes", "Rooms", "EdgeMachine", "JSON", "Quantities", "Pools",
             "EdgeRecovery", "Wallets", "Pages", "Admission", "HTTPCalls", "Authentication",
-            "Backups", "Checkpoints", "EdgeBus", "EventQueues", "NodeBasics", "NodeRuntime",
+            "Backups", "Checkpoints", "EdgeBus", "EventDelivery", "EventQueues", "EventRuntime",
+            "NodeBasics", "NodeRuntime",
             "OutboundHTTP", "PersonalData", "Procedures", "RedisStore", "RedisSync", "Sinks",
             "StoreQueries", "UserRequests", "StrictYAML", "TopologyFiles", "EdgeReplica",
             "ChildNodes", "RoomTypes", "NIOCore", "NIOPosix", "NIOHTTP1", "Logging", "Hummingbird",
@@ -363,7 +374,7 @@ targets += layer(
         module(
             "CLISettings", at: "Settings", uses: "CLIShared", "Authentication", "EdgeBus",
             "EdgeCluster", "EdgeMachine", "EdgeReconciler", "EdgeServer", "EdgeStores", "EdgeTypes",
-            "EventQueues", "NodeBasics", "NodeRuntime", "OutboundHTTP", "Quantities", "RedisSync",
+            "EventDelivery", "NodeBasics", "NodeRuntime", "OutboundHTTP", "Quantities", "RedisSync",
             "Rooms", "Sinks", "StrictYAML", "Strictness", "TopologyFiles", "Wallets",
             "ArgumentParser"),
         module(
@@ -377,7 +388,8 @@ targets += layer(
             "CLIStore", at: "Store", uses: "CLISettings", "CLIShared", "Arbiters", "Audit",
             "Backups", "Bills", "COpenSSL", "EdgeAdmin", "EdgeCore", "EdgeJournal", "EdgeLedger",
             "EdgeMemory", "EdgeReconciler", "EdgeRecovery", "EdgeServer", "EdgeStores", "EdgeTypes",
-            "EventQueues", "HTTPCalls", "JSON", "NodeRuntime", "Procedures", "Providers",
+            "EventDelivery", "EventQueues", "HTTPCalls", "JSON", "NodeRuntime", "Procedures",
+            "Providers",
             "RedisStore", "RedisSync", "StoreDumps", "StoreQueries", "StoreRetention", "Wallets",
             "ArgumentParser"),
         module(
@@ -431,7 +443,7 @@ targets += layer(
             "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster",
             "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol", "EdgeMachine", "Locks", "Timers",
             "RateLimits", "Inboxes", "RoomTypes", "Wallets", "JSON", "EdgeReplica", "Procedures",
-            "RedisSync", "Quantities",
+            "EventDelivery", "RedisSync", "Quantities",
             exclude: ["Domains/Rooms/README.md"]),
         program("downpour-swarm", at: "Swarm", uses: "Simulator", "EdgeTypes"),
         program("downpour-replication", at: "ReplicationRuns", uses: "Simulator", "EdgeTypes"),
@@ -529,14 +541,15 @@ targets += layer(
             "EdgeStoresTests", uses: "EdgeStores", "EdgeMachine", "EdgeReconciler", "EdgeJournal",
             "EdgeLedger", "EdgeWire", "EdgeMemory", "EdgeTypes", "Simulator", "StoresTestSupport",
             "StoresTestChild", "Wallets", "MySQLClient", "Arbiters", "Audit", "Checkpoints",
-            "EventQueues", "PersonalData", "RedisStore", "RedisSync", "StoreQueries",
+            "EventDelivery", "EventQueues", "PersonalData", "RedisStore", "RedisSync",
+            "StoreQueries",
             "StoreRetention", "TestRun", "EdgeCluster", "GRDB"),
         test("EdgeWebSocketTests", uses: "EdgeWebSocket"),
         test(
             "EdgeServerTests", uses: "Coordinator", "EdgeServer", "EdgeStores", "EdgeWire",
             "EdgeCluster",
             "EdgeJournal", "EdgeMemory", "EdgeTypes", "EdgeMachine", "Pools", "Rooms", "COpenSSL",
-            "CAllocationCounter", "EdgeReplica", "Authentication", "EdgeBus", "EventQueues",
+            "CAllocationCounter", "EdgeReplica", "Authentication", "EdgeBus", "EventDelivery",
             "NodeBasics", "NodeRuntime", "Providers", "Sinks", "Cashier", "Wallets", "Logging",
             "NIOCore", "NIOEmbedded", "NIOPosix"),
         test(

@@ -179,6 +179,17 @@ struct CapacityFleetTests {
         #expect((160...200).contains(limited.objectives[0].value))
     }
 
+    @Test("consumers that take events after their commit do not wait for a slow store")
+    func earlyConsumers() throws {
+        func seconds(_ after: String) throws -> Double {
+            let scenario = try scenario(
+                "store: {rows: 10}", "consumers: {events: 1M, after: \(after)}")
+            let settlement = scenario.run(seed: 1, calibration: calibration).settlement
+            return try #require(settlement.consumersSeconds)
+        }
+        #expect(try seconds("store") > 100 && seconds("commit") < 1)
+    }
+
     @Test(
         "the plan loses its node before the sell-out, whatever the seed", arguments: 1...UInt64(2))
     func plan(seed: UInt64) throws {

@@ -18,10 +18,10 @@ struct CommandCoverageTests {
     /// Writing commands that cannot reach a simulated node, and why.
     private static let exempt: [DeclaredName: String] = [
         .command("events.read"): "it only reads and leases events in the SQL store",
-        .command("events.ack"): "it only changes a consumer group in the SQL store",
-        .command("events.extend"): "it only changes a consumer group in the SQL store",
-        .command("events.nack"): "it only changes a consumer group in the SQL store",
-        .command("events.set"): "it only changes a consumer group in the SQL store",
+        .command("events.ack"): "it only changes a consumer group",
+        .command("events.extend"): "it only changes a consumer group",
+        .command("events.nack"): "it only changes a consumer group",
+        .command("events.set"): "it only changes a consumer group",
         .command("events.drop"): "it only deletes a consumer group from the SQL store",
     ]
 

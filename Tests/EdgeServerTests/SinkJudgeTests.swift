@@ -1,6 +1,6 @@
+import EventDelivery
 import Testing
 
-@testable import EventQueues
 @testable import Sinks
 
 @Suite("Retries, dead letters and outages of a sink")
@@ -8,9 +8,11 @@ struct SinkJudgeTests {
     private var judge = SinkJudge(SinkOptions(), EventFilter())
 
     private func event(_ entry: Int64, _ subject: String = "s", failures: Int = 0) -> QueuedEvent {
-        QueuedEvent(
-            entry: entry, type: "order.paid", subject: subject, timeMs: 0, json: "\(entry)",
-            isRetry: failures > 0, isNew: failures == 0, attempts: failures, rejections: failures)
+        var event = QueuedEvent(
+            entry: entry, type: "order.paid", subject: subject, timeMs: 0, json: "\(entry)")
+        (event.isRetry, event.isNew) = (failures > 0, failures == 0)
+        (event.attempts, event.rejections) = (failures, failures)
+        return event
     }
 
     private mutating func send(_ page: SinkPage, _ outcome: SinkReport.Outcome) -> SinkJudge.Verdict
@@ -100,5 +102,15 @@ struct SinkJudgeTests {
         #expect(verdict.deliveredCount == 1)
         #expect(verdict.progress.failures.map(\.event.entry) == [2])
         #expect(verdict.progress.positions == [0: 3])
+    }
+}
+
+extension SinkPage {
+    fileprivate init(
+        retries: [QueuedEvent] = [], fresh: [QueuedEvent] = [], keepsOrder: Bool = false,
+        heldSubjects: Set<String> = []
+    ) {
+        self.init(keepsOrder: keepsOrder, partitions: [])
+        (self.retries, self.fresh, self.heldSubjects) = (retries, fresh, heldSubjects)
     }
 }

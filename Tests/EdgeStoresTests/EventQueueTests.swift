@@ -1,6 +1,7 @@
 import EdgeLedger
 import EdgeStores
 import EdgeTypes
+import EventDelivery
 import Testing
 
 @testable import EventQueues
@@ -237,7 +238,7 @@ extension EventGroups {
 }
 
 extension EventGroups.Page {
-    fileprivate var entries: [Int64] { deliveries.compactMap { EventGroups.entry(of: $0.id[...]) } }
+    fileprivate var entries: [Int64] { deliveries.map(\.entry) }
     fileprivate var numbers: [Int64: Int] {
         Dictionary(uniqueKeysWithValues: zip(entries, deliveries.map(\.number)))
     }

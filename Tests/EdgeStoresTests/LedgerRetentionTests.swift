@@ -31,6 +31,20 @@ struct LedgerRetentionTests {
     }
 
     @Test(
+        "A claim stays until a group that takes wins has it",
+        arguments: RetentionStore.Kind.allCases)
+    func unreadWins(_ kind: RetentionStore.Kind) throws {
+        let store = try retired(kind)
+        let claims = try store.count("claims")
+        try store.run("INSERT INTO event_terms VALUES ('g', 1, 1, 1, 1, NULL)")
+        try store.export()
+        #expect(try store.count("claims") == claims)
+        try store.run("INSERT INTO event_positions SELECT 'g', shard, sequence FROM watermarks")
+        try store.export(onDay: 80)
+        #expect(try store.count("claims WHERE pool = 'rain:0'") == 0)
+    }
+
+    @Test(
         "Wherever exports are interrupted, each row is in the store or in one file",
         arguments: RetentionStore.Kind.allCases)
     func interrupted(_ kind: RetentionStore.Kind) throws {

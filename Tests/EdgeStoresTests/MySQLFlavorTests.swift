@@ -43,7 +43,7 @@ struct MySQLFlavorTests {
         for (name, column) in MySQLTable.partitioned {
             let table = try #require(StoreSchema.tables.first { $0.name == name }, "\(name)")
             #expect(table.key.contains(column), "\(name)")
-            #expect(table.indexes.allSatisfy { !$0.isUnique || $0.name == "outbox_by_id" })
+            #expect(table.indexes.allSatisfy { !$0.isUnique })
         }
     }
 

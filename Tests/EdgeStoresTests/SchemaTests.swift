@@ -129,7 +129,7 @@ struct SchemaTests {
         "Connections that migrate at once leave a store that opens",
         arguments: [
             DeferredSchema.earlier, DeferredSchema.previous, DeferredSchema.latest,
-            DeferredSchema.current,
+            DeferredSchema.current, DeferredSchema.ownBooks,
         ])
     func overtaken(found: Int) throws {
         let scratch = try Scratch()

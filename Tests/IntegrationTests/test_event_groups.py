@@ -60,6 +60,11 @@ def test_a_group_keeps_its_place_and_gets_unacknowledged_events_again(start_node
         assert operate_json(node, "events", "ack", "b", *others) == {"acknowledged": 7}
 
     if crashes:
+        # Acknowledgements reach the store a moment later.
+        eventually(lambda: [
+            (row[0], sum(map(int, row[-4:-1]))) for row in map(str.split, downpour(
+                "outbox", "groups", "--data", node.data).stdout.splitlines()[1:])
+        ] == [("a", 0), ("b", 1), ("late", 0)])
         node.kill()
         node.start()
     with node.resp() as connection, node.resp() as waiting:
@@ -87,7 +92,7 @@ def test_an_operator_sees_and_replays_the_event_that_a_group_gave_up_on(start_no
             assert json.loads(text)["deliveries"] == number
             assert connection.call("EVENTS.EXTEND", "g", key) == 1
             assert connection.call("EVENTS.NACK", "g", key, "REASON", "没有\n地址") == 1
-        [letter] = dead_letters("--data", node.data)
+        [letter] = eventually(lambda: dead_letters("--data", node.data))
         assert (letter["group"], letter["deliveries"], letter["reason"]) == ("g", 2, "没有 地址")
         eventually(lambda: read(connection, "g") == {}
                    and metric(node, "downpour_groups_measured") == 1
@@ -183,7 +188,10 @@ def test_readers_at_all_nodes_share_the_events_of_a_group(directory, make_node, 
 
 
 @pytest.mark.long
-def test_groups_and_sinks_keep_their_places_through_an_upgrade(directory, make_node, request):
+@pytest.mark.parametrize("release", ["0.3.0", "0.7.0"])
+def test_groups_and_sinks_keep_their_places_through_an_upgrade(
+    directory, make_node, request, release
+):
     maria = MariaDB(directory / "maria", free_ports(1)[0]).start()
     request.addfinalizer(maria.kill)
     with Receiver() as shop:
@@ -193,7 +201,7 @@ def test_groups_and_sinks_keep_their_places_through_an_upgrade(directory, make_n
                           env={**shop.env, "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms"})
         nodes = list(cluster.nodes.values())
         for node in nodes:
-            node.binary = released("0.3.0")
+            node.binary = released(release)
         cluster.start().wait_settled()
         names, leased = [], {}
         for upgraded in [None, *nodes]:

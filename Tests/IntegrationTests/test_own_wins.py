@@ -343,7 +343,7 @@ def test_a_rolling_upgrade_keeps_the_source_and_then_gives_wins_their_keys(
         node.binary, node.env = None, node.env | STRICT
         node.start()
         cluster.wait_settled()
-    eventually(lambda: schema() == 19, 60)
+    eventually(lambda: schema() == 20, 60)
     pipe(nodes[0], [("RAIN.GRAB", "r", "after"), ("RAIN.CLOSE", "r")])
     eventually(lambda: rows("SELECT 1 FROM outbox WHERE type = 'rain.settled'"))
     wait_for_lag(nodes)

@@ -24,10 +24,10 @@ def migrate(url, *words):
     return result.stdout
 
 
-@pytest.mark.parametrize("version, shown", [(6, 19), (14, 14)])
+@pytest.mark.parametrize("version, shown", [(6, 20), (14, 14)])
 def test_the_printed_sql_does_what_the_command_does_in_sqlite(directory, version, shown):
     ran, printed = (load_sqlite(directory / name, version) for name in ("ran", "printed"))
-    assert f"migrations applied: {19 - version}" in migrate(f"sqlite:{ran}")
+    assert f"migrations applied: {20 - version}" in migrate(f"sqlite:{ran}")
     before = describe_sqlite(printed)
     script = migrate(f"sqlite:{printed}", "--print")
     assert describe_sqlite(printed) == before
@@ -61,12 +61,12 @@ def test_an_unfinished_upgrade_is_undone_and_made_again(request, directory, engi
     upgraded = columns()
     assert migrate(url, "--undo", "--print").count("DROP COLUMN") == 3
     assert columns() == upgraded
-    assert "removed the columns of schema 19" in migrate(url, "--undo")
-    for name in ("installation", "grant_key"):
+    assert "removed the tables and columns" in migrate(url, "--undo")
+    for name in ("installation", "grant_key", "event_terms"):
         assert name in str(upgraded)
         assert name not in str(columns())
     assert migrate(url, "--undo") == ""
-    assert "migrations applied: 1" in migrate(url)
+    assert "migrations applied: 2" in migrate(url)
     assert columns() == upgraded
 
 

@@ -16,7 +16,7 @@ from node import eventually
 from servers import ORACLE, MariaDB
 
 RELEASED = Path(__file__).with_name("released_schemas")
-NEWEST = 19
+NEWEST = 20
 # Columns at the end of released tables and views.
 ADDED_COLUMNS = {"claims": "installation", "v1_claims": "grant_key", "outbox": "source",
                  "orders": "note", "v1_orders": "note"}
@@ -32,6 +32,8 @@ ADDED_INDEXES = {"claims_by_pool", "rains_by_end", "orders_by_time", "payments_b
                  "payments_by_id", "postings_by_transfer", "holds_by_state", "holds_by_wallet",
                  "holds_by_payee", "gifts_by_host", "provider_payments_by_wallet", "rooms_by_host",
                  "provider_payments_by_provider", "rooms_by_opened_at", "timers_by_next_at"}
+# An upgrade keeps these, and a new store does not get them.
+UNUSED_INDEXES = {"outbox_by_id", "outbox_by_time"}
 MARIADB_FACTS = (
     "SELECT table_name, table_type, engine, row_format, table_collation, create_options"
     " FROM information_schema.tables",
@@ -126,7 +128,8 @@ def test_mariadb_store_has_the_released_schema(directory, make_node):
     server = MariaDB(directory / "maria", free_ports(1)[0]).start()
     try:
         load_mariadb(server, "released", 14)
-        released = describe_mariadb(server, "released")
+        released = [row for row in describe_mariadb(server, "released")
+                    if row[1] not in UNUSED_INDEXES]
         names = {row[0] for row in released}
         new = None
         for version in (None, 6, 14):
@@ -138,7 +141,7 @@ def test_mariadb_store_has_the_released_schema(directory, make_node):
             node.stop()
             found = describe_mariadb(server, "dp")
             new = new or found
-            assert found == new, f"from version {version}"
+            assert [row for row in found if row[1] not in UNUSED_INDEXES] == new, f"from version {version}"
         assert {row[1] for row in new} >= ADDED_INDEXES
 
         def kept(rows, query):

@@ -7,10 +7,11 @@ import signal
 import statistics
 import sys
 import tempfile
+import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from .calls import fields
+from .calls import fields, wait_for_store
 from .database import program
 from .downpour import find_binary
 from .fleet.cluster import StoredCluster
@@ -50,10 +51,14 @@ class Nodes(StoredCluster):
 
     def __init__(self, context: Context, options: argparse.Namespace, shape: Shape, work: str,
                  stack: ExitStack) -> None:
-        super().__init__(context, options, shape, stack, {"DOWNPOUR_EXTRA_EVENTS": "rain.claimed"})
+        # Release 0.7.0 gets wins only through the outbox.
+        self.is_early = shape.side != BASELINE
+        super().__init__(context, options, shape, stack,
+                         {} if self.is_early else {"DOWNPOUR_EXTRA_EVENTS": "rain.claimed"})
         self.work, self.dialect = work, ("downpour", "alone")
         self.resp_ports = [ports["resp"] for ports in self.ports]
-        self.call("EVENTS.SET", GROUP, "TYPES", ",".join(EVENTS[work]))
+        self.call("EVENTS.SET", GROUP, "TYPES", ",".join(EVENTS[work]),
+                  *(["AFTER", "commit"] if self.is_early else []))
         if work == "wins":
             self.call("RAIN.CREATE", "rain", "AMOUNT", UNITS * MEAN_FEN, "COUNT", UNITS,
                       "DURABILITY", "journal")
@@ -68,13 +73,20 @@ class Nodes(StoredCluster):
     def supply(self, places: list[int]) -> None:
         """The pool has enough from the start."""
 
+    def finish(self) -> None:
+        """Waits for the rows, which are part of the round's cost."""
+        # A node reports an entry as lag only once it is 200 ms old.
+        time.sleep(0.2)
+        for node in self.nodes:
+            wait_for_store(node)
+
     def check(self, users: int) -> None:
         info, total = (("RAIN.INFO", "rain"), "granted") if self.work == "wins" else (
             ("STOCK.INFO", "sale"), "sold")
         require(total, int(fields(self.call(*info))[total]), users)
         for kind in EVENTS[self.work]:
-            rows = self.sql(f"SELECT count(*) FROM edge.outbox WHERE type = '{kind}'")
-            require(f"rows of {kind}", int(rows), users)
+            source = "claims" if self.work == "wins" else f"outbox WHERE type = '{kind}'"
+            require(f"rows of {kind}", int(self.sql(f"SELECT count(*) FROM edge.{source}")), users)
         some = [number * SPREAD % 2**32 for number in range(1, 21)]
         for user, place in zip(some, self.places(some)):
             node = fields(self.call("SHARDS", info[1], user))["node"]
@@ -106,6 +118,9 @@ class Streams(RedisFleet):
         for place, one in enumerate(self.primaries if self.work == "wins" else []):
             one.fill("rain", places.count(place), numbered=True)
         self.wait_for_replicas()
+
+    def finish(self) -> None:
+        """The peer writes no rows."""
 
     def check(self, users: int) -> None:
         total = ("HLEN", "claims") if self.work == "wins" else ("HGET", "sale", "sold")
@@ -141,9 +156,11 @@ class Side:
         groups = {"servers_us": self.fleet.servers, "database_us": self.fleet.databases}
         before = {name: cpu_seconds(servers) for name, servers in groups.items()}
         sample = self.generator.round(count)
+        self.fleet.finish()
         cpu = {name: (cpu_seconds(servers) - before[name]) / count * 1e6
                for name, servers in groups.items()}
-        return sample | cpu | {"total_us": sum(cpu.values())}
+        total_us = sum(cpu.values())
+        return sample | cpu | {"total_us": total_us, "rate": min(sample["rate"], 1e6 / total_us)}
 
     def figures(self) -> Sample:
         self.fleet.check(self.users)

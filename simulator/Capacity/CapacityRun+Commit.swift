@@ -77,7 +77,7 @@ extension CapacityRun where Queue: ~Copyable {
         if isGrant || isEntry || outcome == Outcome.paid.rawValue {
             if waitsForDisk { clockNs &+= service.costs.journalNs }
             if !isEntry || stepEntries % 128 == 0 {
-                storeChange(loop, hasEvent: !isEntry, atNs: clockNs)
+                storeChange(loop, hasEvent: !isEntry, isWin: decided.shape == .grab, atNs: clockNs)
             }
             if isEntry { stepEntries += 1 }
             if scenario.replicas > 1, copy(slot, loop, &clockNs) { return }

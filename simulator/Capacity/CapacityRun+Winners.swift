@@ -19,20 +19,22 @@ extension CapacityRun where Queue: ~Copyable {
             servers[loop].granted += 1
             clockNs &+= service.decisionNs(Outcome.granted.rawValue) &+ service.costs.journalNs
             clockNs &+= UInt64(scenario.replicas - 1) &* service.costs.copyNs / 2
-            storeChange(loop, hasEvent: true, atNs: clockNs)
+            storeChange(loop, hasEvent: true, isWin: true, atNs: clockNs)
             if let funded { payOut(from: loop, pool: funded, &clockNs) }
         }
         lastGrantNs = max(lastGrantNs, clockNs)
     }
 
-    /// Stores the row of a grant, a payment or a draw's entries. An event is a further row.
+    /// Stores the row of a grant, a payment or a draw's entries. An event is a further row, except
+    /// a win's for consumers that do not wait for the store.
     @inline(__always)
-    mutating func storeChange(_ loop: Int, hasEvent: Bool, atNs: UInt64) {
+    mutating func storeChange(_ loop: Int, hasEvent: Bool, isWin: Bool, atNs: UInt64) {
         lastChangeNs = max(lastChangeNs, atNs)
-        let rows = hasEvent && consumers != nil ? 2 : 1
+        let isEarly = scenario.consumersAfter == .commit
+        let rows = hasEvent && consumers != nil && !(isWin && isEarly) ? 2 : 1
         storeRows(rows, loop, cpuNs: UInt64(rows) * service.storeRowNs, atNs: atNs)
         let storedNs = max(store.freeNs, writersFreeNs[loop / scenario.cores])
-        if hasEvent { consumers?.take(storedNs) }
+        if hasEvent { consumers?.take(isEarly ? atNs : storedNs) }
     }
 
     /// A row needs the CPU of its node, that node's one writer, and the database.
@@ -87,7 +89,8 @@ extension CapacityRun where Queue: ~Copyable {
             storeSeconds: storeSeconds, uncredited: payouts.pending,
             nodesLostWithRows: losses.reduce(0) { $0 + $1.nodesWithRows })
         if let consumers {
-            result.consumersSeconds = seconds(lastChangeNs, consumers.freeNs + batchNs)
+            let waitNs = scenario.consumersAfter == .commit ? 0 : batchNs
+            result.consumersSeconds = seconds(lastChangeNs, consumers.freeNs + waitNs)
         }
         if scenario.pools.contains(where: \.isFunded) {
             result.walletsSeconds = seconds(payouts.lastWinNs, payouts.lastCreditNs)

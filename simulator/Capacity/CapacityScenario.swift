@@ -52,6 +52,9 @@ public struct CapacityScenario: Sendable, Hashable {
     public var writerRows: UInt64 = 100_000
     /// Events a second that the slowest consumer takes; nil without consumers.
     public var consumerEvents: UInt64?
+    public enum EventHorizon: String, Sendable, CaseIterable { case store, commit }
+    /// What an event waits for before the consumers get it.
+    public var consumersAfter = EventHorizon.store
     /// The longest time from the last grant or payment until a destination has everything.
     public var mostSettlingNs: [Settlement.Destination: UInt64] = [:]
     public var objectives: [Objective] = []

@@ -87,8 +87,8 @@ extension Settlement.Destination {
             "A row waits up to 250 ms for its batch. Beyond that, the store needs more `rows` a second, or more "
                 + "`writer-rows` if most rows come from one node."
         case .consumers:
-            "Consumers get an event only once the store has it, and then at their own rate. They "
-                + "need a faster store, or more `events` a second."
+            "The `consumers` need more `events` a second. Without `after: commit`, they also wait until "
+                + "the store has each event."
         }
     }
 }

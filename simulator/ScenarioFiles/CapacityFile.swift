@@ -150,10 +150,16 @@ public struct CapacityFile: Sendable {
             }
         }
         if let store = map.optional("store") { try store.map(readStore, into: &scenario) }
-        scenario.consumerEvents = try map.optional("consumers")?.map {
-            (map) throws(StrictYAMLError) -> UInt64 in
-            try map.required("events").count(in: 1...1_000_000_000)
+        if let consumers = map.optional("consumers") {
+            try consumers.map(readConsumers, into: &scenario)
         }
+    }
+
+    private static func readConsumers(
+        _ map: inout StrictMap, _ scenario: inout CapacityScenario
+    ) throws(StrictYAMLError) {
+        scenario.consumerEvents = try map.required("events").count(in: 1...1_000_000_000)
+        scenario.consumersAfter = try map.optional("after")?.choice() ?? .store
     }
 
     private static func readZone(

@@ -12,6 +12,14 @@ public enum EventStart: String, Sendable {
     case next
 }
 
+/// When a consumer group gets an event.
+public enum EventHorizon: String, Sendable {
+    /// Once the database has it, so that its row is in the views.
+    case store
+    /// Once it is replicated and on disk, whatever the database does.
+    case commit
+}
+
 extension Command<[Event]> {
     /// `EVENTS.READ`: delivers events to a group, which its first read creates.
     ///
@@ -20,13 +28,15 @@ extension Command<[Event]> {
     ///   - lease: when the events are delivered again unless they are acknowledged; 30 s by default.
     ///     The events of a reply that was lost also come again after this time.
     ///   - counted: sets `Event.deliveries`.
+    ///   - after: the group's horizon, if this read creates it.
     public static func eventsRead(
         _ group: String, count: Int? = nil, wait: Duration? = nil, lease: Duration? = nil,
-        start: EventStart? = nil, counted: Bool = false
+        start: EventStart? = nil, counted: Bool = false, after: EventHorizon? = nil
     ) -> Self {
         let command = Request("EVENTS.READ", .idempotent).with(group).option("COUNT", count)
             .option("WAIT", wait?.wholeMs).option("LEASE", lease?.wholeMs)
-            .option("START", start?.rawValue).option("COUNTED", counted ? "yes" : nil).waiting(wait)
+            .option("START", start?.rawValue).option("COUNTED", counted ? "yes" : nil)
+            .option("AFTER", after?.rawValue).waiting(wait)
         return Self(command) { reply in
             let decoder = JSONDecoder()
             return try reply.array().map {
@@ -78,13 +88,13 @@ extension Command<Bool> {
     ///   - narrow: lets `types` leave out a type that the group gets now.
     public static func eventsSet(
         _ group: String, types: [String]? = nil, attempts: Int? = nil, start: EventStart? = nil,
-        narrow: Bool = false
+        narrow: Bool = false, after: EventHorizon? = nil
     ) -> Self {
         let command = Request("EVENTS.SET", .idempotent).with(group)
             .option("TYPES", types?.joined(separator: ",")).option("ATTEMPTS", attempts).option(
                 "NARROW", narrow ? "yes" : nil
             )
-            .option("START", start?.rawValue)
+            .option("START", start?.rawValue).option("AFTER", after?.rawValue)
         return Self(command) { try $0.integer() != 0 }
     }
 

@@ -18,6 +18,8 @@ public struct GroupConsumer: Sendable {
     let attempts: Int?
 
     public var start = EventStart.oldest
+    /// When the group gets an event. Nil leaves that as it is, and a new group then waits for the store.
+    public var after: EventHorizon?
     /// The most events of one read, up to 1,000. A slow handler gets fewer.
     public var count = 100
     /// How soon other consumers get the events of one that has died: a second to an hour.
@@ -104,17 +106,18 @@ public struct GroupConsumer: Sendable {
     }
 
     private func setOptions() async throws(DownpourError) {
-        guard types != nil || attempts != nil else { return }
+        guard types != nil || attempts != nil || after != nil else { return }
         do {
-            try await persist(.eventsSet(group, types: types, attempts: attempts, start: start))
+            try await persist(
+                .eventsSet(group, types: types, attempts: attempts, start: start, after: after))
         } catch {
             guard error.code == .badArgument, error.message.split(separator: " ").contains("NARROW")
             else { throw error }
             log(
                 "group \(group) keeps the events that this consumer does not take, for one that "
                     + "does: \(error.message)")
-            if attempts != nil {
-                try await persist(.eventsSet(group, attempts: attempts, start: start))
+            if attempts != nil || after != nil {
+                try await persist(.eventsSet(group, attempts: attempts, start: start, after: after))
             }
         }
     }
@@ -123,9 +126,9 @@ public struct GroupConsumer: Sendable {
     private func read(_ size: Int, sinceMs: Int64?) async throws(DownpourError) -> [LeasedPage
         .Delivery]
     {
-        // A read goes on waiting after its client has gone, and would lease events.
+        // On a node of release 0.7, a read goes on waiting after its client has gone.
         let plain = Command.eventsRead(
-            group, count: size, wait: .seconds(1), lease: lease, start: start
+            group, count: size, wait: .seconds(1), lease: lease, start: start, after: after
         ).request
         let counted = plain.option("COUNTED", "yes")
         let complete = counted.option("TYPES", types?.joined(separator: ","))

@@ -71,6 +71,7 @@ enum AdminSinks {
                 status: .notFound, code: "not-found",
                 detail: "\(id) is neither a retry nor a dead letter of \(sink)")
         }
+        await runner.announceEventChange(of: sink)
         return Done()
     }
 }

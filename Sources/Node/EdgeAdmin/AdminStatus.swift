@@ -7,7 +7,7 @@ import EdgeReplica
 import EdgeServer
 import EdgeStores
 import EdgeTypes
-import EventQueues
+import EventDelivery
 import Hummingbird
 import NodeRuntime
 import Pools
@@ -140,7 +140,7 @@ enum AdminStatus {
         status.consumerGroups = await runner.groupWatch?.groups()?.map { NodeStatus.Group($0) }
         let unwritten = (status.consumerGroups ?? []).compactMap {
             EventFilter(unchecked: $0.types).problem(
-                of: "group \($0.name)", runner.options.extraEvents)
+                of: "group \($0.name)", runner.options.extraEvents, isEarly: $0.after == "commit")
         }
         let warnings =
             runner.passedCalls.lines + runner.options.unwrittenSinkEvents + unwritten
@@ -269,6 +269,7 @@ extension NodeStatus.Group {
         self.init(
             name: group.name, waiting: group.waiting, leased: group.leased,
             retrying: group.retrying, deadLetters: group.deadLetters, lagMs: group.lagMs,
-            types: group.types, attempts: group.attemptLimit ?? 0)
+            types: group.types, attempts: group.attemptLimit ?? 0,
+            after: group.isEarly ? "commit" : "store")
     }
 }

@@ -1,8 +1,22 @@
 import EdgeTypes
-import EventQueues
+import EventDelivery
+import EventRuntime
 
 /// The consumer groups, as metrics and in `/v1/status`. Nil stands for a store that cannot be read.
 extension MetricsText {
+    static func addRing(_ service: EventService, _ page: inout Page) {
+        let (bytes, evicted) = service.ringFigures
+        page.add(
+            "downpour_event_ring_bytes", "gauge", "Memory of recent events.", "", Double(bytes))
+        page.add(
+            "downpour_event_ring_limit_bytes", "gauge", "The value of --event-memory.", "",
+            Double(service.ringLimitBytes))
+        page.add(
+            "downpour_event_ring_evictions_total", "counter",
+            "Events that left memory before every group had them, and so come from the store.", "",
+            Double(evicted))
+    }
+
     static func addGroups(_ groups: [QueueStanding]?, _ page: inout Page) {
         page.add(
             "downpour_groups_measured", "gauge",

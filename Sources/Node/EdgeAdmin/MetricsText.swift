@@ -154,6 +154,7 @@ enum MetricsText {
         addStore(runner, &text)
         addBreakers(await runner.breakers(), &text)
         if let watch = runner.groupWatch { addGroups(await watch.groups(), &text) }
+        if let service = runner.eventService { addRing(service, &text) }
         try await addLosses(runner, &text)
         text.add(
             "downpour_store_log_held", "gauge",

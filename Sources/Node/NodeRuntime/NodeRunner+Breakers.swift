@@ -8,14 +8,6 @@ import Sinks
 import Synchronization
 
 extension NodeRunner {
-    func startEvents() async {
-        let isUpgraded = { @Sendable [weak shared, options] in
-            shared?.spoken(options) ?? 0 >= ProtocolVersion.eventPartitions
-        }
-        eventFeed?.attach(reconciler, isUpgraded: isUpgraded)
-        await sinks.start(isUpgraded: isUpgraded)
-    }
-
     /// Serves `INFO consumers`.
     func reportConsumers() {
         let count = { @Sendable [weak self] () async -> (groups: Int?, sinks: Int) in

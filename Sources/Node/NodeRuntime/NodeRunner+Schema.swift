@@ -2,6 +2,7 @@ import EdgeCore
 import EdgeServer
 import EdgeStores
 import EdgeTypes
+import EventDelivery
 import Logging
 import NIOCore
 import NodeBasics
@@ -14,7 +15,8 @@ extension NodeRunner {
             (ProtocolVersion.lifecycle, DeferredSchema.previous),
             (ProtocolVersion.draws, DeferredSchema.latest),
             (ProtocolVersion.eventPartitions, DeferredSchema.current),
-            (ProtocolVersion.ownBooks, DeferredSchema.newest),
+            (ProtocolVersion.ownBooks, DeferredSchema.ownBooks),
+            (ProtocolVersion.eventsFromMemory, DeferredSchema.newest),
         ]
         var (pause, published) = (Duration.seconds(1), 0)
         while (try? await Task.sleep(for: pause)) != nil {

@@ -6,6 +6,7 @@ import EdgeReplica
 import EdgeServer
 import EdgeStores
 import EdgeTypes
+import EventRuntime
 import Logging
 import NIOCore
 import NIOPosix
@@ -98,6 +99,9 @@ extension NodeRunner {
         try await listeners.withLock { $0 }?.close(grace: .seconds(5))
         await archive?.stop()
         await eventFeed?.stop()
+        // Their progress goes to the shards' primaries, so it needs the links.
+        let sinksUseLinks = cluster != nil && eventService?.isInMemory == true
+        if sinksUseLinks { await sinks.stop() }
         for loop in loops { loop.eventLoop.execute { loop.copyPacer.isHurried = true } }
         do {
             try await saveSnapshots()
@@ -139,7 +143,8 @@ extension NodeRunner {
                     metadata: ["entries": "\(reconciler.status.lagEntries)"])
             }
         }
-        await sinks.stop()
+        if !sinksUseLinks { await sinks.stop() }
+        await eventService?.stop()
         // What it does not get now, it reads from the store at the next start.
         if let follower, !follower.stop() { log.info("Redis lags behind the store at the stop") }
         try await group.shutdownGracefully()

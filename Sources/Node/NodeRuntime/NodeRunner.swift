@@ -13,6 +13,7 @@ import EdgeReplica
 import EdgeServer
 public import EdgeStores
 public import EdgeTypes
+import EventRuntime
 import Foundation
 public import Logging
 import NIOCore
@@ -130,11 +131,8 @@ public final class NodeRunner: Sendable {
             }
         }
         archive = history.map { ArchiveReader($0) }
-        eventFeed = try Self.storeURL(options).map {
-            EventFeed(
-                $0, deadLimit: options.sinks.deadLimit, time: time, written: options.extraEvents,
-                rules: options.rules)
-        }
+        let eventFeed = try Self.eventFeed(options, time, log)
+        self.eventFeed = eventFeed
         var settings = try Self.settings(options)
         settings.time = time
         settings.clock = { time.now() }
@@ -202,11 +200,13 @@ public final class NodeRunner: Sendable {
                 voter?.noteStore()
                 traces?.didStore($0.ranges)
                 follower?.take($0)
+                eventFeed?.service.noteStored($0.ranges)
             })
         parts?.voter?.watch(reconciler)
         prover = try StoreProver.make(options, reconciler, parts, log)
         sinks = try EventSinks(
-            options.sinks, store: Self.storeURL(options), reconciler, node: options.name,
+            options.sinks, store: Self.storeURL(options), service: eventFeed?.service, reconciler,
+            node: options.name,
             isInCluster: options.cluster != nil, time: time, startedMs: settings.profile.startedMs,
             rules: options.rules, log: log)
         let wake = reconciler.map { reconciler in { @Sendable in reconciler.wake() } }
@@ -436,6 +436,7 @@ public final class NodeRunner: Sendable {
         if mayLackTables, let error = await reconciler?.awaitStore(within: .seconds(10)) {
             try Self.storeURL(options)?.checkStart(after: error, isNewNode: isNewNode)
         }
+        eventService?.start()
         let started = try await ClientListeners.start(
             group: group, loops: loops, resp: options.resp, http: options.http,
             loopPorts: options.cluster?.loopPorts ?? 0..<0, tls: tls)

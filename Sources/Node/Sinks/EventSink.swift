@@ -1,4 +1,4 @@
-import EventQueues
+import EventDelivery
 
 /// A system to which events are pushed. `SinkWorker` decides what is sent, and when.
 package protocol EventSink: Sendable {

@@ -1,7 +1,8 @@
 import EdgeMachine
 import EdgeStores
 import EdgeTypes
-import EventQueues
+import EventDelivery
+import EventRuntime
 import Logging
 import NodeBasics
 import Strictness
@@ -15,31 +16,39 @@ package struct EventSinks: Sendable {
 
     /// - Parameter startedMs: a time before this process made its first event.
     package init(
-        _ options: SinkOptions, store url: StoreURL?, _ reconciler: Reconciler?, node: String,
+        _ options: SinkOptions, store url: StoreURL?, service: EventService?,
+        _ reconciler: Reconciler?, node: String,
         isInCluster: Bool, time: NodeTime, startedMs: UnixMs, rules: Rules, log: Logger
     ) throws {
-        guard let url else { return }
-        groups = GroupWatch(url, reconciler, time: time)
-        var sinks: [(name: String, sink: any EventSink, filter: EventFilter)] = []
+        guard let url, let service else { return }
+        groups = GroupWatch(url, service, reconciler, time: time)
+        var sinks: [(name: String, sink: any EventSink, filter: EventFilter, isEarly: Bool)] = []
         if let kafka = options.kafka {
             let sink = KafkaSink(
                 kafka, timeoutMs: options.timeoutMs, rules: rules, log: log)
             self.kafka = sink
-            sinks.append(("kafka", sink, kafka.filter))
+            sinks.append(("kafka", sink, kafka.filter, kafka.isEarly))
         }
         for webhook in options.webhooks {
             let sink = try WebhookSink(webhook, options, time: time)
             webhooks.append(sink)
-            sinks.append(("webhook:" + webhook.name, sink, webhook.filter))
+            sinks.append(("webhook:" + webhook.name, sink, webhook.filter, webhook.isEarly))
         }
-        for (name, sink, filter) in sinks {
+        for (name, sink, filter, isEarly) in sinks {
             let store = {
                 SinkStore(url, sink: name, node: node, reconciler: reconciler, isUrgent: $0)
             }
+            let (pages, seats) = (store(false), store(true))
+            let inSQL = SQLSinkDesk(
+                store: pages, seatStore: seats, filter: filter, deadLimit: options.deadLimit)
+            let inMemory = MemorySinkDesk(
+                SinkSender(sink: name, node: node), filter: filter, isEarly: isEarly,
+                service: service,
+                store: seats, isInCluster: isInCluster, startedMs: startedMs)
             workers.append(
                 SinkWorker(
-                    name: name, sink: sink, filter: filter, store: store(false),
-                    seatStore: store(true), options: options,
+                    name: name, sink: sink, filter: filter, desk: inSQL,
+                    nextDesk: (inMemory, { service.isInMemory }), options: options,
                     node: node, isInCluster: isInCluster, time: time, startedMs: startedMs, log: log
                 ))
         }
@@ -54,7 +63,7 @@ package struct EventSinks: Sendable {
         await wait(atMost: .seconds(3)) { await $0.isRegistered }
     }
 
-    /// Lets sends in progress finish, for a few seconds. The next sender continues from the store.
+    /// Lets sends in progress finish, for a few seconds.
     package func stop() async {
         for worker in workers { await worker.stop() }
         await wait(atMost: .seconds(2)) { await $0.hasEnded }

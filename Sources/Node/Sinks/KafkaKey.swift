@@ -1,5 +1,5 @@
 import EdgeTypes
-import EventQueues
+import EventDelivery
 import Foundation
 
 extension QueuedEvent {

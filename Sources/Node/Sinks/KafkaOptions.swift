@@ -1,4 +1,4 @@
-import EventQueues
+import EventDelivery
 import Foundation
 
 /// Where and how events are produced to Kafka.
@@ -24,6 +24,8 @@ package struct KafkaOptions: Sendable {
     private let brokers: String
     private(set) var topic = "downpour.events"
     package var filter = EventFilter()
+    /// True if Kafka gets an event without waiting for the store.
+    package var isEarly = false
     private var given: [(String, String)] = []
     private(set) var isIdempotent = true
     /// The largest batch, once the topic has rejected one as too large.

@@ -1,6 +1,6 @@
 import EdgeMachine
 import EdgeTypes
-import EventQueues
+import EventDelivery
 import Logging
 import NIOPosix
 import Strictness
@@ -18,6 +18,8 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
     /// invalid (87). All others, such as a missing topic or permission, are outages.
     private static let recordErrors: Set<KafkaProducer.Code> = [2, 4, 10, 18, 87]
     private static let sizeErrors: Set<KafkaProducer.Code> = [10, 18]
+    /// librdkafka's own queue has no room for another message.
+    private static let queueFull: KafkaProducer.Code = -184
     /// From the default of Kafka's Java client to that of librdkafka.
     private static let batchBytes = 16_384...1_000_000
     /// How long one `send` goes on with further attempts.
@@ -130,23 +132,33 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
         producer = nil
         var unqueued: KafkaProducer.Code?
         var pending = 0
+        var errors: [KafkaProducer.Code] = []
+        var deadline = ContinuousClock.now + .milliseconds(timeoutMs)
+        /// Returns false if there is nothing to wait for, or no time left.
+        func awaitReports() -> Bool {
+            guard pending > 0, ContinuousClock.now < deadline,
+                !isInterrupted.load(ordering: .relaxed)
+            else { return false }
+            for (index, code) in open.poll(timeoutMs: 50) {
+                pending -= 1
+                if code == 0 { report.outcomes[index] = .delivered } else { errors.append(code) }
+            }
+            return true
+        }
         for index in indices {
-            let code = open.produce(
-                key: key(of: events[index]), value: events[index].json, tag: index)
+            let produce = { [self] in
+                open.produce(key: key(of: events[index]), value: events[index].json, tag: index)
+            }
+            var code = produce()
+            while code == Self.queueFull, awaitReports(), errors.isEmpty { code = produce() }
             guard code == 0 else {
                 unqueued = code
                 break
             }
             pending += 1
+            deadline = .now + .milliseconds(timeoutMs)
         }
-        var errors: [KafkaProducer.Code] = []
-        let deadline = ContinuousClock.now + .milliseconds(timeoutMs)
-        while pending > 0, ContinuousClock.now < deadline, !isInterrupted.load(ordering: .relaxed) {
-            for (index, code) in open.poll(timeoutMs: 50) {
-                pending -= 1
-                if code == 0 { report.outcomes[index] = .delivered } else { errors.append(code) }
-            }
-        }
+        while awaitReports() {}
         if pending == 0, errors.isEmpty, unqueued.map(Self.recordErrors.contains) ?? true {
             open.lastError = nil
             producer = open

@@ -1,6 +1,6 @@
 import EdgeReconciler
 import EdgeTypes
-import EventQueues
+import EventDelivery
 import RedisSync
 
 /// Chooses a sink's next events, and turns its reports into progress, retries and breaker states.

@@ -1,5 +1,5 @@
 import EdgeReconciler
-import EventQueues
+import EventDelivery
 import RedisSync
 
 /// The sinks that a node sends events to.
@@ -31,18 +31,27 @@ package struct SinkOptions: Sendable {
 
     /// A line for each sink that names events which the node does not write.
     package func unwrittenEvents(_ written: ExtraEvents) -> [String] {
-        let ofKafka = kafka?.filter.problem(of: "the Kafka sink", written)
-        let ofWebhooks = webhooks.map { $0.filter.problem(of: "webhook \($0.name)", written) }
+        let ofKafka = kafka.flatMap {
+            $0.filter.problem(of: "the Kafka sink", written, isEarly: $0.isEarly)
+        }
+        let ofWebhooks = webhooks.map {
+            $0.filter.problem(of: "webhook \($0.name)", written, isEarly: $0.isEarly)
+        }
         return ([ofKafka] + ofWebhooks).compactMap { $0 }
     }
 
     /// Loads librdkafka if Kafka is configured, and has it check its properties.
-    package func problems(hasStore: Bool) -> [String] {
+    package func problems(hasStore: Bool, isStoreShared: Bool) -> [String] {
         var found: [String] = []
         if !isEmpty, !hasStore {
             found.append(
                 "Kafka and webhooks need a store, from which events are read; "
                     + "remove DOWNPOUR_STORE_URL=none")
+        }
+        if !isStoreShared, kafka?.isEarly == true || webhooks.contains(where: \.isEarly) {
+            found.append(
+                "a sink that gets events after their commit needs one store for all nodes; "
+                    + "set DOWNPOUR_STORE_URL")
         }
         do { try kafka?.check() } catch { found.append("\(error)") }
         return found

@@ -1,3 +1,4 @@
+import EventDelivery
 import EventQueues
 
 /// What a node has seen of a sink's seats, and which one it should take.

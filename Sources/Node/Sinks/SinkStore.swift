@@ -1,4 +1,5 @@
 import EdgeStores
+import EventDelivery
 import EventQueues
 import NIOPosix
 

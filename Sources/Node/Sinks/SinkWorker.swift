@@ -1,10 +1,11 @@
 import EdgeReconciler
 import EdgeTypes
+import EventDelivery
 import EventQueues
 import Logging
 import NodeBasics
 
-/// Carries events from the store's outbox to one sink.
+/// Carries events to one sink.
 ///
 /// Every node runs a worker for each sink. Those that have one of its seats share its partitions.
 package actor SinkWorker {
@@ -19,12 +20,11 @@ package actor SinkWorker {
     private let name: String
     private let node: String
     private let sink: any EventSink
-    private let store: SinkStore
-    /// A connection of its own, so that no page delays a renewal.
-    private let seatStore: SinkStore
+    private var desk: any SinkDesk
+    /// Takes the place of `desk` once the cluster delivers events from memory.
+    private var nextDesk: (desk: any SinkDesk, isDue: @Sendable () -> Bool)?
     private let time: NodeTime
     private let log: Logger
-    private let deadLimit: Int
     /// In a cluster, a sender whose breaker has been open this long lets another node try, since
     /// the fault may be in its own network.
     private let patience: Duration?
@@ -52,20 +52,20 @@ package actor SinkWorker {
     private(set) var hasEnded = false
 
     init(
-        name: String, sink: any EventSink, filter: EventFilter, store: SinkStore,
-        seatStore: SinkStore, options: SinkOptions, node: String, isInCluster: Bool, time: NodeTime,
+        name: String, sink: any EventSink, filter: EventFilter, desk: any SinkDesk,
+        nextDesk: (desk: any SinkDesk, isDue: @Sendable () -> Bool), options: SinkOptions,
+        node: String, isInCluster: Bool, time: NodeTime,
         startedMs: UnixMs,
         log: Logger
     ) {
         self.name = name
         self.sink = sink
-        self.store = store
-        self.seatStore = seatStore
+        self.desk = desk
+        self.nextDesk = nextDesk
         seats = SinkSeats(node: node)
         self.time = time
         self.log = log
         self.node = node
-        deadLimit = options.deadLimit
         patience = isInCluster ? .milliseconds(6 * options.timeoutMs) : nil
         startMs = options.startsWithOldest ? 0 : startedMs
         judge = SinkJudge(options, filter)
@@ -91,6 +91,7 @@ package actor SinkWorker {
 
     /// Runs until `stop`, and then gives up the seat.
     func run(isUpgraded: @escaping @Sendable () -> Bool) async {
+        await changeDesk()
         async let sitting: Void = keepSeat(isUpgraded: isUpgraded)
         async let measuring: Void = measure()
         await deliver()
@@ -98,9 +99,18 @@ package actor SinkWorker {
         await measuring
         await release()
         await sink.rest()
-        await store.close()
-        await seatStore.close()
+        await desk.close()
         hasEnded = true
+    }
+
+    /// Call it between two pages.
+    private func changeDesk() async {
+        guard let next = nextDesk, next.isDue() else { return }
+        nextDesk = nil
+        await release()
+        let former = exchange(&desk, with: next.desk)
+        (seat, releasedAt, seats) = (nil, nil, SinkSeats(node: node))
+        Task { await former.close() }
     }
 
     func stop() { isStopping = true }
@@ -145,6 +155,8 @@ package actor SinkWorker {
                 try await watch()
                 try await claim(limit: isUpgraded() ? sink.senderLimit : 1)
                 storeFailures[.seat] = nil
+            } catch is SinkLedger.Moved {
+                (isRegistered, seat) = (true, nil)
             } catch {
                 note(error, of: .seat)
             }
@@ -165,8 +177,12 @@ package actor SinkWorker {
     private func watch() async throws {
         // A sink that was dropped while this node runs starts again from the present.
         if isRegistered { startMs = self.nowMs }
-        let rows = try await seatStore.run { [startMs] in try $0.seats(startMs: startMs) }
+        let rows = try await desk.seats(startMs: startMs, nowMs: nowMs)
         isRegistered = true
+        if let held = seat, rows[held.number].sender != node {
+            _ = try await report(seat: held.number, releases: true)
+            seat = nil
+        }
         seats.observe(rows, at: .now)
         if seat?.number != 0 { health = rows[0].health }
         guard seat == nil else { return }
@@ -180,7 +196,7 @@ package actor SinkWorker {
         let absence = seats.others.isEmpty ? SinkSeats.renewalTime : (patience ?? .zero) * 10
         if releasedAt.map({ now - $0 >= absence }) ?? true,
             let row = seats.vacancy(holding: seat?.number, limit: limit),
-            try await seatStore.run({ [node] in try $0.assign(row, to: node, nowMs: self.nowMs) })
+            try await desk.assign(row, to: node, nowMs: nowMs)
         {
             let former = seat
             (seat, openSince, releasedAt) = ((row.seat, now), nil, nil)
@@ -189,7 +205,7 @@ package actor SinkWorker {
         }
         // That frees their partitions too.
         for row in seats.abandoned {
-            _ = try await seatStore.run { try $0.assign(row, to: nil, nowMs: self.nowMs) }
+            _ = try await desk.assign(row, to: nil, nowMs: nowMs)
         }
     }
 
@@ -197,15 +213,12 @@ package actor SinkWorker {
         guard let held = seat.take() else { return }
         releasedAt = .now
         _ = try? await report(seat: held.number, releases: true)
-        await store.close()
     }
 
     private func report(seat: Int, releases: Bool) async throws -> Bool {
         health.failures = judge.breaker.failures
         health.error = judge.error
-        return try await seatStore.run { [health] in
-            try $0.report(health, seat: seat, releases: releases, nowMs: self.nowMs)
-        }
+        return try await desk.report(health, seat: seat, releases: releases, nowMs: nowMs)
     }
 
     /// Takes about a tenth of the connection's time at most.
@@ -214,10 +227,11 @@ package actor SinkWorker {
             let start = ContinuousClock.now
             if seat?.number == 0 {
                 do {
-                    let standing = try await store.run { try $0.measure(nowMs: self.nowMs) }
-                    health.lagMs = standing.lagMs
-                    health.retrying = Int64(standing.retrying)
-                    health.deadLetters = Int64(standing.deadLetters)
+                    if let standing = try await desk.measure(nowMs: nowMs) {
+                        health.lagMs = standing.lagMs
+                        health.retrying = Int64(standing.retrying)
+                        health.deadLetters = Int64(standing.deadLetters)
+                    }
                     storeFailures[.measure] = nil
                 } catch {
                     note(error, of: .measure)
@@ -232,14 +246,15 @@ package actor SinkWorker {
 
     private func deliver() async {
         while !isStopping {
+            await changeDesk()
             let now = ContinuousClock.now
-            var waitMs = Self.pollMs
+            var waitMs: Int? = Self.pollMs
             if let seat, now - seat.renewedAt < SinkSeats.sendingTime { waitMs = await sendPage() }
             if let last = lastSend, seat == nil || now - last >= Self.restTime {
                 lastSend = nil
                 await sink.rest()
             }
-            await pause(waitMs)
+            if let waitMs { await pause(waitMs) } else { await desk.awaitEvents(ms: Self.pollMs) }
             if let patience, let since = openSince, ContinuousClock.now - since >= patience {
                 openSince = nil
                 await release()
@@ -249,8 +264,8 @@ package actor SinkWorker {
         while !judge.pending.isEmpty, !isInterrupted, await sendPage() == 0 {}
     }
 
-    /// - Returns: the pause before the next page.
-    private func sendPage() async -> Int {
+    /// - Returns: the pause before the next page; nil if there was no event.
+    private func sendPage() async -> Int? {
         let wasClosed = judge.breaker.state == .closed
         // Any retry can serve as the probe. While retries pause, only the untried ones are read.
         let skipsRetries =
@@ -259,11 +274,10 @@ package actor SinkWorker {
         let horizonMs = self.nowMs + judge.longestWaitMs + TimeVerdict.toleranceMs
         let page: SinkPage
         do {
-            page = try await store.run { [sink, filter = judge.filter, pending = judge.pending] in
-                try $0.page(
-                    count: sink.pageCount, filter: filter, dueMs: dueMs, horizonMs: horizonMs,
-                    keepsOrder: sink.keepsOrder, busy: Partitions(entries: pending))
-            }
+            let request = SinkRequest(
+                count: sink.pageCount, dueMs: dueMs, horizonMs: horizonMs,
+                keepsOrder: sink.keepsOrder)
+            page = try await desk.page(request, busy: Partitions(entries: judge.pending))
         } catch {
             note(error, of: .page)
             return Self.tickMs
@@ -272,11 +286,11 @@ package actor SinkWorker {
         if page.fresh.isEmpty, page.retries.isEmpty {
             storeFailures[.commit] = nil
             // The events that this node has failed on are now another sender's.
-            if !wasClosed, !skipsRetries, !seats.others.isEmpty, !page.isSkipped {
+            if !wasClosed, !skipsRetries, !seats.others.isEmpty, !page.isSkipped, !page.isPartial {
                 judge.adopt(SinkHealth())
                 openSince = nil
             }
-            return page.isSkipped ? 0 : Self.pollMs
+            return page.isSkipped ? 0 : nil
         }
         let scope: SinkJudge.Scope = isStopping ? .none : retriesFrom <= .now ? .all : .fresh
         let events = judge.choose(from: page, scope)
@@ -298,9 +312,7 @@ package actor SinkWorker {
     private func commit(_ progress: QueueProgress, of page: SinkPage) async -> Bool {
         if progress.isEmpty { return true }
         do {
-            let buried = try await store.run { [deadLimit] in
-                try $0.commit(progress, of: page, deadLimit: deadLimit, nowMs: self.nowMs)
-            }
+            let buried = try await desk.commit(progress, of: page, nowMs: nowMs)
             storeFailures[.commit] = nil
             guard let buried else { return false }
             judge.stored(progress, of: page)
@@ -326,7 +338,7 @@ package actor SinkWorker {
         } else {
             let error = judge.error ?? ""
             log.warning(
-                "a sink's breaker has opened; its events wait in the store",
+                "a sink's breaker has opened; its events wait",
                 metadata: ["sink": "\(name)", "error": "\(error)"])
         }
     }

@@ -1,5 +1,5 @@
 import Authentication
-import EventQueues
+import EventDelivery
 import Foundation
 import OutboundHTTP
 
@@ -16,10 +16,13 @@ package struct Webhook: Sendable {
     /// Every request is signed with each of them, so that a key can be replaced without a gap.
     package private(set) var keys: [HMACKey] = []
     private(set) var filter = EventFilter()
+    /// True if it gets an event without waiting for the store.
+    private(set) var isEarly = false
     /// The most events of one request, if the receiver takes batches.
     private(set) var batchSize: Int?
 
-    /// Reads one `NAME URL whsec_… [whsec_…] [events=TYPE,…] [batch=N]` a line. `#` begins a comment.
+    /// Reads one `NAME URL whsec_… [whsec_…] [events=TYPE,…] [after=commit] [batch=N]` a line. `#` begins
+    /// a comment.
     package static func parse(_ text: String) throws(SinkOptions.Problem) -> [Webhook] {
         var webhooks: [Webhook] = []
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
@@ -42,8 +45,8 @@ package struct Webhook: Sendable {
     private init(_ words: [String]) throws(SinkOptions.Problem) {
         guard words.count >= 3, Self.isName(words[0]) else {
             throw SinkOptions.Problem(
-                "expected NAME URL whsec_… [events=TYPE,…] [batch=N], with a name of 1 to 32 of "
-                    + "A-Z a-z 0-9 . _ -")
+                "expected NAME URL whsec_… [events=TYPE,…] [after=commit] [batch=N], with a name of "
+                    + "1 to 32 of A-Z a-z 0-9 . _ -")
         }
         guard let url = OutboundURL(words[1]) else {
             throw SinkOptions.Problem("the second word must be an http:// or https:// URL")
@@ -52,7 +55,7 @@ package struct Webhook: Sendable {
         self.url = url
         target = words.filter { !$0.hasPrefix("whsec_") }
         var rest = words[2...]
-        var options = ["events=", "batch="]
+        var options = ["events=", "after=", "batch="]
         while let last = rest.last, let option = options.first(where: last.hasPrefix) {
             let value = String(rest.removeLast().dropFirst(option.count))
             options.removeAll { $0 == option }
@@ -60,6 +63,11 @@ package struct Webhook: Sendable {
                 do { filter = try EventFilter(value) } catch {
                     throw SinkOptions.Problem("\(error)")
                 }
+            } else if option == "after=" {
+                guard ["commit", "store"].contains(value) else {
+                    throw SinkOptions.Problem("after= takes commit or store")
+                }
+                isEarly = value == "commit"
             } else {
                 guard let size = Int(value), (2...1_000).contains(size) else {
                     throw SinkOptions.Problem("batch= takes a number from 2 to 1000")
@@ -77,7 +85,7 @@ package struct Webhook: Sendable {
             else {
                 throw SinkOptions.Problem(
                     "a secret must be whsec_ and at least \(Self.leastKeyBytes) bytes in Base64, "
-                        + "and events=… and batch=… must come last, once each; "
+                        + "and events=…, after=… and batch=… must come last, once each; "
                         + "make a secret with `openssl rand -base64 32`"
                 )
             }

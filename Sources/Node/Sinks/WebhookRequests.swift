@@ -1,4 +1,4 @@
-import EventQueues
+import EventDelivery
 
 /// The requests to one webhook. A slow one outlives its `send`, so that it delays no other event.
 actor WebhookRequests {

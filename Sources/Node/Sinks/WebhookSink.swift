@@ -1,6 +1,6 @@
 import Authentication
 import EdgeTypes
-import EventQueues
+import EventDelivery
 import Foundation
 import HTTPCalls
 import NodeBasics

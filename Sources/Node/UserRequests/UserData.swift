@@ -88,6 +88,7 @@ package struct UserData: Sendable {
         try await settle()
         try await renewCheckpoints()
         let rows = try await inStore { try $0.rewrite(erasure) }
+        await runner.announceEventChange()
         let names = [user.description, WalletName(user: user).description] + found.wallets
         let exports = try await BackgroundThread.run {
             try LedgerExports.files(in: runner.options.exportDirectory, holding: names)

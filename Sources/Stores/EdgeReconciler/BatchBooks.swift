@@ -2,7 +2,6 @@ public import EdgeLedger
 public import EdgeMachine
 import EdgeMemory
 public import EdgeTypes
-import JSON
 
 /// What a batch makes of a store's rows: rows that it touches are read once, changed by the
 /// ledger's rules in the order of the entries, and written once. Apart from any engine.
@@ -69,7 +68,8 @@ public final class BatchBooks {
 
     private let makesClaimEvents: Bool
     /// Gives wins their keys and events their source; nil where rows must stay as in schema 18.
-    public var installation: Installation?
+    public var installation: Installation? { didSet { maker = EventMaker(installation) } }
+    private var maker = EventMaker(nil)
 
     /// - Parameter extraEvents: which events are made beside the usual ones.
     public init(extraEvents: ExtraEvents = []) {
@@ -147,9 +147,6 @@ public final class BatchBooks {
         }
         for row in rows.rows { projected[Int(row.table)].append(row) }
         for index in projected.indices { projected[index].merge(in: rows) }
-        guard let installation, installation.isInSource else { return }
-        let source = installation.source
-        for index in events.indices { events[index].source = source }
     }
 
     /// In place of `fold`: makes the rows of pools and slices those of a snapshot.
@@ -213,25 +210,49 @@ public final class BatchBooks {
     }
 
     private func claimed(_ record: ClaimRecord, _ batch: EntryBatch) throws(HistoryFault) {
-        let rain = try named(record.header, record.pool)
-        let data = JSONObject.text(lineFeed: .hexadecimal) { json in
-            json.add("rain", text: UnsafeRawBufferPointer(rain.bytes))
-            json.add("user", batch.userText(of: record) ?? String(record.user))
-            json.add("packet", record.packet)
-            json.add("fen", record.amountFen)
-            addKey(grantID: record.grantID, record.timeMs, to: &json)
-        }
-        events.append(EventRow(.rainClaimed, rain.text, record.header, data: data))
-    }
-
-    private func addKey(grantID: Int64, _ timeMs: UnixMs, to json: inout JSONObject) {
-        guard let installation else { return }
-        let key = Installation.grantKey(
-            installation: installation.id, grantID: grantID, grantedMs: timeMs)
-        json.add("grantKey", key)
+        events.append(
+            maker.win(
+                record.grantID, at: record.timeMs, rain: try named(record.header, record.pool).text,
+                user: batch.userText(of: record) ?? String(record.user),
+                packet: Int64(record.packet), fen: record.amountFen, installation: installation?.id)
+        )
     }
 
     private func apply(_ header: EntryHeader, _ entry: Entry) throws(HistoryFault) {
+        try changeRows(header, entry)
+        switch EventMaker.outline(of: entry)?.subject {
+        case .order(let order):
+            events.append(
+                maker.event(of: entry, header, order: try facts(of: order, entry, header)))
+        case .pool(let key):
+            let pool = pools[try poolAt(header, key)].row
+            if let event = maker.event(of: entry, header, pool: pool.name, pool.family) {
+                events.append(event)
+            }
+        case nil: break
+        }
+    }
+
+    /// Nil if the entry is about an archived order whose row is gone.
+    private func facts(of order: OrderID, _ entry: Entry, _ header: EntryHeader)
+        throws(HistoryFault) -> OrderFacts?
+    {
+        switch entry {
+        case .orderRefunded(let refund) where refund.archived != nil && lacksOrder(of: refund):
+            return nil
+        case .paymentRefused(let refused) where refused.archived != nil && orderIndex[order] == nil:
+            return nil
+        default: break
+        }
+        let record = orders[try orderAt(header, order)].record
+        let name = try named(header, record.pool)
+        guard name.family == .stock else { throw HistoryFault(header, .otherFamily(record.pool)) }
+        return OrderFacts(
+            sku: name.text, user: record.userName, quantity: record.quantity,
+            refundedFen: record.refundedFen)
+    }
+
+    private func changeRows(_ header: EntryHeader, _ entry: Entry) throws(HistoryFault) {
         switch entry {
         case .claim: preconditionFailure("claims lie apart")
         case .orderReserved(let reserved, let note): try reserve(header, reserved, note)
@@ -241,19 +262,16 @@ public final class BatchBooks {
                 try record.cancel(header)
             }
             move(header, change.after, .cancelled)
-            try event(header, .orderCancelled, change.after)
         case .orderExpired(let order):
             let change = try change(header, order) { record throws(HistoryFault) in
                 try record.expire(header)
             }
             move(header, change.after, .expired)
-            try event(header, .orderExpired, change.after)
         case .orderWithdrawn(let order):
             // Its units came back when it expired.
-            let change = try change(header, order) { record throws(HistoryFault) in
+            _ = try change(header, order) { record throws(HistoryFault) in
                 try record.withdraw(header)
             }
-            try event(header, .orderCancelled, change.after) { $0.add("expired", flag: true) }
         case .orderExtended(let extended):
             _ = try change(header, extended.order) { record throws(HistoryFault) in
                 try record.extend(header, extended)
@@ -313,12 +331,8 @@ public final class BatchBooks {
         }
         for row in output.rows { rows.add(row) }
         guard let type = output.event?.type, !rows.skippedEvents.contains(type),
-            var event = EventRow(output, header)
+            let event = maker.event(of: output, header)
         else { return }
-        if output.precedesClaim, installation != nil {
-            let key = JSONObject.text { addKey(grantID: header.id + 1, header.timeMs, to: &$0) }
-            event.data = event.data.dropLast() + "," + key.dropFirst()
-        }
         events.append(event)
     }
 
@@ -332,21 +346,12 @@ public final class BatchBooks {
             StockMovement(
                 id: header.id, pool: step.pool, order: nil, kind: .withdrawn, units: -step.units,
                 timeMs: header.timeMs))
-        guard step.stamp != nil else { return }
-        let sku = pools[index].row.name
-        event(header, .stockWithdrawn, "sku", sku) {
-            $0.add("units", step.units)
-            $0.add("pending", step.pendingUnits)
-        }
     }
 
     private func close(_ header: EntryHeader, _ key: PoolKey) throws(HistoryFault) {
         let index = try poolAt(header, key)
         pools[index].row.standing.closed = true
         pools[index].row.standing.closedMs = header.timeMs
-        let row = pools[index].row
-        guard row.family == .rain else { return }
-        event(header, .rainClosed, "rain", row.name) { _ in }
     }
 
     private func open(
@@ -394,11 +399,6 @@ public final class BatchBooks {
         orders.append(OrderWork(record: record, isNew: true, note: note))
         try moveBooks(header, from: nil, to: record)
         move(header, record, .reserved)
-        try event(header, .orderReserved, record, note: note) { json in
-            json.add("price", record.priceFen)
-            json.add("expiresAt", record.expiresMs)
-            if let trace = reserved.trace { json.add("traceparent", trace.description) }
-        }
     }
 
     private func pay(_ header: EntryHeader, _ paid: OrderPaid) throws(HistoryFault) {
@@ -407,25 +407,10 @@ public final class BatchBooks {
         }
         payment(header, paid.order, paid.payment, paid.amountFen, paid.late ? .late : .captured)
         move(header, change.after, paid.late ? .paidLate : .paid)
-        try event(header, .orderPaid, change.after) {
-            $0.add("payment", paid.payment)
-            $0.add("fen", paid.amountFen)
-            $0.add("late", flag: paid.late)
-        }
     }
 
     private func refuse(_ header: EntryHeader, _ refused: PaymentRefused) throws(HistoryFault) {
-        func fields(_ json: inout JSONObject) {
-            json.add("payment", refused.payment)
-            json.add("fen", refused.amountFen)
-        }
-        if refused.archived != nil, orderIndex[refused.order] == nil {
-            event(
-                header, .refundDue, "order", Text64(OrderIDText.text(refused.order)), more: fields)
-        } else {
-            let record = orders[try orderAt(header, refused.order)].record
-            try event(header, .refundDue, record, more: fields)
-        }
+        if refused.archived == nil { _ = try orderAt(header, refused.order) }
         payment(header, refused.order, refused.payment, refused.amountFen, .refundDue)
     }
 
@@ -438,27 +423,9 @@ public final class BatchBooks {
                 id: header.id, order: refund.order, request: refund.request,
                 fen: refund.amountFen, restocked: Int64(refund.restock), timeMs: header.timeMs,
                 settles: refund.settles))
-        if let due = refund.settles {
-            return try event(header, .refundSettled, change.after) {
-                $0.add("request", refund.request)
-                $0.add("payment", due.payment)
-                $0.add("fen", refund.amountFen)
-                $0.add("dueFen", due.dueFen)
-            }
-        }
-        if refund.restock > 0 {
+        if refund.settles == nil, refund.restock > 0 {
             move(header, change.after, .restocked, units: Int64(refund.restock))
         }
-        try event(header, .orderRefunded, change.after) {
-            Self.addFields(of: refund, to: &$0)
-            $0.add("refundedFen", change.after.refundedFen)
-        }
-    }
-
-    private static func addFields(of refund: OrderRefunded, to json: inout JSONObject) {
-        json.add("request", refund.request)
-        json.add("fen", refund.amountFen)
-        json.add("restocked", refund.restock)
     }
 
     private func payment(
@@ -531,41 +498,6 @@ public final class BatchBooks {
                     id: header.id, pool: pool, order: refund.order, kind: .restocked, units: units,
                     timeMs: header.timeMs))
         }
-        event(header, .orderRefunded, "order", Text64(OrderIDText.text(refund.order))) {
-            Self.addFields(of: refund, to: &$0)
-        }
-    }
-
-    // MARK: Events
-
-    private func event(
-        _ header: EntryHeader, _ type: EventType, _ record: OrderRecord, note: OrderNote? = nil,
-        more: (inout JSONObject) -> Void = { _ in }
-    ) throws(HistoryFault) {
-        let name = try named(header, record.pool)
-        guard name.family == .stock else {
-            throw HistoryFault(header, .otherFamily(record.pool))
-        }
-        event(header, type, "order", Text64(OrderIDText.text(record.order))) { json in
-            json.add("sku", text: UnsafeRawBufferPointer(name.bytes))
-            json.add("user", record.userName)
-            // An erasure empties the note only if it follows the user directly.
-            if let note { json.add("note", note.text) }
-            json.add("qty", record.quantity)
-            more(&json)
-        }
-    }
-
-    /// Adds an event whose data begins with its subject, under the name `key`.
-    private func event(
-        _ header: EntryHeader, _ type: EventType, _ key: StaticString, _ subject: Text64,
-        more: (inout JSONObject) -> Void
-    ) {
-        let data = JSONObject.text(lineFeed: .hexadecimal) { json in
-            json.add(key, subject)
-            more(&json)
-        }
-        events.append(EventRow(type, subject, header, data: data))
     }
 
     // MARK: Lookups
@@ -631,11 +563,5 @@ public final class PoolName {
     deinit {
         // SAFETY: allocated in init with this base address.
         UnsafeMutablePointer(mutating: bytes.baseAddress)?.deallocate()
-    }
-}
-
-extension JSONObject {
-    fileprivate mutating func add(_ key: StaticString, _ text: Text64) {
-        text.withBytes { add(key, text: $0) }
     }
 }

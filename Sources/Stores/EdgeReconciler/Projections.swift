@@ -29,6 +29,11 @@ extension Projection {
         return output
     }
 
+    /// Nil if the domain has no projection.
+    package static func of(_ domain: DomainID) -> Projection? {
+        places[Int(domain.rawValue)].map { all[$0] }
+    }
+
     /// By the number of a domain: its projection's place in `all`.
     static let places: [Int?] = (0...UInt8.max).map { number in
         all.firstIndex { $0.domain.rawValue == number }

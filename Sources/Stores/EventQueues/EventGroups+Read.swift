@@ -1,29 +1,19 @@
 import EdgeTypes
+import EventDelivery
 
 extension EventGroups {
-    package struct Delivery: Sendable {
-        package let id: String
-        /// The CloudEvent.
-        package let json: String
-        /// 1 for the event's first delivery to the group.
-        package let number: Int
-    }
-
     package struct Page: Sendable {
-        /// A page ends with the event that reaches this size.
-        fileprivate static let byteLimit = 256 << 10
-
-        package private(set) var deliveries: [Delivery] = []
+        package private(set) var deliveries: [DeliveredEvent] = []
         /// True if another read may find events at once, even if this one has none.
         package fileprivate(set) var hasMore = false
         private var bytes = 0
 
         fileprivate func hasRoom(within count: Int) -> Bool {
-            deliveries.count < count && bytes < Self.byteLimit
+            deliveries.count < count && bytes < QueueLimits.pageBytes
         }
 
         fileprivate mutating func add(_ event: QueuedEvent, number: Int) {
-            deliveries.append(Delivery(id: event.id, json: event.json, number: number))
+            deliveries.append(DeliveredEvent(entry: event.entry, json: event.json, number: number))
             bytes += event.json.utf8.count
         }
     }
@@ -33,6 +23,8 @@ extension EventGroups {
         /// The types that it takes; nil for all of the group's.
         package var filter: EventFilter?
         package var attemptLimit: Int?
+        /// True for `AFTER commit`.
+        package var isEarly: Bool?
         /// A new group skips exactly the events before this time.
         package var sinceMs: UnixMs?
 
@@ -65,13 +57,13 @@ extension EventGroups {
         let (queue, reader) = (queue(group), isUpgraded ? reader : Reader())
         var found = try findWork(queue, reader, count: count, nowMs: nowMs)
         if found == nil {
-            try prepare(queue, for: reader, skipsHistory: skipsHistory, nowMs: nowMs)
+            try prepare(group, for: reader, skipsHistory: skipsHistory, nowMs: nowMs)
             found = try findWork(queue, reader, count: count, nowMs: nowMs)
         }
         guard let work = found else { return Page() }
         func scan(_ backlog: [OutboxRange]) throws -> OutboxScanner.Page {
             let page = OutboxScanner.Page(
-                count: work.room, bytes: Page.byteLimit, filter: work.filter)
+                count: work.room, bytes: QueueLimits.pageBytes, filter: work.filter)
             try scanner.fill(page, from: backlog, reader: group)
             return page
         }
@@ -92,7 +84,7 @@ extension EventGroups {
                 _ = turn.setLease(of: entry, toMs: nil)
             }
             let isFirst = EventQueue.agree(
-                work.backlog, backlog, on: Set(fresh.events.map(\.shard)))
+                EventQueue.positions(work.backlog), backlog, on: Set(fresh.events.map(\.shard)))
             var page = Self.page(
                 due: lapsed
                     + retries.sorted { ($0.dueMs ?? 0, $0.entry) < ($1.dueMs ?? 0, $1.entry) },
@@ -104,22 +96,25 @@ extension EventGroups {
     }
 
     /// Creates the group with the reader's options, or adds the reader's types to it.
-    private func prepare(_ queue: EventQueue, for reader: Reader, skipsHistory: Bool, nowMs: UnixMs)
+    package func prepare(_ group: String, for reader: Reader, skipsHistory: Bool, nowMs: UnixMs)
         throws
     {
-        let hasOptions = reader.filter != nil || reader.attemptLimit != nil
+        let queue = queue(group)
+        let hasOptions = reader.filter != nil || reader.attemptLimit != nil || reader.isEarly != nil
         let first = Options(
-            filter: reader.filter ?? EventFilter(), attemptLimit: reader.attemptLimit)
+            filter: reader.filter ?? EventFilter(), attemptLimit: reader.attemptLimit,
+            isEarly: reader.isEarly ?? false)
         let isNew = try prepare(
             queue, options: hasOptions ? first : nil,
             startMs: reader.sinceMs ?? (skipsHistory ? .max : 0), nowMs: nowMs)
         guard !isNew, let filter = reader.filter else { return }
-        try changeOptions(of: queue) {
-            filter.types(missingFrom: $0.filter).isEmpty
-                ? $0
-                : Options(
-                    filter: $0.filter.union(filter),
-                    attemptLimit: reader.attemptLimit ?? $0.attemptLimit)
+        try changeOptions(of: queue, winsSinceMs: reader.sinceMs ?? .max, nowMs: nowMs) {
+            let addsWins = $0.isEarly && filter.namesWins && !$0.filter.namesWins
+            guard addsWins || !filter.types(missingFrom: $0.filter).isEmpty else { return $0 }
+            return Options(
+                filter: $0.filter.union(filter),
+                attemptLimit: reader.attemptLimit ?? $0.attemptLimit,
+                isEarly: reader.isEarly ?? $0.isEarly)
         }
     }
 
@@ -131,7 +126,7 @@ extension EventGroups {
             try (
                 queue.options(), StoredLeases(queue, needsUnsplit: !isUpgraded),
                 queue.backlog(), queue.retryCount(),
-                queue.retries(dueMs: nowMs, horizonMs: nowMs + GroupTurn.horizonMs, limit: count)
+                queue.retries(dueMs: nowMs, horizonMs: nowMs + QueueLimits.horizonMs, limit: count)
             )
         }
         guard let options = options.all.first, stored.isSplit || !isUpgraded else { return nil }
@@ -147,7 +142,7 @@ extension EventGroups {
                 try (
                     queue.retryCount(except: otherTypes),
                     queue.retries(
-                        dueMs: nowMs, horizonMs: nowMs + GroupTurn.horizonMs, limit: count,
+                        dueMs: nowMs, horizonMs: nowMs + QueueLimits.horizonMs, limit: count,
                         except: otherTypes)
                 )
             }
@@ -156,13 +151,13 @@ extension EventGroups {
             .sorted { ($0.endMs, $0.first) < ($1.endMs, $1.first) }.flatMap(\.entries).prefix(count)
         var room = count - lapsed.count
         if !otherTypes.isEmpty {
-            let asideLimit = max(deadLimit, EventQueue.openLimit)
+            let asideLimit = max(deadLimit, QueueLimits.open)
             room = min(max(room, Self.asideCount), asideLimit - retryCount.all[0])
         }
         return Work(
             filter: options.filter, otherTypes: otherTypes, backlog: backlog.all,
             lapsed: Array(lapsed), retries: ownRetries.all.map(\.entry),
-            room: min(room, EventQueue.openLimit - leases.count - ownCount.all[0]))
+            room: min(room, QueueLimits.open - leases.count - ownCount.all[0]))
     }
 
     /// Events whose lease has ended come first. Those that a reader has failed on take turns with new

@@ -2,31 +2,40 @@ import EdgeLedger
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
+import EventDelivery
 
-/// The queues that clients read with the `EVENTS` commands. Any number of nodes can serve one group.
+/// The consumer groups in the store: their options, and the leasing in SQL for a cluster that cannot
+/// deliver events from memory. Any number of nodes can serve one group.
 ///
 /// Used from one thread at a time. Its methods block.
 package final class EventGroups {
     /// The group does not exist, and the store has `groupLimit` others.
     package struct TooManyGroups: Error {}
     /// Older nodes would ignore a group's options.
-    package struct UpgradeInProgress: Error {}
+    package struct UpgradeInProgress: Error {
+        package init() {}
+    }
 
     /// The new filter would make a group pass over events that its other readers may need.
     package struct WouldNarrow: Error {
         /// One of the types that the group would lose.
         package let type: String
+
+        package init(type: String) { self.type = type }
     }
 
     struct Options {
         var filter = EventFilter()
         var attemptLimit: Int?
+        var isEarly = false
     }
 
     package static let groupLimit = 1_024
 
     /// True once no node before cluster protocol 21 can serve a group.
     package var isUpgraded = true
+    /// True if the cluster delivers events from memory, so that groups need their terms.
+    package var isInMemory = false
 
     let connection: QueueConnection
     let scanner: OutboxScanner
@@ -97,41 +106,61 @@ package final class EventGroups {
     ///
     /// - Returns: true if the group is new.
     package func configure(
-        _ group: String, filter: EventFilter?, attempts: Int?, mayNarrow: Bool = false,
+        _ group: String, filter: EventFilter?, attempts: Int?, isEarly: Bool? = nil,
+        mayNarrow: Bool = false,
         skipsHistory: Bool, nowMs: UnixMs
     ) throws -> Bool {
-        let hasOptions = filter != nil || attempts != nil
+        let hasOptions = filter != nil || attempts != nil || isEarly != nil
         guard isUpgraded || !hasOptions else { throw UpgradeInProgress() }
         let queue = queue(group)
-        let first = Options(filter: filter ?? EventFilter(), attemptLimit: attempts)
+        let first = Options(
+            filter: filter ?? EventFilter(), attemptLimit: attempts, isEarly: isEarly ?? false)
         let isNew = try prepare(
             queue, options: hasOptions ? first : nil, startMs: skipsHistory ? .max : 0, nowMs: nowMs
         )
         guard hasOptions, !isNew else { return isNew }
-        try changeOptions(of: queue) { before in
+        try changeOptions(of: queue, winsSinceMs: .max, nowMs: nowMs) { before in
             let next = Options(
-                filter: filter ?? before.filter, attemptLimit: attempts ?? before.attemptLimit)
+                filter: filter ?? before.filter, attemptLimit: attempts ?? before.attemptLimit,
+                isEarly: isEarly ?? before.isEarly)
             for type in before.filter.types(missingFrom: next.filter) {
                 guard mayNarrow else { throw WouldNarrow(type: type) }
                 try queue.engine.queue(
                     "DELETE FROM \(queue.tables.retries.name) WHERE name = ? AND type = ? "
                         + "AND attempts = 0 AND reason = ?",
-                    queue.key + [.text(type), .text(GroupTurn.asideReason)])
+                    queue.key + [.text(type), .text(QueuedEvent.asideReason)])
             }
             return next
         }
         return isNew
     }
 
-    func changeOptions(of queue: EventQueue, _ change: (Options) throws -> Options) throws {
+    /// - Parameter winsSinceMs: if the group begins to take wins, it gets those from this time on.
+    func changeOptions(
+        of queue: EventQueue, winsSinceMs: UnixMs, nowMs: UnixMs,
+        _ change: (Options) throws -> Options
+    ) throws {
         try connection.change {
-            let (_, stored) = try connection.fetch {
-                try (queue.registration(locking: true), queue.options())
+            let (_, terms, stored) = try connection.fetch {
+                try (
+                    queue.registration(locking: true), queue.storedTerms(locking: true),
+                    queue.options()
+                )
             }
-            guard let before = stored.all.first else {
+            guard var before = stored.all.first else {
                 throw StoreError.locked("\(queue.name) was just dropped")
             }
-            try queue.store(options: change(before))
+            before.isEarly = terms.all.first?.isEarly ?? false
+            let next = try change(before)
+            guard
+                next.filter.text != before.filter.text || next.isEarly != before.isEarly
+                    || next.attemptLimit ?? 0 != before.attemptLimit ?? 0
+            else { return }
+            try queue.store(options: next)
+            guard let terms = terms.all.first else { return }
+            try queue.storeTerms(
+                after: terms, filter: next.filter, isEarly: next.isEarly, winsSinceMs: winsSinceMs,
+                nowMs: nowMs)
         }
     }
 
@@ -152,9 +181,17 @@ package final class EventGroups {
                 "INSERT INTO event_groups (name, created_at) VALUES (?, ?)",
                 queue.key + [.integer(nowMs)])
             if let options { try queue.store(options: options) }
+            guard isInMemory else { return }
+            try queue.markMoved()
+            try queue.storeTerms(
+                after: nil, filter: options?.filter ?? EventFilter(),
+                isEarly: options?.isEarly ?? false,
+                winsSinceMs: startMs, nowMs: nowMs)
         }
         if creation == .tooMany { throw TooManyGroups() }
-        if isUpgraded {
+        if isInMemory {
+            if creation == .existed { try queue.moveToMemory(nowMs: nowMs) }
+        } else if isUpgraded {
             try connection.change {
                 let (group, stored) = try connection.fetch {
                     try (queue.registration(locking: true), StoredLeases(queue))

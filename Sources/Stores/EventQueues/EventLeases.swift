@@ -1,6 +1,7 @@
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
+import EventDelivery
 
 /// The events that a group's readers have got for the first time, and when their leases end.
 ///
@@ -8,6 +9,9 @@ import EdgeTypes
 /// The text has three numbers for each run of consecutive entries with the same end: the differences
 /// of its first entry and of its end from those of the run before, and its length.
 struct EventLeases {
+    /// The text of a partition whose events are delivered from memory. A turn in SQL fails on it.
+    static let movedText = "moved"
+
     struct Run: Equatable {
         let first: Int64
         let endMs: UnixMs
@@ -151,6 +155,8 @@ struct StoredLeases {
     }
 
     var isSplit: Bool { !partitions.all.isEmpty }
+
+    var isMoved: Bool { partitions.all.contains { $0.lease == EventLeases.movedText } }
 
     func leases() throws -> EventLeases {
         isSplit

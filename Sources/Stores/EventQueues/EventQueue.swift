@@ -1,6 +1,7 @@
 import EdgeLedger
 import EdgeStores
 import EdgeTypes
+import EventDelivery
 
 /// The positions, retries and dead letters of one consumer group or sink.
 ///
@@ -9,9 +10,6 @@ import EdgeTypes
 /// in the transaction that leases it or copies it to the retries, or after it was delivered.
 struct EventQueue {
     typealias Rows = QueueConnection.Rows
-
-    /// With this many events leased or to be retried, new ones wait in the outbox.
-    static let openLimit = 10_000
 
     let connection: QueueConnection
     let tables: QueueTables
@@ -101,28 +99,33 @@ struct EventQueue {
         "((? >> (\(shard) % \(Partitions.count))) & 1) = 1"
     }
 
-    private func selectRetries(body: String) -> String {
+    func selectRetries(body: String) -> String {
         """
         SELECT entry_id, type, subject, happened_at, \(body), attempts, rejections, reason, due_at
         FROM \(tables.retries.name) WHERE name = ? AND
         """
     }
 
-    private static func retry(_ row: any SQLRow) -> QueuedEvent {
-        QueuedEvent(
+    static func retry(_ row: any SQLRow) -> QueuedEvent {
+        var event = QueuedEvent(
             entry: row.integer(0), type: row.text(1), subject: row.text(2), timeMs: row.integer(3),
-            json: row.text(4), isRetry: true, isNew: row.text(7) == QueuedEvent.waitingReason,
-            attempts: Int(row.integer(5)), rejections: Int(row.integer(6)), reason: row.text(7),
-            dueMs: row.integerOrNil(8))
+            json: row.text(4))
+        (event.isRetry, event.reason, event.dueMs) = (true, row.text(7), row.integerOrNil(8))
+        event.isNew = event.reason == QueuedEvent.waitingReason
+        (event.attempts, event.rejections) = (Int(row.integer(5)), Int(row.integer(6)))
+        return event
     }
 
-    /// True if the shards have the same positions in two results of `backlog`.
-    static func agree(_ one: [OutboxRange], _ other: [OutboxRange], on shards: Set<ShardID>) -> Bool
+    static func positions(_ backlog: [OutboxRange]) -> [ShardID: UInt64] {
+        backlog.reduce(into: [:]) { $0[$1.shard] = $1.after }
+    }
+
+    /// True if the shards have the same positions in a result of `positions` and in one of `backlog`.
+    static func agree(_ one: [ShardID: UInt64], _ other: [OutboxRange], on shards: Set<ShardID>)
+        -> Bool
     {
-        func positions(_ ranges: [OutboxRange]) -> [ShardID: UInt64] {
-            ranges.reduce(into: [:]) { if shards.contains($1.shard) { $0[$1.shard] = $1.after } }
-        }
-        return positions(one) == positions(other)
+        let other = positions(other)
+        return shards.allSatisfy { one[$0] == other[$0] }
     }
 
     // MARK: Changes, under the locks of their partitions

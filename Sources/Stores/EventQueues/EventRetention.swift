@@ -1,6 +1,7 @@
 import EdgeLedger
 import EdgeStores
 import EdgeTypes
+import EventDelivery
 
 /// Deletes old events that every reader has passed, and old dead letters of sinks.
 public enum EventRetention {
@@ -67,7 +68,8 @@ public enum EventRetention {
         }
         var ends: [ShardID: UInt64] = [:]
         for entry in try needed.flatMap(\.all)
-            + EventLeases(texts: partitions.all).runs.map(\.first)
+            + EventLeases(texts: partitions.all.filter { $0 != EventLeases.movedText }).runs.map(
+                \.first)
         {
             let shard = EntryID.shard(of: entry)
             ends[shard] = min(ends[shard] ?? .max, EntryID.sequence(of: entry - 1))

@@ -1,4 +1,5 @@
 import EdgeTypes
+import EventDelivery
 
 /// The rules for a group's events, during one command.
 ///
@@ -6,11 +7,6 @@ import EdgeTypes
 /// counts its deliveries in `attempts` and its failed ones in `rejections`. So a reader has a retry
 /// while its `attempts` are ahead, and its due time is then the end of that reader's lease.
 struct GroupTurn {
-    /// No lease or delay lasts beyond an hour. One that ends later was given by a wrong clock.
-    static let horizonMs: Int64 = 61 * 60_000
-    static let lapseReason = "not acknowledged within its lease"
-    static let asideReason = "waits for a reader that takes its type"
-
     /// The ends of the first deliveries' leases.
     private(set) var leases: EventLeases
     private(set) var progress = QueueProgress()
@@ -27,7 +23,7 @@ struct GroupTurn {
     }
 
     static func isOver(_ endMs: UnixMs, nowMs: UnixMs) -> Bool {
-        endMs <= nowMs || endMs > nowMs + horizonMs
+        endMs <= nowMs || endMs > nowMs + QueueLimits.horizonMs
     }
 
     mutating func skip(_ event: QueuedEvent) { progress.positions[event.shard] = event.sequence }
@@ -36,7 +32,7 @@ struct GroupTurn {
     mutating func setAside(_ event: QueuedEvent) {
         precondition(!event.isRetry)
         var event = event
-        event.reason = Self.asideReason
+        event.reason = QueuedEvent.asideReason
         skip(event)
         keep(event, forMs: 0)
     }
@@ -44,7 +40,7 @@ struct GroupTurn {
     /// The same for an event whose lease has ended. Only that delivery counts as failed.
     mutating func setAside(lapsed event: QueuedEvent) {
         guard let dueMs = current(event)?.dueMs, Self.isOver(dueMs, nowMs: nowMs) else { return }
-        _ = giveBack(event, delayMs: 0, failure: Self.lapseReason)
+        _ = giveBack(event, delayMs: 0, failure: QueuedEvent.lapseReason)
     }
 
     mutating func deliver(_ event: QueuedEvent, leaseMs: Int64) {
@@ -57,7 +53,7 @@ struct GroupTurn {
     mutating func redeliver(_ event: QueuedEvent, leaseMs: Int64) -> Int? {
         guard var event = current(event), let dueMs = event.dueMs, Self.isOver(dueMs, nowMs: nowMs)
         else { return nil }
-        if event.isWithReader, fail(&event, reason: Self.lapseReason) {
+        if event.isWithReader, fail(&event, reason: QueuedEvent.lapseReason) {
             keep(event, forMs: 0, isFinal: true)
             return nil
         }

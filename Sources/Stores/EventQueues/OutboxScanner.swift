@@ -2,6 +2,7 @@ import EdgeLedger
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
+import EventDelivery
 
 /// Entries of one shard, some of which may have an event.
 ///

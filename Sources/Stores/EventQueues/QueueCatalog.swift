@@ -2,6 +2,7 @@ import EdgeLedger
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
+import EventDelivery
 
 /// An operator's access to the consumer groups and sinks of a store. Its methods block.
 package final class QueueCatalog {
@@ -36,7 +37,9 @@ package final class QueueCatalog {
 
     /// The events that will be tried again, oldest first.
     package func retries(limit: Int = .max) throws -> [ListedLetter] {
-        try list("attempts", where: "due_at >= 0", by: "happened_at", limit: limit)
+        try list(
+            "attempts", where: "due_at >= 0 AND reason <> '\(QueuedEvent.leasedReason)'",
+            by: "happened_at", limit: limit)
     }
 
     private func list(_ deliveries: String, where condition: String, by time: String, limit: Int)
@@ -94,15 +97,17 @@ package final class QueueCatalog {
             // Short transactions, because the reconciler waits for SQLite's write lock.
             for entries in left.sorted().chunks(of: 500) {
                 try connection.change {
-                    let (_, copies) = try connection.fetch {
+                    let (_, _, copies) = try connection.fetch {
                         try (
                             queue.partitions(Partitions(entries: entries), locking: true),
+                            queue.storedTerms(locking: true),
                             queue.copies(of: entries)
                         )
                     }
                     var progress = QueueProgress()
                     progress[keyPath: list] = copies.all.filter(applies).map(\.entry)
                     try queue.store(progress)
+                    if !progress[keyPath: list].isEmpty { try queue.raiseRevision() }
                     left.subtract(progress[keyPath: list])
                 }
             }

@@ -1,11 +1,19 @@
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
+import EventDelivery
 
 /// A node sends a sink's events while it has one of the sink's seats. Pages lock no seat, so renewing
 /// one waits for nothing. Nodes before cluster protocol 21 know only seat 0.
 extension SinkLedger {
+    /// The sink's events are delivered from memory, and this node has yet to learn that.
+    package struct Moved: Error {
+        package init() {}
+    }
+
     private static let sinkLimit = 64
+    /// A sender in SQL that has not renewed its seat for this long has stopped.
+    private static let seatMs: Int64 = 8_000
 
     func seatRows() throws -> EventQueue.Rows<SinkRow> {
         try connection.rows(
@@ -21,7 +29,9 @@ extension SinkLedger {
     ///
     /// - Parameter startMs: a new sink skips the events before this time.
     package func seats(startMs: UnixMs) throws -> [SinkRow] {
-        var rows = try connection.fetch(seatRows).all
+        let (found, terms) = try connection.fetch { try (seatRows(), queue.storedTerms()) }
+        guard terms.all.isEmpty else { throw Moved() }
+        var rows = found.all
         if rows.count != Partitions.count {
             try create(startMs: startMs)
             rows = try connection.fetch(seatRows).all
@@ -30,6 +40,51 @@ extension SinkLedger {
             throw StoreError.locked("\(queue.name) was just dropped")
         }
         return rows.sorted { $0.seat < $1.seat }
+    }
+
+    /// Gives the sink these terms, so that its events are delivered from memory. It is created first if
+    /// the store does not have it.
+    ///
+    /// - Parameters:
+    ///   - startMs: as for `seats`.
+    ///   - winsSinceMs: if a sink that has progress begins to take wins, it gets those from this time on.
+    /// - Returns: false, and nothing is changed, while another node still sends from SQL.
+    package func register(
+        _ filter: EventFilter, isEarly: Bool, startMs: UnixMs, winsSinceMs: UnixMs, nowMs: UnixMs
+    ) throws -> Bool {
+        try create(startMs: startMs)
+        return try connection.change {
+            let (sink, terms, seats, progress) = try connection.fetch {
+                try (
+                    queue.registration(locking: true), queue.storedTerms(locking: true), seatRows(),
+                    queue.positions()
+                )
+            }
+            guard !sink.all.isEmpty else {
+                throw StoreError.locked("\(queue.name) was just dropped")
+            }
+            let before = terms.all.first
+            if before?.types == filter.text, before?.isEarly == isEarly { return true }
+            let isSending = seats.all.contains {
+                $0.sender != nil && $0.sender != node && abs(nowMs - $0.renewedMs) < Self.seatMs
+            }
+            guard before != nil || !isSending else { return false }
+            try queue.engine.queue("UPDATE sink_seats SET sender = '' WHERE name = ?", queue.key)
+            try queue.storeTerms(
+                after: before, filter: filter, isEarly: isEarly,
+                winsSinceMs: before == nil && progress.all.isEmpty ? startMs : winsSinceMs,
+                nowMs: nowMs)
+            return true
+        }
+    }
+
+    /// Shows a sink that is delivered from memory to `downpour outbox`, which reads only the store.
+    package func show(_ health: SinkHealth, isSending: Bool, nowMs: UnixMs) throws {
+        if isSending {
+            try queue.engine.run(
+                "UPDATE sinks SET sender = ? WHERE name = ?", [.text(node)] + queue.key)
+        }
+        _ = try report(health, seat: 0, releases: !isSending, nowMs: nowMs)
     }
 
     private func create(startMs: UnixMs) throws {

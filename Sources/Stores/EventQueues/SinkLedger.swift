@@ -1,13 +1,12 @@
 import EdgeStores
 import EdgeTypes
+import EventDelivery
 
-/// A sink's queue, as one of its senders reads it.
+/// A sink's queue in SQL, as one of its senders reads it where events are not delivered from memory.
 ///
 /// A sender holds whole partitions, so it leases no single event: a crash repeats its last page. Used
 /// from one thread at a time. Its methods block.
 package final class SinkLedger {
-    private static let pageBytes = 2 << 20
-
     let queue: EventQueue
     let node: String
     private let scanner: OutboxScanner
@@ -46,7 +45,8 @@ package final class SinkLedger {
                     limit: keepsOrder ? .max : count)
             )
         }
-        var page = SinkPage(keepsOrder: keepsOrder, partitions: held, backlog: backlog.all)
+        var page = SinkPage(keepsOrder: keepsOrder, partitions: held)
+        page.starts = EventQueue.positions(backlog.all)
         guard plan(holders.all, seats.all, busy: busy) == (held, held) else {
             try trade(busy: busy)
             page.isSkipped = true
@@ -68,9 +68,10 @@ package final class SinkLedger {
             }
         }
         let fresh = OutboxScanner.Page(
-            count: min(count, EventQueue.openLimit - retryCount.all[0]), bytes: Self.pageBytes,
+            count: min(count, QueueLimits.open - retryCount.all[0]),
+            bytes: QueueLimits.sinkPageBytes,
             filter: filter)
-        try scanner.fill(fresh, from: page.backlog, reader: queue.name)
+        try scanner.fill(fresh, from: backlog.all, reader: queue.name)
         page.fresh = fresh.events
         return page
     }
@@ -93,7 +94,7 @@ package final class SinkLedger {
                 )
             }
             guard own(holders.all) == page.partitions,
-                EventQueue.agree(page.backlog, backlog.all, on: Set(progress.positions.keys))
+                EventQueue.agree(page.starts, backlog.all, on: Set(progress.positions.keys))
             else { return nil }
             // An operator may have discarded a retry while it was being sent.
             let known = Set(copies.all.map(\.entry))

@@ -5,7 +5,7 @@ import EdgeReconciler
 import EdgeServer
 import EdgeStores
 import EdgeTypes
-import EventQueues
+import EventDelivery
 import NodeBasics
 import NodeRuntime
 import RedisSync
@@ -165,7 +165,7 @@ package enum SecretSection: SettingSection {
         ) { $0.payments.providers = $1 },
         .secret(
             "webhooks", for: "webhooks",
-            "One `NAME URL whsec_… [events=TYPE,…]` a line; see [webhooks](../guides/EventSinks.md#webhooks)."
+            "One `NAME URL whsec_… [events=TYPE,…] [after=commit]` a line; see [webhooks](../guides/EventSinks.md#webhooks)."
         ) { $0.sinks.webhooks = try Webhook.parse($1) },
         .secret(
             "chat-review-url", for: "review of chat",
@@ -578,6 +578,10 @@ package enum EventSection: SettingSection {
             "`rain.claimed`, `gift.sent`, `chat.sent` and `payout.confirmable` add an [event](Store.md#events) for each."
         ) { $0.extraEvents = try Parse.extraEvents($1) }.shared,
         .value(
+            "event-memory", "bytes", default: "`64MiB`",
+            "The most memory for [recent events](../guides/ConsumerGroups.md#when-events-arrive), from `64KiB`. A group that is further behind reads the store."
+        ) { $0.eventMemoryBytes = try Parse.bytes($1, (64 << 10)...(1 << 40)) },
+        .value(
             "kafka-brokers", "addresses",
             "`HOST:PORT,…` of the [Kafka](../guides/EventSinks.md#kafka) cluster that gets the events."
         ) { $0.sinks.kafka = try KafkaOptions(brokers: $1) },
@@ -588,6 +592,11 @@ package enum EventSection: SettingSection {
             "kafka-events", "types", default: "all",
             "The types of events that Kafka gets, such as `order.*,refund.due`."
         ) { $0.sinks.kafka?.filter = try EventFilter($1) }.needs(.kafka).shared,
+        .value(
+            "kafka-after", "horizon", default: "`store`",
+            "`commit` gives Kafka an event [without waiting for the store](../guides/ConsumerGroups.md#when-events-arrive)."
+        ) { $0.sinks.kafka?.isEarly = try Parse.choice($1, ["store", "commit"]) == "commit" }
+        .needs(.kafka).shared,
         .value(
             "webhook-concurrency", "n", default: "8",
             "Requests in progress to one webhook, up to 64."

@@ -2,6 +2,7 @@ import ArgumentParser
 import CLIShared
 import EdgeAdmin
 import EdgeTypes
+import EventDelivery
 import EventQueues
 import Foundation
 import RedisSync

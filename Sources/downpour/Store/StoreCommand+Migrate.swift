@@ -16,7 +16,9 @@ extension StoreCommand {
 
         @OptionGroup var location: StoreLocation
         @Flag(help: "Print the SQL for an administrator, and change nothing.") var print = false
-        @Flag(help: "Remove the new columns, once all nodes run the earlier release again.")
+        @Flag(
+            help: "Remove the new tables and columns, once all nodes run the earlier release again."
+        )
         var undo = false
         @Option(help: "Seconds to keep trying while a table is in use.")
         var patience = 600
@@ -52,7 +54,7 @@ extension StoreCommand {
 
         private func remove(from store: StoreURL) throws {
             let script = try StoreMigration.undo(store, lockWaitSeconds: lockWait, isDryRun: print)
-            let columns = "columns of schema \(StoreMigration.version)"
+            let columns = "tables and columns of the unfinished upgrade"
             guard !script.isEmpty else { return Console.note("the store has no \(columns)") }
             Console.say(print ? script : "removed the \(columns)")
         }

@@ -99,6 +99,7 @@ extension SimulatedNode {
             }
         }
         releaseSignals(core)
+        events?.release(core)
         guard shell.isHeldBack, !shell.isOverBacklog else { return }
         shell.isHeldBack = false
         let unread = shell.unread

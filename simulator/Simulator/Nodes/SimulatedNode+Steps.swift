@@ -207,6 +207,7 @@ extension SimulatedNode {
             upTo: shell.submitted + UInt64(shell.effects.journal.count),
             syncs: CommitGate.needsSync(shell.effects), isWatched: shell.effects.asksForDurability)
         world.submitted(self, core, shell.effects.journal.bytes)
+        events?.tapStep(core)
         shell.pending.append(shell.effects.journal.bytes)
         shell.effects.journal.removeAll()
         executeReplicas(core)
@@ -240,6 +241,7 @@ extension SimulatedNode {
             world.probe(.heldBack)
         }
         if isReplicated { release(core) } else { releaseSignals(core) }
+        events?.release(core)
         if shell.wantsDurable {
             shell.wantsDurable = false
             if shell.isDurable { laneAdvanced(core) } else { shell.gate.didDemandSync() }

@@ -86,6 +86,8 @@ final class SimulatedNode {
     /// Nil unless the scenario has a `switchover`.
     var proofRule: StoreProofRule?
     var follower = SimulatedFollower()
+    /// Nil unless a process runs in a scenario with consumer groups.
+    var events: SimulatedEventHost?
 
     var connections: [Connection?] = []
     var freeConnections: [Int] = []
@@ -237,6 +239,8 @@ final class SimulatedNode {
         scheduleFollower(afterNs: 0)
         scheduleMaintenance(afterNs: world.scenario.maintenanceNs)
         scheduleSweep()
+        if world.eventGroups != nil { events = SimulatedEventHost(self) }
+        events?.run { _ in }
         reopen(opening)
     }
 
@@ -407,6 +411,7 @@ final class SimulatedNode {
         directory = nil
         reconciler = nil
         follower = SimulatedFollower()
+        events = nil
         replicas = nil
         gossip = nil
         losses = nil

@@ -27,6 +27,7 @@ struct RowsModel: Sendable {
     private(set) var events = SortedTable<Int64, EventRow>()
     /// Groups that read them.
     var groups: [String] = []
+    var queues = QueueRows()
     /// Ids of all events that it has had.
     private(set) var made: [Int64] = []
 

@@ -111,11 +111,13 @@ public final class StoreModel: LedgerStore {
         self.writers = writers
     }
 
+    static let installation = Installation(
+        id: Installation.ids.lowerBound, isInSource: true, drawnMs: 0)
+
     private static func books(keysWins: Bool) -> BatchBooks {
         guard keysWins else { return BatchBooks() }
         let books = BatchBooks(extraEvents: .rainClaimed)
-        books.installation = Installation(
-            id: Installation.ids.lowerBound, isInSource: true, drawnMs: 0)
+        books.installation = installation
         return books
     }
 

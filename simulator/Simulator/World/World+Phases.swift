@@ -109,6 +109,7 @@ extension World {
         probe(.allSettled)
         for oracle in oracles where failure == nil { oracle.ended(self) }
         for workload in domains?.workloads ?? [] { workload.ended() }
+        eventGroups?.oracle.ended()
     }
 
     /// Everybody asks for what only the store knows, and operators look.
@@ -149,7 +150,7 @@ extension World {
         where node.store.marks[ShardID(shard)].sequence != history.sequence(ShardID(shard)) {
             return false
         }
-        return isFollowed(node)
+        return isFollowed(node) && eventGroups?.oracle.waiting == nil
             && (!probes.contains(.storeFed) || node.status.incompleteShards.isEmpty)
     }
 
@@ -158,6 +159,9 @@ extension World {
             return "operation \(operation.id) (\(operation.kind) by \(operation.actor) at node "
                 + "\(operation.node)) has no answer after \(operation.attempts) attempts; node: "
                 + "\(nodes[operation.node].state)"
+        }
+        if phase == .closing, let event = eventGroups?.oracle.waiting {
+            return "\(event) is never acknowledged"
         }
         for node in presentNodes where !isSettled(node) {
             if let redis = node.redis, node.isRunning, let shard = behind(redis, node.store) {

@@ -40,6 +40,12 @@ public final class World {
     public var roomReport: RoomReport? { scenario.rooms == nil ? nil : rooms?.report }
     /// Of the events of each Redis.
     var consumers: [EventConsumers] = []
+    /// Nil unless the scenario has the extra `event-groups`.
+    var eventGroups: EventGroupsWorkload?
+    /// A bug in the delivery of events. Set it before `run`.
+    public var eventDefect: EventDefect?
+    /// The deliveries to consumer groups that came before the store had their event.
+    public var earlyDeliveries: Int { eventGroups?.oracle.earlyCount ?? 0 }
     /// Something has its turn within that of another: not deeper.
     var isInOthersTurn = false
     var histories: [NodeHistory] = []
@@ -179,7 +185,8 @@ public final class World {
                     store: isAlone
                         ? StoreModel(
                             mutant: mutant, keepsClaims: scenario.isArchiving,
-                            writers: scenario.storeWriters, keysWins: scenario.has(.winBooks))
+                            writers: scenario.storeWriters,
+                            keysWins: scenario.has(.winBooks) || scenario.has(.eventGroups))
                         : nodes[0].store,
                     redis: isAlone ? makeRedis(node) : nodes[0].redis, world: self))
             if isAlone { followStore(of: nodes[node]) }
@@ -193,6 +200,7 @@ public final class World {
             move = TopologyMove(from: topology.members, to: wanted.members)
         }
         database = scenario.switchover.map { ManagedDatabase(self, $0) }
+        if scenario.has(.eventGroups) { eventGroups = EventGroupsWorkload(self) }
         if scenario.checksLinks { linkChecks = LinkChecks(self) }
         if scenario.halfFailureNs != nil { progressOracle = ProgressOracle(self) }
         clients = Clients(world: self, users: users ?? Array(0..<scenario.users))
@@ -253,6 +261,7 @@ public final class World {
         if domains == nil, scenario.has(.winBooks) { domains = DomainDriver(self, []) }
         trueTime?.watch(self)
         for consumer in consumers { consumer.start() }
+        eventGroups?.start()
         if let wanted = scenario.topology?.move { schedule(wanted.atNs, .decideMove) }
         schedule(scenario.crowdEndNs, .progress)
         while failure == nil, phase != .over, events &+ 1 < lastEvent, let event = queue.pop() {

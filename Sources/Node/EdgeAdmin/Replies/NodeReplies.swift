@@ -76,6 +76,8 @@ package struct NodeStatus: ReplyRecord, Decodable {
         package var lagMs: Int64 = 0
         package var types = ""
         package var attempts = 0
+        /// `store` or `commit`.
+        package var after: String?
     }
 
     /// An account's payouts that wait on the shards that the node leads.

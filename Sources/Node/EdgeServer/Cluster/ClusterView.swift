@@ -86,6 +86,23 @@ package final class ClusterView: GossipOwner {
     /// for a shard that is not served.
     package var copies: [[Int]] { known.withLock { $0.holders } }
 
+    /// One shard's part of `copies`.
+    package func holders(of shard: ShardID) -> [Int] { known.withLock { $0.holders[Int(shard)] } }
+
+    /// The other nodes that hold a shard, or that gossip has not given up. O(nodes + shards).
+    package var runningPeers: [Int] {
+        known.withLock { known in
+            var isRunning = known.plan.nodes.map {
+                known.states[$0.name] == .alive || known.states[$0.name] == .suspect
+            }
+            // A node that stops says goodbye before it hands over its shards.
+            for holders in known.holders {
+                if let first = holders.first { isRunning[first] = true }
+            }
+            return isRunning.indices.filter { isRunning[$0] && $0 != known.plan.own }
+        }
+    }
+
     /// Grows whenever gossip reports on a node.
     var stateChanges: Int { known.withLock { $0.stateChanges } }
 

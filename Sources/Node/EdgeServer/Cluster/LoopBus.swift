@@ -42,6 +42,8 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
     /// all accepted connections.
     package private(set) var refusals: [String: (end: BusEnd, at: NIODeadline)] = [:]
 
+    /// By connection: the pieces of a message about events that is not complete yet.
+    var eventPieces: [ObjectIdentifier: [UInt8]] = [:]
     private var asked = SlotTable<Asked>()
     private var owed = SlotTable<Owed>()
     private var held: [Held<HeldReply>] = []
@@ -297,6 +299,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
 
     package func linkDown(_ connection: BusConnection, _ end: BusEnd) {
         connections.removeAll { $0 === connection }
+        eventPieces[ObjectIdentifier(connection)] = nil
         replicas?.linkDown(connection)
         guard connection.isDialed, connection.purpose == .work else { return }
         if loop.index == 0 {
@@ -480,6 +483,8 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
             return received(pace: attached, on: connection)
         case .rooms(let key) where key == Self.proofKey:
             return received(proof: attached, on: connection)
+        case .rooms(let key) where key == Self.eventsKey:
+            return received(events: attached, on: connection)
         case .rooms(let key) where key == Self.accessNewsKey:
             return onFirstLoop { $0.loop.access.onNews?() }
         case .rooms(let key):

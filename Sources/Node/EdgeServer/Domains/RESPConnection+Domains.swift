@@ -36,8 +36,14 @@ extension RESPConnection {
                             "'\(userName)' may not use the group \(group); see its groups= in "
                                 + "DOWNPOUR_RESP_USERS"))
                 }
-                loop.coordinator.run(command, arguments) { [loop, ticket] in
-                    loop.coordinator.reply($0, to: ticket)
+                if command.inListener == .events, arguments.waitMs > 0,
+                    let feed = loop.shared.settings.events
+                {
+                    readEvents(from: feed, arguments)
+                } else {
+                    loop.coordinator.run(command, arguments) { [loop, ticket] in
+                        loop.coordinator.reply($0, to: ticket)
+                    }
                 }
             } else {
                 let (request, payload) = try command.request(arguments, ticket)

@@ -1,7 +1,7 @@
 import EdgeMachine
 import EdgeWire
 
-/// The commands with which consumer groups read the store's events. They belong to no shard.
+/// The commands with which consumer groups read events. They belong to no shard.
 package enum EventCommand: CaseIterable, Sendable {
     case read, ack, extend, nack, set, drop
 
@@ -87,6 +87,9 @@ package enum EventCommand: CaseIterable, Sendable {
         .init(
             "since", .number(0...UInt64(Int64.max)), .option, value: "ms",
             help: "In place of START: a new group starts with the events of this Unix time."),
+        .init(
+            "after", .choice(["store", "commit"]), .option,
+            help: "The group's AFTER, if this read creates it or adds a type."),
     ]
 
     private static let nackOptions: [CommandSpec.Argument] = [
@@ -112,6 +115,10 @@ package enum EventCommand: CaseIterable, Sendable {
         .init(
             "narrow", .choice(["yes", "no"]), .option, default: "no",
             help: "Whether TYPES may leave out a type that the group gets now (no)."),
+        .init(
+            "after", .choice(["store", "commit"]), .option,
+            help:
+                "When it gets an event: once that is stored, as at first, or once it is committed."),
     ]
 
     private static let lease = CommandSpec.Argument(

@@ -3,54 +3,53 @@ import EdgeReconciler
 import EdgeStores
 import EdgeTypes
 import EdgeWire
+import EventDelivery
 import EventQueues
-import Foundation
+import EventRuntime
 import NodeBasics
 import Strictness
 import Synchronization
 
-/// Runs the `EVENTS` commands against the store.
+/// Runs the `EVENTS` commands.
 public final class EventFeed: Sendable {
     /// The most commands in progress, including reads that wait.
-    private static let commandLimit = 256
-    /// How often a waiting read looks at the store, which other nodes write to as well.
-    private static let pollInterval = Duration.milliseconds(100)
-    /// How long a read passes over unwanted events, beyond its `WAIT`.
-    private static let searchTime = Duration.milliseconds(500)
+    static let commandLimit = 256
 
-    private let time: NodeTime
-    private let connections: EventConnections
-    private let written: ExtraEvents
-    private let rules: Rules
+    package let service: EventService
+    private let store: GroupStore
+    private let inMemory: MemoryGroups
+    private let inSQL: SQLGroups
     private let commandCount = Atomic(0)
-    private let isStopping = Atomic(false)
-    private let node = Mutex<(reconciler: Reconciler?, isUpgraded: @Sendable () -> Bool)>(
-        (nil, { false }))
-    /// When a waiting read of each idle group looks next. The others need not look as well.
-    private let nextPolls = Mutex<[String: ContinuousClock.Instant]>([:])
 
     /// - Parameter deadLimit: the most dead letters of one group.
     package init(
-        _ store: StoreURL, deadLimit: Int, time: NodeTime, written: ExtraEvents,
-        rules: Rules
+        _ url: StoreURL, service: EventService, isStoreShared: Bool, deadLimit: Int, time: NodeTime,
+        written: ExtraEvents, rules: Rules
     ) {
-        (self.written, self.rules) = (written, rules)
-        self.time = time
-        connections = EventConnections(store, deadLimit: deadLimit)
+        self.service = service
+        store = GroupStore(url, deadLimit: deadLimit, time: time, written: written, rules: rules)
+        inMemory = MemoryGroups(store, service)
+        inSQL = SQLGroups(store, isStoreShared: isStoreShared)
     }
 
     /// - Parameters:
-    ///   - reconciler: commands fail at once while its breaker is open.
-    ///   - isUpgraded: says whether every node of the cluster knows partitions.
-    package func attach(_ reconciler: Reconciler?, isUpgraded: @escaping @Sendable () -> Bool) {
-        node.withLock { $0 = (reconciler, isUpgraded) }
+    ///   - reconciler: commands that need the store fail at once while its breaker is open.
+    ///   - spoken: gives the cluster's protocol.
+    package func attach(_ reconciler: Reconciler?, spoken: @escaping @Sendable () -> UInt16) {
+        store.node.withLock { $0 = (reconciler, spoken) }
     }
 
     /// Makes reads that wait reply now, so that their connections can close.
-    package func endWaits() { isStopping.store(true, ordering: .relaxed) }
+    package func endWaits() {
+        inMemory.endWaits()
+        inSQL.endWaits()
+    }
 
-    package func stop() async { await connections.stop() }
+    package func stop() async { await store.connections.stop() }
 
+    private var backend: any GroupBackend { service.isInMemory ? inMemory : inSQL }
+
+    /// Cancelling the task ends a read's wait.
     func run(_ command: EventCommand, _ given: CommandArguments) async -> CoreAnswer {
         let running = commandCount.add(1, ordering: .relaxed).newValue
         defer { commandCount.subtract(1, ordering: .relaxed) }
@@ -60,7 +59,7 @@ public final class EventFeed: Sendable {
         do {
             return .body(try await reply(to: command, given))
         } catch is EventGroups.UpgradeInProgress {
-            return .error(.tryAgain, "a group can have options once every node is upgraded")
+            return .error(.tryAgain, "a group can have these options once every node is upgraded")
         } catch let error as EventGroups.WouldNarrow {
             // The clients' consumers recognise this error by the word NARROW.
             return .error(
@@ -74,6 +73,8 @@ public final class EventFeed: Sendable {
         } catch is EventGroups.TooManyGroups {
             let limit = EventGroups.groupLimit
             return .error(.full, "the store has \(limit) groups; remove one with EVENTS.DROP")
+        } catch is MemoryGroups.ShardUnserved {
+            return .error(.tryAgain, "the shard of some of these events has no primary; try again")
         } catch StoreError.unknownOutcome {
             return .error(.unknown, "the connection to the store broke while it was committing")
         } catch {
@@ -81,92 +82,72 @@ public final class EventFeed: Sendable {
         }
     }
 
-    private var nowMs: UnixMs { time.now().wallMs }
+    /// Gives back the events in the reply to a read, whose client has gone without getting it.
+    func giveBack(_ reply: CoreAnswer, of group: String) async {
+        guard case .body(.array(let events)) = reply, !events.isEmpty else { return }
+        let entries = events.compactMap { event -> Int64? in
+            guard case .array(let fields) = event, case .text(let id)? = fields.first else {
+                return nil
+            }
+            return EventGroups.entry(of: id[...])
+        }
+        // If this fails, the events come again when their lease ends.
+        _ = try? await backend.settle(.giveBack(delayMs: 0, failure: nil), entries, of: group)
+    }
 
     private func reply(to command: EventCommand, _ given: CommandArguments) async throws -> Value {
         let group = given.text("group") ?? ""
-        let count: Int
+        let leaseMs = Int64(given.number("lease") ?? 30_000)
+        let filter = try given.text("types").map { try EventFilter($0) }
+        let attempts = given.number("attempts").map { Int($0) }
+        let isEarly = given.text("after").map { $0 == "commit" }
+        let skipsHistory = given.text("start") == "next"
+        func settle(_ verdict: ReaderVerdict, _ ids: String) async throws -> Value {
+            let entries = try Self.entries(given.text(ids) ?? "")
+            return .integer(Int64(try await backend.settle(verdict, entries, of: group)))
+        }
         switch command {
-        case .read: return .array(try await read(group, given))
-        case .ack:
-            let entries = try Self.entries(given.text("id") ?? "")
-            count = try await withGroups { try $0.acknowledge(group, entries: entries) }
-        case .extend:
-            let entries = try Self.entries(given.text("ids") ?? "")
-            let leaseMs = Int64(given.number("lease") ?? 30_000)
-            count = try await withGroups {
-                try $0.extend(group, entries: entries, leaseMs: leaseMs, nowMs: self.nowMs)
-            }
+        case .read:
+            var read = GroupRead(
+                group: group, count: Int(given.number("count") ?? 100), leaseMs: leaseMs,
+                skipsHistory: skipsHistory,
+                deadline: .now + .milliseconds(given.number("wait") ?? 0))
+            (read.reader.filter, read.reader.attemptLimit) = (filter, attempts)
+            read.reader.isEarly = isEarly
+            read.reader.sinceMs = given.number("since").map { UnixMs($0) }
+            return Self.reply(try await self.read(read), isCounted: given.text("counted") == "yes")
+        case .ack: return try await settle(.acknowledge, "id")
+        case .extend: return try await settle(.extend(leaseMs: leaseMs), "ids")
         case .nack:
-            let entries = try Self.entries(given.text("ids") ?? "")
             let reason = (given.text("reason") ?? "").utf8.prefix(200).map { max($0, 0x20) }
             let failure =
                 given.text("untried") == "yes" ? nil : String(decoding: reason, as: UTF8.self)
-            count = try await withGroups {
-                try $0.giveBack(
-                    group, entries: entries, delayMs: Int64(given.number("delay") ?? 0),
-                    failure: failure, nowMs: self.nowMs)
-            }
+            return try await settle(
+                .giveBack(delayMs: Int64(given.number("delay") ?? 0), failure: failure), "ids")
         case .set:
-            let filter = try filter(of: group, given)
-            count = try await withGroups {
-                try $0.configure(
-                    group, filter: filter, attempts: given.number("attempts").map { Int($0) },
-                    mayNarrow: given.text("narrow") == "yes",
-                    skipsHistory: given.text("start") == "next", nowMs: self.nowMs) ? 1 : 0
-            }
-        case .drop: count = try await withGroups { try $0.drop(group) ? 1 : 0 }
-        }
-        return .integer(Int64(count))
-    }
-
-    private func read(_ group: String, _ given: CommandArguments) async throws -> [Value] {
-        let deadline = ContinuousClock.now + .milliseconds(given.number("wait") ?? 0)
-        let isCounted = given.text("counted") == "yes"
-        var reader = EventGroups.Reader()
-        reader.filter = try filter(of: group, given)
-        reader.attemptLimit = given.number("attempts").map { Int($0) }
-        reader.sinceMs = given.number("since").map { UnixMs($0) }
-        while true {
-            let page = try await withGroups { [reader] in
-                try $0.read(
-                    group, count: Int(given.number("count") ?? 100),
-                    leaseMs: Int64(given.number("lease") ?? 30_000),
-                    skipsHistory: given.text("start") == "next", reader: reader, nowMs: self.nowMs)
-            }
-            guard page.deliveries.isEmpty, !isStopping.load(ordering: .relaxed) else {
-                nextPolls.withLock { $0[group] = nil }
-                return page.deliveries.map {
-                    let json = isCounted ? CloudEvent.json($0.json, deliveries: $0.number) : $0.json
-                    return .array([.text($0.id), .text(json)])
-                }
-            }
-            if page.hasMore, deadline + Self.searchTime > .now { continue }
-            repeat {
-                let left = deadline - ContinuousClock.now
-                guard left > .zero, !isStopping.load(ordering: .relaxed) else { return [] }
-                try await Task.sleep(for: min(left, Self.pollInterval))
-            } while !takePoll(of: group)
+            let change = GroupChange(
+                group: group, filter: filter, attempts: attempts, isEarly: isEarly,
+                mayNarrow: given.text("narrow") == "yes", skipsHistory: skipsHistory)
+            return .integer(try await backend.set(change) ? 1 : 0)
+        case .drop: return .integer(try await backend.drop(group) ? 1 : 0)
         }
     }
 
-    private func filter(of group: String, _ given: CommandArguments) throws -> EventFilter? {
-        guard let filter = try given.text("types").map({ try EventFilter($0) }) else { return nil }
-        if let problem = filter.problem(of: "group \(group)", written),
-            rules.rejects(.unwrittenEvents, problem)
-        {
-            throw ArgumentError(problem)
+    private func read(_ read: GroupRead) async throws -> [DeliveredEvent] {
+        guard !service.isInMemory else { return try await inMemory.read(read) }
+        do { return try await inSQL.read(read) } catch {
+            // The upgrade has ended while the read was waiting.
+            guard service.isInMemory else { throw error }
+            return try await inMemory.read(read)
         }
-        return filter
     }
 
-    private func takePoll(of group: String) -> Bool {
-        nextPolls.withLock { polls in
-            if let next = polls[group], next > .now { return false }
-            if polls.count > Self.commandLimit { polls = [:] }
-            polls[group] = .now + Self.pollInterval
-            return true
-        }
+    private static func reply(_ events: [DeliveredEvent], isCounted: Bool) -> Value {
+        .array(
+            events.map {
+                let json = isCounted ? CloudEvent.json($0.json, deliveries: $0.number) : $0.json
+                return .array([.text(EventRow.name(of: $0.entry)), .text(json)])
+            })
     }
 
     private static func entries(_ list: String) throws -> [Int64] {
@@ -175,16 +156,5 @@ public final class EventFeed: Sendable {
             throw ArgumentError("give 1 to \(EventCommand.countLimit) ids of events, such as 12-7")
         }
         return entries
-    }
-
-    private func withGroups<Result: Sendable>(
-        _ body: @escaping @Sendable (EventGroups) throws -> Result
-    ) async throws -> Result {
-        let (reconciler, isUpgraded) = node.withLock { $0 }
-        try reconciler?.checkBreaker()
-        return try await connections.run {
-            $0.isUpgraded = isUpgraded()
-            return try body($0)
-        }
     }
 }

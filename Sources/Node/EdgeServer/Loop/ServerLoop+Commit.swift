@@ -62,6 +62,7 @@ extension ServerLoop {
     final func takeCommit() {
         commit.takeReport(nowNs: shared.settings.clock().monotonicNs)
         releaseHeld()
+        releaseEvents()
         postMail()
         bus?.flush()
         tellDisk()

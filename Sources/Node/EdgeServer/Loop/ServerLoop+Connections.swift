@@ -29,6 +29,7 @@ extension ServerLoop {
         now = shared.settings.clock()
         let nowMs = nowMs
         sweepDeadlines()
+        if !isHalted { sweepEvents() }
         for connection in connections.slots { connection?.sweep(nowMs: nowMs) }
         enforceBufferBudget()
         if shared.isClosingNow { finishIdle() }

@@ -5,6 +5,7 @@ import EdgeMemory
 import EdgeReplica
 import EdgeTypes
 import EdgeWire
+import EventDelivery
 public import NIOCore
 import NodeBasics
 import Pools
@@ -57,6 +58,8 @@ public class ServerLoop: @unchecked Sendable {
     package final var bus: LoopBus?
     /// Nil until something about rooms happens on this loop.
     package final private(set) var startedRooms: RoomLoop?
+    /// Nil until the node knows a consumer group or a sink.
+    final var eventTap: EventTap?
     /// The regions that names may carry. The bus keeps it up to date.
     final var homeRegions: [HomeRegion] = []
     /// The layout that users are routed by; nil on a lone node. The bus keeps it up to date.
@@ -273,6 +276,7 @@ public class ServerLoop: @unchecked Sendable {
 
     /// Carries out the effects of a step.
     final func execute() {
+        if let eventTap { tapStep(eventTap) }
         commit.submit(&effects, nowNs: now.monotonicNs)
         let isReplicated = commit.gate.isReplicated
         if isReplicated { executeReplicas() }
@@ -291,6 +295,7 @@ public class ServerLoop: @unchecked Sendable {
             if commit.holdsClients { for connection in connections.slots { connection?.hold() } }
         }
         if isReplicated { releaseHeld() } else { releaseSignals() }
+        if eventTap != nil { releaseEvents() }
     }
 
     private final func deliverReplies(_ position: UInt64) {

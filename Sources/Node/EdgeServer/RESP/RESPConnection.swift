@@ -35,6 +35,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     private(set) lazy var actor = userName.bytes
     /// The requests that may still wait for a lock, oldest first.
     var lockWaits: [(position: UInt32, wait: LockWait)] = []
+    var eventReads: [(position: UInt32, task: Task<CoreAnswer, Never>)] = []
     var clientName = Text64()
     var library = (name: "", version: "")
     let openedMs: Int64
@@ -80,6 +81,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
 
     func channelInactive(context: ChannelHandlerContext) {
         abandonLockWaits()
+        abandonEventReads()
         closed()
         pending = ByteBuffer()
     }
@@ -101,7 +103,10 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     }
 
     private func finishAfterInput() {
-        if hasInputEnded { abandonLockWaits() }
+        if hasInputEnded {
+            abandonLockWaits()
+            abandonEventReads()
+        }
         if hasInputEnded, pauses.isDisjoint(with: .decoding) { finish() }
     }
 

@@ -4,7 +4,7 @@ import EdgeJournal
 import EdgeMachine
 import EdgeServer
 import EdgeTypes
-import EventQueues
+import EventDelivery
 import Logging
 import NIOCore
 import NodeBasics
@@ -95,7 +95,7 @@ package final class LimitWatch: Sendable {
         }
         for group in await runner.groupWatch?.known ?? [] {
             use.note("dead_letters", group.deadLetters, of: options.sinks.deadLimit)
-            use.note("unacknowledged_events", group.open, of: QueueStanding.openLimit)
+            use.note("unacknowledged_events", group.open, of: QueueLimits.open)
         }
         return use
     }

@@ -73,6 +73,8 @@ public struct NodeOptions: Sendable {
     package var isStoreShared: Bool {
         cluster?.replicas != nil || storeURL != nil || (cluster?.nodes.count ?? 1) == 1
     }
+    /// The most memory of the ring of recent events.
+    public var eventMemoryBytes = 64 << 20
     /// Replicas of the store that answer questions about the past; empty: the store does.
     public var storeReadURLs: [StoreURL] = []
     /// Nil unless the topology says `arbiter: etcd`.
@@ -158,7 +160,7 @@ public struct NodeOptions: Sendable {
         if cluster == nil, !join.isEmpty { found.append("--join needs --topology") }
         found += unreadable()
         found += retentionProblems()
-        found += sinks.problems(hasStore: storeURL != "none")
+        found += sinks.problems(hasStore: storeURL != "none", isStoreShared: isStoreShared)
         if rules.has(.unwrittenEvents) { found += unwrittenSinkEvents }
         if drainMs < 0 || drainMs > 3_600_000 {
             found.append("--drain: expected 0s to 1h, got \(drainMs) ms")

@@ -2,8 +2,8 @@ import EdgeLedger
 import EdgeReconciler
 
 extension DeferredSchema {
-    /// The statements that take the `newest` version out of a store in which it is still deferred;
-    /// empty if nothing is left of it. It changes nothing. O(rows).
+    /// The statements that take the versions from `ownBooks` on out of a store in which they are still
+    /// deferred; empty if nothing is left of them. It changes nothing. O(rows).
     ///
     /// An earlier release dumps every column that it finds, and cannot restore those that it does
     /// not know. The indexes stay, since they do no harm and take long to build.
@@ -12,38 +12,53 @@ extension DeferredSchema {
     package static func undoing(_ connection: any DumpConnection, _ engine: StoreEngine) throws
         -> [String]
     {
-        let finished = StoreError.notForThis(
-            "the upgrade to schema \(newest) is finished; only a backup from before it leads back")
-        let shown = try connection.primaryTexts("SELECT max(number) FROM schema_migrations")
-        guard Int(shown[0]) ?? 0 < newest else { throw finished }
+        let shown = Int(try connection.primaryTexts("SELECT max(number) FROM schema_migrations")[0])
+        guard let shown, shown < newest else { throw finished(newest) }
+        // The latest goes first, so that a later migration completes what an interrupted undo left.
+        let statements = try marks.reversed().filter { $0.version > max(shown, current) }.flatMap {
+            try undoing($0, connection, engine)
+        }
+        guard let server = connection as? MySQLConnection else { return statements }
+        return try statements.map(MySQLDialect(server).fill)
+    }
+
+    private static func finished(_ version: Int) -> StoreError {
+        .notForThis(
+            "the upgrade to schema \(version) is finished; only a backup from before it leads back")
+    }
+
+    private static func undoing(
+        _ mark: (version: Int, row: Int, name: String), _ connection: any DumpConnection,
+        _ engine: StoreEngine
+    ) throws -> [String] {
         let dialect: Dialects = engine == .mysql ? .mysql : .sqlite
-        let versions = StoreSchema.versions(dialect)
-        let (version, mark) = (versions[newest - 1], marks[marks.count - 1])
-        precondition(version.newTables.isEmpty, "new tables would have to be dropped too")
+        let version = StoreSchema.versions(dialect)[mark.version - 1]
         let columns = try version.newColumns.filter { table, column in
             try columnNames(of: table, connection, engine).contains(column.name)
         }
-        guard !columns.isEmpty else { return [] }
-        for (table, column) in columns where try hasValue(column.name, of: table, connection) {
-            throw finished
+        let tables = try version.newTables.filter {
+            try !columnNames(of: $0.name, connection, engine).isEmpty
+        }
+        guard !columns.isEmpty || !tables.isEmpty else { return [] }
+        for (table, column) in columns + tables.map({ ($0.name, $0.columns[0]) })
+        where try hasValue(column.name, of: table, connection) {
+            throw finished(mark.version)
         }
 
-        // The record goes first, so that a later migration completes what an interrupted undo left.
         var statements = [
-            "UPDATE schema_migrations SET name = '\(versions[mark.row - 1].name)' "
+            "UPDATE schema_migrations SET name = '\(recordedNames(engine)[mark.row - 1])' "
                 + "WHERE name = '\(mark.name)'"
         ]
         for view in version.views {
-            precondition(view.schemas[0] < newest, "a new view would have to be dropped")
-            let definition = "VIEW `\(view.name)` AS \(view.query(dialect, newest - 1))"
+            precondition(view.schemas[0] < mark.version, "a new view would have to be dropped")
+            let definition = "VIEW `\(view.name)` AS \(view.query(dialect, mark.version - 1))"
             statements +=
                 engine == .mysql
                 ? ["CREATE OR REPLACE \(MySQLDialect.invoker)\(definition)"]
                 : ["DROP VIEW `\(view.name)`", "CREATE \(definition)"]
         }
-        statements += columns.map { "ALTER TABLE `\($0.table)` DROP COLUMN `\($0.column.name)`" }
-        guard let server = connection as? MySQLConnection else { return statements }
-        return try statements.map(MySQLDialect(server).fill)
+        return statements + tables.map { "DROP TABLE `\($0.name)`" }
+            + columns.map { "ALTER TABLE `\($0.table)` DROP COLUMN `\($0.column.name)`" }
     }
 
     private static func columnNames(

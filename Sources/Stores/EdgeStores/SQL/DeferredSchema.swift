@@ -5,9 +5,9 @@ import Foundation
 /// Keeps the numbers of later schemas from a store until all its nodes are upgraded.
 ///
 /// Releases from 79132b5 on serve with a later schema, but back up only a store whose number is their
-/// own: 14, 16, 17 or 18. So a store that is found at one of these gets the new tables at once, in ways
-/// that those releases overlook: 15 and 16 are recorded as negative numbers, 17 as 0, and 18 and 19 in
-/// the names of migrations 1 and 2. The new tables and columns stay empty until the cluster speaks
+/// own: 14, or 16 to 19. So a store that is found at one of these gets the new tables at once, in ways
+/// that those releases overlook: 15 and 16 are recorded as negative numbers, 17 as 0, and 18 to 20 in
+/// the names of migrations 1 to 3. The new tables and columns stay empty until the cluster speaks
 /// their protocol.
 public enum DeferredSchema {
     /// The numbers that such a store shows meanwhile.
@@ -17,12 +17,14 @@ public enum DeferredSchema {
     public static let latest = 17
     /// The versions that have no row while they are deferred.
     public static let current = 18
-    public static let newest = 19
+    public static let ownBooks = 19
+    public static let newest = 20
 
     /// For each of those, the migration in whose name it is recorded, and that name.
     static let marks = [
         (version: current, row: 1, name: "tables; \(current) is deferred"),
-        (version: newest, row: 2, name: "views; \(newest) is deferred"),
+        (version: ownBooks, row: 2, name: "views; \(ownBooks) is deferred"),
+        (version: newest, row: 3, name: "+\(newest) is deferred"),
     ]
     /// Nodes fill these at once. A backup needs neither.
     private static let transientTables = ["sink_seats", "sink_partitions"]
@@ -34,7 +36,7 @@ public enum DeferredSchema {
 
     /// True if a store that shows this version may have later migrations.
     package static func mayHide(behind shown: Int) -> Bool {
-        [earlier, previous, latest, current].contains(shown)
+        [earlier, previous, latest, current, ownBooks].contains(shown)
     }
 
     /// The number to record for a migration of a store that showed version `found` when it was opened.
@@ -57,7 +59,7 @@ public enum DeferredSchema {
         guard mayHide(behind: shown) else { return }
         var tables = shown == earlier ? ["log_batches", "checkpoints", "purchases"] : []
         let applied = try connection.texts("SELECT \(version) FROM schema_migrations")
-        for number in [latest, current, newest]
+        for number in [latest, current, ownBooks, newest]
         where number > shown && applied.contains("\(number)") {
             tables += StoreSchema.tables.filter { $0.schema == number && $0.dialects == .all }.map(
                 \.name
@@ -88,7 +90,7 @@ public enum DeferredSchema {
     ///
     /// - Throws: `StoreError`; also if the migration has not been applied yet.
     public static func publish(_ number: Int, in store: StoreURL) throws {
-        precondition([previous, latest, current, newest].contains(number))
+        precondition([previous, latest, current, ownBooks, newest].contains(number))
         let connection = try connect(store)
         let found = try connection.primaryTexts(
             "SELECT number FROM schema_migrations WHERE \(version) = \(number)")
@@ -100,7 +102,7 @@ public enum DeferredSchema {
             try connection.execute(
                 "UPDATE schema_migrations SET number = \(latest) WHERE number = 0")
         }
-        let names = StoreSchema.versions(.mysql).map(\.name)
+        let names = recordedNames(store.engine)
         for mark in marks where mark.version <= number {
             let isMarked = try !connection.texts(
                 "SELECT 1 FROM schema_migrations WHERE name = '\(mark.name)'"
@@ -112,7 +114,7 @@ public enum DeferredSchema {
             let nowMs = Int64(Date().timeIntervalSince1970 * 1_000)
             try connection.execute(
                 "REPLACE INTO schema_migrations VALUES "
-                    + "(\(mark.version), '+\(names[mark.version - 1])', \(nowMs))")
+                    + "(\(mark.version), '\(names[mark.version - 1])', \(nowMs))")
         }
         if store.engine == .sqlite {
             // Another node may have published a later version meanwhile.
@@ -120,6 +122,13 @@ public enum DeferredSchema {
             try connection.execute("PRAGMA user_version = \(shown)")
         }
         try connection.execute("COMMIT")
+    }
+
+    /// The names of all migrations, as `schema_migrations` has them.
+    static func recordedNames(_ engine: StoreEngine) -> [String] {
+        StoreSchema.versions(engine == .mysql ? .mysql : .sqlite).map {
+            ($0.isAdditive ? "+" : "") + $0.name
+        }
     }
 
     /// True once every node that writes to the store knows the `latest` schema.

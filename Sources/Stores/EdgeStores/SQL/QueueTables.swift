@@ -15,6 +15,10 @@ package struct QueueTables: Sendable {
     package let partitions: SQLTable
     /// The column in which a partition says who is working on its events.
     package let leaseColumn: String
+    /// One row for each reader whose events are delivered from memory. Its changes lock that row.
+    package let terms: SQLTable
+    /// For each shard, the entry after which a reader that takes wins gets them from `claims`.
+    package let winStarts: SQLTable
     /// All tables that have rows under a reader's name, in the order in which they are locked.
     package let names: [String]
 
@@ -38,6 +42,7 @@ package struct QueueTables: Sendable {
         Projection.Table(
             "event_deliveries", schema: 13, keyColumns: 2,
             [("name", .id), ("entry_id", .integer), ("due_at", .integer)]),
+        terms("event_terms"), positions("event_win_starts", schema: 20),
     ]
 
     private static let sinkTables = [
@@ -57,12 +62,15 @@ package struct QueueTables: Sendable {
                 ("name", .id), ("seat", .integer), ("sender", .id), ("beat", .integer),
                 ("renewed_at", .integer), ("failures", .integer), ("last_error", .text),
             ]),
+        terms("sink_terms"), positions("sink_win_starts", schema: 20),
     ]
 
     private init(_ tables: [Projection.Table], _ partitions: StoreTable) {
         registry = tables[0].name
         positions = SQLTable(StoreTable(tables[1]), .replace)
         retries = SQLTable(StoreTable(tables[2]), .replace)
+        terms = SQLTable(StoreTable(tables[tables.count - 2]), .replace)
+        winStarts = SQLTable(StoreTable(tables[tables.count - 1]), .replace)
         self.partitions = SQLTable(partitions, .replace)
         leaseColumn = partitions.columns[2].name
         names = [registry, partitions.name] + tables.dropFirst().map(\.name)
@@ -77,6 +85,16 @@ package struct QueueTables: Sendable {
         Projection.Table(
             name, schema: schema, keyColumns: 2,
             [("name", .id), ("shard", .integer), ("sequence", .integer)])
+    }
+
+    /// A group's types are in `event_options`, so only a sink has them here.
+    private static func terms(_ name: String) -> Projection.Table {
+        Projection.Table(
+            name, schema: 20,
+            [
+                ("name", .id), ("incarnation", .integer), ("revision", .integer),
+                ("after_commit", .integer), ("takes_wins", .integer), ("types", .text),
+            ])
     }
 
     private static func retries(_ name: String, schema: Int) -> Projection.Table {
@@ -95,6 +113,19 @@ package struct QueueTables: Sendable {
         SELECT (w.shard << 48) + MIN(COALESCE(p.sequence, 0)) + 1
         FROM watermarks w CROSS JOIN \(registry) r
         LEFT JOIN \(positions.name) p ON p.name = r.name AND p.shard = w.shard GROUP BY w.shard
+        """
+    }
+
+    /// A query for each shard's first claim that some reader still has to get as an event.
+    package var selectFirstUnreadWin: String {
+        """
+        SELECT (w.shard << 48) + 1 + MIN(
+            CASE WHEN COALESCE(p.sequence, 0) > COALESCE(s.sequence, 0) THEN p.sequence
+            ELSE COALESCE(s.sequence, 0) END)
+        FROM watermarks w CROSS JOIN \(terms.name) t
+        LEFT JOIN \(positions.name) p ON p.name = t.name AND p.shard = w.shard
+        LEFT JOIN \(winStarts.name) s ON s.name = t.name AND s.shard = w.shard
+        WHERE t.takes_wins = 1 GROUP BY w.shard
         """
     }
 }

@@ -40,7 +40,7 @@ enum StoredInstallation {
         guard let found = try read(engine) else { return nil }
         if isUpgraded || found.isInSource { return found }
         let shown = try engine.integers(
-            "SELECT number FROM schema_migrations WHERE number = \(DeferredSchema.newest)", [])
+            "SELECT number FROM schema_migrations WHERE number = \(DeferredSchema.ownBooks)", [])
         return shown.isEmpty ? nil : found
     }
 

@@ -114,10 +114,23 @@ final class PoolExport {
 
     private func moveClaims() throws {
         let index = ClaimUserIndex(engine)
+        var unread: [ShardID: Int64] = [:]
+        for tables in [QueueTables.groups, .sinks] {
+            for entry in try engine.integers(tables.selectFirstUnreadWin, []) {
+                let shard = EntryID.shard(of: entry)
+                unread[shard] = min(entry, unread[shard] ?? .max)
+            }
+        }
+        // A consumer group or a sink that takes wins reads them from these rows.
+        func mayGo(_ claim: TableRows.Row) -> Bool {
+            let id = claim.integer("grant_id")
+            return id < unread[EntryID.shard(of: id)] ?? .max
+                && isOld(claim, key: "grant_id", time: "granted_at")
+        }
         try scan("claims", key: "grant_id", pool: "pool", time: "granted_at", of: rains) { keys in
             try export.move {
                 let claims = try TableRows("claims", keys, engine)
-                return [claims.filter { isOld($0, key: "grant_id", time: "granted_at") }]
+                return [claims.filter(mayGo)]
             } alongside: {
                 try index.remove($0)
             }

@@ -165,16 +165,13 @@ extension StoreTable {
 
     /// Entry ids are in order within each shard. Numbers from the server would not be: of two
     /// nodes, the one with the lower number may commit last. A null `source` stands for `/downpour`.
+    /// In MySQL, a store from before schema 20 also has indexes of `id` and `time`, which no query uses.
     public static let outbox = StoreTable(
         "outbox",
         [
             .required("entry_id"), .required("id", .id), .required("type", .label),
             .required("subject", .label), .required("time"), .required("data", .longText),
             .optional("source", .id, schema: 19),
-        ],
-        indexes: [
-            Index("outbox_by_id", ["id"], isUnique: true, in: .mysql),
-            Index("outbox_by_time", ["time"], in: .mysql),
         ])
 
     public static let watermarks = StoreTable(

@@ -2,7 +2,7 @@ import EdgeLedger
 import EdgeTypes
 
 /// Some of the partitions of a group or sink. A shard's partition is its number modulo `count`.
-package struct Partitions: OptionSet, Sendable {
+package struct Partitions: OptionSet, Hashable, Sendable {
     /// Stored rows depend on it.
     package static let count = 16
     package static let all = Partitions(rawValue: .max)
@@ -11,13 +11,15 @@ package struct Partitions: OptionSet, Sendable {
 
     package init(rawValue: UInt16) { self.rawValue = rawValue }
 
-    init(numbers: some Sequence<Int>) { rawValue = numbers.reduce(0) { $0 | 1 << $1 } }
+    package init(numbers: some Sequence<Int>) { rawValue = numbers.reduce(0) { $0 | 1 << $1 } }
 
     package init(entries: some Sequence<Int64>) { self.init(numbers: entries.map(Self.number)) }
 
-    static func number(of entry: Int64) -> Int { Int(EntryID.shard(of: entry)) % count }
+    package static func number(of entry: Int64) -> Int { Int(EntryID.shard(of: entry)) % count }
 
-    var numbers: [Int] { (0..<Self.count).filter { rawValue >> $0 & 1 == 1 } }
+    package var numbers: [Int] { (0..<Self.count).filter { rawValue >> $0 & 1 == 1 } }
+
+    func has(_ shard: ShardID) -> Bool { (rawValue >> (Int(shard) % Self.count)) & 1 == 1 }
 
     /// What these partitions get when `total` is dealt out to all of them.
     package func share(of total: Int) -> Int {
@@ -30,7 +32,7 @@ package struct Partitions: OptionSet, Sendable {
     ///   - senders: the nodes that have a seat.
     ///   - holders: who holds each partition now.
     ///   - busy: those in which `node` waits for a reply. It keeps them until then.
-    static func next(
+    package static func next(
         for node: String, senders: Set<String>, holders: [Int: String], busy: Partitions
     ) -> Partitions {
         guard let rank = senders.sorted().firstIndex(of: node) else { return [] }

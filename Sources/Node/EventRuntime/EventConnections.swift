@@ -4,8 +4,8 @@ import EventQueues
 import NIOPosix
 import Synchronization
 
-/// The threads and store connections on which a node runs `EVENTS` commands side by side.
-final class EventConnections: Sendable {
+/// The threads and store connections on which a node works on its queues of events.
+package final class EventConnections: Sendable {
     // SAFETY: a connection is either in `idle`, or used by the one thread that took it from there.
     private struct Idle: @unchecked Sendable {
         let groups: EventGroups
@@ -22,21 +22,26 @@ final class EventConnections: Sendable {
     private let threads: NIOThreadPool
     private let idle = Mutex<[Idle]>([])
 
-    init(_ store: StoreURL, deadLimit: Int) {
+    package init(_ store: StoreURL, deadLimit: Int, threads count: Int) {
         self.store = store
         self.deadLimit = deadLimit
-        // SQLite has one writer at a time.
-        let count = if case .sqlite = store { 1 } else { 8 }
         threads = NIOThreadPool(numberOfThreads: count)
         threads._start(threadNamePrefix: "events-")
     }
 
-    func stop() async {
+    package func stop() async {
         try? await threads.shutdownGracefully()
         idle.withLock { $0 = [] }
     }
 
-    func run<Result: Sendable>(_ body: @escaping @Sendable (EventGroups) throws -> Result)
+    /// As `stop`, without waiting for work that hangs in the store.
+    func stopSoon() { threads.shutdownGracefully { [self] _ in idle.withLock { $0 = [] } } }
+
+    package func closeIdle() {
+        threads.submit { [self] _ in _ = idle.withLock { exchange(&$0, with: []) } }
+    }
+
+    package func run<Result: Sendable>(_ body: @escaping @Sendable (EventGroups) throws -> Result)
         async throws -> Result
     {
         let queuedAt = ContinuousClock.now

@@ -35,14 +35,17 @@ package struct EventFilter: Sendable {
     }
 
     /// The types that this filter matches and `other` does not.
-    func types(missingFrom other: EventFilter) -> [String] {
+    package func types(missingFrom other: EventFilter) -> [String] {
         Self.knownTypes.filter { matches($0) && !other.matches($0) }
     }
 
     /// What is wrong if an item matches only types that a node does not write; otherwise nil.
     ///
-    /// - Parameter reader: names the group or the sink.
-    package func problem(of reader: String, _ written: ExtraEvents) -> String? {
+    /// - Parameters:
+    ///   - reader: names the group or the sink.
+    ///   - isEarly: true for `AFTER commit`, which gets wins without a setting of the nodes.
+    package func problem(of reader: String, _ written: ExtraEvents, isEarly: Bool) -> String? {
+        let written = isEarly && namesWins ? written.union(.rainClaimed) : written
         let awaited = patterns.flatMap { pattern -> [String] in
             let types = EventType.allCases.filter { Self.matches($0.rawValue, pattern) }
             return types.contains(where: written.admits) ? [] : types.map(\.rawValue)
@@ -53,9 +56,16 @@ package struct EventFilter: Sendable {
             + "start the nodes with --extra-events \(list)"
     }
 
-    func union(_ other: EventFilter) -> EventFilter { Self(unchecked: text + "," + other.text) }
+    package func union(_ other: EventFilter) -> EventFilter {
+        Self(unchecked: text + "," + other.text)
+    }
 
-    var text: String { Set(patterns).sorted().joined(separator: ",") }
+    package var text: String { Set(patterns).sorted().joined(separator: ",") }
+
+    /// True if an item is `rain.claimed` itself, and not a prefix.
+    package var namesWins: Bool { patterns.contains(EventType.rainClaimed.rawValue) }
+
+    package var types: EventTypes { EventTypes(EventType.allCases.filter { matches($0.rawValue) }) }
 
     package func matches(_ type: String) -> Bool { patterns.contains { Self.matches(type, $0) } }
 

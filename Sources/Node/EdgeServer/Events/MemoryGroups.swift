@@ -1,0 +1,122 @@
+import EdgeReconciler
+import EdgeTypes
+import EventDelivery
+import EventQueues
+import EventRuntime
+import Synchronization
+
+/// Gets events from the shards' primaries. Only creating, changing and dropping a group need the store.
+final class MemoryGroups: GroupBackend {
+    /// Some events' shard has had no primary for a few seconds.
+    struct ShardUnserved: Error {}
+
+    private let store: GroupStore
+    private let service: EventService
+    private let isStopping = Atomic(false)
+
+    init(_ store: GroupStore, _ service: EventService) {
+        self.store = store
+        self.service = service
+    }
+
+    func endWaits() {
+        isStopping.store(true, ordering: .relaxed)
+        service.post { $0.endWaits() }
+    }
+
+    func read(_ read: GroupRead) async throws -> [DeliveredEvent] {
+        var terms = try await terms(of: read.group)
+        // The group can be dropped or narrowed while the read waits.
+        for _ in 0..<8 {
+            try await prepare(for: read, terms)
+            let left = isStopping.load(ordering: .relaxed) ? .zero : read.deadline - .now
+            let outcome = await service.read(
+                read.group, takes: read.reader.filter?.types, count: read.count,
+                leaseMs: read.leaseMs,
+                waitMs: Int64((max(left, .zero) / .milliseconds(1)).rounded(.up)))
+            switch outcome {
+            case .events(let events): return events
+            case .blocked: throw StoreError.locked("the group's next events are in the store")
+            case .needsGroup where Task.isCancelled: return []
+            case .needsGroup: terms = try await self.terms(of: read.group)
+            }
+        }
+        throw StoreError.locked("the group keeps changing")
+    }
+
+    /// Creates the group, or gives it the reader's types, if it needs that.
+    private func prepare(for read: GroupRead, _ terms: QueueTerms?) async throws {
+        let (reader, filter) = (read.reader, read.reader.filter)
+        let isChange = terms.map { terms in
+            filter.map { !$0.types.isSubset(of: terms.types) } == true
+                || (terms.isEarly && !terms.takesWins && filter?.namesWins == true)
+        }
+        let isEarly = (isChange == false ? nil : reader.isEarly) ?? terms?.isEarly ?? false
+        try store.check(filter, of: read.group, isEarly: isEarly)
+        guard isChange != false else { return }
+        try await change(read.group) {
+            try $0.prepare(read.group, for: reader, skipsHistory: read.skipsHistory, nowMs: $1)
+        }
+    }
+
+    func settle(_ verdict: ReaderVerdict, _ entries: [Int64], of group: String) async throws -> Int
+    {
+        guard let terms = try await terms(of: group) else { return 0 }
+        let result = await service.call { $0.settle(verdict, entries, of: terms, then: $1) }
+        guard let settled = result ?? nil else { throw ShardUnserved() }
+        return settled.count
+    }
+
+    func set(_ change: GroupChange) async throws -> Bool {
+        let terms = try await terms(of: change.group)
+        let filter =
+            change.filter
+            ?? terms.flatMap {
+                $0.isEarly && change.isEarly == false ? EventFilter(unchecked: $0.filterText) : nil
+            }
+        try store.check(
+            filter, of: change.group, isEarly: change.isEarly ?? terms?.isEarly ?? false)
+        // Consumers set their options whenever they start, which must work while the store is down.
+        if let terms, change.filter?.text ?? terms.filterText == terms.filterText,
+            change.attempts ?? terms.attemptLimit ?? 0 == terms.attemptLimit ?? 0,
+            change.isEarly ?? terms.isEarly == terms.isEarly
+        {
+            return false
+        }
+        if let lost = change.filter.flatMap({ terms?.types.subtracting($0.types).names.first }),
+            !change.mayNarrow
+        {
+            throw EventGroups.WouldNarrow(type: lost)
+        }
+        return try await self.change(change.group) { try change.apply(to: $0, nowMs: $1) }
+    }
+
+    func drop(_ group: String) async throws -> Bool {
+        _ = try await terms(of: group)
+        return try await change(group) { groups, _ in try groups.drop(group) }
+    }
+
+    /// Nil if the store has no such group either.
+    private func terms(of group: String) async throws -> QueueTerms? {
+        let found: (terms: QueueTerms?, isSure: Bool)? = await service.call { hub, done in
+            if let terms = hub.terms(of: .group(group)) { return done((terms, true)) }
+            hub.refresh { done((hub.terms(of: .group(group)), $0)) }
+        }
+        guard let found, found.terms != nil || found.isSure else {
+            throw StoreError.locked("the list of groups cannot be read")
+        }
+        return found.terms
+    }
+
+    private func change<Result: Sendable>(
+        _ group: String, _ body: @escaping @Sendable (EventGroups, UnixMs) throws -> Result
+    ) async throws -> Result {
+        let result = try await store.run(isInMemory: true, body)
+        store.connections.closeIdle()
+        let isKnown = await service.call { $0.announce([.group(group)], then: $1) }
+        guard isKnown == true else {
+            throw StoreError.unknownOutcome("the change cannot be read back")
+        }
+        return result
+    }
+}

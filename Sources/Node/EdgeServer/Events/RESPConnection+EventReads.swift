@@ -1,0 +1,26 @@
+import Coordinator
+import EdgeMachine
+import EdgeTypes
+import NIOCore
+
+/// Ends the `EVENTS.READ` of a client that hangs up, so that it leases no event to nobody.
+extension RESPConnection {
+    /// Runs a read that has a `WAIT`. Call it before the command is counted as sent.
+    func readEvents(from feed: EventFeed, _ arguments: CommandArguments) {
+        let ticket = ticket
+        let task = Task { await feed.run(.read, arguments) }
+        eventReads.append((ticket.position, task))
+        loop.eventLoop.makeFutureWithTask { await task.value }.assumeIsolated().whenSuccess {
+            [self] reply in
+            eventReads.removeAll { $0.position == ticket.position }
+            // The read may also have run out of time.
+            guard context != nil, ticket.position &- nextOut < outstanding else {
+                Task { await feed.giveBack(reply, of: arguments.text("group") ?? "") }
+                return
+            }
+            loop.coordinator.reply(reply, to: ticket)
+        }
+    }
+
+    func abandonEventReads() { for read in eventReads { read.task.cancel() } }
+}

@@ -1,0 +1,248 @@
+import EdgeJournal
+import EdgeLedger
+import EdgeReconciler
+import EdgeStores
+import EdgeTypes
+import EventDelivery
+import EventQueues
+import Logging
+import NIOCore
+import NIOPosix
+import NodeBasics
+import Synchronization
+
+/// Runs a node's `EventHub` on a thread of its own, and gives it the clock, the store and the bus.
+///
+/// Any thread may call it. The members of `EventHost` are for the hub alone.
+package final class EventService: EventHost, @unchecked Sendable {
+    // SAFETY: the hub and its timer are used only on `eventLoop`. All other state guards itself.
+
+    /// The rest of the node. The closures may be called on any thread.
+    package struct Node: Sendable {
+        /// True once the cluster delivers events from memory.
+        package var isInMemory: @Sendable () -> Bool = { false }
+        package var installation: @Sendable () -> Installation? = { nil }
+        package var peers: @Sendable () -> [Int] = { [] }
+        package var holders: @Sendable (ShardID) -> [Int] = { _ in [] }
+        package var send: @Sendable ([UInt8], _ node: Int) -> Void = { _, _ in }
+        package var capture: @Sendable (Capture) -> Void = { _ in }
+        /// Jobs fail at once while its breaker is open.
+        package var reconciler: Reconciler?
+
+        package init() {}
+    }
+
+    /// How often the hub is given all of the reconciler's watermarks, besides those of each batch.
+    private static let upkeepMs: Int64 = 500
+
+    private let settings: EventHub.Settings
+    private let time: NodeTime
+    private let log: Logger
+    private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    private let eventLoop: any EventLoop
+    private let connections: EventConnections
+    private let wiring = Mutex(Node())
+    private let isOpen = Mutex(true)
+    private let wantsMarks = Atomic(false)
+    private let figures = Mutex((ringBytes: 0, evictedCount: UInt64(0)))
+
+    private var node = Node()
+    private lazy var hub = EventHub(settings, host: self)
+    private var timer: (task: Scheduled<Void>, atMs: Int64)?
+    /// True once the hub may use the store by itself.
+    private var isStarted = false
+    private var wentBack: UInt64 = 0
+    private var upkeepAtMs: Int64 = 0
+    private var warnedMs = Int64.min / 2
+
+    package init(_ settings: EventHub.Settings, store: StoreURL, time: NodeTime, log: Logger) {
+        self.settings = settings
+        self.time = time
+        self.log = log
+        eventLoop = group.next()
+        connections = EventConnections(store, deadLimit: settings.deadLimit, threads: 3)
+        eventLoop.execute { ThreadName.set("event-hub") }
+    }
+
+    package var isInMemory: Bool { wiring.withLock { $0.isInMemory }() }
+    package var ringLimitBytes: Int { settings.ringBytes }
+    package var ringFigures: (ringBytes: Int, evictedCount: UInt64) { figures.withLock { $0 } }
+
+    package func attach(_ node: Node) {
+        wiring.withLock { $0 = node }
+        post { [self] _ in self.node = node }
+    }
+
+    /// Lets the hub look for queues in the store, once the cluster delivers events from memory.
+    package func start() { post { [self] _ in isStarted = true } }
+
+    /// Saves the queues' progress, if the store takes it soon, and ends the thread.
+    package func stop() async {
+        _ = await call { [self] hub, done in
+            var once: (() -> Void)? = { done(()) }
+            hub.flush { once.take()?() }
+            eventLoop.assumeIsolated().scheduleTask(in: .seconds(2)) { once.take()?() }
+        }
+        _ = await call { [self] _, done in
+            isOpen.withLock { $0 = false }
+            timer.take()?.task.cancel()
+            done(())
+        }
+        connections.stopSoon()
+        try? await group.shutdownGracefully()
+    }
+
+    // MARK: Calls of the hub
+
+    /// Runs an action on the hub's thread.
+    ///
+    /// - Returns: false, and nothing runs, once the service has stopped.
+    @discardableResult
+    package func post(_ action: @escaping @Sendable (EventHub) -> Void) -> Bool {
+        isOpen.withLock { isOpen in
+            if isOpen { eventLoop.execute { [self] in run(action) } }
+            return isOpen
+        }
+    }
+
+    /// Runs an action on the hub's thread, and waits for its result.
+    ///
+    /// - Returns: nil once the service has stopped.
+    package func call<Result: Sendable>(
+        _ action: @escaping @Sendable (EventHub, _ done: @escaping (Result) -> Void) -> Void
+    ) async -> Result? {
+        await withUnsafeContinuation { (continuation: UnsafeContinuation<Result?, Never>) in
+            let isPosted = post { hub in action(hub) { continuation.resume(returning: $0) } }
+            if !isPosted { continuation.resume(returning: nil) }
+        }
+    }
+
+    /// As `EventHub.read`. Cancelling the task ends its wait, and loses no event.
+    package func read(
+        _ group: String, takes: EventTypes?, count: Int, leaseMs: Int64, waitMs: Int64
+    )
+        async -> EventRead.Outcome
+    {
+        // SAFETY: it is used only on the hub's thread.
+        nonisolated(unsafe) let pending = PendingRead()
+        return await withTaskCancellationHandler {
+            await withUnsafeContinuation {
+                (continuation: UnsafeContinuation<EventRead.Outcome, Never>) in
+                let isPosted = post { hub in
+                    let read = hub.read(
+                        group, takes: takes, count: count, leaseMs: leaseMs,
+                        waitMs: pending.isCancelled ? 0 : waitMs
+                    ) { continuation.resume(returning: $0) }
+                    pending.read = read
+                }
+                if !isPosted { continuation.resume(returning: .events([])) }
+            }
+        } onCancel: {
+            post { hub in
+                pending.isCancelled = true
+                pending.read.map(hub.cancel)
+            }
+        }
+    }
+
+    private final class PendingRead {
+        var read: EventRead?
+        var isCancelled = false
+    }
+
+    package func take(_ news: LogNews) { post { $0.take(news) } }
+
+    package func noteStored(_ ranges: [ShardRange]) {
+        guard wantsMarks.load(ordering: .relaxed), !ranges.isEmpty else { return }
+        post { $0.noteStored(ranges.map { ($0.shard, $0.to.sequence) }) }
+    }
+
+    package func receive(_ bytes: [UInt8], from node: Int) {
+        post { [self] hub in
+            guard let message = EventMessage(bytes, shards: settings.shards) else {
+                return warn("another node has sent a malformed message about events", [:])
+            }
+            hub.receive(message, from: node)
+        }
+    }
+
+    // MARK: The timer
+
+    private func run(_ action: (EventHub) -> Void) {
+        action(hub)
+        wantsMarks.store(hub.hasQueues, ordering: .relaxed)
+        guard let dueMs = deadlineMs, dueMs < timer?.atMs ?? .max, isOpen.withLock({ $0 }) else {
+            return
+        }
+        timer?.task.cancel()
+        let task = eventLoop.scheduleTask(in: .milliseconds(max(1, dueMs - nowMs))) { [self] in
+            timer = nil
+            run(tick)
+        }
+        timer = (task, dueMs)
+    }
+
+    private var deadlineMs: Int64? {
+        guard isStarted || hub.hasQueues || hub.hasCalls else { return nil }
+        guard hub.hasQueues || node.isInMemory() else { return nowMs + Self.upkeepMs }
+        return hub.deadlineMs
+    }
+
+    private func tick(_ hub: EventHub) {
+        guard hub.hasQueues || node.isInMemory(), isOpen.withLock({ $0 }) else { return }
+        hub.tick()
+        figures.withLock { $0 = (hub.ringBytes, hub.evictedCount) }
+        guard nowMs >= upkeepAtMs, let status = node.reconciler?.status else { return }
+        upkeepAtMs = nowMs + Self.upkeepMs
+        hub.noteStored(status.watermarks.shards.map { ($0, status.watermarks[$0].sequence) })
+        if exchange(&wentBack, with: status.wentBack) != status.wentBack { hub.noteStoreWentBack() }
+    }
+
+    private func warn(_ message: Logger.Message, _ metadata: Logger.Metadata) {
+        guard nowMs - warnedMs >= 60_000 else { return }
+        warnedMs = nowMs
+        log.warning(message, metadata: metadata)
+    }
+
+    // MARK: EventHost
+
+    package var nowMs: Int64 { Int64(time.now().monotonicNs / 1_000_000) }
+    package var wallMs: UnixMs { time.now().wallMs }
+    package var installation: Installation? { node.installation() }
+    package var peers: [Int] { node.peers() }
+
+    package func holders(of shard: ShardID) -> [Int] { node.holders(shard) }
+
+    package func send(_ message: EventMessage, to peer: Int) { node.send(message.bytes, peer) }
+
+    package func capture(_ capture: Capture) { node.capture(capture) }
+
+    package func inStore<Found: Sendable>(
+        _ job: @escaping @Sendable (any QueueStore) throws -> Found,
+        then: @escaping (Found?) -> Void
+    ) {
+        // SAFETY: it was made for the hub's thread, and runs only there.
+        nonisolated(unsafe) let then = then
+        let (reconciler, installation, wallMs) = (node.reconciler, installation, wallMs)
+        Task { [self] in
+            // The reconciler warns of a store that is down.
+            let isUp = (try? reconciler?.checkBreaker()) != nil || reconciler == nil
+            var (found, failure): (Found?, String?)
+            do {
+                if isUp {
+                    found = try await connections.run {
+                        try job(SQLQueueStore($0, installation: installation, nowMs: wallMs))
+                    }
+                }
+            } catch { failure = "\(error)" }
+            post { [self, found, failure] hub in
+                if let failure, hub.hasQueues {
+                    warn("the queues of events wait for the store", ["error": "\(failure)"])
+                }
+                then(found)
+                // A node without queues keeps no connection for them.
+                if !hub.hasQueues { connections.closeIdle() }
+            }
+        }
+    }
+}

@@ -1,0 +1,57 @@
+import EdgeServer
+import EdgeStores
+import EdgeTypes
+import EventDelivery
+import EventRuntime
+import Logging
+import NodeBasics
+import Sinks
+import Synchronization
+
+/// Connects the delivery of events to the rest of the node.
+extension NodeRunner {
+    /// Nil without a store.
+    static func eventFeed(_ options: NodeOptions, _ time: NodeTime, _ log: Logger) throws
+        -> EventFeed?
+    {
+        guard let store = try storeURL(options) else { return nil }
+        var settings = EventHub.Settings(shards: options.shards, cores: options.cores)
+        settings.node = options.cluster?.own ?? 0
+        settings.isReplicated = options.cluster?.replicas != nil
+        settings.written = options.extraEvents
+        settings.ringBytes = options.eventMemoryBytes
+        settings.deadLimit = options.sinks.deadLimit
+        return EventFeed(
+            store, service: EventService(settings, store: store, time: time, log: log),
+            isStoreShared: options.isStoreShared, deadLimit: options.sinks.deadLimit, time: time,
+            written: options.extraEvents, rules: options.rules)
+    }
+
+    package var eventService: EventService? { eventFeed?.service }
+
+    func startEvents() async {
+        let spoken = { @Sendable [weak shared, options] in shared?.spoken(options) ?? 0 }
+        let own = options.cluster?.own ?? 0
+        var node = EventService.Node()
+        node.isInMemory = { [options] in
+            options.isStoreShared && spoken() >= ProtocolVersion.eventsFromMemory
+        }
+        node.installation = { [installation] in installation.agreed }
+        node.peers = { [weak shared] in shared?.cluster?.runningPeers ?? [] }
+        node.holders = { [weak shared] in shared?.cluster?.holders(of: $0) ?? [own] }
+        node.send = { [weak self] in self?.loops[0].send(events: $0, to: $1) }
+        node.capture = { [weak self] in for loop in self?.loops ?? [] { loop.capture($0) } }
+        node.reconciler = reconciler
+        eventService?.attach(node)
+        eventFeed?.attach(reconciler, spoken: spoken)
+        await sinks.start { spoken() >= ProtocolVersion.eventPartitions }
+    }
+
+    /// Tells the primaries that an operator has changed a queue's rows in the store, or that an erasure
+    /// has changed texts there. They would otherwise notice within seconds.
+    package func announceEventChange(of name: String? = nil) async {
+        guard let service = eventService, service.isInMemory else { return }
+        let names: [QueueName] = name.map { [.group($0), .sink($0)] } ?? []
+        _ = await service.call { $0.announce(names, then: $1) }
+    }
+}

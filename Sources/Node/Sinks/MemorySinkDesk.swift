@@ -1,0 +1,180 @@
+import EdgeTypes
+import EventDelivery
+import EventQueues
+import EventRuntime
+
+/// Gets a sink's events from the shards' primaries. The senders tell each other of their seats and
+/// partitions, so neither needs the store.
+actor MemorySinkDesk: SinkDesk {
+    /// A new sender waits this long for the others to hear of it, and for it to hear of them.
+    private static let settlingTime = Duration.milliseconds(600)
+    /// How often `downpour outbox` is shown figures that have not changed.
+    private static let showingTime = Duration.seconds(10)
+
+    private let service: EventService
+    private let store: SinkStore
+    private let filter: EventFilter
+    private let isEarly: Bool
+    private let isInCluster: Bool
+    private let startedMs: UnixMs
+    private var own: SinkSender
+    private var seatedAt = ContinuousClock.now
+    /// True once the store has had this node's settings. Another node's may replace them.
+    private var hasRegistered = false
+    /// The work in the store that nothing waits for.
+    private var background: Task<Void, Never>?
+    private var shown: (health: SinkHealth, at: ContinuousClock.Instant)?
+
+    init(
+        _ own: SinkSender, filter: EventFilter, isEarly: Bool, service: EventService,
+        store: SinkStore, isInCluster: Bool, startedMs: UnixMs
+    ) {
+        self.own = own
+        self.filter = filter
+        self.isEarly = isEarly
+        self.service = service
+        self.store = store
+        self.isInCluster = isInCluster
+        self.startedMs = startedMs
+    }
+
+    // MARK: Seats
+
+    func seats(startMs: UnixMs, nowMs: UnixMs) async throws -> [SinkRow] {
+        let terms =
+            await service.call { [own] hub, done in done(hub.terms(of: .sink(own.sink))) } ?? nil
+        if let terms {
+            if terms.filterText == filter.text, terms.isEarly == isEarly { hasRegistered = true }
+            if !hasRegistered {
+                inBackground { try await $0.register(startMs: startMs, nowMs: nowMs) }
+            }
+        } else {
+            try await register(startMs: startMs, nowMs: nowMs)
+        }
+        if own.seat != nil { announce() }
+        let senders = await senders()
+        return (0..<Partitions.count).map { seat in
+            senders.first { $0.seat == seat }.map { SinkRow($0) }
+                ?? SinkRow(vacant: seat, of: own.sink)
+        }
+    }
+
+    private func register(startMs: UnixMs, nowMs: UnixMs) async throws {
+        let isDone = try await store.run { [filter, isEarly, startedMs] in
+            try $0.register(
+                filter, isEarly: isEarly, startMs: startMs, winsSinceMs: startedMs, nowMs: nowMs)
+        }
+        guard isDone else { throw SinkLedger.Moved() }
+        hasRegistered = true
+        _ = await service.call { [own] hub, done in hub.announce([.sink(own.sink)], then: done) }
+        await store.close()
+    }
+
+    /// The nodes that have a seat. Of two that have taken the same one, the first by name has it.
+    private func senders() async -> [SinkSender] {
+        let others = await service.call { [own] hub, done in done(hub.senders(of: own.sink)) } ?? []
+        var seats: Set<Int?> = [nil]
+        return (others + [own]).sorted { $0.node < $1.node }.filter {
+            seats.insert($0.seat).inserted
+        }
+    }
+
+    private func announce() {
+        own.beat += 1
+        service.post { [own] in $0.announce(own) }
+    }
+
+    func assign(_ seen: SinkRow, to sender: String?, nowMs: UnixMs) async -> Bool {
+        // A silent sender's seat ends by itself.
+        guard sender == own.node else { return true }
+        if own.seat == nil { (seatedAt, own.partitions) = (.now, []) }
+        own.seat = seen.seat
+        announce()
+        return true
+    }
+
+    func report(_ health: SinkHealth, seat: Int, releases: Bool, nowMs: UnixMs) async -> Bool {
+        let hasSeat = await senders().contains { $0.node == own.node && $0.seat == seat }
+        guard own.seat == seat else { return false }
+        own.health = health
+        if releases || !hasSeat { (own.seat, own.partitions) = (nil, []) }
+        announce()
+        if seat == 0, hasSeat { await show(health, isSending: !releases, nowMs: nowMs) }
+        return hasSeat
+    }
+
+    private func show(_ health: SinkHealth, isSending: Bool, nowMs: UnixMs) async {
+        var steady = health
+        steady.lagMs = 0
+        if isSending, let shown, shown.health == steady, shown.at + Self.showingTime > .now {
+            return
+        }
+        if !isSending { await background?.value }
+        guard background == nil else { return }
+        shown = isSending ? (steady, .now) : nil
+        inBackground { [store] _ in
+            try await store.run { try $0.show(health, isSending: isSending, nowMs: nowMs) }
+        }
+    }
+
+    /// Does nothing while earlier work goes on. The reconciler warns of a store that fails.
+    private func inBackground(_ work: @escaping @Sendable (MemorySinkDesk) async throws -> Void) {
+        guard background == nil else { return }
+        background = Task {
+            try? await work(self)
+            background = nil
+        }
+    }
+
+    func measure(nowMs: UnixMs) async -> QueueStanding? {
+        await service.call { [own] hub, done in hub.measure(.sink(own.sink), then: done) }??.first
+    }
+
+    // MARK: Events
+
+    func page(_ request: SinkRequest, busy: Partitions) async -> SinkPage {
+        let next = partitions(among: await senders(), busy: busy)
+        var skipped = SinkPage(keepsOrder: request.keepsOrder, partitions: next)
+        if next != own.partitions {
+            own.partitions = next
+            announce()
+            skipped.isSkipped = true
+        }
+        guard !skipped.isSkipped, !next.isEmpty else { return skipped }
+        let page = await service.call { [own] hub, done in
+            hub.page(of: own.sink, next, request, then: done)
+        }
+        return (page ?? nil) ?? skipped
+    }
+
+    private func partitions(among senders: [SinkSender], busy: Partitions) -> Partitions {
+        guard !isInCluster || seatedAt + Self.settlingTime <= .now else { return [] }
+        var holders = Dictionary(uniqueKeysWithValues: Partitions.all.numbers.map { ($0, "") })
+        for sender in senders.filter({ $0.node != own.node }) + [own] {
+            for number in sender.partitions.numbers { holders[number] = sender.node }
+        }
+        return Partitions.next(
+            for: own.node, senders: Set(senders.map(\.node)), holders: holders, busy: busy)
+    }
+
+    func awaitEvents(ms: Int) async {
+        let (start, held) = (ContinuousClock.now, own.partitions)
+        let isKnown = await service.call { [own] hub, done in
+            guard !held.isEmpty, hub.terms(of: .sink(own.sink)) != nil else { return done(false) }
+            hub.awaitEvents(of: own.sink, held, waitMs: Int64(ms)) { done(true) }
+        }
+        if isKnown != true { try? await Task.sleep(until: start + .milliseconds(ms)) }
+    }
+
+    func commit(_ progress: QueueProgress, of page: SinkPage, nowMs: UnixMs) async -> Int? {
+        let result = await service.call { [own] hub, done in
+            hub.commit(progress, of: page, sink: own.sink, then: done)
+        }
+        return (result ?? nil).flatMap { $0.isRefused ? nil : $0.newDeadLetters }
+    }
+
+    func close() async {
+        await background?.value
+        await store.close()
+    }
+}

@@ -1,0 +1,5 @@
+import EdgeTypes
+
+extension ProtocolVersion {
+    package static let eventsFromMemory: UInt16 = 25
+}

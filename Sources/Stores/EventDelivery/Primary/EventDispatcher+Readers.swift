@@ -1,0 +1,172 @@
+import EdgeLedger
+import EdgeTypes
+
+/// What the readers of groups and sinks have in common: watching, and finding events and texts.
+extension EventDispatcher {
+    /// Notes that a node has readers, and says what there is for them.
+    ///
+    /// - Parameter passesOver: true if a read is in progress. Unwanted events are passed only then, so
+    ///   a type that the next reader adds is not lost while no reader runs.
+    func watch(_ queue: QueueState, _ interest: ReaderInterest, by node: Int, passesOver: Bool)
+        -> Supply
+    {
+        if passesOver, nowMs - queue.passedOverMs >= EventPace.renewalMs / 2 { passOver(in: queue) }
+        let watcher = QueueState.Watcher(
+            node: node, interest: interest, untilMs: nowMs + EventPace.watcherMs,
+            told: supply(of: queue, for: interest))
+        queue.watchers.removeAll { $0.node == node && $0.interest == interest }
+        queue.watchers.append(watcher)
+        needsTurn(queue)
+        return watcher.told
+    }
+
+    private func passOver(in queue: QueueState) {
+        queue.passedOverMs = nowMs
+        for shard in led.all where !queue.unusable[shard] {
+            let cursor = queue.cursor(shard)
+            guard case .nothing(let through) = next(after: cursor, in: queue),
+                through > cursor.passed
+            else { continue }
+            cursor.pass(to: through)
+            didChange(cursor, in: queue, saveWithinMs: EventPace.idleSaveMs)
+        }
+    }
+
+    func supply(of queue: QueueState, for interest: ReaderInterest) -> Supply {
+        guard isListening else { return .loading }
+        func has(_ set: ShardSet) -> Bool {
+            !set.isEmpty
+                && (interest.partitions == .all || set.all.contains(where: interest.partitions.has))
+        }
+        func awaiting(_ job: QueueState.Job) -> Supply {
+            job.isStuck(nowMs: nowMs) ? .blocked : .loading
+        }
+        var supply = Supply.empty
+        if has(queue.available) || has(queue.behind),
+            queue.room(for: interest, deadLimit: settings.deadLimit) > 0
+        {
+            if has(queue.available) { return .ready }
+            supply = awaiting(queue.fetching)
+        }
+        if queue.terms.name.isSink {
+            return max(supply, has(queue.opened) ? .retrying : .empty)
+        }
+        let (others, wallMs) = (queue.otherTypes(interest), post.host.wallMs)
+        for shard in queue.opened.all {
+            let cursor = queue.cursor(shard)
+            guard cursor.mayHaveDue(except: others, nowMs: wallMs) else { continue }
+            guard cursor.lacksTexts else { return .ready }
+            supply = max(supply, awaiting(queue.fetching))
+        }
+        // A load may bring retries, such as those that an operator has replayed.
+        let isLoading = !queue.unloaded.isEmpty && !queue.syncing.isStuck(nowMs: nowMs)
+        if isLoading || has(queue.unusable) { supply = max(supply, awaiting(queue.syncing)) }
+        return supply
+    }
+
+    /// An event that a cursor has not passed.
+    struct FreshEvent {
+        let sequence: UInt64
+        let type: EventTypes.Number
+        let timeMs: UnixMs
+        /// Nil if the visitor has not asked for its type.
+        let text: QueuedEvent?
+    }
+
+    /// Visits the cursor's next events that are at hand, in order, until `body` returns false.
+    ///
+    /// - Parameter textless: the types whose texts are not needed.
+    func visitFresh(
+        _ cursor: QueueCursor, in queue: QueueState, textless: EventTypes = [],
+        _ body: (FreshEvent) -> Bool
+    ) {
+        guard next(after: cursor, in: queue) == .event else { return }
+        if let events = cursor.fetched?.events {
+            for event in events {
+                guard let type = EventTypes.number(named: event.type) else {
+                    preconditionFailure("the store gave an event that was not asked for")
+                }
+                let fresh = FreshEvent(
+                    sequence: event.sequence, type: type, timeMs: event.timeMs,
+                    text: textless.has(type) ? nil : event)
+                guard body(fresh) else { return }
+            }
+            return
+        }
+        let horizon = horizon(of: cursor.shard, for: queue)
+        ring[cursor.shard].visit(queue.ringTypes, after: cursor.passed) { event in
+            guard event.sequence <= horizon, !event.isOnlyStored else { return false }
+            return body(
+                FreshEvent(
+                    sequence: event.sequence, type: event.type, timeMs: event.timeMs,
+                    text: textless.has(event.type) ? nil : event.queued(on: cursor.shard, maker)))
+        }
+    }
+
+    func ringText(of event: OpenEvent, at sequence: UInt64, on shard: ShardID) -> QueuedEvent? {
+        ring[shard].event(at: sequence, of: event.type)?.queued(on: shard, maker)
+    }
+
+    /// An open event's text. If it is not at hand, the store is asked for it.
+    func text(of event: OpenEvent, at sequence: UInt64, on shard: ShardID, in queue: QueueState)
+        -> QueuedEvent?
+    {
+        let entry = EntryID.of(shard: shard, sequence: sequence)
+        if let text = ringText(of: event, at: sequence, on: shard) ?? queue.texts[entry]?.event {
+            return text
+        }
+        if sequence <= shards[Int(shard)].stored, queue.wantedTexts.count < EventFetch.count {
+            queue.wantedTexts.insert(entry)
+            needsTurn(queue)
+        }
+        return nil
+    }
+
+    /// Applies a reader's verdict to the shards that this node can change now.
+    func settle(_ verdict: ReaderVerdict, _ parts: [ShardVerdict], in queue: QueueState)
+        -> (result: SettledEvents, unserved: [ShardID])
+    {
+        var (result, unserved) = (SettledEvents(), [ShardID]())
+        var letters = DeadLetterRoom(queue, limit: settings.deadLimit)
+        for part in parts {
+            guard led[part.shard], !queue.unusable[part.shard] else {
+                unserved.append(part.shard)
+                continue
+            }
+            let (cursor, buried) = (queue.cursor(part.shard), letters.taken)
+            for sequence in part.sequences
+            where apply(verdict, to: sequence, cursor, queue.terms, &letters) {
+                result.count += 1
+            }
+            if queue.terms.name.isSink, !advance(cursor, by: part, &letters) {
+                result.isRefused = true
+            }
+            // Operators look for dead letters in the store.
+            didChange(
+                cursor, in: queue, saveWithinMs: letters.taken > buried ? 0 : EventPace.saveMs)
+        }
+        result.newDeadLetters = letters.taken
+        return (result, unserved)
+    }
+}
+
+/// Counts new dead letters against a queue's limit. Beyond it, failing events stay retries.
+struct DeadLetterRoom {
+    private let queue: QueueState
+    private let limit: Int
+    private var left: Int?
+    private(set) var taken = 0
+
+    init(_ queue: QueueState, limit: Int) {
+        self.queue = queue
+        self.limit = limit
+    }
+
+    /// Makes a dead letter a retry again if there is no room for it.
+    mutating func admit(_ event: inout OpenEvent) {
+        guard event.kind == .dead else { return }
+        let room = left ?? limit - queue.deadCount
+        left = max(0, room - 1)
+        if room > 0 { taken += 1 } else { event.kind = .usual }
+    }
+}

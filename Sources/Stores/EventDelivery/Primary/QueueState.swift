@@ -1,0 +1,98 @@
+import EdgeTypes
+
+/// A node's cursors of one queue, with the sets of shards that need some work.
+final class QueueState {
+    /// A node whose readers want to know when there are events.
+    struct Watcher {
+        let node: Int
+        let interest: ReaderInterest
+        var untilMs: Int64
+        var told: Supply
+    }
+
+    /// One kind of call of the store, of which a queue has at most one in progress.
+    struct Job {
+        /// When the call in progress was asked for.
+        var sinceMs: Int64?
+        /// Set by a failure, until a call succeeds.
+        var retryAtMs: Int64?
+
+        func mayBegin(nowMs: Int64) -> Bool { sinceMs == nil && retryAtMs ?? 0 <= nowMs }
+
+        /// True if readers should not wait for it.
+        func isStuck(nowMs: Int64) -> Bool {
+            retryAtMs != nil || sinceMs.map { nowMs - $0 > EventPace.storePatienceMs } == true
+        }
+
+        mutating func end(succeeded: Bool, nowMs: Int64) {
+            (sinceMs, retryAtMs) = (nil, succeeded ? nil : nowMs + EventPace.storeRetryMs)
+        }
+    }
+
+    var terms: QueueTerms
+    /// The types that it takes from the ring: those of its terms that this node's store would get too,
+    /// and wins if it takes them.
+    var ringTypes: EventTypes = []
+    var isDropped = false
+    private(set) var cursors: [ShardID: QueueCursor] = [:]
+    var watchers: [Watcher] = []
+
+    // Of the shards that this node leads: those whose next event is at hand, or only in the store;
+    // those that cannot be used yet, or have open events, or have `fetched` events.
+    var available = ShardSet()
+    var behind = ShardSet()
+    var unusable = ShardSet()
+    var opened = ShardSet()
+    var buffered = ShardSet()
+    // The shards whose cursors are to be read from the store, written to it, or sent to the backups.
+    var unloaded = ShardSet()
+    var unsaved = ShardSet()
+    var unshared = ShardSet()
+
+    /// The texts of open events that the ring lacks, and the entries of those still to be read.
+    var texts: [Int64: (event: QueuedEvent, atMs: Int64)] = [:]
+    var wantedTexts: Set<Int64> = []
+
+    /// Loads and saves take turns, since a load must not see half of what the cursors know.
+    var syncing = Job()
+    var fetching = Job()
+    /// When the next save is due; nil if nothing waits for one.
+    var saveAtMs: Int64?
+    var passedOverMs = Int64.min / 2
+    /// Shards take turns, and so do failed events and new ones.
+    var nextShard: ShardID = 0
+    var nextFetchedShard: ShardID = 0
+    var failedGoFirst = false
+    /// True while the dispatcher has to look at the queue's watchers and jobs.
+    var needsTurn = false
+
+    init(_ terms: QueueTerms) { self.terms = terms }
+
+    func cursor(_ shard: ShardID) -> QueueCursor {
+        if let cursor = cursors[shard] { return cursor }
+        let cursor = QueueCursor(shard)
+        cursors[shard] = cursor
+        return cursor
+    }
+
+    var deadCount: Int { cursors.values.reduce(0) { $0 + ($1.isLoaded ? $1.deadCount : 0) } }
+
+    /// The types that the queue gets and these readers do not take.
+    func otherTypes(_ interest: ReaderInterest) -> EventTypes {
+        interest.takes.map { terms.types.subtracting($0) } ?? []
+    }
+
+    /// How many new events these readers may get.
+    func room(for interest: ReaderInterest, deadLimit: Int) -> Int {
+        var (live, aside) = (0, 0)
+        for shard in opened.all {
+            let cursor = cursor(shard)
+            live += cursor.liveCount - cursor.asideCount
+            aside += cursor.asideCount
+        }
+        let asideRoom = max(deadLimit, QueueLimits.open) - aside
+        return min(QueueLimits.open - live, otherTypes(interest).isEmpty ? .max : asideRoom)
+    }
+
+    func save(byMs dueMs: Int64) { saveAtMs = min(saveAtMs ?? .max, dueMs) }
+}

@@ -1,0 +1,265 @@
+"""Events leave from the nodes' memory, and `AFTER commit` waits for no database."""
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from cluster import Cluster, free_ports
+from node import downpour, eventually
+from releases import released
+from resp import Closed, Failure, encode
+from servers import MariaDB, wait_for_lag
+from sinks import Kafka, Receiver, fire, metric
+from test_replicas import insist
+
+NEWEST = {"DOWNPOUR_STRICT": "0.8"}
+
+
+@pytest.fixture
+def maria(directory, request):
+    server = MariaDB(directory / "maria", free_ports(1)[0]).start()
+    request.addfinalizer(server.kill)
+    return server
+
+
+def page(connection, group, *options):
+    return {key: text for key, text in insist(connection, "EVENTS.READ", group, *options)}
+
+
+def take(connection, group, count, acknowledges=True):
+    """The texts of so many different events, by id."""
+    events = {}
+
+    def is_complete():
+        found = page(connection, group, "COUNT", 1000, "WAIT", 1000)
+        if found and acknowledges:
+            insist(connection, "EVENTS.ACK", group, ",".join(found))
+        events.update(found)
+        return len(events) >= count
+    eventually(is_complete, 60, f"{count} events of {group}")
+    assert len(events) == count
+    return events
+
+
+def users(events):
+    return sorted(json.loads(text)["data"]["user"] for text in events.values())
+
+
+def grab(connection, names):
+    for name in names:
+        assert insist(connection, "RAIN.GRAB", "rain", name)[0] in ("granted", "repeat")
+    return sorted(names)
+
+
+def standing(node, group):
+    groups = node.request("GET", "/v1/status", listener="admin").json()["consumerGroups"]
+    assert groups is not None
+    return next(one for one in groups if one["name"] == group)
+
+
+def test_a_cluster_delivers_while_its_store_is_locked_and_a_node_dies(directory, make_node, maria):
+    with Receiver() as shop:
+        hook = shop.env["DOWNPOUR_WEBHOOKS"] + " events=order.paid after=commit"
+        cluster = Cluster(directory, make_node, replicas=2, store=maria.url,
+                          env={**NEWEST, "DOWNPOUR_WEBHOOKS": hook})
+        cluster.start().wait_settled()
+        first, second, third = cluster.nodes.values()
+        writer, reader = first.resp(), second.resp()
+        types = "rain.claimed,order.paid"
+        assert insist(writer, "EVENTS.SET", "early", "TYPES", types, "AFTER", "commit") == 1
+        assert insist(writer, "EVENTS.SET", "stored", "TYPES", "order.paid") == 1
+        insist(writer, "RAIN.CREATE", "rain", "AMOUNT", 9000, "COUNT", 900, "SLICES", 8)
+        insist(writer, "STOCK.CREATE", "sale", "UNITS", 90, "PRICE", 100, "SLICES", 8)
+
+        def buy(names):
+            orders = [insist(writer, "STOCK.RESERVE", "sale", name, 1, "r")[1] for name in names]
+            for order in orders:
+                insist(writer, "ORDER.PAY", order, f"p-{order}", 100)
+            return orders
+
+        shop.wait_for(buy(["first"]))
+        assert take(reader, "early", 1) == take(reader, "stored", 1)
+
+        lock = maria.hold("LOCK TABLES dp.watermarks WRITE")
+        winners = grab(writer, [f"w{number}" for number in range(40)])
+        buyers = [f"b{number}" for number in range(10)]
+        shop.wait_for(buy(buyers))
+        early = take(reader, "early", 50)
+        assert users(early) == sorted(buyers + winners)
+        eventually(lambda: standing(third, "early")["lagMs"] == 0)
+        eventually(lambda: standing(third, "stored")["lagMs"] > 500)
+        assert standing(third, "early")["after"] == "commit"
+        assert page(reader, "stored") == {}
+
+        held = grab(writer, [f"h{number}" for number in range(20)])
+        leased = page(reader, "early", "COUNT", 5, "LEASE", 1000, "WAIT", 9000)
+        assert leased
+        third.kill()
+        later = grab(writer, [f"l{number}" for number in range(20)])
+        assert users(take(reader, "early", 40)) == sorted(held + later)
+
+        lock.communicate()
+        assert take(reader, "stored", 10).items() <= early.items()
+        assert maria.number_of("SELECT count(*) FROM outbox WHERE type = 'rain.claimed'") == 0
+
+
+def test_a_group_behind_the_ring_gets_the_same_texts_from_the_store(start_node):
+    node = start_node("--event-memory", "64KiB", env=NEWEST)
+    with node.resp() as connection:
+        assert metric(node, "downpour_event_ring_limit_bytes") == 65536
+        for group, types in [("quick", "rain.claimed"), ("slow", "rain.claimed"), ("all", "*")]:
+            connection.call("EVENTS.SET", group, "TYPES", types, "AFTER", "commit")
+        connection.call("RAIN.CREATE rain AMOUNT 90000 COUNT 9000 SLICES 4")
+        quick = {}
+        for start in range(0, 3000, 200):
+            connection.send(b"".join(
+                encode("RAIN.GRAB", "rain", f"u{user}") for user in range(start, start + 200)))
+            assert {connection.read()[0] for _ in range(200)} == {"granted"}
+            quick |= take(connection, "quick", 200)
+        eventually(lambda: metric(node, "downpour_event_ring_evictions_total") > 0)
+        assert metric(node, "downpour_event_ring_bytes") <= 65536
+        assert take(connection, "slow", 3000) == quick
+        eventually(lambda: metric(node, "downpour_event_ring_bytes") == 0)
+
+        # A team that pays from the views must not be sent wins that it has not named.
+        fire(node, "timer")
+        [text] = take(connection, "all", 1).values()
+        assert json.loads(text)["type"] == "timer.fired"
+        with pytest.raises(Failure, match=r"^BADARG.*--extra-events"):
+            connection.call("EVENTS.SET late TYPES rain.claimed")
+
+
+def test_a_waiting_read_ends_with_its_connection(start_node):
+    node = start_node(env=NEWEST)
+    with node.resp() as connection:
+        connection.call("EVENTS.SET g AFTER commit")
+        for number in range(5):
+            with node.resp() as gone:
+                gone.send(encode("PING") + encode("EVENTS.READ", "g", "WAIT", 30_000, "LEASE", 3_600_000))
+                assert gone.read() == "PONG"
+            fire(node, f"t{number}")
+            [(_, text)] = insist(connection, "EVENTS.READ", "g", "WAIT", 20_000, "COUNTED", "yes")
+            assert (json.loads(text)["subject"], json.loads(text)["deliveries"]) == (f"t{number}", 1)
+
+
+def test_a_clean_restart_keeps_acknowledgements_and_leases(start_node):
+    node = start_node(env=NEWEST)
+    with node.resp() as connection:
+        connection.call("EVENTS.SET g AFTER commit")
+        fire(node, "done", "leased")
+        done, leased = take(connection, "g", 2, acknowledges=False)
+        assert connection.call("EVENTS.ACK", "g", done) == 1
+    assert node.stop() == 0
+    with node.start().resp() as connection:
+        assert page(connection, "g") == {}
+        assert connection.call("EVENTS.ACK", "g", done, leased) == 1
+
+
+def test_an_erased_user_is_not_delivered_from_memory(start_node):
+    node = start_node(env=NEWEST)
+    with node.resp() as connection:
+        connection.call("EVENTS.SET g TYPES rain.claimed,order.* AFTER commit")
+        connection.call("RAIN.CREATE rain AMOUNT 100 COUNT 2")
+        grab(connection, ["annabel"])
+        connection.call("RAIN.CLOSE rain")
+        connection.call("STOCK.CREATE sale UNITS 1 PRICE 100")
+        order = connection.call("STOCK.RESERVE sale annabel 1 r")[1]
+        connection.call("ORDER.PAY", order, "p", 100)
+        connection.call("STOCK.CLOSE sale")
+        leased = page(connection, "g", "COUNT", 1, "WAIT", 9000)
+        eventually(lambda: downpour(
+            "user", "erase", "annabel", "--admin", node.ready["admin"]).returncode == 0)
+        connection.call("EVENTS.NACK", "g", *leased)
+        connection.call("ORDER.REFUND", order, "back", 100)
+        [pseudonym] = set(users(take(connection, "g", 4)))
+        assert pseudonym.startswith("erased-")
+
+
+def test_kafka_waits_for_room_in_its_producer_and_not_for_the_store(start_node, maria):
+    with Kafka() as kafka:
+        node = start_node(
+            "--kafka-brokers", kafka.brokers, "--kafka-events", "rain.claimed", "--kafka-after", "commit",
+            env={**NEWEST, "DOWNPOUR_STORE_URL": maria.url,
+                 "DOWNPOUR_KAFKA_PROPERTIES": "queue.buffering.max.messages=20"})
+        with node.resp() as connection:
+            connection.call("RAIN.CREATE rain AMOUNT 9000 COUNT 900 SLICES 1")
+            grab(connection, ["first"])
+            kafka.wait_for(1)
+            lock = maria.hold("LOCK TABLES dp.watermarks WRITE")
+            connection.send(b"".join(encode("RAIN.GRAB", "rain", user) for user in range(1, 301)))
+            assert {connection.read()[0] for _ in range(300)} == {"granted"}
+        assert len(kafka.wait_for(301)) == 301
+        assert metric(node, 'downpour_breaker_open{target="kafka"}') == 0
+        lock.communicate()
+
+
+def test_nodes_with_a_store_each_reject_the_early_horizon(directory, make_node):
+    cluster = Cluster(directory, make_node)
+    cluster.start()
+    with next(iter(cluster.nodes.values())).resp() as connection:
+        with pytest.raises(Failure, match=r"^BADARG.*one store"):
+            connection.call("EVENTS.SET g AFTER commit")
+        assert insist(connection, "EVENTS.SET", "g", "AFTER", "store") == 1
+
+
+@pytest.mark.long
+def test_consumers_lose_nothing_through_a_rolling_upgrade_under_load(directory, make_node, maria):
+    cluster = Cluster(directory, make_node, replicas=2, store=maria.url)
+    nodes = list(cluster.nodes.values())
+    for node in nodes:
+        node.binary = released("0.7.0")
+    cluster.start().wait_settled()
+    fired, read, running = [], [], [True]
+
+    def persist(step, place):
+        """Repeats a step at one node, also while that node restarts."""
+        while running:
+            try:
+                with nodes[place].resp() as connection:
+                    while running:
+                        step(connection)
+            except (Failure, Closed, OSError):
+                eventually(lambda: not running or nodes[place].request("GET", "/readyz").status == 200)
+
+    def write(connection):
+        name = f"t{len(fired)}"
+        connection.call("TIMER.SET", name, "AT", 1_700_000_000_000)
+        fired.append(name)
+
+    def consume(connection):
+        events = dict(connection.call("EVENTS.READ", "g", "WAIT", 200, "LEASE", 3000))
+        read.extend(json.loads(text)["subject"] for text in events.values())
+        if events:
+            connection.call("EVENTS.ACK", "g", ",".join(events))
+
+    with nodes[0].resp() as connection:
+        insist(connection, "EVENTS.SET", "picky", "ATTEMPTS", 1)
+        fire(nodes[0], "a", "b", "c")
+        dead, retried, leased = take(connection, "picky", 3, acknowledges=False)
+        insist(connection, "EVENTS.EXTEND", "picky", leased, "LEASE", 3_600_000)
+        insist(connection, "EVENTS.NACK", "picky", dead)
+        insist(connection, "EVENTS.NACK", "picky", retried, "UNTRIED", "yes", "DELAY", 3_600_000)
+    with ThreadPoolExecutor() as threads:
+        tasks = [threads.submit(persist, write, 0), *(threads.submit(persist, consume, n) for n in range(3))]
+        try:
+            for node in nodes:
+                count = len(read)
+                eventually(lambda count=count: len(read) > count + 100)
+                assert node.stop() == 0
+                node.binary = None
+                node.start()
+                cluster.wait_settled()
+            with nodes[1].resp() as connection:
+                assert insist(connection, "EVENTS.SET", "g", "AFTER", "commit") == 0
+            names = {*fired}
+            eventually(lambda: names <= {*read}, 60, "all events")
+        finally:
+            running.clear()
+        for task in tasks:
+            task.result()
+    wait_for_lag(nodes)
+    eventually(lambda: standing(nodes[2], "picky")["deadLetters"] == 1)
+    with nodes[2].resp() as connection:
+        assert not page(connection, "picky", "COUNT", 1000).keys() & {dead, retried, leased}
+        assert insist(connection, "EVENTS.ACK", "picky", dead, retried, leased) == 3
