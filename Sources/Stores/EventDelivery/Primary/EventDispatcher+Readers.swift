@@ -45,8 +45,12 @@ extension EventDispatcher {
         if has(queue.available) || has(queue.behind),
             queue.room(for: interest, deadLimit: settings.deadLimit) > 0
         {
-            if has(queue.available) { return .ready }
             supply = awaiting(queue.fetching)
+            // A group that waits for the store anyway gets a full page, with the older events too.
+            let fillsPage =
+                !queue.terms.isEarly && has(queue.behind) && queue.buffered.isEmpty
+                && supply == .loading
+            if has(queue.available), !fillsPage { return .ready }
         }
         if queue.terms.name.isSink {
             return max(supply, has(queue.opened) ? .retrying : .empty)
