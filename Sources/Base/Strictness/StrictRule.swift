@@ -7,7 +7,7 @@ public enum StrictRule: Int, CaseIterable, Sendable {
     case claimKeys, loadConsent
     case openRedPackets, viewerBytes, slowNodes, switchovers, unfundedPayouts, spacedRefunds
     case ownSource, closedPools, pastOpenings, unwrittenEvents, directCommands
-    case endedReservations
+    case endedReservations, outageGrace, closingWithdrawals, usedPools
 
     case verifiedEmail, verifiedShows, strictAccounts, reviewGoods, strictOrders, unpaidOrders
     case operatorLimits, strictListings, couponCap, offerConsent, oneShare, orderSteps
@@ -202,6 +202,32 @@ public enum StrictRule: Int, CaseIterable, Sendable {
                 """,
                 risk: "a retried reservation looks live although its order has ended",
                 chinese: "订单已取消或过期，重试下单却仍显示抢购成功")
+        case .outageGrace:
+            Entry(
+                .node, .fifth,
+                """
+                Orders that fall due during an [outage](../guides/FlashSale.md#an-outage-during-a-sale) \
+                expire 30 seconds after it.
+                """,
+                risk: "buyers who paid on time during an outage can be refunded",
+                chinese: "故障期间按时付款的买家可能被退款")
+        case .closingWithdrawals:
+            Entry(
+                .node, .fifth,
+                """
+                A [closing sale](../guides/FlashSale.md#close-and-reconcile) without a draw takes \
+                `STOCK.WITHDRAW`, and goes on with its pending withdrawals.
+                """,
+                risk: "one unpaid order locks all unsold units of a closing sale",
+                chinese: "一笔未付款订单就会锁住已关闭秒杀的全部剩余库存")
+        case .usedPools:
+            Entry(
+                .node, .fifth,
+                """
+                `CREATE` with another `REQUEST` id gets `-EXISTS` once the rain or SKU has given anything.
+                """,
+                risk: "a new rain or sale that reuses an id replies OK, and continues the old one",
+                chinese: "新活动沿用旧编号会返回成功，实际仍是旧活动")
         case .claimKeys:
             Entry(
                 .node, .third,

@@ -48,6 +48,8 @@ public enum SnapshotVersion {
     public static let rainDisplays: UInt32 = 18
     /// Pools that owe their totals, what buyers were charged, and pending withdrawals of stock.
     public static let ownBooks: UInt32 = 18
+    /// Closing sales that take withdrawals.
+    public static let saleEndings: UInt32 = 19
     /// Pools with an `OptionBlock`.
     public static let optionBlock: UInt32 = 19
     public static let newest = optionBlock

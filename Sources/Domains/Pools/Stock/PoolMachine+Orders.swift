@@ -324,8 +324,12 @@ extension PoolMachine {
     mutating func expireOrders(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
+        guard outages.mayExpire(local, isLeased: log.isLeased(log.shards[local].id), at: log.now)
+        else { return }
+        let (nowMs, outageEndMs) = (log.now.wallMs, outages.endMs(local))
         for _ in 0..<Self.expiriesPerStep {
-            guard let order = books[local].nextExpired(nowMs: log.now.wallMs) else { return }
+            guard let order = books[local].nextExpired(nowMs: nowMs) else { return }
+            if books[local].postpone(order, outageEndMs: outageEndMs, nowMs: nowMs) { continue }
             apply(.orderExpired(order), local, &log, into: &effects)
             log.counters.expiredOrders &+= 1
             sealIfDone(local, order, &log, into: &effects)
