@@ -4,6 +4,7 @@ import EdgeLedger
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import EdgeWire
 import Pools
 import Procedures
 import Testing
@@ -125,6 +126,14 @@ struct SliceRetirementTests {
         }
         let last = try Self.replies(kept.node, reads, storeOf: kept)
         #expect(["sold", "quarantined", "returned"].map(last[0].integer) == [5, 1, 401])
+        let events = try [kept.node, shop.node].map { node in
+            try node.journal.compactMap { frame in
+                try frame.bytes.withUnsafeBytes {
+                    try JournalFrame.parse($0).entry().unitsEvent?.data
+                }
+            }.sorted()
+        }
+        #expect(events[0] == events[1] && events[1].contains { $0.hasSuffix("false}") })
         for node in try Self.restarts(shop.node) {
             #expect(Self.held(node) == 0)
             #expect(try Self.replies(node, reads, storeOf: shop) == last)

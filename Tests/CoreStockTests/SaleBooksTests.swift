@@ -122,7 +122,7 @@ struct SaleBooksTests {
         for line in ["STOCK.REFILL s 1 f", "STOCK.CLOSE s"] { try core.pool(line) }
         for (_, entry) in core.journal {
             if case .stockWithdrawn(let step) = entry { #expect(step.stamp == nil) }
-            if case .poolFunded(_, _, _, _, let stamp) = entry { #expect(stamp == nil) }
+            if case .poolFunded(_, _, _, _, let stamp, _) = entry { #expect(stamp == nil) }
             if case .poolControlled(_, let control, _, _, _, _) = entry { #expect(!control.drains) }
         }
     }
@@ -218,8 +218,8 @@ struct SaleBooksTests {
         try core.pool("STOCK.CLOSE s")
         try core.pool("ORDER.CANCEL \(other)")
         try core.restart(fromSnapshots: fromSnapshots)
-        #expect(try shown("units", "available", "withdrawing") == numbers(2, 1, nil))
-        #expect(takings == [1, 1, 2, 1])
+        #expect(try shown("units", "available", "withdrawing") == numbers(1, 0, nil))
+        #expect(takings == [1, 1, 2, 1, 1])
     }
 
     @Test(
@@ -235,7 +235,7 @@ struct SaleBooksTests {
     }
 
     @Test(
-        "a late payment buys nothing of a sale that has closed with a pending withdrawal",
+        "a late payment does not buy the units that were pending when its sale closed",
         arguments: [1, 4], [false, true])
     func pendingAtClosing(slices: Int, fromSnapshots: Bool) throws {
         try core.pool("STOCK.CREATE s UNITS 4 LIMIT 4 HOLD 10 SLICES \(slices)")
@@ -249,7 +249,8 @@ struct SaleBooksTests {
         #expect(try reply("ORDER.PAY \(late) p") == .text("refund"))
         #expect(try reply("ORDER.PAY \(timely) q") == .text("paid"))
         core.pass(ms: 2_000)
-        #expect(try shown("state", "sold", "returned") == [.text("closed")] + numbers(1, 3))
+        #expect(try shown("state", "sold", "returned") == [.text("closed")] + numbers(1, 0))
+        #expect(takings == [3])
     }
 
     @Test("a draw's waiting list gets nothing while a withdrawal is pending")

@@ -107,7 +107,7 @@ struct SampleRandom: RandomNumberGenerator {
         return order
     }
 
-    static let kinds = 51
+    static let kinds = 53
 
     /// One entry of each kind for `kind` in `0 ..< kinds`.
     mutating func entry(_ kind: Int) -> Entry {
@@ -199,6 +199,16 @@ struct SampleRandom: RandomNumberGenerator {
         case 45: .orderCancelled(order(), isExcused: true)
         case 46:
             .poolFunded(pool(), units: any(), requestHash: any(), actor: text(), stamp: stamp())
+        case 51:
+            .poolFunded(
+                pool(), units: any(), requestHash: any(), actor: text(), stamp: stamp(), sku: text()
+            )
+        case 52:
+            .sliceResolved(
+                pool(), slice: any(), .retire, actor: text(),
+                resolved: ResolvedUnits(
+                    family: flag() ? .rain : .stock, name: text(), units: any(), fen: any(),
+                    isInTotals: flag()))
         case 47: .stockWithdrawn(stampedWithdrawal())
         case 48:
             .poolControlled(

@@ -1,14 +1,19 @@
 """A team's own orders and stock: CHARGED, NOTE, `ended`, pending withdrawals and closing sales."""
 
+import collections
+import contextlib
 import json
+import signal
+import sqlite3
+import time
 
 import pytest
 
 import rooms
 import tokens
-from cluster import free_ports
+from cluster import Cluster, free_ports
 from coordination import admin, api, cli, store_rows
-from node import downpour
+from node import downpour, eventually
 from rooms import command, wait_for
 from servers import MariaDB
 from viewer import refusal
@@ -17,6 +22,7 @@ from wallets import rejection
 SMALL_SEGMENTS = {"DOWNPOUR_SEGMENT_BYTES": "262144"}
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "100ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "100ms",
            "DOWNPOUR_CHECKPOINT_INTERVAL": "1s", **SMALL_SEGMENTS}
+STRICT = {"DOWNPOUR_STRICT": "0.8"}
 NOTE = '北京 "朝阳"\\\n\'; -- 🧧'
 
 
@@ -150,6 +156,54 @@ def test_events_account_for_every_unit_that_was_lent(start_node):
     assert events(node, "stock.withdrawn", "sku", "units", "pending") == [
         ["s", 1, 0], ["s", 1, 2], ["s", 2, 0]]
     run(node, "audit")
+
+
+@pytest.mark.parametrize("outage", ["restart", "freeze"])
+def test_a_payment_that_was_made_during_an_outage_still_buys(start_node, outage):
+    node = start_node(env=STRICT)
+    command(node, "STOCK.CREATE s UNITS 50 HOLD 5")
+    _, order, expires = reserve(node, 1)
+    command(node, "STOCK.CLOSE s")
+    node.process.send_signal(signal.SIGSTOP)
+    eventually(lambda: time.time() * 1000 > expires + 2000)
+    if outage == "restart":
+        node.kill()
+        node.start()
+    else:
+        node.process.send_signal(signal.SIGCONT)
+    # This gives the node a step in which the order could expire.
+    assert command(node, "STOCK.INFO s")["state"] == "closing"
+    assert command(node, "ORDER.PAY", order, "p") == ["paid"]
+
+
+def test_events_account_for_every_unit_of_a_sale(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8, env=STRICT).start()
+    first, second, third = cluster.nodes.values()
+    eventually(lambda: all(cluster.status(name)["protocol"] >= 25 for name in cluster.names))
+    command(first, "STOCK.CREATE s UNITS 100 PRICE 5 SLICES 4 REQUEST monday")
+    order = reserve(second, 1, units=1)[1]
+    assert rejection(third, "STOCK.CREATE s UNITS 100 PRICE 5 SLICES 4 REQUEST tuesday") == "EXISTS"
+    command(third, "STOCK.REFILL s 10 more")
+    command(first, "STOCK.CLOSE s")
+    assert command(second, "STOCK.WITHDRAW s 100 back") == 100
+    assert command(third, "ORDER.PAY", order, "p") == ["paid"]
+    wait_for(lambda: command(first, "STOCK.INFO s")["state"], "closed", "the end")
+    command(second, "ORDER.REFUND", order, "r", 5, "RESTOCK", 1)
+    command(third, "STOCK.RESOLVE s last RETURN")
+
+    def stock():
+        with contextlib.closing(sqlite3.connect(directory / "shared.sqlite", timeout=30)) as store:
+            rows = store.execute("SELECT type, data FROM outbox WHERE subject = 's'").fetchall()
+        units = collections.Counter()
+        for kind, text in rows:
+            data = json.loads(text)
+            if kind != "stock.resolved" or not data["inTotals"]:
+                units[kind] += data["returned" if kind == "stock.closed" else "units"]
+        return units
+
+    wait_for(stock, {"stock.refilled": 10, "stock.withdrawn": 100, "stock.closed": 9,
+                     "stock.resolved": 1}, "the events")
+    run(first, "audit")
 
 
 @pytest.mark.long

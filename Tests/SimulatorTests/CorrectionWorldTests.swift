@@ -62,6 +62,21 @@ struct CorrectionWorldTests {
         #expect(found?.oracle == (defect == nil ? nil : "sale-books"), "\(found?.detail ?? "")")
     }
 
+    @Test(
+        "an oracle finds a sale that ends badly",
+        arguments: [
+            (PoolDefect.graceForgotten, ["holds"]),
+            (.closingLocksUnits, ["sale-books", "refusals"]),
+        ])
+    func endings(defect: PoolDefect, oracles: [String]) {
+        var scenario = Self.sale
+        (scenario.isCluster, scenario.nodes, scenario.replicas) = (true, 2, 2)
+        (scenario.users, scenario.poolsPerNode, scenario.hasRedis) = (1, 1, true)
+        (scenario.faults, scenario.extras) = ([.crash, .powerLoss], [.saleBooks])
+        scenario.strict = .newest
+        #expect(oracles.contains(failure(scenario, defect, seeds: 12)?.oracle ?? ""))
+    }
+
     @Test("an oracle finds a retried reservation that hides its order's end")
     func findsHiddenEnd() {
         var scenario = Self.sale

@@ -26,6 +26,7 @@ struct WinBooksWorldTests {
     func findsMissingTotals() { #expect(failure(.totalsForgotten, extras: [])?.oracle == "totals") }
 
     @Test(
-        "the oracle finds each bug", arguments: [PoolDefect.totalsForgotten, .anyCreationRetries])
+        "the oracle finds each bug",
+        arguments: [PoolDefect.totalsForgotten, .anyCreationRetries, .usedPoolReused])
     func finds(defect: PoolDefect) { #expect(failure(defect)?.oracle == "win-books") }
 }

@@ -72,6 +72,12 @@ public struct TimingWheel: ~Copyable {
         Int(id) < nodes.count && nodes[Int(id)].previous != Self.none
     }
 
+    /// - Precondition: `contains(id)`.
+    public func deadlineMs(of id: UInt32) -> Int64 {
+        precondition(contains(id))
+        return nodes[Int(id)].deadlineMs
+    }
+
     /// Tells an empty wheel the time, so that what comes in next lands close to its slot.
     @inlinable
     public mutating func start(atMs nowMs: Int64) {

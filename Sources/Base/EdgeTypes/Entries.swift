@@ -66,8 +66,10 @@ public enum Entry: Hashable, Sendable {
     case poolControlled(
         PoolKey, PoolControl, requestHash: UInt64, value: Int64, actor: Text64,
         event: PoolEvent? = nil)
+    /// A refill with `sku` is also an event. It has a stamp too.
     case poolFunded(
-        PoolKey, units: Int64, requestHash: UInt64, actor: Text64, stamp: CorrectionStamp? = nil)
+        PoolKey, units: Int64, requestHash: UInt64, actor: Text64, stamp: CorrectionStamp? = nil,
+        sku: Text64? = nil)
     case stockWithdrawn(StockWithdrawal)
     case poolLeased(UnitTransfer)
     case poolTookBack(UnitTransfer)
@@ -98,8 +100,10 @@ public enum Entry: Hashable, Sendable {
     /// A crash may have lost the slice's last entries, as it can in a `memory` rain, so the units
     /// that the slice held are quarantined.
     case sliceQuarantined(PoolKey, slice: UInt32)
-    /// An operator has decided what happens to the slice's quarantined units.
-    case sliceResolved(PoolKey, slice: UInt32, Resolution, actor: Text64)
+    /// An operator has decided what happens to the slice's quarantined units. An entry with
+    /// `resolved` is also an event.
+    case sliceResolved(
+        PoolKey, slice: UInt32, Resolution, actor: Text64, resolved: ResolvedUnits? = nil)
     /// The slice is closed for good and the store has its entries, so its claims or orders leave
     /// memory. Its totals stay.
     ///

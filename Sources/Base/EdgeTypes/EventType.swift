@@ -22,6 +22,8 @@ public enum EventType: String, CaseIterable, Sendable {
     case rainPrize = "rain.prize", caseOpened = "case.opened", caseClosed = "case.closed"
     case payoutConfirmable = "payout.confirmable"
     case rainSettled = "rain.settled", stockClosed = "stock.closed"
+    case stockRefilled = "stock.refilled", stockResolved = "stock.resolved"
+    case rainResolved = "rain.resolved"
 
     /// The types that a node writes only if `--extra-events` names them.
     public static let extras = allCases.filter(\.declaration.isExtra)
@@ -85,12 +87,27 @@ public enum EventType: String, CaseIterable, Sendable {
                 .sku, texts: "sku", integers: "units sold returned quarantined",
                 "Once, when a SKU has closed, with its totals; `units` is the sum of the others. Count payments up to `sold`. Only a refund or an operator's decision changes them later."
             )
+        case .stockRefilled:
+            .init(
+                .sku, texts: "sku", integers: "units", flags: "inTotals",
+                "A SKU is refilled. `inTotals` is always true: the `units` of `stock.closed` include these."
+            )
+        case .stockResolved:
+            .init(
+                .sku, texts: "sku resolution", integers: "units", flags: "inTotals",
+                "An operator has decided on one slice's [quarantined units](../concepts/Durability.md#quarantined-units). `resolution` is `release` or `return`. If `inTotals` is false, `stock.closed` has counted them as quarantined, so take them back now."
+            )
+        case .rainResolved:
+            .init(
+                .rain, texts: "rain resolution", integers: "packets fen", flags: "inTotals",
+                "An operator has decided on one slice's quarantined packets. If `inTotals` is false, `rain.settled` has counted them as quarantined, so take `fen` back now."
+            )
         case .rainClosed: .init(.rain, texts: "rain", "A rain has closed.")
         case .rainSettled:
             .init(
                 .rain, texts: "rain",
                 integers: "granted grantedFen returned returnedFen quarantined quarantinedFen",
-                "Once, after `rain.closed`, with the rain's totals in packets and in fen. Wins from other shards may come later, so count them up to `granted`. After a [loss](../operating/LostDisk.md), packets that the treasury held then, or that are unaccounted for, count as [quarantined](../concepts/Durability.md#quarantined-units), and then so do all fen that are not known as granted."
+                "Once, after `rain.closed`, with the rain's totals in packets and in fen. Wins from other shards may come later, so count them up to `granted`. After a [loss](../operating/LostDisk.md), packets that a treasury held then, or that are unaccounted for, count as [quarantined](../concepts/Durability.md#quarantined-units), and then so do all fen that are not known as granted or as returned by an operator."
             )
         case .rainPrize:
             .init(

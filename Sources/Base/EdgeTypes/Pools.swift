@@ -266,11 +266,21 @@ public struct PoolControl: Hashable, Sendable {
     /// True once an operator has closed the pool, or it was closed at `closesMs`. Nothing more is
     /// granted.
     public var closing: Bool
-    /// True in the first stage of closing a SKU of several slices, while some order is unpaid.
+    /// True in the first stage of closing a SKU, while some order is unpaid.
     /// Units still move between the slices, so that a late payment finds them on any slice.
-    public var drains = false
+    public var drains: Bool {
+        get { saleFlags & 1 != 0 }
+        set { saleFlags = (saleFlags & ~1) | (newValue ? 1 : 0) }
+    }
+    /// True if withdrawals go on during that stage.
+    public var givesBack: Bool {
+        get { saleFlags & 2 != 0 }
+        set { saleFlags = (saleFlags & ~2) | (newValue ? 2 : 0) }
+    }
+    /// Two flags share a byte, because a fifth `Bool` would make a control 8 bytes larger.
+    private var saleFlags: UInt8 = 0
     /// True while a withdrawal is pending: slices sell nothing, and return the units that are
-    /// freed. If the SKU closes meanwhile, it stays true, and late payments buy nothing.
+    /// freed. If withdrawals end meanwhile, it stays true, and late payments buy nothing.
     public var withholds = false
     private var offeredFen: Fen = 0
     /// Changes only in a draw with `DrawRule.keepsEveryEntry`.
@@ -278,6 +288,9 @@ public struct PoolControl: Hashable, Sendable {
 
     /// True once no more units are allotted, and slices make their final returns.
     @inlinable public var seals: Bool { closing && !drains }
+
+    /// True while units can be withdrawn from a SKU.
+    @inlinable public var takesWithdrawals: Bool { !closing || givesBack }
 
     /// A SKU's price and hold; nil while those of its definition apply. A new value must be valid.
     public var offer: Offer? {

@@ -104,6 +104,8 @@ public enum Payload: Sendable {
     case alteration(opensMs: UnixMs?, closesMs: UnixMs?, limit: UInt32?, actor: Text64)
     /// The operator who gave any other pool command.
     case actor(Text64)
+    /// `poolResolve` of a retired SKU's slice, with what the store knows of that slice.
+    indirect case resolved(ResolvedUnits, actor: Text64)
     /// `orderPay`: the payment id. `orderRefund`: the request id.
     case text(Text64)
     /// A `text` payload that is sent again, with the store's record of an order that has left
@@ -164,7 +166,8 @@ extension Operation {
             true
         case (.poolWarm, .actor), (.poolPause, .actor), (.poolResume, .actor), (.poolClose, .actor),
             (.poolRefill, .actor), (.poolResolve, .actor), (.poolPause, nil), (.poolResume, nil),
-            (.poolClose, nil), (.poolRefill, nil), (.poolResolve, nil), (.poolWithdraw, .actor):
+            (.poolClose, nil), (.poolRefill, nil), (.poolResolve, nil), (.poolWithdraw, .actor),
+            (.poolResolve, .resolved):
             true
         default: false
         }

@@ -20,6 +20,10 @@ extension BusCodec {
         case .actor(let actor):
             sink.integer(UInt8(2))
             sink.text(actor)
+        case .resolved(let units, let actor):
+            sink.integer(UInt8(41))
+            JournalCodec.write(units, to: &sink)
+            sink.text(actor)
         case .text(let text):
             sink.integer(UInt8(3))
             sink.text(text)
@@ -70,6 +74,7 @@ extension BusCodec {
             return .alteration(
                 opensMs: opensMs, closesMs: closesMs, limit: limit, actor: reader.text())
         case 2: return .actor(reader.text())
+        case 41: return .resolved(JournalCodec.readResolved(&reader), actor: reader.text())
         case 3: return .text(reader.text())
         case 4:
             let after = reader.text()
@@ -103,6 +108,20 @@ extension BusCodec {
             return refund.recalled == nil ? nil : .namedRefund(refund)
         default: return nil
         }
+    }
+
+    /// In the byte of a `Resolve`'s resolution.
+    private static let followsTotalsFlag: UInt8 = 0x80
+
+    private static func readResolve(_ reader: inout JournalFieldReader) -> Resolve? {
+        let (inquiry, quarantines) = (reader.integer(UInt64.self), reader.integer(UInt32.self))
+        let byte = reader.integer(UInt8.self)
+        guard let resolution = Resolution(rawValue: byte & ~followsTotalsFlag) else { return nil }
+        var told = Resolve(
+            inquiry: inquiry, quarantines: quarantines, resolution: resolution, actor: reader.text()
+        )
+        told.followsTotals = byte & followsTotalsFlag != 0
+        return told
     }
 
     /// Begins a recalled order's purchase. No tag of `RecalledOrder.Known`, which follows, has it.
@@ -235,7 +254,7 @@ extension BusCodec {
             place(pool, slice, to: &sink)
             sink.integer(told.inquiry)
             sink.integer(told.quarantines)
-            sink.integer(told.resolution.rawValue)
+            sink.integer(told.resolution.rawValue | (told.followsTotals ? followsTotalsFlag : 0))
             sink.text(told.actor)
         case .retirement(let pool, let holder, let message):
             place(pool, holder.encoded, to: &sink)
@@ -333,12 +352,7 @@ extension BusCodec {
                 SliceStanding(
                     quarantines: reader.integer(), isLost: reader.flag(), isArchived: true))
         case 14: .freed(pool, slice: slice, generation: reader.integer())
-        case 19:
-            .resolve(
-                pool, slice: slice,
-                Resolve(
-                    inquiry: reader.integer(), quarantines: reader.integer(),
-                    resolution: JournalCodec.readResolution(&reader), actor: reader.text()))
+        case 19: readResolve(&reader).map { .resolve(pool, slice: slice, $0) }
         case 24:
             readRetirement(&reader).map {
                 .retirement(pool, holder: SliceAddress(encoded: slice), $0)

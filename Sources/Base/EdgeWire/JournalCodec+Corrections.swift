@@ -50,6 +50,20 @@ extension JournalCodec {
         return stamp
     }
 
+    static func write(_ resolved: ResolvedUnits, to sink: inout some JournalFieldSink) {
+        sink.integer(UInt8(resolved.family == .stock ? 1 : 0))
+        sink.text(resolved.name)
+        sink.integer(resolved.units)
+        sink.integer(resolved.fen)
+        sink.integer(UInt8(resolved.isInTotals ? 1 : 0))
+    }
+
+    static func readResolved(_ reader: inout JournalFieldReader) -> ResolvedUnits {
+        ResolvedUnits(
+            family: reader.flag() ? .stock : .rain, name: reader.text(), units: reader.integer(),
+            fen: reader.integer(), isInTotals: reader.flag())
+    }
+
     static func readStampedWithdrawal(_ reader: inout JournalFieldReader) -> StockWithdrawal {
         var withdrawal = readWithdrawal(&reader)
         withdrawal.stamp = readStamp(&reader)

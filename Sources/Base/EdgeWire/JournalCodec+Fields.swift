@@ -55,12 +55,14 @@ extension JournalCodec {
                 sink.integer(value)
             }
             sink.text(actor)
-        case .poolFunded(let pool, let units, let requestHash, let actor, let stamp):
+        case .poolFunded(let pool, let units, let requestHash, let actor, let stamp, let sku):
             sink.integer(pool.rawValue)
             sink.integer(units)
             sink.integer(requestHash)
             sink.text(actor)
+            precondition(stamp != nil || sku == nil)
             if let stamp { write(stamp, to: &sink) }
+            if let sku { sink.text(sku) }
         case .poolLeased(let transfer), .poolTookBack(let transfer),
             .sliceCredited(let transfer), .sliceReturned(let transfer):
             write(transfer, to: &sink)
@@ -94,11 +96,12 @@ extension JournalCodec {
         case .sliceQuarantined(let pool, let slice):
             sink.integer(pool.rawValue)
             sink.integer(slice)
-        case .sliceResolved(let pool, let slice, let resolution, let actor):
+        case .sliceResolved(let pool, let slice, let resolution, let actor, let resolved):
             sink.integer(pool.rawValue)
             sink.integer(slice)
             sink.integer(resolution.rawValue)
             sink.text(actor)
+            if let resolved { write(resolved, to: &sink) }
         case .sliceArchived(let pool, let slice, let first):
             sink.integer(pool.rawValue)
             sink.integer(slice)
@@ -135,10 +138,11 @@ extension JournalCodec {
                 readPool(&reader), readControl(&reader), requestHash: reader.integer(),
                 value: reader.integer(), actor: reader.text())
         case .poolEvent: readControlWithEvent(&reader)
-        case .poolFunded, .stampedFunded:
+        case .poolFunded, .stampedFunded, .namedFunded:
             .poolFunded(
                 readPool(&reader), units: reader.integer(), requestHash: reader.integer(),
-                actor: reader.text(), stamp: kind == .stampedFunded ? readStamp(&reader) : nil)
+                actor: reader.text(), stamp: kind == .poolFunded ? nil : readStamp(&reader),
+                sku: kind == .namedFunded ? reader.text() : nil)
         case .orderExtended: .orderExtended(readExtended(&reader))
         case .stockWithdrawn: .stockWithdrawn(readWithdrawal(&reader))
         case .stampedWithdrawn: .stockWithdrawn(readStampedWithdrawal(&reader))
@@ -167,10 +171,11 @@ extension JournalCodec {
         case .sliceReturned: .sliceReturned(readTransfer(&reader))
         case .sliceQuarantined:
             .sliceQuarantined(readPool(&reader), slice: reader.integer())
-        case .sliceResolved:
+        case .sliceResolved, .countedResolved:
             .sliceResolved(
                 readPool(&reader), slice: reader.integer(), readResolution(&reader),
-                actor: reader.text())
+                actor: reader.text(),
+                resolved: kind == .countedResolved ? readResolved(&reader) : nil)
         case .sliceArchived:
             .sliceArchived(
                 readPool(&reader), slice: reader.integer(), first: reader.integer())
@@ -325,6 +330,7 @@ extension JournalCodec {
     private static let offerFlag: UInt8 = 2
     private static let drainsFlag: UInt8 = 8
     private static let withholdsFlag: UInt8 = 16
+    private static let givesBackFlag: UInt8 = 32
 
     static func write(
         _ definition: PoolDefinition, to sink: inout some JournalFieldSink
@@ -457,7 +463,8 @@ extension JournalCodec {
         sink.integer(control.version)
         write(control.terms, to: &sink)
         let clockFlag = control.drawClock == DrawClock() ? 0 : drawClockFlag
-        let saleFlags = (control.drains ? drainsFlag : 0) | (control.withholds ? withholdsFlag : 0)
+        var saleFlags = (control.drains ? drainsFlag : 0) | (control.withholds ? withholdsFlag : 0)
+        if control.givesBack { saleFlags |= givesBackFlag }
         let priceFlag = control.offer == nil ? 0 : offerFlag
         sink.integer((control.paused ? pausedFlag : 0) | clockFlag | priceFlag | saleFlags)
         sink.integer(UInt8(control.closing ? 1 : 0))
@@ -469,12 +476,11 @@ extension JournalCodec {
         let version = reader.integer(UInt32.self)
         let terms = readTerms(&reader)
         let flags = reader.integer(UInt8.self)
-        if flags > pausedFlag | offerFlag | drawClockFlag | drainsFlag | withholdsFlag {
-            reader.fail()
-        }
+        if flags >= givesBackFlag << 1 { reader.fail() }
         var control = PoolControl(
             version: version, terms: terms, paused: flags & pausedFlag != 0, closing: reader.flag())
         (control.drains, control.withholds) = (flags & drainsFlag != 0, flags & withholdsFlag != 0)
+        control.givesBack = flags & givesBackFlag != 0
         if flags & offerFlag != 0 { control.offer = readOffer(&reader) }
         if flags & drawClockFlag != 0 { control.drawClock = readDrawClock(&reader) }
         return control

@@ -100,7 +100,8 @@ public enum JournalCodec {
         case .orderNumbersSkipped: .orderNumbersSkipped
         case .poolCreated: .poolCreated
         case .poolControlled(_, _, _, _, _, let event): event == nil ? .poolControlled : .poolEvent
-        case .poolFunded(_, _, _, _, let stamp): stamp == nil ? .poolFunded : .stampedFunded
+        case .poolFunded(_, _, _, _, _, .some): .namedFunded
+        case .poolFunded(_, _, _, _, let stamp, nil): stamp == nil ? .poolFunded : .stampedFunded
         case .stockWithdrawn(let step): step.stamp == nil ? .stockWithdrawn : .stampedWithdrawn
         case .orderExtended: .orderExtended
         case .poolLeased: .poolLeased
@@ -121,7 +122,8 @@ public enum JournalCodec {
         case .sliceCredited: .sliceCredited
         case .sliceReturned: .sliceReturned
         case .sliceQuarantined: .sliceQuarantined
-        case .sliceResolved: .sliceResolved
+        case .sliceResolved(_, _, _, _, let resolved):
+            resolved == nil ? .sliceResolved : .countedResolved
         case .sliceArchived: .sliceArchived
         }
     }

@@ -33,6 +33,9 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
     case poolResolved = 23
     case poolMoved = 24
     case stockWithdrawn = 25
+    // The forms that need `ProtocolVersion.saleEndings`.
+    case namedFunded = 110
+    case countedResolved = 111
 
     case sliceOpened = 32
     case sliceControlled = 33

@@ -9,6 +9,10 @@ extension PoolMachine {
     package mutating func beginStep(_ log: borrowing ShardLog) {
         draws.beginStep(nowMs: log.now.wallMs)
         drawLeader.beginStep(nowMs: log.now.wallMs)
+        if outages.beginStep(at: log.now, deadlineMs: deadlineMs) {
+            for local in stockShards { books[local].takeBackGraces() }
+            holdsChanged = true
+        }
         if winners.startedNs == 0 { winners.startedNs = max(1, log.now.monotonicNs) }
     }
 
@@ -124,7 +128,7 @@ extension PoolMachine {
     private mutating func expire(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         holdsChanged = true
         for local in stockShards
-        where log.shards[local].isServing && books[local].nextDeadlineMs <= log.now.wallMs {
+        where log.shards[local].isServing && expiryMs(local) <= log.now.wallMs {
             expireOrders(local, &log, into: &effects)
         }
         let closeMs = log.now.wallMs
@@ -134,12 +138,16 @@ extension PoolMachine {
         settle(&log, into: &effects)
     }
 
+    private func expiryMs(_ local: Int) -> UnixMs {
+        outages.dueMs(local, holdsMs: books[local].nextDeadlineMs)
+    }
+
     /// The next time at which a hold expires or a pool closes. 0 means now; `UnixMs.max`, never.
     mutating func earliestDeadlineMs(_ log: borrowing ShardLog) -> UnixMs {
         holdsChanged = false
         var deadline = closings.nextMs
         for local in stockShards where log.shards[local].isServing {
-            deadline = min(deadline, books[local].nextDeadlineMs)
+            deadline = min(deadline, expiryMs(local))
         }
         // A timing wheel in mid-turn returns `.min`, which would overflow when the caller subtracts
         // the current time.

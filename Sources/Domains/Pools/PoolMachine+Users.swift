@@ -55,6 +55,9 @@ extension PoolMachine {
 
     /// The payload with a new pool in a form that every node can read.
     func readableByAll(_ payload: Payload?, _ log: borrowing ShardLog) -> Payload? {
+        if case .resolved(_, let actor) = payload, log.spoken < ProtocolVersion.saleEndings {
+            return .actor(actor)
+        }
         guard case .definition(var definition, let actor) = payload else { return payload }
         if log.spoken < ProtocolVersion.poolRecords {
             definition.recordedMaker = nil

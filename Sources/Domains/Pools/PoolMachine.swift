@@ -2,6 +2,7 @@ import EdgeCluster
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Strictness
 
 /// The state machine of rains and stock, for all shards of one core.
 ///
@@ -35,6 +36,7 @@ public struct PoolMachine: ~Copyable {
     /// The local shards that have had a slice of a SKU, in ascending order. Only they have holds.
     var stockShards: [Int] = []
     var closings = ClosingTimes()
+    var outages: Outages
     /// The shards whose holds are being shortened, each with the next order to look at.
     var holdScans: [(local: Int, position: Int)] = []
     /// Unused places in `slices`.
@@ -47,8 +49,8 @@ public struct PoolMachine: ~Copyable {
     var treasuries: Treasuries
     var queues = WaitQueues()
     var commands: PendingCommands
-    /// The `PoolRecord.doubted` that wait for the cluster's protocol, at most one a pool and loss.
-    var unrecordedDoubts: [(pool: PoolKey, units: Int64)] = []
+    /// The `PoolRecord.doubted` that wait for the cluster's protocol, one a treasury and loss.
+    var unrecordedDoubts: [(pool: PoolKey, seat: UInt32, units: Int64)] = []
     let planner: SlicePlanner
     var rejections: RejectionFilters
     var winners: WinnersFilters
@@ -85,6 +87,7 @@ public struct PoolMachine: ~Copyable {
         bans = settings.awaitsBans ? nil : AccessList()
         placement = log.placement
         messenger = PoolMessenger(settings, log.placement)
+        outages = Outages(shards: count, isOn: settings.rules.has(.outageGrace))
         treasuries = Treasuries(settings, log.placement)
         commands = PendingCommands(settings)
         planner = SlicePlanner(settings)

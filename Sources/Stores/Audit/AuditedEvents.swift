@@ -55,6 +55,9 @@ final class AuditedEvents {
         case .orderRefunded(let refund): refund.settles == nil ? .orderRefunded : .refundSettled
         case .paymentRefused: .refundDue
         case .stockWithdrawn(let step) where step.stamp != nil && step.units > 0: .stockWithdrawn
+        case .poolFunded(_, _, _, _, _, .some): .stockRefilled
+        case .sliceResolved(_, _, _, _, let resolved?):
+            resolved.family == .rain ? .rainResolved : .stockResolved
         default: nil
         }
     }

@@ -547,7 +547,7 @@ final class AuditPass {
         case .poolCreated(let definition, _):
             guard definition.kind == .stock else { return nil }
             return (PoolKey.of(.stock, definition.name), nil, .funded, definition.units)
-        case .poolFunded(let pool, let units, _, _, _): return (pool, nil, .funded, units)
+        case .poolFunded(let pool, let units, _, _, _, _): return (pool, nil, .funded, units)
         case .stockWithdrawn(let step):
             return step.units > 0 ? (step.pool, nil, .withdrawn, -step.units) : nil
         case .orderReserved(let order, _):

@@ -3,6 +3,7 @@ public import EdgeMachine
 import EdgeMemory
 public import EdgeTypes
 import JSON
+import Pools
 
 /// What a batch makes of a store's rows: rows that it touches are read once, changed by the
 /// ledger's rules in the order of the entries, and written once. Apart from any engine.
@@ -274,10 +275,11 @@ public final class BatchBooks {
         case .poolControlled(let key, let control, _, _, _, _),
             .sliceControlled(let key, _, let control):
             pools[try poolAt(header, key)].row.standing.take(control)
-        case .poolFunded(let key, let units, _, _, _):
+        case .poolFunded(let key, let units, _, _, _, _):
             let index = try poolAt(header, key)
             pools[index].row.treasury.fund(units)
             move(header, pools[index].row, units)
+            addUnitsEvent(header, entry)
         case .poolLeased(let transfer):
             pools[try poolAt(header, transfer.pool)].row.treasury.lease(transfer)
         case .poolTookBack(let transfer):
@@ -285,9 +287,9 @@ public final class BatchBooks {
         case .poolSoldOut(let key, _): _ = try poolAt(header, key)
         // A retired SKU can be resolved, and all its earlier entries may have been in a `StoreGap`.
         case .poolResolved: break
-        case .sliceResolved(let key, let slice, _, _)
+        case .sliceResolved(let key, let slice, _, _, _)
         where sliceIndex[SliceKey(pool: key, slice: slice)] == nil:
-            break
+            addUnitsEvent(header, entry)
         case .poolMoved(let move): _ = try poolAt(header, move.pool)
         case .poolClosed(let key): try close(header, key)
         case .sliceOpened(let definition, let slice, let control):
@@ -299,8 +301,9 @@ public final class BatchBooks {
             slices[try sliceAt(header, transfer.pool, transfer.slice)].row.books.giveBack(transfer)
         case .sliceQuarantined(let key, let slice):
             slices[try sliceAt(header, key, slice)].row.books.quarantine()
-        case .sliceResolved(let key, let slice, let resolution, _):
+        case .sliceResolved(let key, let slice, let resolution, _, _):
             slices[try sliceAt(header, key, slice)].row.books.resolve(resolution)
+            addUnitsEvent(header, entry)
         case .record(let record): try project(header, record)
         case .retirement, .sliceArchived, .orderNumbersSkipped, .branch: break
         }
@@ -323,6 +326,11 @@ public final class BatchBooks {
     }
 
     // MARK: Pools
+
+    private func addUnitsEvent(_ header: EntryHeader, _ entry: Entry) {
+        guard let (type, subject, data) = entry.unitsEvent else { return }
+        events.append(EventRow(type, subject, header, data: data))
+    }
 
     private func withdraw(_ header: EntryHeader, _ step: StockWithdrawal) throws(HistoryFault) {
         let index = try poolAt(header, step.pool)

@@ -93,7 +93,7 @@ extension EntryBatch {
                 if isUnknown(reserved.pool) { needs.names.append(reserved.pool) }
             case .poolCreated(let definition, _):
                 needs.pools.append(PoolKey.of(definition.kind.family, definition.name))
-            case .poolControlled(let key, _, _, _, _, _), .poolFunded(let key, _, _, _, _),
+            case .poolControlled(let key, _, _, _, _, _), .poolFunded(let key, _, _, _, _, _),
                 .poolClosed(let key), .poolSoldOut(let key, _),
                 .poolResolved(let key, _, _, _, _), .sliceControlled(let key, _, _):
                 needs.pools.append(key)
@@ -108,7 +108,7 @@ extension EntryBatch {
             case .sliceCredited(let transfer), .sliceReturned(let transfer):
                 needs.slices.append(SliceKey(pool: transfer.pool, slice: transfer.slice))
             case .sliceArchived(let key, _, _): if isUnknown(key) { needs.names.append(key) }
-            case .sliceQuarantined(let key, let slice), .sliceResolved(let key, let slice, _, _):
+            case .sliceQuarantined(let key, let slice), .sliceResolved(let key, let slice, _, _, _):
                 needs.slices.append(SliceKey(pool: key, slice: slice))
             case .orderPaid, .orderCancelled, .orderExpired, .orderRefunded, .paymentRefused,
                 .orderWithdrawn, .orderExtended, .orderNumbersSkipped, .branch:

@@ -31,10 +31,10 @@ extension Entry {
         case .poolLeased(let transfer), .poolTookBack(let transfer), .sliceCredited(let transfer),
             .sliceReturned(let transfer):
             transfer.pool
-        case .poolControlled(let pool, _, _, _, _, _), .poolFunded(let pool, _, _, _, _),
+        case .poolControlled(let pool, _, _, _, _, _), .poolFunded(let pool, _, _, _, _, _),
             .poolSoldOut(let pool, _), .poolClosed(let pool), .poolResolved(let pool, _, _, _, _),
             .retirement(let pool, _), .branch(let pool, _, _), .sliceControlled(let pool, _, _),
-            .sliceQuarantined(let pool, _), .sliceResolved(let pool, _, _, _),
+            .sliceQuarantined(let pool, _), .sliceResolved(let pool, _, _, _, _),
             .sliceArchived(let pool, _, _):
             pool
         case .orderNumbersSkipped, .record: nil

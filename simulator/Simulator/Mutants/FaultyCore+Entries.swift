@@ -29,7 +29,7 @@ extension FaultyCore {
             case (.restockTwice, .orderRefunded(let refund)): add(refund.restock, of: refund.order)
             case (.latePaymentTakesNothing, .orderPaid(let paid)) where paid.late:
                 add(of: paid.order)
-            case (.resolvedTwice, .sliceResolved(let pool, let slice, .release, _)):
+            case (.resolvedTwice, .sliceResolved(let pool, let slice, .release, _, _)):
                 guard let slot = pools.slot(ofRain: pool, slice: slice),
                     pools.slices[slot].holdsPackets, !pools.slices[slot].isSealed
                 else { break }

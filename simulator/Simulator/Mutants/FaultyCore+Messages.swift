@@ -86,7 +86,9 @@ extension FaultyCore {
             }
             pools.receive(.resolve(pool, slice: slice, decision), &log, into: &effects)
             effects.rewriteEntries(&log) { _, entry in
-                guard case .sliceResolved(pool, slice, _, let actor) = entry else { return entry }
+                guard case .sliceResolved(pool, slice, _, let actor, _) = entry else {
+                    return entry
+                }
                 return .sliceResolved(pool, slice: slice, .retire, actor: actor)
             }
         default:

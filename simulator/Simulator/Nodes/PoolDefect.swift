@@ -2,6 +2,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Pools
+import Strictness
 
 /// Bugs in corrections, named refunds, text users and relative times, to prove that the oracles notice
 /// them. Each changes a request before the real machine executes it, or the reply afterwards.
@@ -30,6 +31,17 @@ public enum PoolDefect: Sendable, CaseIterable {
     case chargeIgnored, pendingIgnored
     /// The retry of a reservation whose order has ended gets `repeat`.
     case endHidden
+    /// The nodes lack a rule of their level.
+    case graceForgotten, closingLocksUnits, usedPoolReused
+
+    var missingRule: StrictRule? {
+        switch self {
+        case .graceForgotten: .outageGrace
+        case .closingLocksUnits: .closingWithdrawals
+        case .usedPoolReused: .usedPools
+        default: nil
+        }
+    }
 }
 
 struct DefectivePools: PoolWrapper {

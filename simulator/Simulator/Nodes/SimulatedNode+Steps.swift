@@ -155,7 +155,18 @@ extension SimulatedNode {
             shell.batch.removeAll()
         }
         if shell.node.counters.doorRefusals > 0 { world.probe(.refusedAtDoor) }
+        if world.scenario.has(.saleBooks) { noteOutages(shell) }
         execute(core)
+    }
+
+    /// Tells `HoldsOracle` which of a core's shards cannot take payments.
+    private func noteOutages(_ shell: SimulatedCore) {
+        for shard in shell.node.shardIDs {
+            guard let leader = shell.node.leader(of: shard, now: now), Int(leader.node) == index,
+                !leader.isLeased || shell.stalls.isDiskStalled
+            else { continue }
+            world.unservedNs[shard] = world.nowNs
+        }
     }
 
     private func takeMail(_ core: Int) {

@@ -262,6 +262,7 @@ final class SimulatedNode {
             recentBytes: world.scenario.recentBytes,
             configure: {
                 $0.rules = rules
+                if let rule = world.poolDefect?.missingRule { $0.rules.set(rule, isOn: false) }
                 $0.takesLayoutAtAnySize = world.scenario.has(.layouts)
                 $0.poolWrapper = FaultyPools(world.mutant, startedMs: now.wallMs)
                 if let faulty = FaultyCore(world.mutant, on: self) { $0.poolWrapper = faulty }

@@ -1,14 +1,18 @@
 import EdgeMemory
 import EdgeTypes
+import Strictness
 
 /// A reservation is held as long as its SKU says, by the node's own clock: no order ends by time
-/// before its user was told it would, and none is open long after, once its node runs.
+/// before its user was told it would, and none is open long after, once its node runs. Under
+/// `outageGrace`, an order that fell due in an outage stays open for 30 s after it, and no other does.
 final class HoldsOracle: Oracle {
     let name = "holds"
 
     /// Beyond this an order that is over its time is forgotten: a wheel's turn, a slow
     /// processor's step.
     static let graceNs: UInt64 = 500_000_000
+
+    private static let outageGraceNs: UInt64 = 30_000_000_000
 
     private struct Request: Hashable {
         var pool: Int
@@ -69,9 +73,10 @@ final class HoldsOracle: Oracle {
         case .orderPaid(let paid) where !paid.late: id = paid.order
         default: return
         }
-        guard let order = history.live.orders[id], let pool = history.number(of: order.key.pool)
+        guard let order = history.live.orders[id],
+            let plan = history.live.definitions[order.key.pool],
+            history.number(of: order.key.pool) != nil || world.scenario.has(.saleBooks)
         else { return }
-        let plan = world.pools[pool]
         let wallMs = world.nodes[node].now.wallMs
         if case .orderExpired = entry {
             world.probe(.expired)
@@ -86,9 +91,26 @@ final class HoldsOracle: Oracle {
         else { return }
         // Timers count on the monotonic clock: the wall clock's jump does not set one off.
         let jumpsMs = world.nodes[node].clock.forwardMs(since: order.reservedNs)
-        let dueNs = max(
+        var dueNs = max(
             shownNs + UInt64(jumpsMs) * 1_000_000, ranNs(world, node),
             history.servesSinceNs(header.shard))
+        if world.rules.nodes[node].has(.outageGrace) {
+            let backNs = max(
+                ranNs(world, node), history.servesSinceNs(header.shard),
+                world.unservedNs[header.shard] ?? 0)
+            // A node counts the grace by its wall clock, which faults may have moved either way.
+            let hasWrongClock = world.plan.faults.contains { Self.clockFaults.contains($0.kind) }
+            if backNs + Self.graceNs >= shownNs || (hasWrongClock && backNs > order.reservedNs) {
+                if hasWrongClock { return }
+                dueNs = max(dueNs, backNs + Self.outageGraceNs + Self.graceNs)
+            }
+            let downUntilNs = max(history.resumedNs(node), history.servesSinceNs(header.shard))
+            if case .orderExpired = entry, !hasWrongClock, shownNs + 2 * Self.graceNs < downUntilNs,
+                wallMs < order.expiresMs + Int64(Self.outageGraceNs / 1_000_000)
+            {
+                world.fail(name, "order \(id.text) fell due in an outage, and got no grace")
+            }
+        }
         if world.nowNs > dueNs + Self.graceNs {
             world.fail(
                 name,
@@ -96,6 +118,11 @@ final class HoldsOracle: Oracle {
                     + "after its time")
         }
     }
+
+    private static let clockFaults: [FaultKind] = [
+        .clockForward, .clockBack, .clockDrift, .wrongClock, .wrongClockAccepted,
+        .wrongClockAtStart, .wallClockDrift,
+    ]
 
     /// Only a shard whose time was set back shortens a hold, and leaves it its whole length from now.
     private func shortened(

@@ -113,8 +113,7 @@ final class RefusalsOracle: Oracle {
         switch order.state {
         case .reserved: fail("it can be paid")
         case .paid, .cancelled: break
-        // The sale closed while a withdrawal was pending. `SaleBooksOracle` demands this refund.
-        case .expired where slice.control.closing && slice.control.withholds: break
+        case .expired where slice.control.closing && isWithheld(order, history.live, world): break
         case .expired:
             let user = NodeBooks.UserKey(pool: order.key.pool, user: order.user)
             let units = history.live.units[user] ?? 0
@@ -126,6 +125,32 @@ final class RefusalsOracle: Oracle {
                 fail("\(slice.totals.held) units are there, the user has \(units)")
             }
         }
+    }
+
+    /// True if the withdrawals that are still owed explain why a closing sale refunds a late payment.
+    ///
+    /// Under `closingWithdrawals`, they withhold only their own number of units until the last unpaid
+    /// order has ended. Otherwise they withhold all units.
+    private func isWithheld(_ order: NodeBooks.Order, _ live: NodeBooks, _ world: World) -> Bool {
+        let pool = order.key.pool
+        guard !world.lost.has(.pool(pool)), let home = live.homes[pool],
+            let definition = live.definitions[pool]
+        else { return live.slices[order.key]?.control.withholds == true }
+        var (owed, requests) = (Int64(0), Set<UInt64>())
+        for step in home.withdrawals where step.leavesPending || step.requestHash == 0 {
+            if step.requestHash != 0, requests.insert(step.requestHash).inserted {
+                owed += step.wanted
+            }
+            owed -= step.units
+        }
+        let slices = (0..<definition.slices).compactMap { live.slice(pool, $0)?.totals }
+        guard world.rules.allHave(.closingWithdrawals), !world.scenario.isUpgraded,
+            definition.draw == nil, slices.contains(where: { $0.pending > 0 })
+        else { return owed > 0 }
+        let free = slices.reduce(home.funded) {
+            $0 - $1.granted - $1.pending - $1.quarantined - $1.retired
+        }
+        return free - owed < order.quantity
     }
 
     // MARK: Errors
@@ -164,7 +189,10 @@ final class RefusalsOracle: Oracle {
                         || world.isBroken(operation.pool)))
         case "BADARG":
             switch operation.kind {
-            case .pause, .resume, .refill, .withdraw: return canBeClosed(world, operation, sentNs)
+            case .pause, .resume, .refill: return canBeClosed(world, operation, sentNs)
+            case .withdraw:
+                return world.histories[operation.node].home(plan.key, since: sentNs)
+                    .contains { !$0.control.takesWithdrawals }
             case .alter:
                 return canBeClosed(world, operation, sentNs)
                     || contradicts(world, operation, sentNs)

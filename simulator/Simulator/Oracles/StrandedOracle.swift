@@ -36,7 +36,7 @@ final class StrandedOracle: Oracle {
             pools[key] = Pool(
                 slices: 0..<definition.slices, funded: definition.units,
                 spans: [(sinceNs: 0, least: definition.units)], leastSeen: definition.units)
-        case .poolFunded(let key, let units, _, _, _):
+        case .poolFunded(let key, let units, _, _, _, _):
             pools[key]?.funded += units
             pools[key]?.spans.append((sinceNs: world.nowNs, least: .max))
             look(key, history)
@@ -46,7 +46,7 @@ final class StrandedOracle: Oracle {
         case .sliceQuarantined(let key, let slice):
             quarantined.insert(NodeBooks.SliceKey(pool: key, slice: slice))
             look(key, history)
-        case .sliceResolved(let key, let slice, let resolution, _):
+        case .sliceResolved(let key, let slice, let resolution, _, _):
             if resolution == .release { release(key, slice, at: world.nowNs) }
             look(key, history)
         case .claim(let claim): look(claim.pool, history)

@@ -145,7 +145,7 @@ final class TermsOracle: Oracle {
         case .poolResolved(let key, _, _, _, _):
             guard let pool = world.histories[node].number(of: key) else { return }
             if !operators.hasAsked(.resolve, pool) { fail(world, pool, "resolved by nobody") }
-        case .sliceResolved(let key, let slice, let resolution, _):
+        case .sliceResolved(let key, let slice, let resolution, _, _):
             resolves(world, node, key, slice, resolution)
         case .poolControlled(let key, let control, let requestHash, _, _, _):
             guard let pool = world.histories[node].number(of: key) else { return }
@@ -248,8 +248,12 @@ final class TermsOracle: Oracle {
             }
         }
         var sealed = before
-        (sealed.version, sealed.drains) = (next.version, false)
-        if before.closing, !before.drains || next != sealed {
+        (sealed.version, sealed.drains, sealed.givesBack) = (next.version, false, false)
+        // While it gives units back, a pending withdrawal may begin or end.
+        var toggled = before
+        (toggled.version, toggled.withholds) = (next.version, !before.withholds)
+        if before.givesBack { sealed.withholds = next.withholds }
+        if before.closing, !before.drains || next != sealed, !before.givesBack || next != toggled {
             fail(world, pool, "changed after it was closed")
         }
         let plan = world.pools[pool]

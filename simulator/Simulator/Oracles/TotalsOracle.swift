@@ -6,6 +6,8 @@ import Pools
 
 /// Each closed pool ends with one record of its totals, which agrees with the store's books.
 ///
+/// They include the units that an operator has returned exactly if those events say so.
+///
 /// A pool has none if it closes before the nodes have agreed on a protocol with totals. A loss of
 /// a pool's entries excuses that pool.
 final class TotalsOracle: Oracle {
@@ -46,6 +48,25 @@ final class TotalsOracle: Oracle {
         }
     }
 
+    /// What the totals must count as returned; nil if a loss or an upgrade leaves that open.
+    private func returned(of pool: PoolKey, _ node: SimulatedNode, _ world: World) -> Int64? {
+        guard world.lost.lastNs == nil, world.lost.reportedShards.isEmpty,
+            let home = world.histories[node.index].live.homes[pool]
+        else { return nil }
+        var units = home.returned + home.unleased
+        for stored in node.store.log.shards.joined() {
+            if case .record(let record) = stored.entry, case .doubted? = PoolRecord(record) {
+                return nil
+            }
+            guard case .sliceResolved(pool, _, .retire, _, let resolved) = stored.entry else {
+                continue
+            }
+            guard let resolved else { return nil }
+            if resolved.isInTotals { units += resolved.units }
+        }
+        return units
+    }
+
     private func problem(
         of pool: PoolKey, _ all: [PoolTotals], _ node: SimulatedNode, _ world: World
     ) -> String? {
@@ -57,6 +78,9 @@ final class TotalsOracle: Oracle {
         let funded = world.histories[node.index].live.homes[pool]?.funded
         if totals.granted + totals.returned + totals.quarantined != funded {
             return "it had \(funded ?? 0) units, and its totals are \(totals)"
+        }
+        if let returned = returned(of: pool, node, world), returned != totals.returned {
+            return "its home and its resolutions have returned \(returned), and not \(totals)"
         }
         // A refund may put a SKU's units back afterwards.
         guard totals.family == .rain else { return nil }

@@ -19,8 +19,12 @@ final class UpgradeOracle: Oracle {
         switch entry {
         case .poolCreated(let definition, _) where definition.hasOptionBlock:
             ProtocolVersion.optionBlock
+        case .poolFunded(_, _, _, _, _, .some), .sliceResolved(_, _, _, _, .some):
+            ProtocolVersion.saleEndings
+        case .poolControlled(_, let control, _, _, _, _) where control.givesBack:
+            ProtocolVersion.saleEndings
         case .orderReserved(_, .some), .orderCancelled(_, isExcused: true),
-            .poolFunded(_, _, _, _, .some):
+            .poolFunded(_, _, _, _, .some, _):
             ProtocolVersion.ownBooks
         case .stockWithdrawn(let step) where step.stamp != nil: ProtocolVersion.ownBooks
         case .poolControlled(_, let control, _, _, _, _) where control.drains || control.withholds:
@@ -40,6 +44,7 @@ final class UpgradeOracle: Oracle {
             ProtocolVersion.sealedDraws
         case .record(let record) where record.domain == PoolRecord.domain:
             switch PoolRecord(record) {
+            case .doubted(_, 1..., _): ProtocolVersion.saleEndings
             case .created, .totalsOwed, .settled, .doubted: ProtocolVersion.ownBooks
             default: ProtocolVersion.draws
             }

@@ -39,7 +39,7 @@ final class WithdrawalsOracle: Oracle {
         if step.units > home.unleased {
             fail("\(step.units) units are taken from a treasury that has \(home.unleased)")
         }
-        if home.control.closing { fail("units are withdrawn after it was closed") }
+        if !home.control.takesWithdrawals { fail("units are withdrawn after it was closed") }
     }
 
     func answered(
@@ -59,7 +59,7 @@ final class WithdrawalsOracle: Oracle {
         if answer.errorCode == "BADARG", !steps.isEmpty { fail("it has taken \(taken) units") }
         guard answer.errorCode == nil else { return }
         guard answer.integer == taken else { return fail("it has taken \(taken) units") }
-        guard taken < operation.quantity, !home.control.closing else { return }
+        guard taken < operation.quantity, home.control.takesWithdrawals else { return }
         guard steps.last?.isDone == true else { return fail("a retry would take more") }
         world.probe(.withdrawalFellShort)
         let key = Key(pool: operation.pool, requestHash: operation.requestHash)

@@ -221,7 +221,7 @@ struct NodeBooks {
                 $0.control = control
                 if requestHash != 0 { $0.alterations.append(requestHash) }
             }
-        case .poolFunded(let key, let units, _, _, _):
+        case .poolFunded(let key, let units, _, _, _, _):
             change(key) {
                 $0.funded += units
                 $0.unleased += units
@@ -318,7 +318,7 @@ struct NodeBooks {
                 $0.totals.quarantinedFen = $0.creditedFen - $0.totals.grantedFen
                 $0.totals.held = 0
             }
-        case .sliceResolved(let pool, let slice, let resolution, _):
+        case .sliceResolved(let pool, let slice, let resolution, _, _):
             change(SliceKey(pool: pool, slice: slice)) { $0.resolve(resolution) }
         case .sliceArchived(let pool, let slice, _):
             change(SliceKey(pool: pool, slice: slice)) { $0.isArchived = true }

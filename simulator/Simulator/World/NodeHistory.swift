@@ -230,7 +230,7 @@ final class NodeHistory {
         case .sliceQuarantined(let pool, let slice):
             let key = NodeBooks.SliceKey(pool: pool, slice: slice)
             quarantinedNs[key, default: []].append(world.nowNs)
-        case .sliceResolved(let pool, let slice, .release, _):
+        case .sliceResolved(let pool, let slice, .release, _, _):
             let key = NodeBooks.SliceKey(pool: pool, slice: slice)
             releasedNs[key, default: []].append(world.nowNs)
         default: break

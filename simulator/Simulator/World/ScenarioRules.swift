@@ -23,8 +23,12 @@ public struct ScenarioRules: Sendable {
         // Any node may work on a trade, also while an operator raises the level node by node.
         let isRaising =
             scenario.strict == nil && scenario.hasCashier == true && random.below(4, .rules, 2) == 0
-        let others = Rules(level: isRaising ? lower : level)
-        nodes = [Rules(level: level)] + Array(repeating: others, count: scenario.nodes - 1)
+        // Other workloads wait only seconds for an order to expire, which the grace would outlast.
+        let overrides: [StrictRule: Bool] = scenario.has(.saleBooks) ? [:] : [.outageGrace: false]
+        let others = Rules(level: isRaising ? lower : level, overrides: overrides)
+        nodes =
+            [Rules(level: level, overrides: overrides)]
+            + Array(repeating: others, count: scenario.nodes - 1)
         let strict = nodes.count { $0.has(.poolRegions) }
         allowsRegions = strict == 0 || (strict == scenario.nodes && !isOld)
     }

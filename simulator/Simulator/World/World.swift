@@ -90,6 +90,8 @@ public final class World {
     let waitingWallets = WaitingWallets()
     /// Nodes believe their disks: a bug for the oracle to find. Set it before `run`.
     public var withholdsEvidence = false
+    /// When each shard's primary last ran without its lease or its disk. It is never iterated.
+    var unservedNs: [ShardID: UInt64] = [:]
     var phase = Phase.crowd
     var demand: Demand?
     var phaseSinceNs: UInt64 = 0

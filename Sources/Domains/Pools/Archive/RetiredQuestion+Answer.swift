@@ -224,15 +224,20 @@ extension RetiredQuestion {
         if let next = nextLook(ticket, record) { return next }
         guard let books = try books(record, store) else { return behind(ticket) }
         let next: SliceVisit
+        var resolved: ResolvedUnits?
         switch (seen, books.firstIndex { $0.quarantined > 0 }) {
         case (nil, nil):
             return error(ticket, .badArgument, PoolTexts.nothingQuarantined(record.definition.name))
         case (nil, _?): next = SliceVisit(.begin)
-        case (_?, let slice?): next = SliceVisit(.resolve, slice: UInt32(slice), of: record)
+        case (_?, let slice?):
+            next = SliceVisit(.resolve, slice: UInt32(slice), of: record)
+            resolved = ResolvedUnits(
+                family: .stock, name: record.definition.name, units: books[slice].quarantined,
+                fen: 0, isInTotals: false)
         case (_?, nil): next = SliceVisit(.finish)
         }
         let shard = Placement(shards: shards ?? 1, cores: 1).shard(of: pool, at: next.address)
-        return send(next, ticket, asOf: try store.sequence(of: shard))
+        return send(next, ticket, asOf: try store.sequence(of: shard), resolved)
     }
 
     // MARK: Forms of an answer
@@ -244,10 +249,13 @@ extension RetiredQuestion {
             region: region, quantity: argument, requestHash: requestHash)
     }
 
-    private func send(_ visit: SliceVisit, _ ticket: Ticket, asOf: UInt64? = nil) -> Answer {
+    private func send(
+        _ visit: SliceVisit, _ ticket: Ticket, asOf: UInt64? = nil, _ resolved: ResolvedUnits? = nil
+    ) -> Answer {
         var request = request(ticket)
         request.amountFen = visit.encoded
         if let asOf { request.user = asOf }
+        if let resolved { return .again(request, .resolved(resolved, actor: actor)) }
         if operation == .poolResolve { return .again(request, .actor(actor)) }
         return .again(request, user.text.map { .user($0, nil) })
     }

@@ -59,6 +59,7 @@ public struct RetiredQuestion: Sendable {
             creation = nil
         }
         if case .actor(let name) = payload { actor = name }
+        if case .resolved(_, let name) = payload { actor = name }
     }
 
     /// The error for a store that cannot be read: `unknown` once the request has written entries.

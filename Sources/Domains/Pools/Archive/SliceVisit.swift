@@ -148,11 +148,15 @@ extension PoolMachine {
         let isDropped = retired.isDropped(request.pool, slice: visit.slice, local, pools)
         guard visit.mayWrite(request, books[local], isDropped: isDropped) else { return false }
         var actor = Text64()
+        var resolved: ResolvedUnits?
         if case .actor(let name) = payload { actor = name }
+        if case .resolved(let units, let name) = payload { (resolved, actor) = (units, name) }
         if visit.purpose == .resolve {
-            apply(
-                .sliceResolved(request.pool, slice: visit.slice, .retire, actor: actor), local,
-                &log, into: &effects)
+            // The client's node has yet to learn of the upgrade. A retry brings the event's fields.
+            guard resolved != nil || log.spoken < ProtocolVersion.saleEndings else { return false }
+            let entry = Entry.sliceResolved(
+                request.pool, slice: visit.slice, .retire, actor: actor, resolved: resolved)
+            apply(entry, local, &log, into: &effects)
             return true
         }
         let decision = Decision(resolution: .retire, requestHash: request.requestHash, actor: actor)

@@ -73,7 +73,8 @@ extension PoolMachine {
         case .created(let pool, let hash): return applyCreation(of: pool, requestHash: hash)
         case .totalsOwed(let pool): return applyTotals(of: pool, areOwed: true)
         case .settled(let totals): return applyTotals(of: totals.pool, areOwed: false)
-        case .doubted(let pool, let units): return applyDoubt(of: pool, units: units)
+        case .doubted(let pool, let seat, let units):
+            return applyDoubt(of: pool, seat: seat, units: units)
         case .offerSeen(let order): groups[local].offers.remove(order)
         case .prize(let grant): unclaimedPrizes[local] = grant
         case .groupSet(let group):

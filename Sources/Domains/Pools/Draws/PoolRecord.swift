@@ -45,8 +45,9 @@ public enum PoolRecord: Sendable {
     /// The pool is about to close, and its totals must follow.
     case totalsOwed(PoolKey)
     case settled(PoolTotals)
-    /// The home's log has lost its end, and may have allotted these units there.
-    case doubted(PoolKey, units: Int64)
+    /// A treasury's log has lost its end, and may have allotted these units there. The record of a
+    /// branch is on that branch's shard, and needs `ProtocolVersion.saleEndings`.
+    case doubted(PoolKey, seat: UInt32, units: Int64)
 
     public static let domain = RoomBan.domain
 
@@ -57,7 +58,7 @@ public enum PoolRecord: Sendable {
         /// It is `RoomBan.recordType`.
         case roomBan = 10
         case entries, shortlisted, treasuryAdvanced, sliceAdvanced, shared, offerSeen
-        case sharedByLot, settled, totalsOwed, created, doubted
+        case sharedByLot, settled, totalsOwed, created, doubted, branchDoubted
     }
 
     public var record: DomainRecord {
@@ -142,10 +143,11 @@ public enum PoolRecord: Sendable {
         case .settled(let totals):
             totals.write(to: &fields)
             return .settled
-        case .doubted(let pool, let units):
+        case .doubted(let pool, let seat, let units):
             fields.put(bits: pool.rawValue)
+            if seat != 0 { fields.put(Int64(seat)) }
             fields.put(units)
-            return .doubted
+            return seat == 0 ? .doubted : .branchDoubted
         }
     }
 
@@ -205,10 +207,10 @@ public enum PoolRecord: Sendable {
         case .created: self = .created(PoolKey(rawValue: reader.bits()), requestHash: reader.bits())
         case .totalsOwed: self = .totalsOwed(PoolKey(rawValue: reader.bits()))
         case .settled: self = .settled(PoolTotals(reading: &reader))
-        case .doubted:
+        case .doubted, .branchDoubted:
             self = .doubted(
-                PoolKey(rawValue: reader.bits()), units: reader.integer(in: 0...Limits.unitsPerPool)
-            )
+                PoolKey(rawValue: reader.bits()), seat: kind == .doubted ? 0 : reader.holder(),
+                units: reader.integer(in: 0...Limits.unitsPerPool))
         }
         guard reader.isComplete else { return nil }
     }

@@ -310,8 +310,9 @@ public enum OrderAnswers {
 
     /// Why the retry of a payment with another `CHARGED` is rejected.
     public static func otherCharge(_ order: OrderID, _ chargedFen: Fen) -> String {
-        "this payment of order \(order.text) was reported with another amount than the "
-            + "\(chargedFen) fen of CHARGED; another payment needs another id"
+        "this payment of order \(order.text) is already recorded, with another amount than the "
+            + "\(chargedFen) fen of CHARGED; do not give it back, but repeat it without CHARGED "
+            + "for its outcome. Another payment needs another id"
     }
 
     /// The reply to `ORDER.EXTEND`.

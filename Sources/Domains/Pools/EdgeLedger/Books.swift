@@ -196,7 +196,7 @@ public struct PoolStanding: Hashable, Sendable {
         guard next.version > control.version else { return }
         control = next
         // Stores do not keep these.
-        (control.drains, control.withholds) = (false, false)
+        (control.drains, control.givesBack, control.withholds) = (false, false, false)
     }
 
     /// The word that stores hold. `open` includes pools whose opening time is to come.

@@ -199,7 +199,7 @@ public struct LedgerFold: Sendable {
             pools[index].treasury.fund(definition.units)
         case .poolControlled(let key, let control, _, _, _, _):
             pools[try poolAt(header, key)].standing.take(control)
-        case .poolFunded(let key, let units, _, _, _):
+        case .poolFunded(let key, let units, _, _, _, _):
             pools[try poolAt(header, key)].treasury.fund(units)
         case .poolLeased(let transfer):
             let index = try poolAt(header, transfer.pool)
@@ -278,7 +278,7 @@ public struct LedgerFold: Sendable {
             }
         case .sliceQuarantined(let key, let slice):
             slices[try sliceAt(header, key, slice)].books.quarantine()
-        case .sliceResolved(let key, let slice, let resolution, _):
+        case .sliceResolved(let key, let slice, let resolution, _, _):
             slices[try sliceAt(header, key, slice)].books.resolve(resolution)
         case .sliceArchived(let key, let slice, _):
             let books = slices[try sliceAt(header, key, slice)].books

@@ -27,7 +27,7 @@ enum EntryRules {
         }
         guard control.offer == nil || kind == .stock else { return "a rain with a price" }
         guard kind == .stock || !(control.drains || control.withholds),
-            control.closing || !control.drains
+            control.closing || !control.drains, control.drains || !control.givesBack
         else { return "an impossible stage of a sale" }
         return PoolRules.problem(control.terms, kind)?.text
     }

@@ -72,7 +72,7 @@ extension PoolMachine {
             notifyCreated(definition, key, &log)
         case .poolResolved(let key, _, _, _, _) where retired.isDropped(key, slice: 0, local, pools):
             break
-        case .sliceResolved(let key, let slice, _, _)
+        case .sliceResolved(let key, let slice, _, _, _)
         where retired.isDropped(key, slice: slice, local, pools):
             guard books[local].apply(entry, header) else {
                 throw ReplayError(header: header, reason: "a decision about an unknown SKU")
@@ -94,7 +94,7 @@ extension PoolMachine {
         case .sliceControlled(let key, let slice, _), .sliceQuarantined(let key, let slice),
             .sliceArchived(let key, let slice, _):
             try replaySlice(entry, key, slice, local, header, &log)
-        case .sliceResolved(let key, let slice, _, _):
+        case .sliceResolved(let key, let slice, _, _, _):
             try replaySlice(entry, key, slice, local, header, &log)
         case .sliceCredited(let transfer), .sliceReturned(let transfer):
             try replaySlice(entry, transfer.pool, transfer.slice, local, header, &log)
@@ -189,7 +189,7 @@ extension PoolMachine {
             }
             slices[slot].giveBack(transfer, header)
             notifyIfSealed(slot, &log)
-        case .sliceResolved(_, _, let resolution, _):
+        case .sliceResolved(_, _, let resolution, _, _):
             guard slices[slot].canResolve(resolution) else {
                 throw ReplayError(header: header, reason: "a decision about nothing")
             }

@@ -35,6 +35,7 @@ extension PoolMachine {
         winners.startedNs = max(1, log.now.monotonicNs)
         for local in 0..<log.shards.count {
             winners.awaitEarlierFilters(local, &queues, pools, books, log)
+            outages.end(local, at: log.now)
         }
         for local in 0..<log.shards.count
         where !log.shards[local].isFenced && log.isLocal(log.shards[local].id) {

@@ -13,6 +13,7 @@ extension PoolMachine {
         _ local: Int, _ lost: LostEntries, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         reveal(local, log)
+        outages.end(local, at: log.now)
         winners.awaitEarlierFilters(local, &queues, pools, books, log)
         takeUp(local, lost, &log, into: &effects)
         skipOrdersAfterRestore(local, &log, into: &effects)
@@ -99,11 +100,13 @@ extension PoolMachine {
         // Credits at the end of the log have been applied here but may not be committed yet.
         if log.shards[local].sequence > 0 { awaitDurability(local, &log, into: &effects) }
         for treasury in treasuries.indices where treasuries.lies(treasury, on: shard, pools) {
+            if missing == .everything { doubtUnallotted(treasury, local, log) }
             if treasuries[treasury].isBranch {
+                // Resuming can close the branch, which then records nothing.
+                recordDoubts(&log, into: &effects)
                 treasuries.resumeBranch(treasury, pools, &messenger, &log, into: &effects)
                 continue
             }
-            if missing == .everything { doubtUnallotted(treasury, local, log) }
             takePending(treasury, &log, into: &effects)
             commands.followDrain(treasury, treasuries, &messenger, log)
             treasuries.allotWhatIsLeft(treasury, &log, into: &effects)

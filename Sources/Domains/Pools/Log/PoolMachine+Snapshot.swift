@@ -32,6 +32,7 @@ extension PoolMachine {
             need(SnapshotVersion.oldest(for: pools[slices[slot].poolIndex].definition))
         }
         for sku in books[local].definitions.joined() { need(SnapshotVersion.oldest(for: sku)) }
+        need(SnapshotVersion.saleEndings, if: books[local].needsSaleEndings)
         need(SnapshotVersion.ownBooks, if: books[local].needsOwnBooks)
         need(SnapshotVersion.peakLayouts, if: groups[local].hasPeakLayouts)
         need(SnapshotVersion.regionRules, if: groups[local].needsRegionRules)

@@ -10,6 +10,15 @@ struct Inquiry: Sendable {
     /// How long subtotals may take before the missing slices are queried one by one.
     static let subtotalsNs: UInt64 = 250_000_000
 
+    enum Purpose: Sendable {
+        case info
+        case resolve(Ticket, Decision)
+        /// A creation with another request id. The ticket is nil if the query is only for a warning.
+        case creation(Ticket?)
+        /// A closed pool's `PoolTotals`. No command waits for this query, and it never gives up.
+        case totals
+    }
+
     var id: UInt64
     var treasury: Int
     /// When its oldest request arrived.
@@ -30,10 +39,22 @@ struct Inquiry: Sendable {
     private(set) var draw: DrawStanding?
     /// The slices that hold quarantined units.
     private var holding: [QuarantinedSlice] = []
-    /// The RESOLVE that needs this query; nil for INFO.
-    var resolve: (ticket: Ticket, decision: Decision)?
-    /// True if it gathers a closed pool's `PoolTotals`. No command waits for it, and it never gives up.
-    var isForTotals = false
+    var purpose = Purpose.info
+
+    /// The request that waits for this query alone. INFOs share theirs.
+    var ticket: Ticket? {
+        switch purpose {
+        case .resolve(let ticket, _): ticket
+        case .creation(let ticket): ticket
+        case .info, .totals: nil
+        }
+    }
+
+    var isForInfo: Bool { if case .info = purpose { true } else { false } }
+    var isForTotals: Bool { if case .totals = purpose { true } else { false } }
+
+    /// The sum of the branches' `doubtfulUnits`, which they report as quarantined.
+    var doubtedByBranches: Int64 { ofBranches.reduce(0) { $0 + $1.totals.quarantined } }
 
     init(
         id: UInt64, treasury: Int, slices: Int, branches: [UInt32], isAgain: Bool,

@@ -19,15 +19,12 @@ extension PendingCommands {
         beginLook(treasury, treasuries, pools, &messenger, log, into: &effects)
     }
 
-    /// Continues the INFOs or the RESOLVE of a query, once all of its reports have arrived.
-    mutating func complete(
-        _ inquiry: Inquiry, _ treasuries: inout Treasuries, _ pools: inout PoolTable,
-        _ messenger: inout PoolMessenger, _ log: inout ShardLog, into effects: inout EffectBuffer
+    /// Replies to the INFOs of a query, once all of its reports have arrived.
+    mutating func replyToLooks(
+        _ inquiry: Inquiry, _ treasuries: borrowing Treasuries, _ pools: borrowing PoolTable,
+        _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
     ) {
-        if let (ticket, decision) = inquiry.resolve {
-            return decide(
-                inquiry, ticket, decision, &treasuries, &pools, &messenger, &log, into: &effects)
-        }
         let treasury = treasuries[inquiry.treasury]
         // The pool may have closed while its slices reported one by one, so units may have moved
         // between reports. The reports of a second query are final, and are shown even if they do

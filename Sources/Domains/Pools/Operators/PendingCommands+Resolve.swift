@@ -77,7 +77,7 @@ extension PendingCommands {
             }
         }
         inquire(
-            treasury, for: (request.ticket, decision), treasuries, pools, &messenger, log,
+            treasury, for: .resolve(request.ticket, decision), treasuries, pools, &messenger, log,
             into: &effects)
     }
 

@@ -8,7 +8,7 @@ import EdgeTypes
 /// Only units that lie in the home's treasury are withdrawn, so no slice can still sell them. If
 /// the treasury has too few, it recalls units in the same rounds as for a slice that has run out,
 /// and withdraws them as they arrive. The request ends when it has all its units, when the rounds
-/// show that the slices are empty, or when the SKU closes.
+/// show that the slices are empty, or when the SKU no longer `takesWithdrawals`.
 ///
 /// Each step is journaled with the request id. If the home fails in between, the units taken so far
 /// stay out, and a retry continues from there. With `PENDING yes`, the last step leaves the rest
@@ -38,7 +38,7 @@ extension PendingCommands {
             return nil
         }
         let isKnown = treasuries[treasury].request(request.requestHash) != nil
-        if progress.isDone || (isKnown && treasuries[treasury].control.closing) {
+        if progress.isDone || (isKnown && !treasuries[treasury].control.takesWithdrawals) {
             reply(progress, to: request.ticket, treasury, &messenger, log, into: &effects)
             return nil
         }
@@ -78,7 +78,9 @@ extension PendingCommands {
         _ log: borrowing ShardLog
     ) -> (ErrorCode, String)? {
         let name = treasuries.name(of: treasury)
-        if treasuries[treasury].control.closing { return (.badArgument, PoolTexts.closed(name)) }
+        guard treasuries[treasury].control.takesWithdrawals else {
+            return (.badArgument, PoolTexts.closed(name))
+        }
         if keepsUnitsUntilDraw(treasuries[treasury], nowMs: log.now.wallMs) {
             return (
                 .badArgument, "the slices of SKU '\(name)' keep their units until its last draw"

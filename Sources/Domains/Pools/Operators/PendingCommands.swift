@@ -78,7 +78,7 @@ struct PendingCommands: ~Copyable {
     var lookCounts: ReadCounts { looks.counts }
 
     var tickets: [Ticket] {
-        settling.map(\.ticket) + inquiries.compactMap(\.resolve?.ticket) + decisions.map(\.ticket)
+        settling.map(\.ticket) + inquiries.compactMap(\.ticket) + decisions.map(\.ticket)
             + withdrawals.map(\.ticket) + looks.callers.map(\.ticket)
     }
 
@@ -175,20 +175,20 @@ struct PendingCommands: ~Copyable {
 
     /// Begins a query for the totals of all slices of a pool.
     mutating func inquire(
-        _ treasury: Int, isAgain: Bool = false, isForTotals: Bool = false,
-        for resolve: (Ticket, Decision)? = nil,
+        _ treasury: Int, isAgain: Bool = false, for purpose: Inquiry.Purpose = .info,
         _ treasuries: borrowing Treasuries, _ pools: borrowing PoolTable,
         _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
         into effects: inout EffectBuffer
     ) {
         messenger.unconfirmed.isPending = true
         let slices = treasuries[treasury].definition.slices
-        let oldest = resolve == nil ? looks.oldestCaller(of: treasury) : nil
+        let oldest: Look? =
+            if case .info = purpose { looks.oldestCaller(of: treasury) } else { nil }
         var inquiry = Inquiry(
             id: nextInquiry, treasury: treasury, slices: Int(slices),
             branches: treasuries[treasury].parts.compactMap(\.branch), isAgain: isAgain,
             sinceNs: oldest?.sinceNs ?? log.now.monotonicNs)
-        (inquiry.resolve, inquiry.isForTotals) = (resolve, isForTotals)
+        inquiry.purpose = purpose
         nextInquiry += 1
         if slices > Inquiry.mostSingleSlices, log.spoken >= ProtocolVersion.sharedReads {
             inquiry.resendFromNs = log.now.monotonicNs + Inquiry.subtotalsNs
@@ -236,7 +236,8 @@ struct PendingCommands: ~Copyable {
     /// True while a RESOLVE with this request id is under way.
     func isResolving(_ treasury: Int, requestHash: UInt64) -> Bool {
         inquiries.contains {
-            $0.treasury == treasury && $0.resolve?.decision.requestHash == requestHash
+            guard case .resolve(_, let decision) = $0.purpose else { return false }
+            return $0.treasury == treasury && decision.requestHash == requestHash
         }
             || decisions.contains {
                 $0.treasury == treasury && $0.decision.requestHash == requestHash
@@ -261,10 +262,13 @@ struct PendingCommands: ~Copyable {
         into effects: inout EffectBuffer
     ) {
         let key = treasuries[pending.treasury].pool
+        let hasTotals =
+            treasuries[pending.treasury].isClosed && !treasuries[pending.treasury].owesTotals
         for target in pending.slices {
-            let told = Resolve(
+            var told = Resolve(
                 inquiry: pending.id, quarantines: target.quarantines,
                 resolution: pending.decision.resolution, actor: pending.decision.actor)
+            told.followsTotals = hasTotals && log.spoken >= ProtocolVersion.saleEndings
             messenger.send(
                 .resolve(key, slice: target.slice, told),
                 to: log.placement.shard(of: key, slice: target.slice, pools), pools, log,
@@ -307,11 +311,11 @@ struct PendingCommands: ~Copyable {
         _ messenger: inout PoolMessenger, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         guard let index = withdrawals.firstIndex(where: { $0.treasury == treasury }) else { return }
-        if !treasuries[treasury].control.closing {
+        if treasuries[treasury].control.takesWithdrawals {
             takeUnallotted(index, &treasuries, &log, into: &effects)
         }
         let progress = withdrawals[index].progress
-        if progress.isDone || treasuries[treasury].control.closing {
+        if progress.isDone || !treasuries[treasury].control.takesWithdrawals {
             treasuries[treasury].unitsToWithdraw = 0
             let ticket = withdrawals.remove(at: index).ticket
             return reply(progress, to: ticket, treasury, &messenger, log, into: &effects)
@@ -400,8 +404,8 @@ struct PendingCommands: ~Copyable {
         let overdue = inquiries.filter { isOver($0.sinceNs) && !$0.isForTotals }
         inquiries.removeAll { isOver($0.sinceNs) && !$0.isForTotals }
         for inquiry in overdue {
-            var failed = inquiry.resolve.map { [$0.ticket] } ?? []
-            for look in inquiry.resolve == nil ? looks.abandon(inquiry.treasury) : [] {
+            var failed = inquiry.ticket.map { [$0] } ?? []
+            for look in inquiry.isForInfo ? looks.abandon(inquiry.treasury) : [] {
                 if isOver(look.sinceNs) {
                     failed.append(look.ticket)
                 } else {
@@ -434,8 +438,8 @@ struct PendingCommands: ~Copyable {
             effects.fail(reply.ticket, .unknown, detail, waits: false)
         }
         settling.removeAll { $0.treasury == treasury }
-        let resolves = inquiries.filter { $0.treasury == treasury }.compactMap(\.resolve?.ticket)
-        for ticket in resolves + looks.abandon(treasury).map(\.ticket) {
+        let inquiring = inquiries.filter { $0.treasury == treasury }.compactMap(\.ticket)
+        for ticket in inquiring + looks.abandon(treasury).map(\.ticket) {
             effects.fail(ticket, .tryAgain, detail, waits: false)
         }
         inquiries.removeAll { $0.treasury == treasury }

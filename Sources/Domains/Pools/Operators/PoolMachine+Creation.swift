@@ -3,6 +3,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Strictness
 
 /// Creating a pool, and placing its treasury.
 extension PoolMachine {
@@ -21,16 +22,7 @@ extension PoolMachine {
                 return effects.fail(
                     request.ticket, .exists, PoolTexts.exists(definition, pools[known].definition))
             }
-            let home = treasuries[pools[known].treasury]
-            if [.closing, .closed].contains(home.state(nowMs: log.now.wallMs)),
-                let problem = RepeatedCreation.problem(
-                    closed: home.definition, mark: home.request(RepeatedCreation.markHash)?.value,
-                    requestHash: request.requestHash, configuration.rules)
-            {
-                log.counters.errors &+= 1
-                return effects.fail(request.ticket, .exists, problem)
-            }
-            return commands.awaitSettled(request.ticket, pools[known].treasury, &messenger, log)
+            return createAgain(request, pools[known].treasury, &log, into: &effects)
         }
         if retired.ask(request, .definition(wanted, actor: actor), books, &log, into: &effects) {
             return
@@ -82,6 +74,48 @@ extension PoolMachine {
         announce(treasury, log, into: &effects)
         treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
         commands.awaitSettled(request.ticket, treasury, &messenger, log)
+    }
+
+    /// Handles a creation with the values of a pool that exists.
+    private mutating func createAgain(
+        _ request: Request, _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let home = treasuries[treasury]
+        let mark = home.request(RepeatedCreation.markHash)?.value
+        if [.closing, .closed].contains(home.state(nowMs: log.now.wallMs)),
+            let problem = RepeatedCreation.problem(
+                closed: home.definition, mark: mark, requestHash: request.requestHash,
+                configuration.rules)
+        {
+            log.counters.errors &+= 1
+            return effects.fail(request.ticket, .exists, problem)
+        }
+        // Before this protocol, a pool does not keep the id of its creation.
+        if RepeatedCreation.isOther(mark: mark, requestHash: request.requestHash),
+            !home.control.closing, log.spoken >= ProtocolVersion.ownBooks
+        {
+            let waits = configuration.rules.has(.usedPools)
+            commands.inquire(
+                treasury, for: .creation(waits ? request.ticket : nil), treasuries, pools,
+                &messenger, log, into: &effects)
+            if waits { return }
+        }
+        commands.awaitSettled(request.ticket, treasury, &messenger, log)
+    }
+
+    /// Continues a creation with another request id, once the slices have reported what they gave.
+    mutating func judgeCreation(
+        _ ticket: Ticket?, _ inquiry: Inquiry, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let problem = RepeatedCreation.problem(
+            open: treasuries[inquiry.treasury].definition, inquiry.totals, configuration.rules)
+        guard let ticket else { return }
+        guard let problem else {
+            return commands.awaitSettled(ticket, inquiry.treasury, &messenger, log)
+        }
+        log.counters.errors &+= 1
+        effects.fail(ticket, .exists, problem)
     }
 
     /// Applies the record `created`.

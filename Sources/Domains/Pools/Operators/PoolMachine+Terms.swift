@@ -95,7 +95,10 @@ extension PoolMachine {
         var control = wanted
         control.version += 1
         if control.closing, !treasuries[treasury].control.closing {
-            control.drains = needsDrain(treasury, log)
+            control.givesBack = givesBackWhileClosing(treasury, log)
+            control.drains = control.givesBack || needsDrain(treasury, log)
+        }
+        if !control.takesWithdrawals, treasuries[treasury].control.takesWithdrawals {
             control.withholds = isOversold(treasury, log)
         }
         let key = treasuries[treasury].pool
@@ -108,7 +111,7 @@ extension PoolMachine {
         if control.terms.closesMs != before.terms.closesMs || before.suspendsClosing {
             watchClosing(treasury, log)
         }
-        if control.closing {
+        if !control.takesWithdrawals {
             commands.advanceWithdrawal(
                 treasury, &treasuries, pools, &messenger, &log, into: &effects)
         }
@@ -150,10 +153,11 @@ extension PoolMachine {
         var actor = Text64()
         if case .actor(let name) = payload { actor = name }
         let home = placement.home(of: request.pool)
+        let sku = log.spoken >= ProtocolVersion.saleEndings ? treasuries.name(of: treasury) : nil
         log.append(
             .poolFunded(
                 request.pool, units: request.quantity, requestHash: request.requestHash,
-                actor: actor, stamp: stamp), to: home, into: &effects)
+                actor: actor, stamp: stamp, sku: sku), to: home, into: &effects)
         treasuries[treasury].applyFunding(
             request.quantity, requestHash: request.requestHash, stamp: stamp)
         takePending(treasury, &log, into: &effects)

@@ -47,67 +47,82 @@ extension PoolMachine {
         if treasuries[treasury].definition.liesAtHome,
             let place = place(treasuries[treasury].pool, 0, log)
         {
-            return recordTotals(treasury, place.totals(slices, books), &log, into: &effects)
+            let totals = PoolTotals(treasuries[treasury], place.totals(slices, books))
+            return record(totals, treasury, &log, into: &effects)
         }
         commands.inquire(
-            treasury, isForTotals: true, treasuries, pools, &messenger, log, into: &effects)
+            treasury, for: .totals, treasuries, pools, &messenger, log, into: &effects)
     }
 
     /// Continues whatever has waited for a query, once all of its reports have arrived.
     mutating func complete(
         _ inquiry: Inquiry, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        guard inquiry.isForTotals else {
-            return commands.complete(inquiry, &treasuries, &pools, &messenger, &log, into: &effects)
+        switch inquiry.purpose {
+        case .info:
+            commands.replyToLooks(inquiry, treasuries, pools, &messenger, log, into: &effects)
+        case .resolve(let ticket, let decision):
+            commands.decide(
+                inquiry, ticket, decision, &treasuries, &pools, &messenger, &log, into: &effects)
+        case .creation(let ticket): judgeCreation(ticket, inquiry, &log, into: &effects)
+        case .totals:
+            let totals = PoolTotals(
+                treasuries[inquiry.treasury], inquiry.totals,
+                doubtedByBranches: inquiry.doubtedByBranches)
+            record(totals, inquiry.treasury, &log, into: &effects)
         }
-        recordTotals(inquiry.treasury, inquiry.totals, &log, into: &effects)
     }
 
-    private mutating func recordTotals(
-        _ treasury: Int, _ reported: SliceTotals, _ log: inout ShardLog,
+    private mutating func record(
+        _ totals: PoolTotals, _ treasury: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
         guard treasuries[treasury].owesTotals else { return }
-        let totals = PoolTotals(treasuries[treasury], reported)
         let local = placement.localIndex(of: placement.home(of: totals.pool))
         commit(.settled(totals), local, &log, into: &effects)
     }
 
     // MARK: After a loss
 
-    /// Notes the units that a home may have allotted or withdrawn in the lost end of its log.
+    /// Notes the units that a treasury may have allotted or withdrawn in the lost end of its log.
     mutating func doubtUnallotted(_ treasury: Int, _ local: Int, _ log: borrowing ShardLog) {
-        let (key, control) = (treasuries[treasury].pool, treasuries[treasury].control)
-        let units = treasuries[treasury].unallotted
-        guard units > 0, !control.seals, let pool = pools.home(key),
+        let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
+        let (units, control) = (treasuries[treasury].unallotted, treasuries[treasury].control)
+        guard units > 0, !control.seals, let (pool, _) = pools.treasury(key, seat: seat),
             !isYetToOpen(pool, control, local, .everything, log)
         else { return }
-        unrecordedDoubts.append((key, units))
+        unrecordedDoubts.append((key, seat, units))
     }
 
-    /// Journals the doubts of the homes that are served here, once the cluster's protocol allows it.
+    /// Journals the doubts of the treasuries that are served here, once the cluster's protocol allows it.
     mutating func recordDoubts(_ log: inout ShardLog, into effects: inout EffectBuffer) {
-        guard !unrecordedDoubts.isEmpty, log.spoken >= ProtocolVersion.ownBooks else { return }
         let doubts = unrecordedDoubts
         unrecordedDoubts = []
-        for (key, units) in doubts {
-            guard let pool = pools.home(key), !treasuries[pools[pool].treasury].isClosed,
-                treasuries.isServedHere(pools[pool].treasury, pools, log)
+        for (key, seat, units) in doubts {
+            guard log.spoken >= (seat == 0 ? ProtocolVersion.ownBooks : ProtocolVersion.saleEndings)
+            else {
+                unrecordedDoubts.append((key, seat, units))
+                continue
+            }
+            guard let (_, treasury) = pools.treasury(key, seat: seat),
+                !treasuries[treasury].isClosed,
+                treasuries.isServedHere(treasury, pools, log)
             else { continue }
-            let local = placement.localIndex(of: placement.home(of: key))
-            commit(.doubted(key, units: units), local, &log, into: &effects)
+            let local = placement.localIndex(of: treasuries.shard(of: treasury))
+            commit(.doubted(key, seat: seat, units: units), local, &log, into: &effects)
         }
     }
 
-    /// - Returns: false if the pool's home is not here.
-    mutating func applyDoubt(of key: PoolKey, units: Int64) -> Bool {
-        guard let pool = pools.home(key) else {
+    /// - Returns: false if the treasury is not here.
+    mutating func applyDoubt(of key: PoolKey, seat: UInt32, units: Int64) -> Bool {
+        guard let (_, treasury) = pools.treasury(key, seat: seat) else {
             // While the record waited for the protocol, a replay may have packed the rain.
             return small.packed.count > 0 && small.packed.find(key) != nil
         }
-        let treasury = pools[pool].treasury
         let doubtful = treasuries[treasury].doubtfulUnits + units
-        treasuries[treasury].doubtfulUnits = min(doubtful, treasuries[treasury].funded)
+        // A branch may have given the units to its home since, which lowers its `funded`.
+        let most = seat == 0 ? treasuries[treasury].funded : Limits.unitsPerPool
+        treasuries[treasury].doubtfulUnits = min(doubtful, most)
         return true
     }
 

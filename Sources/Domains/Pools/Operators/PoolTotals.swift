@@ -51,26 +51,30 @@ public struct PoolTotals: Hashable, Sendable {
 }
 
 extension PoolTotals {
-    /// After a loss, the home's doubtful units and those that no slice accounts for count as
-    /// quarantined, since a user may have been told of them. Their amounts are unknown, so no fen
-    /// count as returned then.
+    /// After a loss, the treasuries' doubtful units and those that no slice accounts for count as
+    /// quarantined, since a user may have been told of them. Their amounts are unknown, so only the
+    /// fen that an operator has returned count as returned then.
     ///
-    /// - Parameter slices: the sum of all slices' reports.
-    init(_ home: Treasury, _ slices: SliceTotals) {
+    /// - Parameters:
+    ///   - slices: the sum of all slices' reports.
+    ///   - doubtedByBranches: the sum of the branches' doubtful units.
+    init(_ home: Treasury, _ slices: SliceTotals, doubtedByBranches: Int64 = 0) {
         precondition(home.isClosed && !home.isBranch)
         (family, name) = (home.definition.kind.family, home.definition.name)
         granted = slices.granted
         let rest = max(0, home.funded - granted)
         // A home that has lost an allotment still counts its units, which a slice may quarantine.
         let safe = max(0, rest - slices.quarantined)
-        let atHome = max(0, home.returned + home.unallotted - home.doubtfulUnits)
+        let doubtful = home.doubtfulUnits + doubtedByBranches
+        let atHome = max(0, home.returned + home.unallotted - doubtful)
         returned = min(safe, atHome + slices.retired)
         quarantined = rest - returned
         let isRain = family == .rain
         grantedFen = isRain ? slices.grantedFen : 0
         let restFen = isRain ? max(0, home.definition.amountFen - grantedFen) : 0
         let hasLostUnits = quarantined > slices.quarantined
-        quarantinedFen = hasLostUnits ? restFen : min(restFen, slices.quarantinedFen)
+        quarantinedFen =
+            hasLostUnits ? max(0, restFen - slices.retiredFen) : min(restFen, slices.quarantinedFen)
         returnedFen = restFen - quarantinedFen
     }
 

@@ -2,7 +2,7 @@ import EdgeMachine
 import EdgeTypes
 import Strictness
 
-/// Tells the retry of a creation from an attempt to use a closed pool's id again.
+/// Tells the retry of a creation from an attempt to use a pool's id again.
 ///
 /// The home keeps the hash of the creation's request id among the pool's operator requests, under a
 /// reserved id.
@@ -17,9 +17,33 @@ public enum RepeatedCreation {
     static func problem(
         closed pool: PoolDefinition, mark: Int64?, requestHash: UInt64, _ rules: Rules
     ) -> String? {
-        if requestHash == knownRetry || mark == Int64(bitPattern: requestHash) { return nil }
+        if isRetry(mark: mark, requestHash: requestHash) { return nil }
         let noun = pool.kind == .stock ? "SKU" : "rain"
         let text = "\(noun) '\(pool.name)' is closed, and cannot open again; use another id"
         return rules.rejects(.closedPools, text) ? text : nil
+    }
+
+    /// True if a creation has a request id, and not the one that created the pool.
+    static func isOther(mark: Int64?, requestHash: UInt64) -> Bool {
+        requestHash != 0 && !isRetry(mark: mark, requestHash: requestHash)
+    }
+
+    /// Why such a creation must fail although the pool is not closed; nil if it gets `OK`.
+    ///
+    /// - Parameter slices: the sum of all slices' reports.
+    static func problem(open pool: PoolDefinition, _ slices: SliceTotals, _ rules: Rules) -> String?
+    {
+        guard slices.granted + slices.pending + slices.quarantined + slices.retired > 0 else {
+            return nil
+        }
+        let (noun, units) = pool.kind == .stock ? ("SKU", "units") : ("rain", "packets")
+        let text =
+            "\(noun) '\(pool.name)' was created by another request, and has given \(units); "
+            + "use another id"
+        return rules.rejects(.usedPools, text) ? text : nil
+    }
+
+    private static func isRetry(mark: Int64?, requestHash: UInt64) -> Bool {
+        requestHash == knownRetry || mark == Int64(bitPattern: requestHash)
     }
 }

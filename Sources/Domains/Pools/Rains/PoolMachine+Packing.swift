@@ -87,7 +87,7 @@ extension PoolMachine {
             .poolResolved(let key, _, _, _, _), .branch(let key, _, _):
             unpack(key, log)
         case .sliceControlled(let key, _, _), .sliceQuarantined(let key, _),
-            .sliceResolved(let key, _, _, _), .sliceArchived(let key, _, _):
+            .sliceResolved(let key, _, _, _, _), .sliceArchived(let key, _, _):
             unpack(key, log)
         case .poolLeased(let transfer), .poolTookBack(let transfer), .sliceCredited(let transfer),
             .sliceReturned(let transfer):

@@ -2,6 +2,7 @@ import EdgeCluster
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Strictness
 
 /// The steps of a drain that journal or send. `PendingCommands+Drains.swift` describes it.
 extension PoolMachine {
@@ -10,6 +11,19 @@ extension PoolMachine {
         let definition = treasuries[treasury].definition
         return log.spoken >= ProtocolVersion.ownBooks && definition.kind == .stock
             && !definition.liesAtHome && definition.draw == nil
+    }
+
+    /// True if a SKU that closes now takes withdrawals until its last unpaid order ends. It drains for
+    /// that, even with one slice.
+    func givesBackWhileClosing(_ treasury: Int, _ log: borrowing ShardLog) -> Bool {
+        let definition = treasuries[treasury].definition
+        guard configuration.rules.has(.closingWithdrawals),
+            log.spoken >= ProtocolVersion.saleEndings, definition.kind == .stock,
+            definition.draw == nil
+        else { return false }
+        guard definition.liesAtHome else { return true }
+        guard let place = place(treasuries[treasury].pool, 0, log) else { return false }
+        return books[place.local].openOrders(slot: place.slot) > 0
     }
 
     /// Tells the home whether a draining slice has unpaid orders.
@@ -33,7 +47,7 @@ extension PoolMachine {
         }
         var control = treasuries[treasury].control
         precondition(control.drains && !treasuries[treasury].isClosed)
-        control.drains = false
+        (control.drains, control.givesBack) = (false, false)
         change(
             treasury, to: control, requestHash: 0, value: 0, actor: Text64(), &log, into: &effects)
     }

@@ -8,8 +8,9 @@ import EdgeTypes
 /// While any are pending, the SKU's control `withholds`: slices sell nothing and return what orders
 /// free, and treasuries allot nothing. The home takes the units as they arrive, those of a refill too.
 ///
-/// Closing ends the takings. If units were still pending, the control withholds for good, so that
-/// no late payment buys a unit that the team has sold elsewhere.
+/// The takings go on while a closing SKU `givesBack`, and otherwise end when it begins to close. If
+/// units are still pending when they end, the control withholds for good, so that no late payment buys
+/// a unit that the team has sold elsewhere.
 extension PoolMachine {
     /// True if units are pending, or a request that would leave them pending still lacks some.
     func isOversold(_ treasury: Int, _ log: borrowing ShardLog) -> Bool {
@@ -39,7 +40,7 @@ extension PoolMachine {
             treasuries[treasury].apply(step)
         }
         var control = treasuries[treasury].control
-        guard !control.closing, control.withholds != (treasuries[treasury].pendingUnits > 0)
+        guard control.takesWithdrawals, control.withholds != (treasuries[treasury].pendingUnits > 0)
         else { return }
         control.withholds.toggle()
         change(
@@ -51,7 +52,7 @@ extension PoolMachine {
     mutating func returnWithheld(
         _ local: Int, _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        guard books[local].slices[slot].withholds, !books[local].slices[slot].isClosing,
+        guard books[local].slices[slot].withholds, books[local].slices[slot].takesWithdrawals,
             let transfer = books[local].returning(slot: slot)
         else { return }
         apply(.sliceReturned(transfer), local, &log, into: &effects)

@@ -42,7 +42,7 @@ extension StockBook {
         case .sliceControlled(let key, let number, _), .sliceQuarantined(let key, let number),
             .sliceArchived(let key, let number, _):
             (pool, slice) = (key, number)
-        case .sliceResolved(let key, let number, _, _): (pool, slice) = (key, number)
+        case .sliceResolved(let key, let number, _, _, _): (pool, slice) = (key, number)
         case .sliceCredited(let transfer), .sliceReturned(let transfer):
             (pool, slice) = (transfer.pool, transfer.slice)
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
@@ -54,7 +54,7 @@ extension StockBook {
             return false
         }
         guard let slot = slot(of: pool, slice: slice) else {
-            guard case .sliceResolved(_, _, .retire, _) = entry else { return false }
+            guard case .sliceResolved(_, _, .retire, _, _) = entry else { return false }
             return applyRetiredChange(header)
         }
         if case .sliceArchived(_, _, let first) = entry {
@@ -74,7 +74,7 @@ extension StockBook {
         case .sliceCredited(let transfer): applyCredited(slot, transfer)
         case .sliceReturned(let transfer): applyReturned(slot, transfer)
         case .sliceQuarantined: applyQuarantined(slot)
-        case .sliceResolved(_, _, let resolution, _): applyResolved(slot, resolution)
+        case .sliceResolved(_, _, let resolution, _, _): applyResolved(slot, resolution)
         case .sliceOpened: true
         default: preconditionFailure("not an entry of a slice")
         }

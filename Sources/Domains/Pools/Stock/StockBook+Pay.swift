@@ -76,12 +76,12 @@ extension StockBook {
     }
 
     /// True if an expired order may take units again. A closing slice still allows that, unless it
-    /// withholds; a sealed or quarantined one does not.
+    /// withholds for good; a sealed or quarantined one does not.
     @inlinable
     func permitsLate(_ number: Int) -> Bool {
         let record = orders[number]
         let slot = Int(record.slot)
-        if slices[slot].isOver || (slices[slot].isClosing && slices[slot].withholds) {
+        if slices[slot].isOver || (slices[slot].withholds && !slices[slot].takesWithdrawals) {
             return false
         }
         let newest = newestOrder(slot, record.user)

@@ -53,6 +53,7 @@ enum StockSnapshot {
     static let archivedFlag: UInt8 = 8
     static let drainsFlag: UInt8 = 16
     static let withholdsFlag: UInt8 = 32
+    static let givesBackFlag: UInt8 = 64
     /// The size of a ledger record without its id.
     static let ledgerBytes = 16
 
@@ -75,6 +76,9 @@ extension StockBook {
                 || (slices[$0].hasCharges && !slices[$0].isArchived)
         }
     }
+
+    /// True if only `SnapshotVersion.saleEndings` can store the book. O(slices).
+    var needsSaleEndings: Bool { (0..<slices.count).contains { slices[$0].givesBack } }
 
     /// Appends the part of the snapshot that precedes the orders. O(slices).
     func writeHead(slots: [Int], isPlain: Bool, into sink: inout ByteSink) {
@@ -131,6 +135,7 @@ extension StockBook {
         if slice.isQuarantined { flags |= StockSnapshot.quarantinedFlag }
         if slice.lastReturnWasFinal { flags |= StockSnapshot.finalReturnFlag }
         if slice.drains { flags |= StockSnapshot.drainsFlag }
+        if slice.givesBack { flags |= StockSnapshot.givesBackFlag }
         if slice.withholds { flags |= StockSnapshot.withholdsFlag }
         if slice.isArchived {
             flags |= StockSnapshot.archivedFlag

@@ -129,6 +129,7 @@ struct SliceRecord: BitwiseCopyable {
     @usableFromInline var isClosing = false
     /// As in `PoolControl`.
     @usableFromInline var drains = false
+    @usableFromInline var givesBack = false
     @usableFromInline var withholds = false
     /// True once the slice has made its final return. It never reserves again.
     @usableFromInline var isSealed = false
@@ -215,6 +216,9 @@ struct SliceRecord: BitwiseCopyable {
     /// The held units that orders may take.
     @inlinable var sellable: Int64 { withholds ? 0 : held }
 
+    /// As in `PoolControl`.
+    @inlinable var takesWithdrawals: Bool { !isClosing || givesBack }
+
     @inlinable var isOver: Bool { isSealed || isQuarantined }
 
     /// Puts an order's units back on sale. If the slice is sealed or quarantined, the units are
@@ -237,7 +241,7 @@ struct SliceRecord: BitwiseCopyable {
         closesMs = control.terms.closesMs
         isPaused = control.paused
         isClosing = control.closing
-        (drains, withholds) = (control.drains, control.withholds)
+        (drains, givesBack, withholds) = (control.drains, control.givesBack, control.withholds)
         drawClock = control.drawClock
         if let offer = control.offer { take(offer) }
     }
@@ -255,7 +259,7 @@ struct SliceRecord: BitwiseCopyable {
             terms: PoolTerms(opensMs: opensMs, closesMs: closesMs, limit: limit),
             paused: isPaused, closing: isClosing)
         control.drawClock = drawClock
-        (control.drains, control.withholds) = (drains, withholds)
+        (control.drains, control.givesBack, control.withholds) = (drains, givesBack, withholds)
         if hasOffer { control.offer = Offer(priceFen: priceFen, holdMs: holdMs) }
         return control
     }

@@ -61,6 +61,7 @@ extension Treasuries {
             var totals = SliceTotals()
             totals.held = list[treasury].unallotted
             totals.returned = list[treasury].isClosed ? 0 : list[treasury].returned
+            totals.quarantined = list[treasury].doubtfulUnits
             let standing = SliceStanding(quarantines: 0, isLost: false)
             messenger.tellHome(
                 .report(key, slice: branch, inquiry: inquiry, totals, standing), pools, log,

@@ -13,7 +13,7 @@ extension Treasuries {
         let key: PoolKey
         switch entry {
         case .poolControlled(let pool, _, _, _, _, _): key = pool
-        case .poolFunded(let pool, _, _, _, _): key = pool
+        case .poolFunded(let pool, _, _, _, _, _): key = pool
         case .poolLeased(let transfer), .poolTookBack(let transfer): key = transfer.pool
         case .poolSoldOut(let pool, _), .poolClosed(let pool), .poolResolved(let pool, _, _, _, _):
             key = pool
@@ -46,7 +46,7 @@ extension Treasuries {
             list[treasury].apply(control, requestHash: requestHash, value: value, event: event)
             pools[pool].control = control
             if control.terms.closesMs != closesMs { return treasury }
-        case .poolFunded(_, let units, let requestHash, _, let stamp):
+        case .poolFunded(_, let units, let requestHash, _, let stamp, _):
             guard list[treasury].canApplyFunding(units) else {
                 throw ReplayError(header: header, reason: "funds that the pool cannot take")
             }

@@ -220,7 +220,7 @@ extension Treasury {
 
     /// All of the branch's units while a withdrawal is pending; nil if another return is in flight.
     var withheldReturn: UnitTransfer? {
-        guard control.withholds, !control.closing, unallotted > 0, openReturn == nil else {
+        guard control.withholds, control.takesWithdrawals, unallotted > 0, openReturn == nil else {
             return nil
         }
         return giving(

@@ -17,6 +17,7 @@ extension Treasury {
     /// The oldest format of a snapshot that can store this treasury.
     var snapshotVersion: UInt32 {
         let version = SnapshotVersion.oldest(for: definition)
+        if control.givesBack { return max(version, SnapshotVersion.saleEndings) }
         if needsOwnBooks || owesTotals || !events.isEmpty {
             return max(version, SnapshotVersion.ownBooks)
         }
@@ -166,7 +167,7 @@ extension Treasury {
         corrections = try CorrectionLog(reading: &reader)
         pendingUnits = try reader.integer()
         guard definition.kind == .stock, !isBranch,
-            (0...(control.closing ? 0 : Limits.unitsPerPool)).contains(pendingUnits)
+            (0...(control.takesWithdrawals ? Limits.unitsPerPool : 0)).contains(pendingUnits)
         else { throw SnapshotReader.Truncated() }
     }
 

@@ -79,7 +79,7 @@ extension Treasury {
 
     /// True if the step continues its request and the treasury holds its units.
     public func canApply(_ step: StockWithdrawal) -> Bool {
-        guard definition.kind == .stock, !isBranch, !control.closing,
+        guard definition.kind == .stock, !isBranch, control.takesWithdrawals,
             step.units >= 0, step.units <= unallotted, let pending = pendingUnits(after: step)
         else { return false }
         guard step.stamp != nil else { return step.requestHash != 0 && !step.leavesPending }

@@ -216,7 +216,7 @@ public struct Treasury: Sendable {
 
     mutating func follow(_ control: PoolControl) {
         self.control = control
-        if control.closing { (pendingUnits, unitsToWithdraw) = (0, 0) }
+        if !control.takesWithdrawals { (pendingUnits, unitsToWithdraw) = (0, 0) }
         if control.seals { stopServing() }
         recount()
     }

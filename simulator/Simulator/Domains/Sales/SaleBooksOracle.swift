@@ -11,6 +11,7 @@ import Strictness
 ///
 /// - nothing is reserved or paid late between the reply to a pending withdrawal and its last taking;
 /// - no slice of a sale without a draw seals while another slice has an unpaid order;
+/// - under `closingWithdrawals`, a closing sale takes a withdrawal while it has an unpaid order;
 /// - the retry of a reservation gets `ended` if its order has ended unpaid and the level has that
 ///   rule, and otherwise `repeat`.
 ///
@@ -27,6 +28,7 @@ final class SaleBooksOracle: Oracle {
 
     private struct Sale {
         var lent: Int64 = 0
+        var refilled: Int64 = 0
         /// The units of all withdrawals, and those that their replies have named.
         var wanted: Int64 = 0
         var taken: Int64 = 0
@@ -54,6 +56,18 @@ final class SaleBooksOracle: Oracle {
     func lent(_ units: Int64, to sku: String) {
         if !skus.contains(sku) { skus.append(sku) }
         sales[key(sku), default: Sale()].lent += units
+    }
+
+    func refilled(_ units: Int64, of sku: String) { sales[key(sku)]?.refilled += units }
+
+    /// No order is made after CLOSE, so one that is unpaid now was so during the whole request.
+    func rejectedWithdrawal(from sku: String, _ world: World) {
+        let live = world.histories[0].live
+        guard world.rules.allHave(.closingWithdrawals), world.lost.lastNs == nil,
+            !world.scenario.isUpgraded, let pool = live.definitions[key(sku)],
+            (0..<pool.slices).contains(where: { live.slice(key(sku), $0)?.totals.pending ?? 0 > 0 })
+        else { return }
+        world.fail(name, "\(sku) is closing with an unpaid order, and keeps its free units")
     }
 
     func withdrew(_ taken: Int64, of wanted: Int64, from sku: String) {
@@ -126,6 +140,10 @@ final class SaleBooksOracle: Oracle {
         var orders = SortedTable<String, Order>()
         var withdrawn: [String: Int64] = [:]
         var sold: [String: Int64] = [:]
+        var refilled: [String: Int64] = [:]
+        /// The units that came back at the end: by `stock.closed`, and by resolutions after it.
+        var returned: [String: Int64] = [:]
+        var restocked: [String: Int64] = [:]
         /// The `sold` and `returned` of each `stock.closed`.
         var totals: [String: [[Int64]]] = [:]
 
@@ -142,10 +160,17 @@ final class SaleBooksOracle: Oracle {
                 orders[order]?.paidFen += number("fen")
                 sold[sku, default: 0] += number("qty")
             case "refund.due": orders[order]?.dueFen += number("fen")
-            case "order.refunded", "refund.settled": orders[order]?.refundedFen += number("fen")
+            case "order.refunded", "refund.settled":
+                orders[order]?.refundedFen += number("fen")
+                restocked[sku, default: 0] += number("restocked")
+            case "stock.refilled": refilled[sku, default: 0] += number("units")
+            case "stock.resolved"
+            where text("resolution") == "return" && data["inTotals"]?.boolean == false:
+                returned[sku, default: 0] += number("units")
             case "stock.withdrawn": withdrawn[sku, default: 0] += number("units")
             case "stock.closed":
                 totals[sku, default: []].append([number("sold"), number("returned")])
+                returned[sku, default: 0] += number("returned")
             default: break
             }
         }
@@ -180,19 +205,29 @@ final class SaleBooksOracle: Oracle {
         guard let sale = sales[key(sku)] else { return }
         func fail(_ text: String) { world.fail(name, "\(sku): \(text); INFO is \(sale.info)") }
         func shown(_ field: String) -> Int64 { sale.info[field].number ?? -1 }
-        let (withdrawn, sold) = (books.withdrawn[sku] ?? 0, books.sold[sku] ?? 0)
+        let (withdrawn, restocked) = (books.withdrawn[sku] ?? 0, books.restocked[sku] ?? 0)
+        let sold = (books.sold[sku] ?? 0) - restocked
         if sale.left.values.reduce(sale.taken, +) != sale.wanted {
             fail("of \(sale.wanted) units, \(sale.taken) were taken and the rest was not pending")
         }
-        guard (sale.taken...sale.wanted).contains(withdrawn),
-            sale.lent - withdrawn == shown("units")
-        else { return fail("\(sale.lent) units were lent, and events withdraw \(withdrawn)") }
+        let units = sale.lent + sale.refilled - withdrawn
+        guard (sale.taken...sale.wanted).contains(withdrawn), units == shown("units") else {
+            return fail(
+                "\(sale.lent + sale.refilled) units were lent, and events withdraw \(withdrawn)")
+        }
         guard sold == shown("sold") else { return fail("events have sold \(sold)") }
-        let returned = sale.lent - withdrawn - sold - shown("quarantined")
-        // A sale that closed before the upgrade has no totals.
-        let totals = books.totals[sku] ?? (world.scenario.isUpgraded ? [[sold, returned]] : [])
-        if totals != [[sold, returned]] {
-            fail("\(sold) are sold and \(returned) left, but stock.closed says \(totals)")
+        // Before an upgrade, refills, resolutions and totals may have no events.
+        guard !world.scenario.isUpgraded else { return }
+        guard books.refilled[sku] ?? 0 == sale.refilled else {
+            return fail("\(sale.refilled) units were refilled, and events say otherwise")
+        }
+        // A refund may come after the totals.
+        guard let totals = books.totals[sku], totals.count == 1,
+            (sold...sold + restocked).contains(totals[0][0])
+        else { return fail("\(sold) are sold, but stock.closed says \(books.totals[sku] ?? [])") }
+        let returned = books.returned[sku] ?? 0
+        if returned != units - sold || shown("quarantined") != 0 {
+            fail("\(units - sold) units are unsold, and events return \(returned)")
         }
     }
 }

@@ -19,6 +19,8 @@ final class SaleBooksWorkload: DomainWorkload {
     private unowned let driver: DomainDriver
     private let oracle: SaleBooksOracle
     private var openCalls = 1
+    /// The sales that are not finished. Each has one open call, beside those of its orders.
+    private var openSales = 3
 
     var isFinished: Bool { openCalls == 0 }
 
@@ -85,7 +87,7 @@ final class SaleBooksWorkload: DomainWorkload {
         guard driver.below(3) > 0 else {
             return insist("STOCK.REFILL \(sku) \(2 * units) c\(left)", afterMs: afterMs) {
                 [unowned self] reply in
-                if reply != .null { oracle.lent(2 * units, to: sku) }
+                if reply != .null { oracle.refilled(2 * units, of: sku) }
                 correct(sku, left: left - 1)
             }
         }
@@ -135,8 +137,10 @@ final class SaleBooksWorkload: DomainWorkload {
             oracle.paid(order, fen: fen, hasBought: hasBought)
             retry(line, of: order, expecting: hasBought ? "repeat" : "ended")
             guard !hasBought || driver.below(4) == 0 else { return }
-            let payment = hasBought ? "" : " PAYMENT p-\(order)"
-            insist("ORDER.REFUND \(order) back \(fen)" + payment) { [unowned self] reply in
+            let payment = hasBought ? " RESTOCK 1" : " PAYMENT p-\(order)"
+            let line = "ORDER.REFUND \(order) back \(fen)" + payment
+            insist(line, afterMs: driver.below(2) * driver.below(Self.visitsMs)) {
+                [unowned self] reply in
                 oracle.refunded(order, isAccepted: reply != .null)
             }
         }
@@ -144,13 +148,32 @@ final class SaleBooksWorkload: DomainWorkload {
 
     private func close(_ sku: String) {
         insist("STOCK.CLOSE \(sku)", afterMs: driver.below(1_000)) { [unowned self] _ in
-            awaitClosed(sku)
+            insist("STOCK.WITHDRAW \(sku) 1 closing", afterMs: driver.below(1_500)) {
+                [unowned self] reply in
+                if let taken = reply.number {
+                    oracle.withdrew(taken, of: taken, from: sku)
+                } else {
+                    oracle.rejectedWithdrawal(from: sku, driver.world)
+                }
+                awaitClosed(sku)
+            }
+        }
+    }
+
+    /// Takes back the units that refunds have restocked too late, once no order has an open call.
+    private func finish(_ sku: String) {
+        guard openCalls <= openSales || oracle.isIncomplete else { return awaitClosed(sku) }
+        insist("STOCK.RESOLVE \(sku) last RETURN") { [unowned self] _ in
+            insist("STOCK.INFO \(sku)") { [unowned self] info in
+                oracle.closed(sku, info)
+                openSales -= 1
+            }
         }
     }
 
     private func awaitClosed(_ sku: String) {
         insist("STOCK.INFO \(sku)", afterMs: 300) { [unowned self] info in
-            if info["state"] == .text("closed") { return oracle.closed(sku, info) }
+            if info["state"] == .text("closed") { return finish(sku) }
             // A wrong clock may have made a hold very long.
             guard info != .null, driver.world.trueTime == nil, driver.world.lost.lastNs == nil
             else { return oracle.isIncomplete = true }

@@ -3,8 +3,8 @@ import EdgeMemory
 import EdgeTypes
 import Strictness
 
-/// A team that lends a budget to a few rains, closes them, and then creates them again: as a retry, and
-/// as the next show would. `WinBooksOracle` compares its books with the events.
+/// A team that lends a budget to a few rains, and creates them again before and after it closes them: as a
+/// retry, and as the next show would. `WinBooksOracle` compares its books with the events.
 ///
 /// The extra `win-books` starts it, because it needs the events `rain.claimed`.
 final class WinBooksWorkload: DomainWorkload {
@@ -65,7 +65,7 @@ final class WinBooksWorkload: DomainWorkload {
         insist(creation + " REQUEST first") { [unowned self] result in
             guard result.value != nil else { return }
             for user in 0..<Self.users {
-                grab(rain, user % 2 == 0 ? "\(9_000 + user)" : "fan-\(user)")
+                grab(rain, user % 2 == 0 ? "\(9_000 + user)" : "fan-\(user)", of: creation)
             }
             insist("RAIN.CLOSE \(rain)", afterMs: driver.below(2 * Self.visitsMs)) {
                 [unowned self] result in
@@ -74,13 +74,25 @@ final class WinBooksWorkload: DomainWorkload {
         }
     }
 
-    private func grab(_ rain: String, _ user: String) {
+    private func grab(_ rain: String, _ user: String, of creation: String) {
         insist("RAIN.GRAB \(rain) \(user)", afterMs: driver.below(Self.visitsMs)) {
             [unowned self] result in
             guard let reply = result.value, [.text("granted"), .text("repeat")].contains(reply[0]),
                 let fen = reply[1].number
             else { return }
-            oracle.told(user, won: fen, in: rain)
+            oracle.told(user, won: fen, packet: reply[2].number, in: rain)
+            if user == "fan-1" { reuseID(creation) }
+        }
+    }
+
+    /// The next show takes the id of a rain that has given a packet, and may still be open.
+    private func reuseID(_ creation: String) {
+        insist(creation + " REQUEST next") { [unowned self] result in
+            let world = driver.world
+            guard world.rules.allHave(.usedPools), world.lost.lastNs == nil,
+                !world.scenario.isUpgraded, result.value != nil
+            else { return }
+            world.fail(Self.name, "used: \(creation) with another request id got OK")
         }
     }
 
