@@ -6,6 +6,8 @@ import datetime
 import http.client
 import json
 import os
+import socket
+import ssl
 import subprocess
 import time
 import urllib.error
@@ -16,16 +18,20 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
+from backups import back_up, succeeds
 from cluster import Cluster, free_ports
-from jdks import EXAMPLE, compile_shop
-from node import eventually
+from jdks import EXAMPLE, JDK, compile_shop, run
+from node import ROOT, eventually
 from servers import MariaDB, MissingTool, Server, program
+from test_backup_cluster import destroy, targets
+from test_proxies_tls import certificate
 
 pytestmark = [pytest.mark.long, pytest.mark.load]
 
 BUDGET, STOCK, POSTAGE, TOP_UP = 1_000_000, 100, 600, 50_000
 PRICES = {"tea-1": 990, "cups-1": 2500}
 PATIENCE = 120
+QUEUE_TOOL = ROOT / "Tests/JavaClient/shop/QueueTool.java"
 
 
 class Program(Server):
@@ -76,7 +82,7 @@ class Shop:
     """The shop's processes, and an app that retries as the guide says."""
 
     def __init__(self, directory, command, settings, port, database):
-        self.port, self.database = port, database
+        self.port, self.database, self.java = port, database, command[:-1]
         self.web = Program(directory / "web", settings, *command, "web", port)
         self.events = Program(directory / "events", settings, *command, "events")
         self.reconciler = Program(directory, settings, *command, "reconcile").command
@@ -120,7 +126,7 @@ class Shop:
 
 @pytest.fixture
 def running(directory, make_node):
-    command = compile_shop(directory)
+    command = compile_shop(directory, QUEUE_TOOL)
     # The cluster takes the first free ports when it is made, and binds them only later.
     sql_port, web_port, *broker_ports = free_ports(30)[-5:]
     broker = RabbitMQ(directory / "broker", *broker_ports)
@@ -133,7 +139,7 @@ def running(directory, make_node):
         database.sql((EXAMPLE / "schema.sql").read_text(), "shop")
         cluster = Cluster(
             directory, make_node, cores=1, replicas=2, shards=8, store=database.url,
-            env={"DOWNPOUR_STRICT": "0.7", "DOWNPOUR_EXTRA_EVENTS": "rain.claimed",
+            env={"DOWNPOUR_STRICT": "0.8", "DOWNPOUR_EXTRA_EVENTS": "rain.claimed",
                  "DOWNPOUR_RESP_USERS": "shop:the-shops-own-secret:operator"}).start()
         jdbc = f"jdbc:mysql://127.0.0.1:{sql_port}/%s?user=dp&password=secret"
         shop = Shop(directory, command, {
@@ -159,6 +165,8 @@ class Show:
         self.sessions, self.carts = {}, {}
         self.wins, self.results = {}, {}
         self.sold_elsewhere = collections.Counter()
+        # By user and sale: the units that an operator has refunded and restocked.
+        self.returned = collections.Counter()
 
     def manage(self, action, **form):
         return self.shop.post(self.staff, f"/staff/{action}", **form)
@@ -186,6 +194,8 @@ class Show:
 
     def pay(self, user):
         reply = self.shop.post(self.sessions[user], "/pay", cart="cart-1")
+        if reply == "no: the time to pay is over":
+            return None
         result = dict(line.split() for line in reply.splitlines())
         assert self.results.setdefault(user, result) == result
         assert result.keys() == self.carts[user].keys()
@@ -206,8 +216,9 @@ class Show:
                 state = self.results.get(user, {}).get(sale, "ended")
                 lines[f"{user}-cart-1 {sale} {qty}"] = state
                 if state == "paid":
-                    wallets[str(user)] -= PRICES[sale] * qty + POSTAGE // len(cart)
-                    stock[sale.removesuffix("-1")] -= qty
+                    kept = qty - self.returned[user, sale]
+                    wallets[str(user)] -= PRICES[sale] * kept + POSTAGE // len(cart)
+                    stock[sale.removesuffix("-1")] -= kept
         assert self.shop.numbers("SELECT owner, fen FROM wallets") == wallets
         assert self.shop.numbers("SELECT sku, stock FROM products") == stock
         assert dict(self.shop.sql(
@@ -225,10 +236,11 @@ def check_login_and_rejections(shop, show):
     assert shop.post(ann, "/grab", rain="none", tap="1").startswith("no: ")
     assert shop.post(ann, "/checkout", cart="1", address="x", items="none:1").startswith("no: ")
     assert shop.post(ann, "/checkout", cart="1", address="x", items="a:0").startswith("no: items")
-    assert show.manage("rain", id="dear", packets=1, fen=BUDGET + 1) == "no: not enough money"
+    assert show.manage("rain", id="dear", packets=1, fen=BUDGET + 1, seconds=9) \
+        == "no: not enough money"
     # The nodes reject a rain with fewer fen than packets, and its budget comes back.
-    assert show.manage("rain", id="thin", packets=9, fen=5).startswith("no: ")
-    assert show.manage("sale", id="big", sku="tea", units=101, price=1, hold=9).startswith("no: ")
+    assert show.manage("rain", id="thin", packets=9, fen=5, seconds=9).startswith("no: ")
+    assert show.manage("sale", id="big", sku="tea", units=101, price=1, seconds=9).startswith("no: ")
     show.assert_tables_agree()
 
 
@@ -297,8 +309,8 @@ def sell_the_last_cups(shop, show):
     assert show.pay(10) == {"cups-1": "paid"}
     show.sell_elsewhere("tmall-1", "cups", STOCK - 3)
     eventually(lambda: shop.numbers("SELECT sku, stock FROM products")["cups"] == 0,
-               PATIENCE, "the cups of the expired orders")
-    assert show.pay(11) == {"cups-1": "refunded"}
+               PATIENCE, "the cups of the unpaid orders")
+    assert show.pay(11) is None
 
 
 def test_the_shops_tables_agree_with_what_users_were_told(running):
@@ -319,10 +331,11 @@ def test_the_shops_tables_agree_with_what_users_were_told(running):
 
         finish(together(show.join, range(10, 80)))
         for _ in range(2):
-            assert show.manage("rain", id="rain-1", packets=90, fen=88_888) == "created"
-            assert show.manage("sale", id="tea-1", sku="tea", units=STOCK, price=990, hold=15) \
+            assert show.manage("rain", id="rain-1", packets=90, fen=88_888, seconds=3600) \
                 == "created"
-        assert show.manage("sale", id="cups-1", sku="cups", units=5, price=2500, hold=15) \
+            assert show.manage("sale", id="tea-1", sku="tea", units=STOCK, price=990, seconds=15) \
+                == "created"
+        assert show.manage("sale", id="cups-1", sku="cups", units=5, price=2500, seconds=15) \
             == "created"
 
         # A cart is all or nothing, and its retry does not bring a cancelled line back.
@@ -367,8 +380,9 @@ def test_the_shops_tables_agree_with_what_users_were_told(running):
     assert shop.post(show.sessions[12], "/pay", cart="cart-1") == "no: the sale has ended"
     eventually(show.assert_tables_agree, PATIENCE, "the shop's tables")
     # The next show cannot use these ids again.
-    assert show.manage("rain", id="rain-1", packets=90, fen=88_888) == "no: the id is taken"
-    assert show.manage("sale", id="tea-1", sku="tea", units=STOCK, price=990, hold=15) \
+    assert show.manage("rain", id="rain-1", packets=90, fen=88_888, seconds=3600) \
+        == "no: the id is taken"
+    assert show.manage("sale", id="tea-1", sku="tea", units=STOCK, price=990, seconds=15) \
         == "no: the id is taken"
     store = shop.database
     due = "SELECT * FROM v1_payments WHERE outcome = 'refund_due'"
@@ -389,3 +403,99 @@ def test_the_shops_tables_agree_with_what_users_were_told(running):
         "cups-1", "order", "payment", "rain", "tea-1", "win"]
     shop.sql("UPDATE order_lines SET state = 'paid' WHERE order_id = '10-cart-1'")
     show.assert_tables_agree()
+
+
+def queue_tool(shop, *words):
+    run(*shop.java, "shop.QueueTool", *words)
+
+
+def restore(cluster, database, backup):
+    destroy(cluster)
+    database.sql("DROP DATABASE dp; CREATE DATABASE dp")
+    succeeds("restore", backup, "--store", database.url, *targets(cluster, cluster.names))
+
+
+def test_buyers_who_paid_in_time_keep_their_goods_through_an_outage_and_a_restore(running):
+    shop, cluster, broker = running
+    show = Show(shop)
+    for user in range(10, 18):
+        show.join(user)
+    assert show.manage("sale", id="tea-1", sku="tea", units=6, price=990, seconds=20) == "created"
+    assert show.check_out(10, {"tea-1": 1}).isdigit()
+    backup = cluster.directory / "backup"
+    back_up(cluster.nodes["n1"], backup)
+    assert show.pay(10) == {"tea-1": "paid"}
+
+    # The backup has neither these orders, nor the second sale.
+    assert show.manage("sale", id="cups-1", sku="cups", units=3, price=2500, seconds=20) \
+        == "created"
+    assert show.check_out(11, {"tea-1": 2}).isdigit()
+    assert show.pay(11) == {"tea-1": "paid"}
+    for user, cart in {12: {"tea-1": 1}, 13: {"tea-1": 1}, 14: {"cups-1": 2}}.items():
+        assert show.check_out(user, cart).isdigit()
+    for node in cluster.nodes.values():
+        node.kill()
+    with ThreadPoolExecutor(2) as threads:
+        payments = [threads.submit(show.pay, user) for user in (12, 14)]
+        # The nodes stay down until the deadline of the order that nobody pays has passed.
+        eventually(lambda: shop.sql("SELECT 1 FROM deadlines WHERE state = 'ended'"),
+                   PATIENCE, "the deadline")
+        assert show.pay(13) is None
+        restore(cluster, shop.database, backup)
+        cluster.start().wait_settled()
+        assert show.manage("restored") == "reported"
+        assert [one.result() for one in payments] == [{"tea-1": "paid"}, {"cups-1": "paid"}]
+
+    # Failing messages hold up no others, and the consumer outlives the deletion of its queue.
+    eventually(lambda: shop.numbers("SELECT state, count(*) FROM order_lines GROUP BY state")
+               == {"paid": 4, "ended": 1}, PATIENCE, "the events")
+    queue_tool(shop, broker.uri, "delete")
+    queue_tool(shop, broker.uri, *["not an event"] * 50)
+
+    # An operator refills the sale, and refunds one unit before it closes and one after.
+    node = cluster.nodes["n2"]
+    [[order]] = shop.sql("SELECT reservation FROM order_lines WHERE order_id = '11-cart-1'")
+    operate(node, "STOCK.REFILL", "tea-1", 4, "more")
+    operate(node, "ORDER.REFUND", order, "first", 990, "RESTOCK", 1)
+    for loan in ("tea-1", "cups-1"):
+        assert show.manage("close", id=loan) == "closing"
+    eventually(lambda: not shop.sql("SELECT id FROM loans WHERE state = 'open'"), PATIENCE, "ends")
+    operate(node, "ORDER.REFUND", order, "second", 990, "RESTOCK", 1)
+    operate(node, "STOCK.RESOLVE", "tea-1", "back", "RETURN")
+    show.returned[11, "tea-1"] = 2
+    eventually(show.assert_tables_agree, PATIENCE, "the shop's tables")
+    assert shop.reconcile() == []
+    assert show.manage("sale", id="cups-2", sku="cups", units=3, price=1, seconds=9) == "created"
+
+    # A rain that nobody closes ends by itself.
+    assert show.manage("rain", id="rain-1", packets=9, fen=900, seconds=1) == "created"
+    eventually(lambda: shop.sql("SELECT 1 FROM loans WHERE id = 'rain-1' AND state = 'ended'"),
+               PATIENCE, "the rain's totals")
+
+
+def test_the_queue_sends_nothing_to_a_broker_with_a_wrong_certificate(directory):
+    java = compile_shop(directory, QUEUE_TOOL)[:-1]
+    cert, key = certificate(directory, "broker")
+    store = directory / "trusted.jks"
+    run(f"{JDK(8).bin}keytool", "-importcert", "-noprompt", "-file", cert, "-keystore", store,
+        "-storepass", "secret")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(cert, key)
+
+    def first_bytes(address, host, *options):
+        with socket.create_server((address, 0)) as server, subprocess.Popen(
+                [*java, *options, "shop.QueueTool", f"amqps://{host}:{server.getsockname()[1]}",
+                 "text"], stderr=subprocess.DEVNULL) as tool:
+            server.settimeout(PATIENCE)
+            try:
+                with context.wrap_socket(server.accept()[0], server_side=True) as connection:
+                    return connection.recv(4)
+            except (ssl.SSLError, ConnectionError):
+                return b""
+            finally:
+                tool.kill()
+
+    trusting = f"-Djavax.net.ssl.trustStore={store}"
+    assert first_bytes("127.0.0.1", "localhost", trusting) == b"AMQP"
+    assert first_bytes("127.0.0.1", "localhost") == b""
+    assert first_bytes("127.0.0.2", "127.0.0.2", trusting) == b""

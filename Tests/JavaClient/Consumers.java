@@ -4,6 +4,7 @@ import static java.util.stream.Collectors.toList;
 
 import downpour.client.Downpour;
 import downpour.client.Event;
+import downpour.client.Events;
 import downpour.client.GroupConsumer;
 import java.time.Duration;
 import java.util.List;
@@ -26,6 +27,8 @@ public final class Consumers {
             oneThrows(edge, orders);
             oneIsSlow(edge, orders);
             oneStops(edge, orders);
+            stopsWithItsClient(arguments, edge, orders, false);
+            stopsWithItsClient(arguments, edge, orders, true);
             keepsWhatIsNotItsOwn();
             readsFromOlderNodes();
             isRolledBack(shop, edge);
@@ -39,6 +42,42 @@ public final class Consumers {
     private static void expectEachOnce(List<Event> events, List<String> orders) {
         Expect.equal(events.stream().map(Event::subject).sorted().collect(toList()), orders);
         Expect.that(events.stream().allMatch(event -> event.deliveries() == 1), events);
+    }
+
+    /** The client closes during the second event. Another gets all the rest, long before the lease. */
+    private static void stopsWithItsClient(
+            String[] nodes, Downpour other, List<String> orders, boolean isPlain) throws Exception {
+        String group = "closing-" + isPlain;
+        List<Event> seen = new CopyOnWriteArrayList<>();
+        other.call(eventsSet(group).types("order.paid"));
+        Downpour edge = Downpour.builder(nodes).account("ship", "e-secret").build();
+        Thread closer = new Thread(() -> edge.close(Duration.ofMinutes(1)));
+        java.util.function.Consumer<Event> handler = event -> {
+            seen.add(event);
+            if (seen.size() == 2) {
+                closer.start();
+                while (closer.getState() != Thread.State.TIMED_WAITING) {
+                    Thread.yield();
+                }
+                edge.checkConnection();
+            }
+        };
+        if (isPlain) {
+            edge.consume(group, read -> read.lease(3_600_000), handler);
+        } else {
+            edge.consumer(group).lease(Duration.ofHours(1)).start(handler::accept);
+        }
+        Expect.eventually("the close", () -> closer.getState() == Thread.State.TERMINATED);
+        Expect.equal(seen.size(), 2);
+        try (GroupConsumer rest = other.consumer(group).start(seen::add)) {
+            Expect.eventually("the other events", () -> seen.size() >= 50 && rest.isHealthy());
+        }
+        Expect.equal(seen.stream().map(Event::subject).sorted().collect(toList()), orders);
+        Events.OrderPaid paid = (Events.OrderPaid) seen.get(0).typed();
+        Expect.equal(asList(paid.sku(), paid.payment(), paid.qty(), paid.late()),
+                asList("tea", "wx-" + paid.order(), 1L, false));
+        Event newer = Event.parse("{\"id\":\"1-1\",\"type\":\"order.lent\",\"data\":{}}");
+        Expect.that(newer.typed() instanceof Events.Unrecognized, newer);
     }
 
     private static void oneThrows(Downpour edge, List<String> orders) throws Exception {

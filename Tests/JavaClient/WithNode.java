@@ -27,6 +27,7 @@ public final class WithNode {
     public static void main(String[] arguments) throws Exception {
         SSLContext tls = trusting(arguments[1]);
         try (Downpour edge = client(arguments[0]).tls(tls).build()) {
+            edge.checkConnection();
             pools(edge);
             money(edge);
             ownBooks(edge);
@@ -34,7 +35,12 @@ public final class WithNode {
             events(edge);
         }
         try (Downpour edge = client(arguments[0]).tls(tls).account("ops", "wrong").build()) {
+            Expect.failure("WRONGPASS", edge::checkConnection);
+            Expect.equal(edge.healthyNodes(), asList());
             Expect.failure("WRONGPASS", () -> edge.call(rainInfo("r")));
+        }
+        try (Downpour edge = Downpour.builder(arguments[0]).tls(tls).build()) {
+            Expect.failure("NOAUTH", edge::checkConnection);
         }
         for (Downpour.Builder builder : asList(
                 client(arguments[0]).tls(tls, "other.example"),
@@ -45,6 +51,7 @@ public final class WithNode {
                 DownpourException error =
                         Expect.failure("circuit-open", () -> edge.call(rainInfo("r")));
                 Expect.that(error.detail().contains("SSLHandshakeException"), error);
+                Expect.failure("circuit-open", edge::checkConnection);
                 edge.close(Duration.ZERO);
             }
         }

@@ -46,11 +46,22 @@ CREATE TABLE order_lines (
     qty BIGINT NOT NULL,
     goods_fen BIGINT NOT NULL,
     postage_fen BIGINT NOT NULL,
+    restocked BIGINT NOT NULL DEFAULT 0,
     state VARCHAR(8) NOT NULL DEFAULT 'unpaid',
     is_report_due BOOLEAN NOT NULL DEFAULT FALSE,
     PRIMARY KEY (sale, reservation),
     KEY (order_id),
     KEY (is_report_due));
+
+-- The shop's own deadline for paying a reservation. Its state is open, charged, ended (the
+-- reservation has yet to be cancelled) or done.
+CREATE TABLE deadlines (
+    sale VARCHAR(32) NOT NULL,
+    reservation VARCHAR(64) NOT NULL,
+    due_at BIGINT NOT NULL,
+    state VARCHAR(8) NOT NULL DEFAULT 'open',
+    PRIMARY KEY (sale, reservation),
+    KEY (state, due_at));
 
 -- What another channel has sold. `shortfall` is the part that the flash sale has to give back.
 CREATE TABLE channel_orders (
@@ -63,19 +74,19 @@ CREATE TABLE channel_orders (
     KEY (is_report_due));
 
 -- A rain, with its packets and budget, or a sale of a SKU, with its units and price. Its state is
--- new, open, ended or rejected. `used`, `returned` and `quarantined` are fen for a rain, and units
--- for a sale.
+-- new, open, ended or rejected. `seconds` is how long a rain stays open, or a buyer has to pay.
+-- `returned` and `quarantined` are fen for a rain, and units for a sale.
 CREATE TABLE loans (
     id VARCHAR(32) PRIMARY KEY,
     sku VARCHAR(32),
     units BIGINT NOT NULL,
     fen BIGINT NOT NULL,
-    hold_s BIGINT NOT NULL,
+    seconds BIGINT NOT NULL,
     request CHAR(36) NOT NULL,
     state VARCHAR(8) NOT NULL DEFAULT 'new',
-    used BIGINT,
+    refilled BIGINT NOT NULL DEFAULT 0,
     returned BIGINT NOT NULL DEFAULT 0,
-    quarantined BIGINT,
+    quarantined BIGINT NOT NULL DEFAULT 0,
     ended_at BIGINT,
     KEY (state, sku),
     KEY (ended_at));

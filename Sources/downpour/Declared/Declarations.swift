@@ -11,9 +11,13 @@ package struct Declarations: ParsableCommand {
     package static let configuration = CommandConfiguration(
         abstract: "Print the declarations of the commands as JSON.", shouldDisplay: false)
 
+    @Flag(help: "Print the types of events instead.")
+    var events = false
+
     package init() {}
 
     package func run() {
+        if events { return Console.say(JSONText.of(.array(EventType.allCases.map(Self.event)))) }
         let pools = PoolCommand.allCases.map(\.declaration).map {
             Self.command($0.spec, pool: $0.arguments)
         }
@@ -23,6 +27,19 @@ package struct Declarations: ParsableCommand {
 
     private static func object(_ fields: KeyValuePairs<String, Value>) -> Value {
         .map(fields.map { .init($0.key, $0.value) })
+    }
+
+    private static func event(_ type: EventType) -> Value {
+        let fields = type.declaration.fields.map { field in
+            object([
+                "name": .text(field.name), "required": .boolean(field.isRequired),
+                "type": .text("\(field.kind)"),
+            ])
+        }
+        return object([
+            "name": .text(type.rawValue), "help": .text(type.declaration.help),
+            "fields": .array(fields),
+        ])
     }
 
     private static func command(_ spec: CommandSpec, pool: [PoolArgument]) -> Value {

@@ -9,6 +9,7 @@ public final class Books {
     private static final long POSTAGE_FEN = 600;
 
     private final Database db;
+    private final Deadlines deadlines;
 
     /** One product of a cart. */
     public static final class Line {
@@ -22,8 +23,9 @@ public final class Books {
         }
     }
 
-    Books(Database db) {
+    Books(Database db, Deadlines deadlines) {
         this.db = db;
+        this.deadlines = deadlines;
     }
 
     /** Moves money into a wallet, or out of it. Returns false if this key is booked already. */
@@ -82,6 +84,7 @@ public final class Books {
                             + " goods_fen, postage_fen) VALUES (?, ?, ?, ?, ?, ?)",
                             line.sale, line.reservation, order, line.qty, line.qty * price,
                             POSTAGE_FEN / lines.size() + (odd-- > 0 ? 1 : 0));
+                    deadlines.begin(line.sale, line.reservation);
                 }
             } else if (lines(order).size() != lines.size()
                     || !lines.stream().allMatch(this::isOrdered)
@@ -99,7 +102,8 @@ public final class Books {
     }
 
     List<Row> lines(String order) {
-        return db.query("SELECT * FROM order_lines WHERE order_id = ? ORDER BY sale", order);
+        return db.query("SELECT l.*, user_id FROM order_lines l JOIN orders ON id = order_id"
+                + " WHERE order_id = ? ORDER BY sale", order);
     }
 
     /** What the order costs with its postage. */
@@ -119,6 +123,11 @@ public final class Books {
                         + " WHERE order_id = ? AND loans.state = 'ended'", order).isEmpty()) {
                     throw new Rejected("the sale has ended");
                 }
+                for (Row line : lines(order)) {
+                    if (!deadlines.charge(line.text("sale"), line.text("reservation"))) {
+                        throw new Rejected("the time to pay is over");
+                    }
+                }
                 db.update("UPDATE orders SET charged_at = ? WHERE id = ?",
                         System.currentTimeMillis(), order);
                 db.update("UPDATE order_lines SET is_report_due = 1 WHERE order_id = ?", order);
@@ -133,15 +142,73 @@ public final class Books {
                 + " AND state IN ('unpaid', 'ended')", state, sale, reservation);
     }
 
-    /** Gives a line's money back, once. Returns false unless this order was charged for it. */
+    /** The line and its buyer, if this order was charged for it. */
+    private List<Row> charged(String sale, String reservation, String order) {
+        return db.query("SELECT user_id, state FROM orders JOIN order_lines ON order_id = id"
+                + " WHERE id = ? AND sale = ? AND reservation = ? AND charged_at IS NOT NULL"
+                + " FOR UPDATE", order, sale, reservation);
+    }
+
+    /** Does nothing if another payment than this order's has bought the reservation. */
+    public void paid(String sale, String reservation, String order) {
+        if (!charged(sale, reservation, order).isEmpty()) {
+            advance(sale, reservation, "paid");
+        }
+    }
+
+    /**
+     * Gives back, once, the money of a line that has bought nothing. Returns false unless this order
+     * was charged for it, and if the line is paid: it may be shipped already.
+     */
     public boolean refund(String sale, String reservation, String order, long fen) {
-        List<Row> buyers = db.query("SELECT user_id FROM orders JOIN order_lines ON order_id = id"
-                + " WHERE id = ? AND sale = ? AND reservation = ? AND charged_at IS NOT NULL",
-                order, sale, reservation);
-        buyers.forEach(buyer -> db.transaction(() -> {
-            post("refund/" + order + "/" + sale, buyer.text("user_id"), fen, "refund");
-            advance(sale, reservation, "refunded");
+        boolean[] isRefunded = {false};
+        db.transaction(() -> charged(sale, reservation, order).forEach(line -> {
+            isRefunded[0] = !line.text("state").equals("paid");
+            if (isRefunded[0]) {
+                post("refund/" + order + "/" + sale, line.text("user_id"), fen, "refund");
+                advance(sale, reservation, "refunded");
+                deadlines.end(sale, reservation);
+            }
         }));
-        return !buyers.isEmpty();
+        return isRefunded[0];
+    }
+
+    /** Books a refund that an operator has recorded. Its units go back to the sale, not to stock. */
+    public void returned(String key, String sale, String reservation, long fen, long units) {
+        for (Row buyer : db.query("SELECT user_id FROM orders JOIN order_lines ON order_id = id"
+                + " WHERE sale = ? AND reservation = ? AND charged_at IS NOT NULL AND state <>"
+                + " 'refunded'", sale, reservation)) {
+            post("return/" + key, buyer.text("user_id"), fen, "refund");
+            db.update("UPDATE order_lines SET restocked = restocked + ? WHERE sale = ?"
+                    + " AND reservation = ?", units, sale, reservation);
+        }
+    }
+
+    /** Gives a line a new reservation, in place of one that a restore has lost. */
+    public void replace(String sale, String lost, String reservation) {
+        db.update("UPDATE order_lines SET reservation = ? WHERE sale = ? AND reservation = ?",
+                reservation, sale, lost);
+    }
+
+    /** The charged lines whose payments have yet to be reported. */
+    public List<Row> dueReports() {
+        return db.query("SELECT l.*, user_id FROM order_lines l JOIN orders ON id = order_id"
+                + " WHERE is_report_due = 1");
+    }
+
+    public void reported(String sale, String order) {
+        db.update("UPDATE order_lines SET is_report_due = 0 WHERE sale = ? AND order_id = ?",
+                sale, order);
+    }
+
+    /** After a restore, has the payments and cancellations of the running sales sent again. */
+    void repeatReports() {
+        db.transaction(() -> {
+            db.update("UPDATE order_lines l JOIN orders o ON o.id = order_id JOIN loans s"
+                    + " ON s.id = sale SET is_report_due = 1 WHERE s.state = 'open'"
+                    + " AND charged_at IS NOT NULL AND l.state <> 'refunded'");
+            db.update("UPDATE deadlines d JOIN loans s ON s.id = sale SET d.state = 'ended'"
+                    + " WHERE s.state = 'open' AND d.state = 'done'");
+        });
     }
 }

@@ -21,11 +21,11 @@ public final class Loans {
      * Takes a rain's budget from marketing or, with a SKU, a sale's units from stock. The same
      * arguments again take nothing, and are rejected once the loan has ended. Returns the loan.
      */
-    Row lend(String id, String sku, long units, long fen, long holdSeconds) {
+    Row lend(String id, String sku, long units, long fen, long seconds) {
         db.transaction(() -> {
-            if (db.insertOnce("INSERT INTO loans (id, sku, units, fen, hold_s, request)"
+            if (db.insertOnce("INSERT INTO loans (id, sku, units, fen, seconds, request)"
                     + " VALUES (?, ?, ?, ?, ?, ?)",
-                    id, sku, units, fen, holdSeconds, UUID.randomUUID().toString())) {
+                    id, sku, units, fen, seconds, UUID.randomUUID().toString())) {
                 if (sku == null) {
                     books.post("lent/" + id, Books.MARKETING, -fen, "loan");
                 } else if (books.restock(sku, -units) < 0 || runningSales(sku).size() > 1) {
@@ -34,8 +34,8 @@ public final class Loans {
             }
         });
         return db.require("the id is taken", "SELECT * FROM loans WHERE id = ? AND sku <=> ? AND"
-                + " units = ? AND fen = ? AND hold_s = ? AND state IN ('new', 'open')",
-                id, sku, units, fen, holdSeconds);
+                + " units = ? AND fen = ? AND seconds = ? AND state IN ('new', 'open')",
+                id, sku, units, fen, seconds);
     }
 
     Row find(String id) {
@@ -61,16 +61,59 @@ public final class Loans {
 
     /** False for a sale that somebody has created elsewhere. It may have the id of a rain. */
     public boolean isSale(String id) {
-        return !db.query("SELECT id FROM loans WHERE id = ? AND sku IS NOT NULL", id).isEmpty();
+        return !db.query("SELECT id FROM loans WHERE id = ? AND sku IS NOT NULL"
+                + " AND state <> 'rejected'", id).isEmpty();
     }
 
     /** The amounts are fen for a rain, and units for a sale. Only a loan's first end counts. */
-    public void ended(String id, long used, long returned, long quarantined) {
-        if (db.update("UPDATE loans SET state = 'ended', used = ?, quarantined = ?, ended_at = ?"
-                + " WHERE id = ? AND state IN ('new', 'open')",
-                used, quarantined, System.currentTimeMillis(), id)) {
+    public void ended(String id, long returned, long quarantined) {
+        if (db.update("UPDATE loans SET state = 'ended', quarantined = quarantined + ?,"
+                + " ended_at = ? WHERE id = ? AND state IN ('new', 'open')",
+                quarantined, System.currentTimeMillis(), id)) {
             takeBack(id, returned);
         }
+    }
+
+    /** Ends a loan by the shop's own tables, because a restore has lost its rain or sale. */
+    public void lost(String id) {
+        db.transaction(() -> ended(id, Math.max(0, outstanding(id)), 0));
+    }
+
+    /** Sells a charged line from a loan whose sale is lost. Returns false if too few are left. */
+    public boolean sellWithoutSale(Row line) {
+        boolean[] isSold = {false};
+        db.transaction(() -> {
+            String sale = line.text("sale"), reservation = line.text("reservation");
+            if (outstanding(sale) >= line.number("qty")) {
+                books.paid(sale, reservation, line.text("order_id"));
+            }
+            isSold[0] = !db.query("SELECT 1 FROM order_lines WHERE sale = ? AND reservation = ?"
+                    + " AND state = 'paid'", sale, reservation).isEmpty();
+        });
+        return isSold[0];
+    }
+
+    /** What is neither won or sold, nor back. It locks the loan. */
+    long outstanding(String id) {
+        db.require("no such rain or sale", "SELECT id FROM loans WHERE id = ? FOR UPDATE", id);
+        return db.query("SELECT IF(sku IS NULL,"
+                + " fen - (SELECT coalesce(sum(e.fen), 0) FROM wallet_entries e"
+                + " WHERE reason = concat('rain/', id)),"
+                + " units + refilled - (SELECT coalesce(sum(qty - restocked), 0) FROM order_lines"
+                + " WHERE sale = id AND order_lines.state = 'paid')) - returned AS amount"
+                + " FROM loans WHERE id = ?", id).get(0).number("amount");
+    }
+
+    /** An operator has put more of the shop's stock on sale. */
+    public void refilled(String id, long units) {
+        books.restock(find(id).text("sku"), -units);
+        db.update("UPDATE loans SET refilled = refilled + ? WHERE id = ?", units, id);
+    }
+
+    /** An operator has given back what the loan's totals had counted as quarantined. */
+    public void resolved(String id, long amount) {
+        db.update("UPDATE loans SET quarantined = quarantined - ? WHERE id = ?", amount, id);
+        takeBack(id, amount);
     }
 
     /** Does nothing for a rain or sale that the shop has lent nothing. */
@@ -78,7 +121,8 @@ public final class Loans {
         String sql = "SELECT sku FROM loans WHERE id = ? AND state <> 'rejected'";
         for (Row loan : db.query(sql, id)) {
             if (loan.text("sku") == null) {
-                books.post("returned/" + id, Books.MARKETING, amount, "loan");
+                // A loan can come back in parts. The caller's transaction books each part once.
+                books.post("returned/" + UUID.randomUUID(), Books.MARKETING, amount, "loan/" + id);
             } else {
                 books.restock(loan.text("sku"), amount);
             }

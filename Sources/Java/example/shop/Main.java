@@ -30,19 +30,20 @@ public final class Main {
             System.exit(64);
         }
         Database db = new Database(setting("SHOP_DATABASE"));
-        Books books = new Books(db);
+        Deadlines deadlines = new Deadlines(db);
+        Books books = new Books(db, deadlines);
         Loans loans = new Loans(db, books);
         if (arguments[0].equals("web")) {
             serve(Integer.parseInt(arguments[1]), new Login(db), books, loans,
-                    new Edge(db, books, loans));
+                    new Edge(db, books, loans, deadlines));
         } else if (arguments[0].equals("events")) {
-            new Edge(db, books, loans).followEvents(new Queue(setting("SHOP_QUEUE")));
+            new Edge(db, books, loans, deadlines).followEvents(new Queue(setting("SHOP_QUEUE")));
         } else {
             long from = LocalDate.parse(arguments[1]).atStartOfDay(ZoneId.of("Asia/Shanghai"))
                     .toInstant().toEpochMilli();
             long to = from + Duration.ofDays(1).toMillis();
             Set<String> differences = Reconciliation.of(from, to, db, books);
-            differences.addAll(Audit.of(from, to, db));
+            differences.addAll(Audit.of(from, to, db, loans));
             differences.forEach(System.out::println);
             System.exit(differences.isEmpty() ? 0 : 1);
         }
@@ -85,17 +86,22 @@ public final class Main {
         web.route("/checkout", form -> edge.buyers.checkOut(
                 order(form), form.user, form.text("address"), form.cart("items")));
         web.route("/pay", form -> books.charge(order(form), form.user).stream()
-                .map(edge.buyers::reportPayment).collect(Collectors.joining("\n")));
-        web.route("/staff/rain", form -> edge.pools.create(
-                loans.lend(form.id("id"), null, form.number("packets"), form.number("fen"), 0)));
+                .map(edge.payments::report).collect(Collectors.joining("\n")));
+        web.route("/staff/rain", form -> edge.pools.create(loans.lend(form.id("id"), null,
+                form.number("packets"), form.number("fen"), form.number("seconds"))));
         web.route("/staff/sale", form -> edge.pools.create(loans.lend(form.id("id"), form.id("sku"),
-                form.number("units"), form.number("price"), form.number("hold"))));
+                form.number("units"), form.number("price"), form.number("seconds"))));
         web.route("/staff/sold-elsewhere", form -> {
             loans.soldElsewhere(form.id("id"), form.id("sku"), form.number("qty"))
                     .forEach(edge.pools::withdraw);
             return "booked";
         });
         web.route("/staff/close", form -> edge.pools.close(loans.find(form.id("id"))));
+        web.route("/staff/restored", form -> {
+            books.repeatReports();
+            books.dueReports().forEach(edge.payments::report);
+            return "reported";
+        });
         web.listen(port);
     }
 

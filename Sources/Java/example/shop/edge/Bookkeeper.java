@@ -1,60 +1,102 @@
 package shop.edge;
 
 import downpour.client.*;
-import java.util.function.Function;
+import downpour.client.Events.*;
 import shop.*;
 
 /** Books each event once, in any order, however often the queue delivers it. */
 final class Bookkeeper {
-    static final String[] TYPES = {"rain.claimed", "rain.settled", "order.paid", "order.expired",
-        "order.cancelled", "refund.due", "stock.withdrawn", "stock.closed"};
+    static final String[] TYPES = {RainClaimed.TYPE, RainSettled.TYPE, RainResolved.TYPE,
+        OrderReserved.TYPE, OrderPaid.TYPE, OrderExpired.TYPE, OrderCancelled.TYPE,
+        OrderRefunded.TYPE, RefundDue.TYPE, StockRefilled.TYPE, StockWithdrawn.TYPE,
+        StockClosed.TYPE, StockResolved.TYPE};
 
     private final Downpour client;
     private final Database db;
     private final Books books;
     private final Loans loans;
+    private final Deadlines deadlines;
 
-    Bookkeeper(Downpour client, Database db, Books books, Loans loans) {
+    Bookkeeper(Downpour client, Database db, Books books, Loans loans, Deadlines deadlines) {
         this.client = client;
         this.db = db;
         this.books = books;
         this.loans = loans;
+        this.deadlines = deadlines;
     }
 
     void book(String json) {
         Event event = Event.parse(json);
-        String type = event.type(), id = event.subject();
-        Function<String, String> text = field -> event.data().get(field).text();
-        Function<String, Long> number = field -> event.data().get(field).integer();
+        Data data = event.typed();
         db.transaction(() -> {
             if (!db.insertOnce("INSERT INTO seen_events (fact_key) VALUES (?)", event.factKey())) {
                 return;
-            } else if (type.equals("rain.claimed")) {
-                books.creditWin(
-                        text.apply("grantKey"), text.apply("user"), number.apply("fen"), id);
-            } else if (type.equals("rain.settled") && books.hasFunded(id)) {
-                loans.ended(id, number.apply("grantedFen"), number.apply("returnedFen"),
-                        number.apply("quarantinedFen"));
-            } else if (type.equals("stock.withdrawn") && loans.isSale(id)) {
-                loans.takeBack(id, number.apply("units"));
-            } else if (type.equals("stock.closed") && loans.isSale(id)) {
-                loans.ended(id, number.apply("sold"), number.apply("returned"),
-                        number.apply("quarantined"));
-            } else if (type.matches("order.(paid|expired|cancelled)")) {
-                books.advance(text.apply("sku"), id, type.equals("order.paid") ? "paid" : "ended");
+            } else if (event.type().startsWith("order.")) {
+                bookOrder(event.subject(), data, event.factKey());
+            } else if (event.type().startsWith("rain.") && books.hasFunded(event.subject())) {
+                bookRain(event.subject(), data);
+            } else if (event.type().startsWith("stock.") && loans.isSale(event.subject())) {
+                bookSale(event.subject(), data);
             }
         });
-        // Both steps can be repeated. A payment that the shop has not taken is not its to return.
-        if (type.equals("refund.due") && books.refund(
-                text.apply("sku"), id, text.apply("payment"), number.apply("fen"))) {
-            try {
-                client.call(Commands.orderRefund(id, number.apply("fen"))
-                        .request("due").payment(text.apply("payment")));
-            } catch (DownpourException error) {
-                // After BADARG, an operator has recorded the refund already.
-                if (!error.code().equals("BADARG")) {
-                    throw error;
-                }
+        if (data instanceof RefundDue) {
+            refund((RefundDue) data);
+        }
+    }
+
+    private void bookRain(String rain, Data data) {
+        if (data instanceof RainClaimed) {
+            RainClaimed win = (RainClaimed) data;
+            books.creditWin(win.grantKey(), win.user(), win.fen(), rain);
+        } else if (data instanceof RainSettled) {
+            RainSettled totals = (RainSettled) data;
+            loans.ended(rain, totals.returnedFen(), totals.quarantinedFen());
+        } else if (data instanceof RainResolved && !((RainResolved) data).inTotals()) {
+            loans.resolved(rain, ((RainResolved) data).fen());
+        }
+    }
+
+    private void bookSale(String sale, Data data) {
+        if (data instanceof StockRefilled) {
+            loans.refilled(sale, ((StockRefilled) data).units());
+        } else if (data instanceof StockWithdrawn) {
+            loans.takeBack(sale, ((StockWithdrawn) data).units());
+        } else if (data instanceof StockClosed) {
+            StockClosed totals = (StockClosed) data;
+            loans.ended(sale, totals.returned(), totals.quarantined());
+        } else if (data instanceof StockResolved && !((StockResolved) data).inTotals()) {
+            loans.resolved(sale, ((StockResolved) data).units());
+        }
+    }
+
+    private void bookOrder(String reservation, Data data, String key) {
+        if (data instanceof OrderReserved && ((OrderReserved) data).note() != null) {
+            // A checkout that has crashed leaves a reservation without an order. It must end too.
+            deadlines.begin(((OrderReserved) data).sku(), reservation);
+        } else if (data instanceof OrderPaid) {
+            books.paid(((OrderPaid) data).sku(), reservation, ((OrderPaid) data).payment());
+        } else if (data instanceof OrderExpired) {
+            books.advance(((OrderExpired) data).sku(), reservation, "ended");
+        } else if (data instanceof OrderCancelled) {
+            books.advance(((OrderCancelled) data).sku(), reservation, "ended");
+        } else if (data instanceof OrderRefunded) {
+            OrderRefunded refund = (OrderRefunded) data;
+            books.returned(key, refund.sku(), reservation, refund.fen(), refund.restocked());
+        }
+    }
+
+    /** Both steps can be repeated. A payment that the shop has not taken is not its to return. */
+    private void refund(RefundDue due) {
+        if (!books.refund(due.sku(), due.order(), due.payment(), due.fen())) {
+            return;
+        }
+        try {
+            client.call(Commands.orderRefund(due.order(), due.fen())
+                    .request("due").payment(due.payment()));
+        } catch (DownpourException error) {
+            // An operator has recorded the refund already, or a restore has lost the order.
+            if (!error.code().matches("BADARG|NOORDER")) {
+                throw error;
             }
         }
     }

@@ -5,24 +5,24 @@ import static downpour.client.Commands.*;
 import downpour.client.*;
 import downpour.client.Replies.*;
 import java.util.List;
+import java.util.Locale;
 import shop.*;
-import shop.Database.Row;
 
 /** What users do in the hot minutes. An exception other than Rejected means "try again". */
 public final class Buyers {
     private final Downpour client;
-    private final Database db;
     private final Books books;
 
-    Buyers(Downpour client, Database db, Books books) {
+    Buyers(Downpour client, Books books) {
         this.client = client;
-        this.db = db;
         this.books = books;
     }
 
     public String grab(String rain, String user, String tap) {
         Grab grab = call(rainGrab(rain, user).request(tap));
-        return grab.packet() != null ? "won " + grab.fen() : grab.reply().get(0).text();
+        boolean hasWon = grab.outcome() == Grab.Outcome.GRANTED
+                || grab.outcome() == Grab.Outcome.REPEAT;
+        return hasWon ? "won " + grab.fen() : word(grab.outcome());
     }
 
     /** Reserves all lines or none, and returns the total with postage. */
@@ -31,12 +31,12 @@ public final class Buyers {
             for (Books.Line line : lines) {
                 Reservation reply = call(stockReserve(line.sale, user, line.qty)
                         .request(order + "/" + line.qty).note(order));
-                String outcome = reply.reply().get(0).text();
-                // With "limit", the reply's order belongs to another cart.
-                line.reservation = outcome.matches("reserved|repeat|ended") ? reply.order() : null;
-                if (!outcome.matches("reserved|repeat")) {
-                    throw new Rejected(line.sale + " " + outcome);
+                // With LIMIT, the reply's order belongs to another cart.
+                if (reply.outcome() != Reservation.Outcome.RESERVED
+                        && reply.outcome() != Reservation.Outcome.REPEAT) {
+                    throw new Rejected(line.sale + " " + word(reply.outcome()));
                 }
+                line.reservation = reply.order();
             }
             return books.addOrder(order, user, address, lines);
         } catch (Rejected rejected) {
@@ -48,25 +48,8 @@ public final class Buyers {
         }
     }
 
-    /** Reports a line that the shop has charged. If it has bought nothing, refund.due follows. */
-    public String reportPayment(Row line) {
-        String sale = line.text("sale"), reservation = line.text("reservation");
-        long goods = line.number("goods_fen"), charged = goods + line.number("postage_fen");
-        boolean hasBought = false;
-        try {
-            OrderPayReply reply = client.call(
-                    orderPay(reservation, line.text("order_id")).fen(goods).charged(charged));
-            hasBought = reply.reply().get(0).text().matches("paid|late|repeat");
-        } catch (DownpourException error) {
-            if (!error.code().equals("MISMATCH")) {
-                throw error;
-            }
-            // The sale has another price. Nothing was recorded, so no event will come.
-            books.refund(sale, reservation, line.text("order_id"), charged);
-        }
-        db.update("UPDATE order_lines SET is_report_due = 0 WHERE sale = ? AND reservation = ?",
-                sale, reservation);
-        return sale + (hasBought ? " paid" : " refunded");
+    private static String word(Enum<?> outcome) {
+        return outcome.name().toLowerCase(Locale.ROOT);
     }
 
     private <T> T call(Call<T> call) {

@@ -8,6 +8,9 @@ import shop.Database.Row;
 
 /** Runs rains and sales. Each method gets a row that is committed, and may be repeated. */
 public final class Pools {
+    /** Reservations outlast the shop's deadline by this long, and with it an outage. */
+    private static final long SPARE_SECONDS = 24 * 3600;
+
     private final Downpour client;
     private final Database db;
     private final Loans loans;
@@ -27,9 +30,11 @@ public final class Pools {
         try {
             client.call(loan.text("sku") == null
                     ? rainCreate(id, loan.number("fen"), loan.number("units"))
+                            .closes("+" + loan.number("seconds") + "s")
                             .request(loan.text("request"))
                     : stockCreate(id, loan.number("units")).price(loan.number("fen")).limit(5)
-                            .hold(loan.number("hold_s")).request(loan.text("request")));
+                            .hold(loan.number("seconds") + SPARE_SECONDS)
+                            .request(loan.text("request")));
         } catch (DownpourException | IllegalArgumentException error) {
             // After any other error the pool may exist, so the loan stays out.
             if (error instanceof DownpourException
@@ -49,8 +54,8 @@ public final class Pools {
             client.call(stockWithdraw(order.text("sale"), order.number("shortfall"))
                     .request(order.text("id")).pending(StockWithdrawCall.Pending.YES));
         } catch (DownpourException error) {
-            // A sale that is closing rejects it, and gives back all that it does not sell.
-            if (!error.code().equals("BADARG")) {
+            // A sale that is closed rejects it, and has given back all that it did not sell.
+            if (!error.code().matches("BADARG|NOSTOCK")) {
                 throw error;
             }
         }
@@ -59,7 +64,15 @@ public final class Pools {
 
     public String close(Row loan) {
         String id = loan.text("id");
-        client.call(loan.text("sku") == null ? rainClose(id) : stockClose(id));
+        try {
+            client.call(loan.text("sku") == null ? rainClose(id) : stockClose(id));
+        } catch (DownpourException error) {
+            // A restore has lost the pool, so no totals will come. A new loan's is yet to be made.
+            if (!error.code().matches("NORAIN|NOSTOCK") || loan.text("state").equals("new")) {
+                throw error;
+            }
+            loans.lost(id);
+        }
         return "closing";
     }
 }

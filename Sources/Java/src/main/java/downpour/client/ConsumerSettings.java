@@ -14,6 +14,9 @@ import java.util.stream.Stream;
 record ConsumerSettings(
         String group, List<String> types, Long attempts, boolean startsAtNext, int count,
         long leaseMs, long firstDelayMs, long longestDelayMs, long longestHandlingMs) {
+    /** A consumer that stops waits for its read, so the wait is short. */
+    static final long WAIT_MS = 1_000;
+
     /** After this long, the events of a page that have not been begun go back to the group. */
     long pageMs() {
         return Math.min(leaseMs / 3, 2_000);
@@ -47,8 +50,8 @@ record ConsumerSettings(
      * @param sinceMs where the group begins if the read has to create it again, or null
      */
     List<EventsReadCall> reads(long size, Long sinceMs) {
-        // A consumer that stops waits for its read, so the wait is short.
-        EventsReadCall plain = Commands.eventsRead(group).count(size).waitMs(1_000).lease(leaseMs);
+        EventsReadCall plain =
+                Commands.eventsRead(group).count(size).waitMs(WAIT_MS).lease(leaseMs);
         plain = startsAtNext ? plain.start(EventsReadCall.Start.NEXT) : plain;
         EventsReadCall counted = plain.counted(EventsReadCall.Counted.YES);
         EventsReadCall complete = types == null ? counted : counted.types(String.join(",", types));

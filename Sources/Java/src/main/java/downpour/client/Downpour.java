@@ -4,8 +4,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -24,6 +26,8 @@ import javax.net.ssl.SSLContext;
 public final class Downpour implements AutoCloseable {
     private final Dispatcher dispatcher;
     private final Duration timeout;
+    /** Each consumer adds itself while it runs. */
+    final Set<ConsumerRun> consumers = ConcurrentHashMap.newKeySet();
 
     private Downpour(Settings settings) {
         dispatcher = new Dispatcher(settings);
@@ -136,7 +140,21 @@ public final class Downpour implements AutoCloseable {
         new EventReader(this, group, options.apply(Commands.eventsRead(group))).run(handler);
     }
 
-    /** The addresses of the nodes in use whose latest connection has not failed. */
+    /**
+     * Returns once a node has accepted a connection with this client's account and TLS settings.
+     * Call it when your service starts, or in its readiness check.
+     *
+     * @throws DownpourException with {@code WRONGPASS} or {@code NOAUTH} for a wrong account, and
+     *     after {@code timeout} if no node can be reached
+     */
+    public void checkConnection() {
+        call(Call.raw(Call.Retry.READ, "PING"));
+    }
+
+    /**
+     * The addresses of the nodes in use whose latest connection has not failed. A node that has not
+     * been tried yet is listed too: see {@link #checkConnection}.
+     */
     public List<String> healthyNodes() {
         return Lists.from(dispatcher.nodes.stream()
                 .filter(node -> node.isListed && !node.isSuspect())
@@ -155,11 +173,18 @@ public final class Downpour implements AutoCloseable {
     }
 
     /**
-     * Rejects new calls, and waits up to that long for those in progress and their callbacks, but
-     * not for calls with {@code waitMs}. What is left fails with the code {@code closed}.
+     * First stops the consumers, which finish their current events and give the others back. Then
+     * rejects new calls, and waits for those in progress and their callbacks, but not for calls with
+     * {@code waitMs}. What is left after that long in all fails with the code {@code closed}.
      */
     public void close(Duration patience) {
-        dispatcher.close(patience.isZero() ? patience : positive("patience", patience));
+        long patienceNs = patience.isZero() ? 0 : positive("patience", patience).toNanos();
+        long deadlineNs = System.nanoTime() + patienceNs;
+        consumers.forEach(ConsumerRun::stop);
+        if (patienceNs > 0) {
+            consumers.forEach(consumer -> consumer.await(deadlineNs));
+        }
+        dispatcher.close(Duration.ofNanos(Math.max(0, deadlineNs - System.nanoTime())));
     }
 
     private static Duration positive(String field, Duration value) {

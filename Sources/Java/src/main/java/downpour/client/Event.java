@@ -9,7 +9,7 @@ import java.util.Map;
  * @param type such as {@code order.paid}
  * @param subject the id of the order, rain, room or timer
  * @param time in the format of RFC 3339
- * @param data such as {@code data().get("fen").integer()}
+ * @param data such as {@code data().get("fen").integer()}; see also {@link #typed}
  * @param json the complete event, for a JSON library of your own
  */
 public record Event(String id, String type, String subject, String time, Reply data, String json) {
@@ -20,6 +20,14 @@ public record Event(String id, String type, String subject, String time, Reply d
                 event.get("id").text(), event.get("type").text(),
                 event.get("subject").orNull(Reply::text), event.get("time").orNull(Reply::text),
                 event.get("data"), json);
+    }
+
+    /**
+     * The data as the class of its type, such as {@link Events.OrderPaid}. A type that is newer than
+     * this client is {@link Events.Unrecognized}.
+     */
+    public Events.Data typed() {
+        return Events.of(type, data);
     }
 
     /** {@code /downpour}, followed by the installation's id if it was founded at level 0.7. */

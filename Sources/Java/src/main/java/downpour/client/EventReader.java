@@ -3,8 +3,11 @@ package downpour.client;
 import downpour.client.Replies.Delivery;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /** Reads a consumer group's events, hands them over and acknowledges them. */
 final class EventReader {
@@ -14,6 +17,9 @@ final class EventReader {
     private final Downpour client;
     private final String group;
     private final Commands.EventsReadCall read;
+    /** The events of the current page that the handler has not begun. */
+    private final BlockingQueue<Delivery> waiting = new LinkedBlockingQueue<>();
+    private final ConsumerRun run = new ConsumerRun(Thread.currentThread(), this::giveBackWaiting);
 
     EventReader(Downpour client, String group, Commands.EventsReadCall read) {
         this.client = client;
@@ -22,24 +28,55 @@ final class EventReader {
     }
 
     void run(Consumer<Event> handler) {
-        for (List<Replies.Delivery> page = persist(read); page != null; page = persist(read)) {
-            List<String> handled = new ArrayList<>();
-            try {
-                for (Delivery delivery : page) {
-                    if (Thread.currentThread().isInterrupted()) {
-                        break;
-                    }
-                    handler.accept(Event.parse(delivery.json()));
-                    handled.add(delivery.id());
+        client.consumers.add(run);
+        try {
+            while (!run.isStopping()) {
+                List<Delivery> page = run.read(WAIT_MS, () -> persist(read));
+                if (page == null || !handle(page, handler)) {
+                    return;
                 }
-            } catch (RuntimeException error) {
-                acknowledgeOnce(handled);
-                throw error;
             }
-            if (!handled.isEmpty() && persist(Commands.eventsAck(group, handled)) == null) {
-                acknowledgeOnce(handled);
-                return;
+        } finally {
+            client.consumers.remove(run);
+            run.end();
+        }
+    }
+
+    /** Returns false if the reader must end. */
+    private boolean handle(List<Delivery> page, Consumer<Event> handler) {
+        waiting.clear();
+        waiting.addAll(page);
+        List<String> handled = new ArrayList<>();
+        try {
+            while (!run.isStopping() && !Thread.currentThread().isInterrupted()) {
+                Delivery delivery = waiting.poll();
+                if (delivery == null) {
+                    break;
+                }
+                handler.accept(Event.parse(delivery.json()));
+                handled.add(delivery.id());
             }
+        } catch (RuntimeException error) {
+            acknowledgeOnce(handled);
+            throw error;
+        }
+        if (run.isStopping()) {
+            giveBackWaiting();
+        }
+        if (!handled.isEmpty() && persist(Commands.eventsAck(group, handled)) == null) {
+            acknowledgeOnce(handled);
+            return false;
+        }
+        return true;
+    }
+
+    /** If it fails, the events come again when their lease ends. */
+    private void giveBackWaiting() {
+        List<Delivery> untried = new ArrayList<>();
+        if (waiting.drainTo(untried) > 0) {
+            String ids = untried.stream().map(Delivery::id).collect(Collectors.joining(","));
+            client.attempt(
+                    Commands.eventsNack(group, ids).untried(Commands.EventsNackCall.Untried.YES));
         }
     }
 

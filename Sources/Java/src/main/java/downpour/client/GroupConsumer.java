@@ -37,7 +37,8 @@ public final class GroupConsumer implements AutoCloseable {
     private final boolean isGroupSet;
     private final Thread worker;
     private final ScheduledExecutorService keeper;
-    private volatile boolean isStopping;
+    private final ConsumerRun run;
+    private volatile LeasedPage current;
     private volatile boolean isHealthy;
 
     private GroupConsumer(Downpour client, ConsumerSettings settings, Handler handler) {
@@ -46,6 +47,7 @@ public final class GroupConsumer implements AutoCloseable {
         this.handler = handler;
         isGroupSet = !settings.hasOptions() || trySet();
         worker = new Thread(this::run, "downpour consumer " + settings.group());
+        run = new ConsumerRun(worker, this::giveBackWaiting);
         keeper = Executors.newSingleThreadScheduledExecutor(
                 body -> new Thread(body, "downpour leases " + settings.group()));
     }
@@ -57,11 +59,11 @@ public final class GroupConsumer implements AutoCloseable {
 
     /**
      * Lets the handler finish its event, and gives the others back. After 30 s it interrupts the
-     * handler and returns. Close a consumer before its client.
+     * handler and returns. Closing its client stops it too.
      */
     @Override
     public void close() {
-        isStopping = true;
+        run.stop();
         if (Thread.currentThread() == worker) {
             return;
         }
@@ -71,6 +73,13 @@ public final class GroupConsumer implements AutoCloseable {
             Thread.currentThread().interrupt();
         }
         worker.interrupt();
+    }
+
+    private void giveBackWaiting() {
+        LeasedPage page = current;
+        if (page != null) {
+            page.keepLeases();
+        }
     }
 
     /** Throws for a mistake that waiting cannot cure, such as a misspelt type. */
@@ -111,9 +120,10 @@ public final class GroupConsumer implements AutoCloseable {
             // A small first page keeps an event that crashes the process from using up the
             // attempts of others.
             long size = 1;
-            while (!isStopping) {
+            while (!run.isStopping()) {
                 List<Commands.EventsReadCall> calls = settings.reads(size, sinceMs);
-                List<Delivery> deliveries = persist(() -> read(calls));
+                List<Delivery> deliveries =
+                        persist(() -> run.read(ConsumerSettings.WAIT_MS, () -> read(calls)));
                 // If a restore loses the group, it must not skip what has happened meanwhile.
                 sinceMs = settings.startsAtNext() ? startedMs : null;
                 if (deliveries != null && !deliveries.isEmpty()) {
@@ -123,6 +133,8 @@ public final class GroupConsumer implements AutoCloseable {
             }
         } finally {
             keeper.shutdown();
+            client.consumers.remove(run);
+            run.end();
         }
     }
 
@@ -141,14 +153,16 @@ public final class GroupConsumer implements AutoCloseable {
     /** Returns how many events take half of a page's time, at this page's pace. */
     private long handle(List<Delivery> deliveries) {
         LeasedPage page = new LeasedPage(client, settings, deliveries);
+        current = page;
         ScheduledFuture<?> keeping = keeper.scheduleWithFixedDelay(
                 page::keepLeases, settings.pageMs(), settings.pageMs(), TimeUnit.MILLISECONDS);
         long count = 0;
-        while (!isStopping && page.handleNext(handler)) {
+        while (!run.isStopping() && page.handleNext(handler)) {
             count++;
         }
         long fitting = count * settings.pageMs() / 2 / Math.max(1, page.ageMs());
         keeping.cancel(false);
+        current = null;
         List<String> done = page.finish();
         if (!done.isEmpty()) {
             persist(() -> client.call(Commands.eventsAck(settings.group(), done)));
@@ -169,7 +183,7 @@ public final class GroupConsumer implements AutoCloseable {
             } catch (DownpourException error) {
                 isHealthy = false;
                 if (error.code().equals(DownpourException.CLOSED)) {
-                    isStopping = true;
+                    run.stop();
                 } else if (System.nanoTime() - reportDueNs >= 0) {
                     reportDueNs = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
                     (error.isTemporary() ? Log.WARNING : Log.ERROR).log(
@@ -180,7 +194,7 @@ public final class GroupConsumer implements AutoCloseable {
                 long jitterMs = ThreadLocalRandom.current().nextLong(200, 600);
                 LockSupport.parkNanos(asked.plusMillis(jitterMs).toNanos());
             }
-        } while (!isStopping);
+        } while (!run.isStopping());
         return null;
     }
 
@@ -270,6 +284,7 @@ public final class GroupConsumer implements AutoCloseable {
                     count, leaseMs, firstDelayMs, longestDelayMs, longestHandlingMs);
             GroupConsumer consumer =
                     new GroupConsumer(client, settings, Objects.requireNonNull(handler));
+            client.consumers.add(consumer.run);
             consumer.worker.start();
             return consumer;
         }
