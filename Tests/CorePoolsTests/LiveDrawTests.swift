@@ -12,7 +12,8 @@ import Testing
 
 @Suite("Draws in a live show")
 struct LiveDrawTests {
-    private let core = DomainCore(shards: 16)
+    /// Some tests restart it at the moment when orders are due, and need them to expire.
+    private let core = DomainCore(shards: 16) { $0.rules.set(.outageGrace, isOn: false) }
     private let startMs = DomainCore.startMs
 
     /// The outcomes of these users' grabs of the rain `r`, or of their reservations of a SKU.

@@ -224,6 +224,37 @@ struct SaleEndingTests {
             ])
     }
 
+    @Test("a resolution that comes while slices seal waits for the totals")
+    func resolutionWhileSealing() throws {
+        let node = TestNode(cores: 2)
+        node.send(.stock("s", units: 80, slices: 8))
+        let order = node.send(.reserve("s", 1)).order
+        node.send(.pay(order, "p"))
+        // Only the query for the totals is lost, so the sale is closed and owes them.
+        node.loses = { frame, _ in
+            if case .inquire(_, _, let id) = frame { id != Drain.inquiry } else { false }
+        }
+        node.send(.on(.poolClose, "s", .stock))
+        node.send(.refund(order, "x", 0, restock: 1))
+        var owed: UInt64?
+        node.loses = { frame, _ in
+            guard case .inquire(_, _, let id) = frame else { return false }
+            owed = min(owed ?? id, id)
+            return id == owed
+        }
+        node.advance(toMs: node.nowMs + 1_000)
+        node.post([.resolve("s", .retire, "back", .stock)])
+        node.advance(toMs: node.nowMs + 1_000)
+        #expect(node.takeAnswers().isEmpty)
+        node.loses = { _, _ in false }
+        for _ in 0..<3 { node.advance(toMs: node.nowMs + 1_000) }
+        #expect(node.takeAnswers().map(\.isOK) == [true])
+        let events = try node.journal.compactMap { frame in
+            try frame.bytes.withUnsafeBytes { try JournalFrame.parse($0).entry().unitsEvent?.data }
+        }
+        #expect(events == [#"{"sku":"s","resolution":"return","units":1,"inTotals":false}"#])
+    }
+
     // MARK: Losses
 
     @Test(

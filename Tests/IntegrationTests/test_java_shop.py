@@ -240,7 +240,8 @@ def check_login_and_rejections(shop, show):
         == "no: not enough money"
     # The nodes reject a rain with fewer fen than packets, and its budget comes back.
     assert show.manage("rain", id="thin", packets=9, fen=5, seconds=9).startswith("no: ")
-    assert show.manage("sale", id="big", sku="tea", units=101, price=1, seconds=9).startswith("no: ")
+    assert show.manage("sale", id="big", sku="tea", units=101, price=1, seconds=9) \
+        .startswith("no: ")
     show.assert_tables_agree()
 
 

@@ -22,6 +22,27 @@ struct WinBooksWorldTests {
     @Test("the oracle holds", arguments: [StrictLevel.off, .newest])
     func holds(level: StrictLevel) { #expect(failure(nil, level: level) == nil) }
 
+    @Test(
+        "a region that is lost while the store lags returns no packet that was won",
+        arguments: 1...3 as ClosedRange<UInt64>)
+    func lostRegion(seed: UInt64) {
+        var scenario = Scenario()
+        (scenario.nodes, scenario.isCluster, scenario.replicas, scenario.regions) = (4, true, 2, 2)
+        (scenario.mostCores, scenario.shards, scenario.users, scenario.poolsPerNode) = (1, 8, 60, 1)
+        (scenario.crowdEndNs, scenario.faultsEndNs) = (8_000_000_000, 8_000_000_000)
+        (scenario.extras, scenario.hasRedis) = ([.winBooks], true)
+        let faults = [(FaultKind.storeDown, 1, 7), (.regionLost, 6, 7)].enumerated().map {
+            id, one in
+            Fault(
+                kind: one.0, startNs: UInt64(one.1) * 1_000_000_000,
+                endNs: UInt64(one.2) * 1_000_000_000, node: 0, magnitude: 1, id: UInt64(id + 1))
+        }
+        let world = World(scenario, seed: seed, plan: FaultPlan(faults))
+        world.run()
+        #expect(world.failure == nil)
+        #expect(world.probes.contains(.shardInherited))
+    }
+
     @Test("missing totals are also found in a run without the team")
     func findsMissingTotals() { #expect(failure(.totalsForgotten, extras: [])?.oracle == "totals") }
 

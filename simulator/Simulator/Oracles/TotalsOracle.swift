@@ -9,12 +9,22 @@ import Pools
 /// They include the units that an operator has returned exactly if those events say so.
 ///
 /// A pool has none if it closes before the nodes have agreed on a protocol with totals. A loss of
-/// a pool's entries excuses that pool.
+/// a pool's entries excuses that pool. In regions with the extra `win-books`, even then a rain returns
+/// no more packets than are left beside those that users were told of.
 final class TotalsOracle: Oracle {
     let name = "totals"
 
     /// The pools whose latest closing came while every process spoke such a protocol.
     private var owing: Set<PoolKey> = []
+
+    /// By rain. It is never iterated.
+    private var toldPackets: [PoolKey: Set<Int64>] = [:]
+
+    func answered(_ world: World, _ operation: Operation, _ answer: RESPAnswer, sentNs: UInt64) {
+        guard world.scenario.has(.winBooks), world.scenario.regions > 1 else { return }
+        let key = world.pools[operation.pool].key
+        if let win = Win(operation, answer) { toldPackets[key, default: []].insert(win.packet) }
+    }
 
     func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
         guard case .poolClosed(let pool) = entry else { return }
@@ -70,6 +80,15 @@ final class TotalsOracle: Oracle {
     private func problem(
         of pool: PoolKey, _ all: [PoolTotals], _ node: SimulatedNode, _ world: World
     ) -> String? {
+        // An operator's decision may return a packet that was won.
+        if let totals = all.last, let told = toldPackets[pool],
+            totals.granted + totals.quarantined < Int64(told.count),
+            !node.store.log.shards.joined().contains(where: {
+                if case .sliceResolved(pool, _, _, _, _) = $0.entry { true } else { false }
+            })
+        {
+            return "users have won \(told.count) packets, and its totals are \(totals)"
+        }
         if world.lost.has(.pool(pool)) { return nil }
         guard let totals = all.first else {
             return owing.contains(pool) ? "it has closed without its totals" : nil

@@ -256,6 +256,10 @@ struct PendingCommands: ~Copyable {
     }
 
     /// Sends a decision to the slices that have not applied it yet.
+    ///
+    /// Its events say whether the pool's totals include it. One that is sent before the slices seal
+    /// reaches them ahead of the query for the totals. From then on it waits for the totals, and a
+    /// resend. A pool that lies at its home gets its totals in the step that seals it.
     private func tell(
         _ pending: PendingDecision, _ treasuries: borrowing Treasuries,
         _ pools: borrowing PoolTable, _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
@@ -264,11 +268,17 @@ struct PendingCommands: ~Copyable {
         let key = treasuries[pending.treasury].pool
         let hasTotals =
             treasuries[pending.treasury].isClosed && !treasuries[pending.treasury].owesTotals
+        let isEvent = log.spoken >= ProtocolVersion.saleEndings
+        if isEvent, !hasTotals, treasuries[pending.treasury].control.seals,
+            !treasuries[pending.treasury].definition.liesAtHome
+        {
+            return
+        }
         for target in pending.slices {
             var told = Resolve(
                 inquiry: pending.id, quarantines: target.quarantines,
                 resolution: pending.decision.resolution, actor: pending.decision.actor)
-            told.followsTotals = hasTotals && log.spoken >= ProtocolVersion.saleEndings
+            told.followsTotals = hasTotals && isEvent
             messenger.send(
                 .resolve(key, slice: target.slice, told),
                 to: log.placement.shard(of: key, slice: target.slice, pools), pools, log,

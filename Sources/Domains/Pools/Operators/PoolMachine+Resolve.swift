@@ -6,9 +6,6 @@ import EdgeTypes
 /// A slice's side of a RESOLVE. See `PendingCommands+Resolve.swift`.
 extension PoolMachine {
     /// Applies a decision if it is for the slice's current quarantine and was not applied before.
-    ///
-    /// Its event says whether the pool's totals include it. They include all that precedes the slice's
-    /// seal. From then on the slice may report at any time, so it waits for a resend that follows them.
     mutating func resolve(
         _ key: PoolKey, _ slice: UInt32, _ told: Resolve, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -16,7 +13,6 @@ extension PoolMachine {
         guard let place = place(key, slice, log) else { return }
         if canResolve(place, told) {
             let isEvent = told.followsTotals || log.spoken >= ProtocolVersion.saleEndings
-            if isEvent, !told.followsTotals, isSealed(place) { return }
             let shard = placement.shard(of: key, slice: slice, pools)
             let totals = place.totals(slices, books)
             let resolved = ResolvedUnits(
@@ -47,10 +43,6 @@ extension PoolMachine {
         messenger.send(
             .resolved(key, slice: slice, inquiry: told.inquiry), to: placement.home(of: key), pools,
             log, into: &effects)
-    }
-
-    private func isSealed(_ place: SlicePlace) -> Bool {
-        place.isStock ? books[place.local].isSealed(slot: place.slot) : slices[place.slot].isSealed
     }
 
     private func canResolve(_ place: SlicePlace, _ told: Resolve) -> Bool {

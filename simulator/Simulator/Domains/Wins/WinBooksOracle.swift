@@ -15,8 +15,7 @@ import Pools
 /// - each win that a user of `WinBooksWorkload` was told is credited.
 ///
 /// A loss of acknowledged entries excuses all of this, and a quarantine the last two. A rain that
-/// closes during an upgrade may have no totals. Even after a loss, the totals return no more packets
-/// than are left beside those that users were told of.
+/// closes during an upgrade may have no totals.
 final class WinBooksOracle: Oracle {
     let name = WinBooksWorkload.name
 
@@ -63,13 +62,10 @@ final class WinBooksOracle: Oracle {
     }
 
     private var toldWins: [Win] = []
-    /// By rain. It is never iterated.
-    private var toldPackets: [String: Set<Int64>] = [:]
     private var events = SortedTable<Int64, EventRow>()
     private var withRequestID: Set<PoolKey> = []
 
-    func told(_ user: String, won fen: Fen, packet: Int64?, in rain: String) {
-        if let packet { toldPackets[rain, default: []].insert(packet) }
+    func told(_ user: String, won fen: Fen, in rain: String) {
         toldWins.append(Win(rain: rain, user: user, fen: fen))
     }
 
@@ -93,9 +89,9 @@ final class WinBooksOracle: Oracle {
     func ended(_ world: World) {
         guard world.scenario.has(.winBooks) else { return }
         let history = world.histories[0]
-        guard world.nodes[0].redis != nil, !history.isGone, !history.isShippingStopped else {
-            return
-        }
+        guard world.lost.lastNs == nil, world.nodes[0].redis != nil, !history.isGone,
+            !history.isShippingStopped
+        else { return }
         var books = Books()
         for event in events.elements.map(\.value) {
             Array(event.data.utf8).withUnsafeBytes { bytes in
@@ -104,13 +100,6 @@ final class WinBooksOracle: Oracle {
                 books.take(event, data)
             }
         }
-        for rain in books.closings.elements.map(\.key) {
-            guard let packets = books.totals[rain]?.last?.packets,
-                packets[0] + packets[2] < Int64(toldPackets[rain]?.count ?? 0)
-            else { continue }
-            world.fail(name, "\(rain) returns packets that users have won: \(packets)")
-        }
-        guard world.lost.lastNs == nil else { return }
         for closing in books.closings.elements {
             checkTotals(of: closing.key, closedBy: closing.value, books, world)
         }

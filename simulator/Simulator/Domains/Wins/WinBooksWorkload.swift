@@ -64,24 +64,32 @@ final class WinBooksWorkload: DomainWorkload {
         let creation = "RAIN.CREATE \(rain) AMOUNT 2000 COUNT \(8 + driver.below(8)) \(options)"
         insist(creation + " REQUEST first") { [unowned self] result in
             guard result.value != nil else { return }
-            for user in 0..<Self.users {
-                grab(rain, user % 2 == 0 ? "\(9_000 + user)" : "fan-\(user)", of: creation)
-            }
-            insist("RAIN.CLOSE \(rain)", afterMs: driver.below(2 * Self.visitsMs)) {
-                [unowned self] result in
-                if result.value != nil { createAgain(creation, left: Self.repeats) }
+            grab(rain, "first") { [unowned self] hasWon in
+                if hasWon { reuseID(creation) }
+                run(rain, creation)
             }
         }
     }
 
-    private func grab(_ rain: String, _ user: String, of creation: String) {
-        insist("RAIN.GRAB \(rain) \(user)", afterMs: driver.below(Self.visitsMs)) {
+    private func run(_ rain: String, _ creation: String) {
+        for user in 0..<Self.users {
+            grab(rain, user % 2 == 0 ? "\(9_000 + user)" : "fan-\(user)") { _ in }
+        }
+        insist("RAIN.CLOSE \(rain)", afterMs: driver.below(2 * Self.visitsMs)) {
+            [unowned self] result in
+            if result.value != nil { createAgain(creation, left: Self.repeats) }
+        }
+    }
+
+    private func grab(_ rain: String, _ user: String, then: @escaping (_ hasWon: Bool) -> Void) {
+        let afterMs = user == "first" ? 0 : driver.below(Self.visitsMs)
+        insist("RAIN.GRAB \(rain) \(user)", afterMs: afterMs) {
             [unowned self] result in
             guard let reply = result.value, [.text("granted"), .text("repeat")].contains(reply[0]),
                 let fen = reply[1].number
-            else { return }
-            oracle.told(user, won: fen, packet: reply[2].number, in: rain)
-            if user == "fan-1" { reuseID(creation) }
+            else { return then(false) }
+            oracle.told(user, won: fen, in: rain)
+            then(true)
         }
     }
 
