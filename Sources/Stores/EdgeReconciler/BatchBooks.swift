@@ -229,6 +229,7 @@ public final class BatchBooks {
             if let event = maker.event(of: entry, header, pool: pool.name, pool.family) {
                 events.append(event)
             }
+        case .inEntry: events.append(maker.event(of: entry, header))
         case nil: break
         }
     }
@@ -292,7 +293,7 @@ public final class BatchBooks {
         case .poolControlled(let key, let control, _, _, _, _),
             .sliceControlled(let key, _, let control):
             pools[try poolAt(header, key)].row.standing.take(control)
-        case .poolFunded(let key, let units, _, _, _):
+        case .poolFunded(let key, let units, _, _, _, _):
             let index = try poolAt(header, key)
             pools[index].row.treasury.fund(units)
             move(header, pools[index].row, units)
@@ -303,7 +304,7 @@ public final class BatchBooks {
         case .poolSoldOut(let key, _): _ = try poolAt(header, key)
         // A retired SKU can be resolved, and all its earlier entries may have been in a `StoreGap`.
         case .poolResolved: break
-        case .sliceResolved(let key, let slice, _, _)
+        case .sliceResolved(let key, let slice, _, _, _)
         where sliceIndex[SliceKey(pool: key, slice: slice)] == nil:
             break
         case .poolMoved(let move): _ = try poolAt(header, move.pool)
@@ -317,7 +318,7 @@ public final class BatchBooks {
             slices[try sliceAt(header, transfer.pool, transfer.slice)].row.books.giveBack(transfer)
         case .sliceQuarantined(let key, let slice):
             slices[try sliceAt(header, key, slice)].row.books.quarantine()
-        case .sliceResolved(let key, let slice, let resolution, _):
+        case .sliceResolved(let key, let slice, let resolution, _, _):
             slices[try sliceAt(header, key, slice)].row.books.resolve(resolution)
         case .record(let record): try project(header, record)
         case .retirement, .sliceArchived, .orderNumbersSkipped, .branch: break

@@ -2,6 +2,7 @@ import EdgeLedger
 import EdgeMachine
 import EdgeTypes
 import JSON
+import Pools
 
 /// What an order's events say besides their entry.
 package struct OrderFacts: Hashable, Sendable {
@@ -27,12 +28,15 @@ package struct EventMaker: Sendable {
     package enum Subject {
         case order(OrderID)
         case pool(PoolKey)
+        /// The entry has all facts of its event.
+        case inEntry
     }
 
     /// The types that entries of the pools have. All others come from the records of domains.
     package static let poolTypes: [EventType] = [
         .rainClaimed, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
-        .refundDue, .refundSettled, .stockWithdrawn, .rainClosed,
+        .refundDue, .refundSettled, .stockWithdrawn, .rainClosed, .stockRefilled, .stockResolved,
+        .rainResolved,
     ]
 
     /// Gives wins their keys and events their source; nil where rows must stay as in schema 18.
@@ -58,8 +62,17 @@ package struct EventMaker: Sendable {
         case .stockWithdrawn(let step) where step.units > 0 && step.stamp != nil:
             (.stockWithdrawn, .pool(step.pool))
         case .poolClosed(let key): (.rainClosed, .pool(key))
-        default: nil
+        default: entry.unitsEvent.map { ($0.type, .inEntry) }
         }
+    }
+
+    package func event(of entry: Entry, _ header: EntryHeader) -> EventRow {
+        guard let (type, subject, data) = entry.unitsEvent else {
+            preconditionFailure("the entry lacks facts of its event")
+        }
+        var row = EventRow(type, subject, header, data: data)
+        row.source = source
+        return row
     }
 
     /// - Parameter facts: nil if the order's row has been exported.

@@ -12,9 +12,16 @@ extension PoolMachine {
     ) {
         guard let place = place(key, slice, log) else { return }
         if canResolve(place, told) {
+            let isEvent = told.followsTotals || log.spoken >= ProtocolVersion.saleEndings
             let shard = placement.shard(of: key, slice: slice, pools)
+            let totals = place.totals(slices, books)
+            let resolved = ResolvedUnits(
+                family: place.isStock ? .stock : .rain, name: pools[place.pool].definition.name,
+                units: totals.quarantined, fen: totals.quarantinedFen,
+                isInTotals: !told.followsTotals)
             let entry = Entry.sliceResolved(
-                key, slice: slice, told.resolution, actor: told.actor)
+                key, slice: slice, told.resolution, actor: told.actor,
+                resolved: isEvent ? resolved : nil)
             if place.isStock {
                 let header = log.append(entry, to: shard, into: &effects)
                 let applied = books[place.local].apply(entry, header)

@@ -79,6 +79,7 @@ struct StepEvents {
             guard let pool = log.subject(key) else { break }
             row = maker.event(of: entry, header, pool: pool.name, pool.family)
             if row == nil { return nil }
+        case .inEntry: row = maker.event(of: entry, header)
         }
         return Self.recent(type, header, row)
     }

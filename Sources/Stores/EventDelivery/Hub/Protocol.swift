@@ -1,5 +1,0 @@
-import EdgeTypes
-
-extension ProtocolVersion {
-    package static let eventsFromMemory: UInt16 = 25
-}
