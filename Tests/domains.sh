@@ -77,7 +77,7 @@ select_domain() {
             ;;
         client)
             domain_units=(DownpourClientTests)
-            domain_files=(client_library java java_shop phones declared_replies)
+            domain_files=(client_library java java_shop 'phones*' declared_replies)
             ;;
         market)
             domain_units=(MarketTests)
