@@ -46,16 +46,20 @@ struct WalletProcedureTests {
     static let null = CoreAnswer.body(.null)
     static let noRain = failure(.noRain)
 
-    private func gift(count: UInt64 = 3) throws -> GiftSend {
+    private func gift(count: UInt64 = 3, deadlineMs: UnixMs = 0) throws -> GiftSend {
         GiftSend(
             room: try #require(RoomID("hall".utf8)), viewer: try #require(RoomUser([0x31])),
-            gift: Array("rose".utf8), count: count, key: Array("k".utf8))
+            gift: Array("rose".utf8), count: count, key: Array("k".utf8),
+            deadline: CallDeadline(ms: deadlineMs))
     }
 
-    private func packet(fen: Fen = 300, waitMs: Int64 = 0) throws -> RainSend {
+    private func packet(fen: Fen = 300, waitMs: Int64 = 0, deadlineMs: UnixMs = 0) throws
+        -> RainSend
+    {
         let (room, viewer) = (try #require(RoomID("hall".utf8)), try #require(RoomUser([0x31])))
         return try RainSend(
-            id: "rp-1", room: room, viewer: viewer, fen: fen, packets: 3, waitMs: waitMs
+            id: "rp-1", room: room, viewer: viewer, fen: fen, packets: 3, waitMs: waitMs,
+            deadline: CallDeadline(ms: deadlineMs)
         ) { draft in
             if let text = draft.refusal { return .failure(ArgumentError(text)) }
             var definition = PoolDefinition(
@@ -243,6 +247,18 @@ struct WalletProcedureTests {
             core.settle()
             return core.answers[number]
         }?.word
+    }
+
+    @Test("an expired copy of a payment pays nothing, and gets the result of one that has")
+    func deadlines() throws {
+        let (core, late) = (try funded(), UnixMs(CallDeadline.rangeMs.upperBound))
+        let gifts = try [1, late, 1].map { try run(gift(deadlineMs: $0), on: core) }
+        #expect(gifts == ["-tryAgain", "sent", "repeat"])
+        #expect(try run(packet(deadlineMs: 1), on: core) == "-tryAgain")
+        #expect(try core.money("user:1") == [970, 0])
+        let sent = try run(packet(deadlineMs: late), on: core)
+        #expect(try run(packet(deadlineMs: 1), on: core) == sent)
+        #expect(try core.money("user:1") == [670, 0])
     }
 
     @Test(

@@ -35,7 +35,7 @@ def test_serving_nodes_are_listed_with_the_callers_region_first(directory, make_
         headers = claims and tokens.bearer(tokens.user_token(7, **claims))
         assert listed(n2, query, headers) == expected
     reply = n2.request("GET", "/v1/nodes").json()
-    assert set(reply) == {"nodes", "spares", "now"}
+    assert set(reply) == {"nodes", "spares", "now", "features"}
     assert reply["nodes"][0] == {"url": "https://n1.test", "region": "here", "zone": "n1"}
     assert reply["spares"] == [{"url": "https://n3.test", "region": "there", "zone": "n3"}]
     assert n2.request("GET", "/v1/nodes", tokens.bearer("wrong")).status == 401

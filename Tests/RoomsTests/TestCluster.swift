@@ -125,6 +125,12 @@ final class TestCluster {
         for shard in ShardID(0)..<4 { nodes[Int(node)].core.tookOver(shard, now: now) }
     }
 
+    /// The same as planned: the old leader knows of it.
+    func handOver(to node: UInt16) {
+        for shard in ShardID(0)..<4 { nodes[Int(leader.node)].core.stoppedServing(shard, now: now) }
+        move(to: node)
+    }
+
     func ban(_ name: String) {
         for node in nodes { node.core.isBanned = { $0.description == name } }
     }

@@ -17,6 +17,7 @@ extension MethodSpec.Field {
         case .chatID: #""0123456789abcdef""#
         case .before(let digits): "\"\(String(repeating: "f", count: digits))\""
         case .cursor: "0"
+        case .deadline: "1"
         case .number(let range), .optionalNumber(let range), .count(let range, _):
             "\(range.upperBound)"
         }

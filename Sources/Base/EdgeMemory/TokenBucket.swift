@@ -29,6 +29,11 @@ public struct TokenBucket: Sendable {
         let rate = Int64(limit.perSecond)
         return (1_000 - milliTokens + rate - 1) / rate
     }
+
+    /// Returns a token that was taken for nothing.
+    public mutating func giveBack(_ limit: RateLimit) {
+        milliTokens = min(Int64(limit.burst) * 1_000, milliTokens + 1_000)
+    }
 }
 
 /// The buckets of the users last seen: four places for each hash, the longest quiet one gives way.
@@ -53,8 +58,7 @@ public struct UserBuckets: Sendable {
     /// - Returns: 0, or the milliseconds to wait.
     public mutating func take(_ user: UserID, nowMs: Int64) -> Int64 {
         guard !limit.isOff else { return 0 }
-        let sets = UInt64(entries.count / 4)
-        let first = Int(Hash64.reduce(Hash64.keyed(user, salt: 0x7261_7465), below: sets)) * 4
+        let first = firstPlace(of: user)
         var victim = first
         for index in first..<(first + 4) {
             if entries[index].used, entries[index].user == user {
@@ -71,5 +75,19 @@ public struct UserBuckets: Sendable {
         entries[victim] = Entry(
             user: user, bucket: TokenBucket(limit, nowMs: nowMs), used: true)
         return entries[victim].bucket.take(limit, nowMs: nowMs)
+    }
+
+    /// Returns a token that the user has taken for nothing.
+    public mutating func giveBack(_ user: UserID) {
+        guard !limit.isOff else { return }
+        let first = firstPlace(of: user)
+        for index in first..<(first + 4) where entries[index].used && entries[index].user == user {
+            entries[index].bucket.giveBack(limit)
+        }
+    }
+
+    private func firstPlace(of user: UserID) -> Int {
+        let sets = UInt64(entries.count / 4)
+        return Int(Hash64.reduce(Hash64.keyed(user, salt: 0x7261_7465), below: sets)) * 4
     }
 }

@@ -24,15 +24,26 @@ public struct Eligibility: Hashable, Sendable {
 
 extension Request {
     /// For a grab or a reserve: whether the user may win; nil if no listener has decided that.
-    ///
-    /// It is stored in `amountFen`, which neither request uses otherwise.
     @inlinable public var mayWin: Bool? {
-        get { amountFen < -1 ? amountFen == -2 : nil }
-        set { amountFen = newValue.map { $0 ? -2 : -3 } ?? -1 }
+        get { verdictBits == 0 ? nil : verdictBits == 1 }
+        set { verdictBits = newValue.map { $0 ? 1 : 2 } ?? 0 }
     }
 
     /// True if `mayWin` is false only because of `EXCLUDE`, which a draw does not reveal.
-    @inlinable public var isExcluded: Bool { amountFen == -4 }
+    @inlinable public var isExcluded: Bool { verdictBits == 3 }
 
-    @inlinable public mutating func exclude() { amountFen = -4 }
+    @inlinable public mutating func exclude() { verdictBits = 3 }
+
+    /// These requests have no amount, so the complement of `amountFen` holds the verdict in its two
+    /// lowest bits, and `deadline` in the others.
+    @inlinable var verdictBits: Int64 {
+        get { amountFen < 0 ? ~amountFen & 3 : 0 }
+        set { amountFen = ~((deadline.ms << 2) | newValue) }
+    }
+
+    /// For a grab, a reserve, or the creation of a viewer's rain.
+    @inlinable public var deadline: CallDeadline {
+        get { CallDeadline(ms: amountFen < 0 ? ~amountFen >> 2 : 0) }
+        set { amountFen = ~((newValue.ms << 2) | verdictBits) }
+    }
 }

@@ -26,7 +26,11 @@ extension PoolMachine {
         _ clearance: Clearance, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> Bool {
         guard let resumed, resumed.ticket == clearance.request.ticket else {
-            log.clearances.append(clearance)
+            if clearance.request.deadline.hasPassed(nowMs: log.now.wallMs) {
+                fail(clearance.request, .tryAgain, CallDeadline.expiredText, &log, into: &effects)
+            } else {
+                log.clearances.append(clearance)
+            }
             return false
         }
         guard resumed.verdict == .insufficient else { return true }

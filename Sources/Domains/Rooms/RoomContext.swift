@@ -78,6 +78,7 @@ struct RoomContext: ~Copyable {
     var speaksSharedReads: Bool { regions.spoken >= ProtocolVersion.sharedReads }
     var speaksOrderedHomes: Bool { regions.spoken >= ProtocolVersion.orderedHomes }
     var speaksRoomBeat: Bool { regions.spoken >= ProtocolVersion.roomBeat }
+    var speaksDeadlines: Bool { regions.spoken >= ProtocolVersion.deadlines }
 
     /// True if the node follows the rule. Otherwise the shell is told that it would have applied.
     mutating func applies(_ rule: RoomRule) -> Bool {

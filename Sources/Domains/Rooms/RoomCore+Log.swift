@@ -14,7 +14,7 @@ extension RoomCore {
             context.ask(.top(caller, room, count: Int(count)), room.shard(of: context.place.shards))
         case .edit(let room, let edit, let participant):
             homes.request(.edit(caller, edit, by: participant), room, &context)
-        case .attach(let room, _), .chat(let room, _, _, _, _), .query(let room, _),
+        case .attach(let room, _), .chat(let room, _, _, _, _, _), .query(let room, _),
             .info(let room),
             .history(let room, _, _, _), .visit(let room, _), .messages(let room, _),
             .asViewer(_, .history(let room, _, _, _)), .asViewer(_, .visit(let room, _)),

@@ -131,6 +131,10 @@ public struct RoomCore: ~Copyable {
         switch message {
         // The room has closed, so the error must not say that nothing was applied.
         case .call(let caller, .inbox(_, .settle)): context.reply(.ok, to: caller)
+        case .call(let caller, .chat(let room, _, _, _, _, _))
+        where caller.node == context.place.node:
+            relays.update(room) { $0.uncountChat() }
+            context.reply(.noLeader, to: caller)
         case .call(let caller, _), .visit(let caller, _), .userCount(_, _, _, let caller?):
             context.reply(.noLeader, to: caller)
         default: break
@@ -147,6 +151,13 @@ public struct RoomCore: ~Copyable {
     public mutating func tookOver(_ shard: ShardID, now: Instant) {
         context.setTime(now)
         takeovers.begin(shard, nowMs: context.nowMs)
+    }
+
+    /// This node has stopped serving a shard. The chat that waits for a beat leaves now, because nodes
+    /// drop it once they have heard from the next home. O(rooms).
+    public mutating func stoppedServing(_ shard: ShardID, now: Instant) {
+        context.setTime(now)
+        homes.flush([shard], &context)
     }
 
     /// Closes all connections with code 3001, spread over `withinMs`.
@@ -208,7 +219,7 @@ public struct RoomCore: ~Copyable {
         }
         courier.runDue(directory, &context)
         settle(leader)
-        relays.depart(&context)
+        relays.depart(leader, &context)
         hub.replyToReaders(givesWay: givesWay, &context)
         hub.fanOut(givesWay: givesWay, &context)
         settle(leader)
@@ -395,7 +406,12 @@ public struct RoomCore: ~Copyable {
             guard leads(shard, leader) else { return }
             directory.check(digest: digest, of: shard, at: origin, &context)
 
-        case .status(let status): relays.update(status.room) { $0.take(status, &context) }
+        case .status(let status):
+            let current = leader(status.room.shard(of: shards))
+            relays.update(status.room) {
+                $0.meet(current)
+                $0.take(status, &context)
+            }
         case .batch(let batch): relays.update(batch.room) { $0.take(batch, &context) }
         case .bans(let room, let version, let bans):
             relays.update(room) { $0.take(bans, version: version, &context) }
@@ -408,7 +424,7 @@ public struct RoomCore: ~Copyable {
         case .leave(let room, let viewer, let user): relays.update(room) { $0.remove(viewer, user) }
         case .like(let room, let count): relays.update(room) { $0.like(count) }
         case .toHome(let room, let message, let isUrgent):
-            relays.pass(message, in: room, isUrgent: isUrgent, &context)
+            relays.pass(message, in: room, isUrgent: isUrgent, leader, &context)
 
         case .connected(let user, let viewer, let caller): users.add(user, viewer, caller, &context)
         case .disconnected(let user, let viewer): users.remove(user, viewer, &context)

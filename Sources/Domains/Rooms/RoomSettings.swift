@@ -150,6 +150,10 @@ public enum RoomLimits {
     static let batchBytes = 60 * 1_024
     /// The same for the items of one node that only their senders get.
     static let privateBatchBytes = 4 * batchBytes
+    /// What a new home keeps for the nodes that have not found it yet.
+    static let keptItemBytes = 4 * batchBytes
+    /// An event loop remembers the keys of so many chat messages, and at most of twice as many.
+    static let chatKeys = 262_144
     /// A relay does not wait for its departure with more messages than this.
     static let gatheredMessages = 256
 }
@@ -167,6 +171,11 @@ enum RoomTimes {
     static let renewMs: Int64 = 1_000
     /// How long such a registration lasts.
     static let leaseMs: Int64 = 3_250
+    /// How long a new home keeps its items for the nodes that have not found it yet. It is shorter than
+    /// a lease, so that no node gets them twice.
+    static let keptItemsMs: Int64 = 3_000
+    /// The least time for which a home remembers the key of a chat message. Clients retry for 10 s.
+    static let chatKeyMs: Int64 = 15_000
     /// After this long without a reply from a room's home, subscribers are told that they have lost
     /// their position.
     static let homeSilenceMs: Int64 = 15_000

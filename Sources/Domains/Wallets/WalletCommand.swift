@@ -308,6 +308,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
                     Self.wallet, Self.room, Self.gift, Self.request, Self.count,
                     .init("host", .user, .option), .init("opened", .number(0...(1 << 62)), .option),
                     .region("host_region"), Self.price, .init("crowded", .number(1...1), .option),
+                    .init("deadline", .number(CallDeadline.rangeMs), .option),
                 ], role: .pay, reply: .custom, route: .custom, help: "",
                 replyHelp: "As GIFT.SEND. Without HOST the room is closed.")
         }

@@ -51,6 +51,9 @@ extension WalletMachine {
                 command.ticket, .array([.text(outcome), .integer(accounts.balance(of: giver))]))
         }
         guard try earlier(request, giver) == nil else { return reply("repeat") }
+        if CallDeadline(ms: UnixMs(given.number(at: 10) ?? 0)).hasPassed(nowMs: step.nodeMs) {
+            throw WalletError(.tryAgain, CallDeadline.expiredText)
+        }
         guard let gift = gifts.find(id).map({ gifts[$0] }) else {
             throw WalletError(.noGift, "there is no gift \(id); see GIFT.LIST")
         }

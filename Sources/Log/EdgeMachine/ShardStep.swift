@@ -17,8 +17,9 @@ public struct ShardStep: Sendable {
     public var timeMs: UnixMs = 0
     /// Nil if the shard's time was never set back. It is the same on every replica.
     public internal(set) var setBack: TimeSetBack?
-    /// The node's time, and its verdict on it.
-    var nodeMs: UnixMs = 0
+    /// The node's time, which its replies tell to clients. Durable state must not depend on it.
+    public internal(set) var nodeMs: UnixMs = 0
+    /// The node's verdict on its time.
     var verdict = TimeVerdict()
     /// This process's monotonic clock. Durable state must not depend on it.
     public var monotonicNs: UInt64 = 0

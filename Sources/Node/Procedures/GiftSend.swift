@@ -17,7 +17,7 @@ public struct GiftSend: Procedure {
 
     /// The arguments of both steps.
     private struct Given {
-        var room, gift, count, request, price, actor, wallet, viewer: [UInt8]?
+        var room, gift, count, request, price, actor, wallet, viewer, deadline: [UInt8]?
         /// From the room's shard.
         var host, opened, hostRegion, crowded: [UInt8]?
 
@@ -31,6 +31,7 @@ public struct GiftSend: Procedure {
             case "actor": actor
             case "wallet": wallet
             case "viewer": viewer
+            case "deadline": deadline
             case "host": host
             case "opened": opened
             case "host_region": hostRegion
@@ -73,13 +74,15 @@ public struct GiftSend: Procedure {
     ///   - host: the host that the viewer saw. Under another host, the room counts as closed.
     public init(
         room: RoomID, viewer: RoomUser, walletRegion: HomeRegion? = nil, gift: [UInt8],
-        count: UInt64, key: [UInt8], priceFen: UInt64 = 0, host: RoomUser? = nil
+        count: UInt64, key: [UInt8], priceFen: UInt64 = 0, host: RoomUser? = nil,
+        deadline: CallDeadline = CallDeadline()
     ) {
         (self.room, self.viewer, intendedHost) = (room, viewer, host?.bytes)
         given = Given(
             room: Array(room.name.utf8), gift: gift, count: Array(String(count).utf8), request: key,
             price: priceFen > 0 ? Array(String(priceFen).utf8) : nil, actor: Array("viewer".utf8),
-            wallet: WalletName.text(user: viewer.bytes, in: walletRegion), viewer: viewer.bytes)
+            wallet: WalletName.text(user: viewer.bytes, in: walletRegion), viewer: viewer.bytes,
+            deadline: deadline.ms > 0 ? Array(String(deadline.ms).utf8) : nil)
     }
 
     /// The same gift, for which a room counts as closed if this says that its host is banned.

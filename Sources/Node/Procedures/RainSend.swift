@@ -34,6 +34,7 @@ public struct RainSend: Procedure {
     private let room: RoomID
     private let viewer: RoomUser
     private let waitMs: Int64
+    private let deadline: CallDeadline
 
     /// - Parameters:
     ///   - id: from `RainSend.id`. The room's region is added to it.
@@ -42,6 +43,7 @@ public struct RainSend: Procedure {
     public init(
         id: Text64, room: RoomID, viewer: RoomUser, walletRegion: HomeRegion? = nil, fen: Fen,
         packets: Int64, isForSubscribers: Bool = false, waitMs: Int64,
+        deadline: CallDeadline = CallDeadline(),
         define: (PoolDraft) -> Result<PoolDefinition, ArgumentError>
     ) throws(ArgumentError) {
         let name = room.region.map { Text64("\(id)@\($0)") } ?? id
@@ -55,6 +57,7 @@ public struct RainSend: Procedure {
         self.room = room
         self.viewer = viewer
         self.waitMs = waitMs
+        self.deadline = deadline
     }
 
     /// The id of a viewer's red packet.
@@ -130,7 +133,10 @@ public struct RainSend: Procedure {
     private func ask(_ operation: Operation, _ payload: Payload?) -> ProcedureStep {
         let pool = PoolKey.of(.rain, definition.name)
         var request = Request(ticket: .unassigned, operation: operation, pool: pool)
-        if operation == .poolCreate { request.requestHash = RepeatedCreation.knownRetry }
+        if operation == .poolCreate {
+            request.requestHash = RepeatedCreation.knownRetry
+            request.deadline = deadline
+        }
         return .pools(request, payload)
     }
 }

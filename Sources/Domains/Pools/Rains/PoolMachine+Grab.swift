@@ -136,6 +136,12 @@ extension PoolMachine {
         if log.now.monotonicNs >= log.shards[local].leaseUntilNs {
             return log.refuseUnleased(batch.requests[index].ticket, into: &effects)
         }
+        if batch.requests[index].deadline.hasPassed(nowMs: log.now.wallMs),
+            rejectsExpired(
+                batch.requests[index], plan, requestHash: requestHash, &log, into: &effects)
+        {
+            return
+        }
         if pools[poolIndex].hasRules,
             grabUnderRules(batch, index, plan, requestHash: requestHash, &log, into: &effects)
         {

@@ -14,6 +14,11 @@ extension PoolMachine {
     ) {
         guard let place = stockPlace(request, payload, &log, into: &effects) else { return }
         let (local, slot) = place
+        if request.deadline.hasPassed(nowMs: log.now.wallMs),
+            rejectsExpired(request, stock: slot, local, &log, into: &effects)
+        {
+            return
+        }
         if pools.hasRules, reserveUnderRules(request, payload, local, slot, &log, into: &effects) {
             return
         }

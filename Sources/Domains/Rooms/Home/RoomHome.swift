@@ -47,7 +47,7 @@ struct RoomHome {
         id = state.name
         shard = id.shard(of: context.place.shards)
         self.state = state
-        listeners = RoomListeners(id, shard: shard, at: state.position)
+        listeners = RoomListeners(id, shard: shard, at: state.position, nowMs: context.nowMs)
         (calls, gifts) = (RateMeter(nowMs: context.nowMs), RateMeter(nowMs: context.nowMs))
         sampler = TokenBucket(Self.sampleRate(state.rate, context), nowMs: context.nowMs)
         if let bytes = context.settings.viewerBytesPerSecond {
@@ -186,7 +186,7 @@ struct RoomHome {
     ) -> RoomResult? {
         countCall()
         if let refusal = refusal(of: sender, context) { return refusal }
-        // A new home does not know the sender's node yet, so the sender would miss its message.
+        // The sender would miss its message if the home had lost the interest of the sender's node.
         return listeners.contains(node) ? nil : .noLeader
     }
 

@@ -24,8 +24,16 @@ extension RoomHomes {
     /// - Returns: the result, unless it comes with the review's verdict.
     mutating func chat(
         _ slot: Int, _ viewer: ViewerRef, _ sender: Participant, _ text: [UInt8],
-        _ details: MessageDetails, _ caller: Caller, _ context: inout RoomContext
+        _ details: MessageDetails, request: UInt64, _ caller: Caller, _ context: inout RoomContext
     ) -> RoomResult? {
+        // A repeat comes first, because slow mode has counted its first copy.
+        if request != 0 {
+            switch chatKeys[ChatKeys.name(of: request, from: sender.user, in: rooms[slot].id)] {
+            case .delivered: return .ok
+            case .inReview: return .failure(.tryAgain, "the message is in review; try again")
+            case nil: break
+            }
+        }
         if let refusal = rooms[slot].screenChat(of: sender, on: viewer.node, context) {
             return refusal
         }
@@ -34,12 +42,14 @@ extension RoomHomes {
         guard waitMs == 0 else {
             return .failure(.throttled, "too many chat messages; wait \(waitMs) ms")
         }
-        let chat = rooms[slot].accept(text, details, from: sender, context)
+        var chat = rooms[slot].accept(text, details, from: sender, context)
+        chat.request = request
         let held = HeldChat(chat: chat, viewer: viewer)
         guard review?.policy.mode == .before else {
             deliver(held, isReviewed: false, slot, &context)
             return .ok
         }
+        chatKeys.set(.inReview, for: chat, nowMs: context.nowMs)
         submit(held, caller, &context)
         return nil
     }
@@ -54,6 +64,7 @@ extension RoomHomes {
         _ held: HeldChat, isReviewed: Bool, _ slot: Int, _ context: inout RoomContext
     ) {
         var held = held
+        chatKeys.set(.delivered, for: held.chat, nowMs: context.nowMs)
         let item = rooms[slot].deliver(held.chat, from: held.viewer, &context)
         held.isSampledOut = item.lane == .senderOnly
         if !held.isSampledOut { recentChat.put(item.data, for: held.chat.key) }
@@ -65,6 +76,9 @@ extension RoomHomes {
         guard let policy = review?.policy else { return }
         for (item, verdict) in verdicts {
             verdict.count(isDelivered: item.caller == nil, in: &context.counters)
+            if item.caller != nil {
+                chatKeys.set(nil, for: item.message.chat, nowMs: context.nowMs)
+            }
             switch (item.caller, verdict) {
             case (nil, .passed), (nil, .missing): break
             case (nil, .refused): retract(item.message, &context)

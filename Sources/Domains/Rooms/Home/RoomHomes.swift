@@ -11,6 +11,7 @@ struct RoomHomes {
     var polls = DueQueue<PoolName>()
     private var flushes = DueQueue<RoomID>()
     var chatRates: UserBuckets
+    var chatKeys = ChatKeys()
     var review: ChatReview<HeldChat>?
     var retractions = Retractions()
     /// Messages as viewers got them, by `ChatRecord.key`.
@@ -152,8 +153,8 @@ struct RoomHomes {
             guard !rooms[slot].isBanned(user, nowMs: context.wallMs) else { return .banned }
             return result(of: call, slot, caller, &context)
         case .attach(_, let pool): return attach(slot, pool, caller, &context)
-        case .chat(_, let viewer, let sender, let text, let details):
-            return chat(slot, viewer, sender, text, details, caller, &context)
+        case .chat(_, let viewer, let sender, let text, let details, let request):
+            return chat(slot, viewer, sender, text, details, request: request, caller, &context)
         case .edit(_, .pin(let id, _), let participant):
             return pin(id, slot, by: participant, caller, &context)
         case .query(_, .view(let viewer)):
@@ -235,6 +236,7 @@ struct RoomHomes {
     }
 
     mutating func housekeep(_ context: inout RoomContext) {
+        chatKeys.housekeep(nowMs: context.nowMs)
         let checksHosts = context.nowMs - hostsCheckedMs >= RoomTimes.hostCheckMs
         if checksHosts { hostsCheckedMs = context.nowMs }
         for slot in rooms.slots where rooms.isUsed(slot) {

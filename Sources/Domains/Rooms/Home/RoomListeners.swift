@@ -2,6 +2,9 @@ import EdgeMemory
 import RoomTypes
 
 /// The nodes that listen to one room: their counts, and the items that they have not been sent yet.
+///
+/// After a move, the nodes find the new home one by one. So a new home keeps its first items, and
+/// gives them to each node that comes from an earlier home.
 struct RoomListeners {
     private struct Listener {
         var origin: Origin
@@ -28,7 +31,11 @@ struct RoomListeners {
     private let shard: UInt16
     /// Ordered by node. One without members stays until it expires, to outrank late interests.
     private var listeners: [Listener] = []
-    /// The items for all viewers since the last flush, and the position after them.
+    /// While it is set, a flush leaves its items in `unsent`, which then begins at `offset`.
+    private var kept: (offset: UInt64, bytes: Int, untilMs: Int64)?
+    /// How many items of `unsent` every listener has had.
+    private var flushedItems = 0
+    /// The items for all viewers, the size of those since the last flush, and the position after them.
     private var unsent: [LaneItem] = []
     private var unsentBytes = 0
     private var position: StreamPosition
@@ -37,8 +44,9 @@ struct RoomListeners {
     private(set) var likes: UInt64 = 0
     private let passing = PassedByAddress()
 
-    init(_ room: RoomID, shard: UInt16, at position: StreamPosition) {
+    init(_ room: RoomID, shard: UInt16, at position: StreamPosition, nowMs: Int64) {
         (self.room, self.shard, self.position) = (room, shard, position)
+        kept = (position.offset, 0, nowMs + RoomTimes.keptItemsMs)
     }
 
     var count: Int { listeners.count }
@@ -74,7 +82,8 @@ struct RoomListeners {
         let index = place(of: interest.origin.node)
         let fresh = Listener(
             origin: interest.origin, sentItems: unsent.count, sentOffset: position.offset)
-        if find(interest.origin.node) == nil { listeners.insert(fresh, at: index) }
+        let isNew = find(interest.origin.node) == nil
+        if isNew { listeners.insert(fresh, at: index) }
         let isSameProcess = listeners[index].origin == interest.origin
         guard !isSameProcess || listeners[index].version < interest.version else { return false }
         members = members - UInt64(listeners[index].members) + UInt64(interest.members)
@@ -91,11 +100,18 @@ struct RoomListeners {
         listeners[index].users = interest.users
         listeners[index].likes = interest.likes
         listeners[index].expiresMs = context.nowMs + RoomTimes.leaseMs
+        // A relay that no home has served has no position, and its viewers have missed nothing.
+        if isNew, let kept, interest.wanted.first?.epoch == position.epoch {
+            listeners[index].sentItems = 0
+            listeners[index].sentOffset = kept.offset
+            flush(index, &context)
+        }
         return true
     }
 
     /// Drops the nodes that stopped renewing.
     mutating func expire(nowMs: Int64) {
+        if kept != nil { dropFlushed(nowMs: nowMs) }
         for index in listeners.indices.reversed() where listeners[index].expiresMs <= nowMs {
             let gone = listeners.remove(at: index)
             members -= UInt64(gone.members)
@@ -122,11 +138,22 @@ struct RoomListeners {
 
     /// Sends one batch to each node that has members.
     mutating func flush(_ context: inout RoomContext) {
+        for index in listeners.indices { flush(index, &context) }
+        kept?.bytes += unsentBytes
+        (flushedItems, unsentBytes) = (unsent.count, 0)
+        dropFlushed(nowMs: context.nowMs)
+    }
+
+    private mutating func dropFlushed(nowMs: Int64) {
+        if let kept, nowMs < kept.untilMs, kept.bytes < RoomLimits.keptItemBytes { return }
+        let count = flushedItems
         for index in listeners.indices {
-            flush(index, &context)
-            listeners[index].sentItems = 0
+            precondition(listeners[index].sentItems >= count, "a node lacks a flushed item")
+            listeners[index].sentItems -= count
+            for own in listeners[index].own.indices { listeners[index].own[own].place -= count }
         }
-        (unsent, unsentBytes) = ([], 0)
+        unsent = Array(unsent[count...])
+        (kept, flushedItems) = (nil, 0)
     }
 
     private mutating func flush(_ index: Int, _ context: inout RoomContext) {

@@ -7,8 +7,9 @@ public enum MoneyCall: Sendable {
     case catalogue
     case top(RoomID, count: UInt64)
     case sendGift(
-        RoomID, gift: [UInt8], count: UInt64, key: [UInt8], priceFen: UInt64, host: RoomUser?)
-    case sendRain(RoomID, Fen, count: Int64, key: [UInt8], isForSubscribers: Bool)
+        RoomID, gift: [UInt8], count: UInt64, key: [UInt8], priceFen: UInt64, host: RoomUser?,
+        CallDeadline)
+    case sendRain(RoomID, Fen, count: Int64, key: [UInt8], isForSubscribers: Bool, CallDeadline)
     case winners(rain: Text64, count: UInt64)
 
     /// How the id of a viewer's own rain begins.

@@ -21,7 +21,8 @@ struct PendingCalls {
     enum Command {
         case connect
         case subscribe(RoomID, recoverFrom: StreamPosition?, mustRecover: Bool)
-        case publish
+        /// For chat with a key: the rate that gets its token back if the client must send it again.
+        case publish(rate: UInt64?)
         /// `presence`, `presence_stats` or `history`.
         case query
         case rpc

@@ -226,7 +226,9 @@ extension RoomHub {
             throw .badRequest(Self.textRule)
         }
         guard let extra = Self.extra(data?["extra"]) else { throw .badRequest(Self.extraRule) }
-        let waitMs = chatRates.take(identity.user.key &+ UInt64(place), nowMs: context.nowMs)
+        let request = context.speaksDeadlines ? MethodArguments.chatKey(data) : 0
+        let rate = identity.user.key &+ UInt64(place)
+        let waitMs = chatRates.take(rate, nowMs: context.nowMs)
         guard waitMs == 0 else { throw .tooFast("too many chat messages; wait \(waitMs) ms") }
         if let text = chatLimit?.take(CrowdLimit.target(room, for: identity), &context) {
             throw .tooFast(text)
@@ -235,8 +237,10 @@ extension RoomHub {
         call(
             .chat(
                 room, ref, identity.participant(in: room), text: try Self.filtered(text, &context),
-                details: try details(of: slot, extra: extra, &context)),
-            .viewer(ref, commandID: command.id, .publish, sinceNs: context.nowNs), &context)
+                details: try details(of: slot, extra: extra, &context), request: request),
+            .viewer(
+                ref, commandID: command.id, .publish(rate: request == 0 ? nil : rate),
+                sinceNs: context.nowNs), &context)
     }
 
     static let textRule =

@@ -110,15 +110,18 @@ extension RoomHub {
         func money(_ call: MoneyCall) -> Action { .shell(.money(call)) }
         var range: HistoryRange { HistoryRange(before: given.before, count: UInt32(given.count)) }
         var key: [UInt8] { given.requestID.bytes ?? [] }
+        // During an upgrade, other nodes could not read it.
+        let deadline = context.speaksDeadlines ? given.deadline : CallDeadline()
         switch method {
         case .rainGrab:
             var request = poolRequest(.grab, .rain, given, slot)
-            request.pool = given.pool
+            (request.pool, request.deadline) = (given.pool, deadline)
             request.walletRegion = self[slot].identity?.walletRegion?.key ?? 0
             return .shell(.request(request))
         case .stockReserve:
             var request = poolRequest(.reserve, .stock, given, slot)
             (request.pool, request.quantity) = (given.pool, Int64(given.count))
+            request.deadline = deadline
             if let note = given.note { return .shell(.noted(request, note)) }
             return .shell(.request(request))
         case .orderCancel:
@@ -157,7 +160,7 @@ extension RoomHub {
             return money(
                 .sendGift(
                     given.room, gift: given.bytes, count: given.count, key: key,
-                    priceFen: given.number, host: given.givenUser))
+                    priceFen: given.number, host: given.givenUser, deadline))
         case .giftTop where context.speaksLiveShop:
             return .call(.query(given.room, .top(count: UInt32(given.count))))
         case .giftTop: return money(.top(given.room, count: given.count))
@@ -165,7 +168,7 @@ extension RoomHub {
             return money(
                 .sendRain(
                     given.room, Fen(given.number), count: Int64(given.count), key: key,
-                    isForSubscribers: given.flag))
+                    isForSubscribers: given.flag, deadline))
         case .rainTop:
             return money(.winners(rain: Text64(given.bytes) ?? Text64(), count: given.count))
         }

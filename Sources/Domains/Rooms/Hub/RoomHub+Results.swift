@@ -73,7 +73,14 @@ extension RoomHub {
             guard let slot = slot(of: ref) else { return }
             context.effects.finishedCalls.append((command.kind, sinceNs))
             switch command {
-            case .publish, .query: self[slot].write(&context) { $0.channelResult(id: id, result) }
+            case .publish(let rate):
+                var result = result
+                if case .failure(let code, _) = result, code == .tryAgain || code == .unknown {
+                    if let rate { chatRates.giveBack(rate) }
+                    if code == .unknown { result = .chatTimedOut(hasKey: rate != nil) }
+                }
+                self[slot].write(&context) { [result] in $0.channelResult(id: id, result) }
+            case .query: self[slot].write(&context) { $0.channelResult(id: id, result) }
             case .rpc:
                 let result = result.limited(to: self[slot].identity?.rooms)
                 self[slot].write(&context) { $0.rpcResult(id: id, result) }
@@ -203,6 +210,13 @@ extension ReplyEncoder {
 }
 
 extension RoomResult {
+    fileprivate static func chatTimedOut(hasKey: Bool) -> RoomResult {
+        let advice =
+            hasKey
+            ? "retry with the same key" : "without a key, a retry could show the message twice"
+        return .failure(.unknown, "the node that serves this room did not reply; \(advice)")
+    }
+
     /// A page of members or messages as viewers get it. Other results stay as they are.
     var asJSON: RoomResult {
         switch self {

@@ -23,6 +23,8 @@ struct ChatRecord: Sendable {
     // The log takes these two only from `ProtocolVersion.liveShop` on.
     var details = MessageDetails()
     var role: RoomRole?
+    /// A hash of the sender's `key`, or 0. The log does not keep it.
+    var request: UInt64 = 0
 
     var hasDetails: Bool { !details.isEmpty || role != nil }
     /// Names the message among those of all rooms.
@@ -52,6 +54,8 @@ struct ChatRecord: Sendable {
         JSONObject.make {
             $0.add("type", "chat")
             addFields(to: &$0)
+            // Only a hash, because the key is a user's text that no filter has seen.
+            if request != 0 { $0.add("keyHash", sortableID((request, 16))) }
         }
     }
 

@@ -5,7 +5,8 @@ import ViewerProtocol
 
 // The form of calls and results on the bus (cluster protocol 15). Tags are never reused.
 // Those from 32 on need `ProtocolVersion.liveShop`, and those from 64 on `ProtocolVersion.shields`.
-// Those from 96 on need `ProtocolVersion.sharedReads`, and from 100 on `roomBeat`.
+// Those from 96 on need `ProtocolVersion.sharedReads`, from 100 on `roomBeat`, and from 112 on
+// `deadlines`.
 
 extension RoomCall: WireValue {
     init(from reader: inout WireReader) throws {
@@ -47,6 +48,12 @@ extension RoomCall: WireValue {
             self = try .list(cursor: reader.get(), count: reader.get(), knownVersion: reader.get())
         case 15: self = try .inbox(reader.get(), reader.get())
         case 32: self = try .query(reader.get(), reader.get())
+        case 112:
+            let request: UInt64 = try reader.get()
+            guard request != 0 else { throw MalformedRoomMessage() }
+            self = try .chat(
+                reader.get(), reader.get(), reader.get(), text: reader.get(),
+                details: reader.details(), request: request)
         default: throw MalformedRoomMessage()
         }
     }
@@ -55,8 +62,9 @@ extension RoomCall: WireValue {
         switch self {
         case .publish(let room, let request, let data): sink.put(tag: 1, room, request, data)
         case .attach(let room, let pool): sink.put(tag: 2, room, pool)
-        case .chat(let room, let viewer, let user, let text, let details):
-            sink.put(tag: 3, room, viewer, user, text)
+        case .chat(let room, let viewer, let user, let text, let details, let request):
+            if request == 0 { sink.put(tag: 3) } else { sink.put(tag: 112, request) }
+            sink.put(room, viewer, user, text)
             if !details.isEmpty { sink.put(details.info, details.extra) }
         case .info(let room): sink.put(tag: 4, room)
         case .history(let room, let since, let limit, let isReversed):

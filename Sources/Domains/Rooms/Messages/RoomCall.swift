@@ -9,7 +9,9 @@ public import ViewerProtocol
 public enum RoomCall: Hashable, Sendable {
     case publish(RoomID, request: UInt64, data: [UInt8])
     case attach(RoomID, PoolName)
-    case chat(RoomID, ViewerRef, Participant, text: [UInt8], details: MessageDetails)
+    /// Its `request` needs `ProtocolVersion.deadlines`.
+    case chat(
+        RoomID, ViewerRef, Participant, text: [UInt8], details: MessageDetails, request: UInt64 = 0)
     case info(RoomID)
     /// A negative `limit` means all events that are kept.
     case history(RoomID, since: StreamPosition?, limit: Int32, isReversed: Bool)
@@ -66,7 +68,7 @@ public enum RoomCall: Hashable, Sendable {
     /// The viewer who changes a room with this call.
     var author: (room: RoomID, user: RoomUser)? {
         switch self {
-        case .chat(let room, _, let sender, _, _), .edit(let room, _, let sender?):
+        case .chat(let room, _, let sender, _, _, _), .edit(let room, _, let sender?):
             (room, sender.user)
         default: nil
         }
@@ -79,7 +81,7 @@ public enum RoomCall: Hashable, Sendable {
             known.rejection(of: room.region) ?? known.rejection(of: HomeRegion(inID: pool.id.utf8))
         case .edit(let room, .open(_, _, _, let walletRegion), _):
             known.rejection(of: room.region) ?? known.rejection(of: walletRegion)
-        case .publish(let room, _, _), .chat(let room, _, _, _, _), .query(let room, _),
+        case .publish(let room, _, _), .chat(let room, _, _, _, _, _), .query(let room, _),
             .info(let room),
             .history(let room, _, _, _), .visit(let room, _), .edit(let room, _, _),
             .messages(let room, _):
@@ -92,7 +94,7 @@ public enum RoomCall: Hashable, Sendable {
     /// The shard whose primary runs the call.
     public func shard(of shards: Int) -> ShardID {
         switch self {
-        case .publish(let room, _, _), .attach(let room, _), .chat(let room, _, _, _, _),
+        case .publish(let room, _, _), .attach(let room, _), .chat(let room, _, _, _, _, _),
             .query(let room, _),
             .info(let room), .history(let room, _, _, _), .visit(let room, _),
             .edit(let room, _, _), .messages(let room, _):

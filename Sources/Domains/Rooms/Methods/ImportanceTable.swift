@@ -34,7 +34,7 @@ extension RoomCall {
     var importance: Importance {
         switch self {
         case .publish, .attach, .edit, .disconnect, .visit(_, .kick), .query(_, .page): .critical
-        case .chat(_, _, let sender, _, _): sender.isModerator ? .critical : .low
+        case .chat(_, _, let sender, _, _, _): sender.isModerator ? .critical : .low
         case .inbox(_, .history): .low
         case .query(_, .host), .query(_, .shared(.host, _)): .normal
         case .info, .inbox, .direct, .deliver, .userInfo, .visit, .query(_, .shield): .normal

@@ -23,6 +23,7 @@ struct MethodArguments {
     private(set) var requestID = WireText()
     /// The hash of `requestID`, as of an `Idempotency-Key`; 0 if there is none.
     private(set) var requestHash: UInt64 = 0
+    private(set) var deadline = CallDeadline()
     /// The method's number or cursor.
     private(set) var number: UInt64 = 0
     private(set) var count: UInt64 = 0
@@ -108,6 +109,9 @@ struct MethodArguments {
             if requestHash == 0 {
                 throw .http(400, "\(name) is required, so that a retry does not pay twice")
             }
+        case .deadline:
+            let ms = try Self.number(value, name, CallDeadline.rangeMs, default: 0)
+            deadline = CallDeadline(ms: UnixMs(ms))
         case .number(let range): number = try Self.number(value, name, range, default: nil)
         case .optionalNumber(let range): number = try Self.number(value, name, range, default: 0)
         case .count(let range, let fallback):
@@ -123,6 +127,12 @@ struct MethodArguments {
             throw .http(400, "\(name) must be a string of \(RequestID.rule)")
         }
         (requestID, requestHash) = (text, hash)
+    }
+
+    /// The hash of a chat message's `key`, or 0. A key that is no request id is dropped, as other
+    /// fields of a message are.
+    static func chatKey(_ data: JSONSlice?) -> UInt64 {
+        data?["key"]?.text?.withBytes { RequestID.hash($0) } ?? 0
     }
 
     private static let idRule = "1 to 64 of A-Z a-z 0-9 . _ : -"

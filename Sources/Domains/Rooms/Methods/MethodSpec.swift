@@ -51,6 +51,8 @@ public struct MethodSpec: Sendable {
             case requestID(isRequired: Bool)
             /// A request id without which a retry would pay again.
             case paymentID
+            /// A `CallDeadline`. It may be left out.
+            case deadline
             /// A required whole number.
             case number(ClosedRange<UInt64>)
             /// A whole number that is 0 if it is left out.
@@ -74,7 +76,7 @@ public struct MethodSpec: Sendable {
             switch kind {
             case .room, .user, .rain, .sku, .order, .gift, .text, .chatID, .paymentID, .number: true
             case .before, .cursor, .optionalNumber, .optionalUser: false
-            case .extra, .title, .cover, .orderNote: false
+            case .extra, .title, .cover, .orderNote, .deadline: false
             case .requestID(let isRequired): isRequired
             case .count(_, let fallback): fallback == nil
             case .rainName: true

@@ -13,6 +13,7 @@ public enum ViewerMethod: Int, CaseIterable, Sendable {
     public var spec: MethodSpec {
         typealias Field = MethodSpec.Field
         let (room, user, host) = (Field("room", .room), Field("user", .user), Field("host", .user))
+        let deadline = Field("deadline", .deadline)
         let seconds = 0...RoomLimits.sanctionSeconds
         let limited = CrowdCost.limited(perSecond: 1_000)
         let page = [
@@ -34,6 +35,7 @@ public enum ViewerMethod: Int, CaseIterable, Sendable {
                     Field(
                         "key", .requestID(isRequired: false),
                         note: "the request id, needed if the rain's limit is above 1"),
+                    deadline,
                 ], cost: .usersShard, help: "Grabs a packet of a rain.",
                 replyHelp: "As the [HTTP grab](HTTP.md#routes).")
         case .stockReserve:
@@ -42,7 +44,7 @@ public enum ViewerMethod: Int, CaseIterable, Sendable {
                 [
                     Field("sku", .sku), Field("key", .requestID(isRequired: true)),
                     Field("qty", .count(1...UInt64(Limits.unitsPerOrder), default: nil)),
-                    Field("note", .orderNote, note: "up to 256 bytes"),
+                    Field("note", .orderNote, note: "up to 256 bytes"), deadline,
                 ], cost: .usersShard, help: "Reserves units of a sale.", replyHelp: "As over HTTP.")
         case .orderCancel:
             MethodSpec(
@@ -173,7 +175,7 @@ public enum ViewerMethod: Int, CaseIterable, Sendable {
                     room, Field("key", .paymentID), Field("gift", .gift),
                     Field("count", .count(0 ... .max, default: 1)),
                     Field("price", .optionalNumber(1...UInt64(Limits.amountFen))),
-                    Field("host", .optionalUser),
+                    Field("host", .optionalUser), deadline,
                 ], cost: .limited(perSecond: 5_000),
                 help: "Pays for a gift to the room's host. A `price` that has changed gets 422.",
                 replyHelp: #"`{"outcome":"sent","balance":…}`. The other outcomes are "#
@@ -205,6 +207,7 @@ public enum ViewerMethod: Int, CaseIterable, Sendable {
                     Field("amount", .number(1...UInt64(Limits.amountFen)), note: "fen"),
                     Field("count", .count(1...MoneyCall.mostPackets, default: nil)),
                     Field("subscribers", .flag, note: "`true` keeps it to the room's subscribers"),
+                    deadline,
                 ], cost: limited,
                 help:
                     "Sends the caller's own [red packet](../guides/Wallets.md#viewers-own-red-packets).",

@@ -40,6 +40,9 @@ struct RoomRelay {
     /// When `RoomRelays` looks at this relay again, if its pace has held a report back.
     var retryMs = Int64.max
 
+    /// The leader of the room's shard that is known to have had an interest of this relay.
+    private var leader: (node: UInt16, epoch: UInt32)?
+
     private(set) var pace = NodePace()
     private var chatBudget: TokenBucket?
     /// The messages that wait for the next departure, and its time if one is planned.
@@ -98,6 +101,23 @@ struct RoomRelay {
         guard !rate.isOff, mutes.end(for: user, nowMs: context.wallMs) == nil else { return true }
         if chatBudget == nil { chatBudget = TokenBucket(rate, nowMs: nowMs) }
         return chatBudget?.take(rate, nowMs: nowMs) == 0
+    }
+
+    /// Takes back the count of a message that could not leave, so that retries shed no other chat.
+    mutating func uncountChat() { chatBudget?.giveBack(pace.chatRate) }
+
+    /// Notes the leader that has sent the relay's first status.
+    mutating func meet(_ current: ShardLeader?) {
+        if leader == nil, let current { leader = (current.node, current.epoch) }
+    }
+
+    /// True once after each change of the leader, whose home may not know this node yet.
+    mutating func notices(_ current: ShardLeader?) -> Bool {
+        guard let known = leader, let current, known != (current.node, current.epoch) else {
+            return false
+        }
+        leader = (current.node, current.epoch)
+        return true
     }
 
     /// Without a beat: counts a report against its pace, and returns 0 or how long it must wait.

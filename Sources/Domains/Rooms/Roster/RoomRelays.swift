@@ -54,7 +54,9 @@ struct RoomRelays {
     /// All messages of a departure leave in one turn, so the link writes them at once. The home then
     /// serves them in one turn, and replies in one write.
     mutating func pass(
-        _ message: RoomMessage, in room: RoomID, isUrgent: Bool, _ context: inout RoomContext
+        _ message: RoomMessage, in room: RoomID, isUrgent: Bool,
+        _ leader: (ShardID) -> ShardLeader?,
+        _ context: inout RoomContext
     ) {
         guard let slot = relays.slot(of: room) else {
             return context.send(message, to: context.home(of: room))
@@ -71,8 +73,21 @@ struct RoomRelays {
         gatheredCount += 1
         guard !isUrgent, relays[slot].pace.beat.gatherMs > 0,
             relays[slot].gathered.count < RoomLimits.gatheredMessages
-        else { return sendGathered(slot, &context) }
+        else {
+            greetNewHome(slot, leader, &context)
+            return sendGathered(slot, &context)
+        }
         planDeparture(slot, after: context.nowMs, context)
+    }
+
+    /// Sends an interest ahead of the first calls to a new home, which rejects an unknown node's chat.
+    private mutating func greetNewHome(
+        _ slot: Int, _ leader: (ShardID) -> ShardLeader?, _ context: inout RoomContext
+    ) {
+        let current = leader(relays.key(at: slot).shard(of: context.place.shards))
+        if relays[slot].roster.memberCount > 0, relays[slot].notices(current) {
+            report(slot, &context)
+        }
     }
 
     private mutating func planDeparture(
@@ -85,12 +100,13 @@ struct RoomRelays {
     }
 
     /// Call it after `reportChanges`, which removes the relays without members.
-    mutating func depart(_ context: inout RoomContext) {
+    mutating func depart(_ leader: (ShardID) -> ShardLeader?, _ context: inout RoomContext) {
         while let room = departures.pop(nowMs: context.nowMs) {
             guard let slot = relays.slot(of: room), relays[slot].departureMs <= context.nowMs
             else { continue }
             precondition(relays[slot].roster.memberCount > 0)
             relays[slot].departureMs = .max
+            greetNewHome(slot, leader, &context)
             if !relays[slot].isAwaitingStatus, relays[slot].reportAfterMs < context.nowMs {
                 report(slot, &context)
             }

@@ -25,6 +25,8 @@ struct ClientContract {
     private static let count = Schema.scalar("integer", ["minimum": .integer(1)])
     private static let page: [Schema.Field] = [.optional("cursor"), .optional("count", count)]
 
+    private static let deadline = Schema.Field.optional("Downpour-Deadline", count)
+
     private static func key(isRequired: Bool) -> Schema.Field {
         .init(name: "Idempotency-Key", schema: .text(upTo: 255), isRequired: isRequired)
     }
@@ -41,7 +43,7 @@ struct ClientContract {
         ]
         add(
             "rainGrab", .post("/v1/rains/{id}/grab"), "Grabs a packet.", "Grab", won + times,
-            headers: [Self.key(isRequired: false)], mayReplay: true)
+            headers: [Self.key(isRequired: false), Self.deadline], mayReplay: true)
         add(
             "rainInfo", .get("/v1/rains/{id}"), "Shows a rain.", "Rain",
             PoolReplies.rain.fields.filter { $0.name != "from" })
@@ -58,7 +60,8 @@ struct ClientContract {
         ]
         add(
             "stockReserve", .post("/v1/stock/{id}/reserve"), "Reserves units, as a new order.",
-            "Reservation", reserved + times, headers: [Self.key(isRequired: true)],
+            "Reservation", reserved + times,
+            headers: [Self.key(isRequired: true), Self.deadline],
             body: [.required("qty", Self.count), .optional("note")], mayReplay: true
         )
         add("stockInfo", .get("/v1/stock/{id}"), "Shows a SKU.", "Stock", PoolReplies.stock.fields)
@@ -106,6 +109,7 @@ struct ClientContract {
                 .list("nodes", of: .map("Node", address)),
                 .list("spares", of: .map("Node", address)).orAbsent,
                 .text("route").orAbsent, .text("node").orNull.orAbsent,
+                .list("features", of: .text).orAbsent,
             ],
             query: [.optional("region")], needsToken: false)
         let checks = [

@@ -182,8 +182,10 @@ extension HTTPConnection {
             current.shape = .grab
             if let region = caller.walletRegion { request.walletRegion = region.key }
             request.pool = .of(.rain, name)
-            guard let hash = requestHash(isRequired: false) else { return }
-            request.requestHash = hash
+            guard let hash = requestHash(isRequired: false), let deadline = deadline() else {
+                return
+            }
+            (request.requestHash, request.deadline) = (hash, deadline)
             request.order = verbatimKeyHash
         case .rain(let name):
             current.shape = .totals
@@ -198,10 +200,10 @@ extension HTTPConnection {
             request.operation = .reserve
             request.family = .stock
             request.pool = .of(.stock, name)
-            guard let hash = requestHash(isRequired: true), let (quantity, note) = wish(body) else {
-                return
-            }
-            request.requestHash = hash
+            guard let hash = requestHash(isRequired: true), let (quantity, note) = wish(body),
+                let deadline = deadline()
+            else { return }
+            (request.requestHash, request.deadline) = (hash, deadline)
             request.order = verbatimKeyHash
             request.quantity = quantity
             if let note {
@@ -266,6 +268,20 @@ extension HTTPConnection {
             return nil
         }
         return hash
+    }
+
+    /// - Returns: nil if the request was rejected.
+    private func deadline() -> CallDeadline? {
+        guard let text = fields.deadline else { return CallDeadline() }
+        guard let ms = UInt64(text), CallDeadline.rangeMs.contains(ms) else {
+            refuse(
+                .init(
+                    .badRequest, "bad-argument",
+                    "Downpour-Deadline must be a time in Unix milliseconds"))
+            return nil
+        }
+        // During an upgrade, other nodes could not read it.
+        return CallDeadline(ms: loop.spoken >= ProtocolVersion.deadlines ? UnixMs(ms) : 0)
     }
 
     /// What `Request.order` carries in a grab or a reservation: see `PoolMachine+VerbatimKeys.swift`.

@@ -15,6 +15,8 @@ struct HTTPFields {
     var verbatimKey: String?
     /// The request has several `Idempotency-Key` headers that differ.
     var hasRivalKeys = false
+    /// `Downpour-Deadline`.
+    var deadline: String?
     var origin: String?
     /// Of a browser's preflight: `Access-Control-Request-Headers`.
     var requestedHeaders: String?
@@ -122,6 +124,8 @@ struct HTTPFields {
         case 17:
             if Self.equal(name, "transfer-encoding"), !Self.equal(value(), "chunked") {
                 unknownCoding = value()
+            } else if Self.equal(name, "downpour-deadline") {
+                deadline = value()
             } else if Self.equal(name, "webhook-timestamp") {
                 webhook.timestamp = value()
             } else if Self.equal(name, "webhook-signature") {

@@ -30,6 +30,7 @@ extension ServerLoop {
                 lost |= streams
                 startedRooms?.signals.lose(shard)
             }
+            if case .stops(let shard, _) = output { startedRooms?.stoppedServing(shard) }
             if case .serves(let shard, _, _, isNew: true, _) = output { rooms.tookOver(shard) }
         }
         if lost != 0 {

@@ -148,6 +148,11 @@ package final class RoomLoop {
         wake()
     }
 
+    func stoppedServing(_ shard: ShardID) {
+        core.stoppedServing(shard, now: now)
+        wake()
+    }
+
     func submit(_ call: RoomCall, for waiter: Waiter) {
         nextToken += 1
         waiters[nextToken] = waiter

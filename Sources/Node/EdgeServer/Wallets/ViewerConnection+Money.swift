@@ -36,21 +36,22 @@ extension ViewerConnection {
             query(
                 GiftCommand.top.declared,
                 ["room": Array(room.name.utf8), "count": Array(String(count).utf8)])
-        case .sendGift(let room, let gift, let count, let key, let priceFen, let host):
+        case .sendGift(let room, let gift, let count, let key, let priceFen, let host, let deadline):
             coordinator.send(
                 GiftSend(
                     room: room, viewer: user, walletRegion: region, gift: gift, count: count,
-                    key: key, priceFen: priceFen, host: host),
+                    key: key, priceFen: priceFen, host: host, deadline: deadline),
                 then: reply(as: WalletCommand.giftSend.declared))
         case .winners(let rain, let count):
             coordinator.winners.top(of: rain, count: count, then: deliver)
-        case .sendRain(let room, let fen, let count, let key, let isForSubscribers):
+        case .sendRain(let room, let fen, let count, let key, let isForSubscribers, let deadline):
             do {
                 let procedure = try RainSend(
                     id: RainSend.id(viewer: user, key: key, digest: Digest.sha256), room: room,
                     viewer: user, walletRegion: region, fen: fen, packets: count,
                     isForSubscribers: isForSubscribers,
-                    waitMs: loop.access.rainSenders.take(user.key, nowMs: loop.nowMs)
+                    waitMs: loop.access.rainSenders.take(user.key, nowMs: loop.nowMs),
+                    deadline: deadline
                 ) {
                     PoolSeed.definition(of: $0, settings: settings)
                         .mapError { ArgumentError($0.text) }
