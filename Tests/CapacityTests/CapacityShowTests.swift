@@ -175,25 +175,23 @@ struct CapacityShowTests {
         let result = run(try read("losses: [{zone: \(zone), at: 6s}]", replicas: replicas))
         let show = try #require(result.show)
         #expect(show.requests["subscribe"]?.count ?? 0 > 250)
-        #expect(replicas == 1 || show.preventableUnservedPart == 0)
+        #expect(replicas == 1 || show.unservedPart == 0)
     }
 
-    @Test("chat fails while a lost home is replaced, which the verdict counts and a plan does not")
-    func lostHome() throws {
+    @Test("phones repeat their chat until a lost home is replaced", arguments: [false, true])
+    func lostHome(isSilent: Bool) throws {
         let chatty = Self.show + "mix: {chat: {share: 50%, every: 1s}}"
-        let runs = try ["a", "b", "c"].map { zone in
-            let scenario = try read("losses: [{zone: \(zone), at: 6s}]", show: chatty)
-            return (scenario: scenario, result: run(scenario))
+        var repeated: [Int] = []
+        for zone in ["a", "b", "c"] {
+            let loss = "losses: [{zone: \(zone), at: 6s, silent: \(isSilent)}]"
+            let scenario = try read(loss, show: chatty)
+            let result = run(scenario)
+            let show = try #require(result.show)
+            #expect(show.unservedPart == 0)
+            #expect(isSilent || CapacityJudgement(scenario, [result]).holds)
+            if show.chatForLostHome > 0 { repeated.append(show.chatForLostHome) }
         }
-        let harmed = runs.filter { $0.result.show?.unservedPart != 0 }
-        try #require(harmed.count == 1)
-        let (scenario, result) = harmed[0]
-        #expect((50...150).contains(result.show?.chatForLostHome ?? 0))
-        let (verdict, diagnosis) = (
-            CapacityJudgement(scenario, [result]), CapacityDiagnosis(scenario, result)
-        )
-        #expect(!verdict.holds && diagnosis.judgement.holds)
-        #expect(diagnosis.causes(verdict).map { $0.contains("home is on a lost node") } == [true])
+        #expect(repeated.count == 1 && repeated.allSatisfy { $0 >= 50 })
     }
 
     @Test("the report names the returning phones first if their joins crowd out the mix")

@@ -6,10 +6,7 @@ public struct CapacityJudgement: Sendable {
     /// Set if the phones exceed the default limit on connections. That changes only `sentence`.
     private(set) var misfit: String?
 
-    /// - Parameter isForSizing: true to leave out the chat that fails while a room's home is replaced.
-    public init(
-        _ scenario: CapacityScenario, _ results: [CapacityResult], isForSizing: Bool = false
-    ) {
+    public init(_ scenario: CapacityScenario, _ results: [CapacityResult]) {
         func upper(_ value: (CapacityResult) -> Double) -> Double {
             ConfidenceInterval(results.map(value)).upper
         }
@@ -23,10 +20,7 @@ public struct CapacityJudgement: Sendable {
             // Never is as long as the run.
             doorsMs: upper { CapacityReport.ms($0.doorsNs ?? $0.endNs) })
         if scenario.audience != nil, let most = scenario.mostUnserved {
-            let percent = upper {
-                ((isForSizing ? $0.show?.preventableUnservedPart : $0.show?.unservedPart) ?? 0)
-                    * 100
-            }
+            let percent = upper { ($0.show?.unservedPart ?? 0) * 100 }
             add("requests", percent, limit: most * 100, "%")
         }
         for destination in Settlement.Destination.allCases {

@@ -110,9 +110,7 @@ extension CapacityRun where Queue: ~Copyable {
         switch flight.stage {
         case .copyOnly, .moneyCopy, .withdrawn: giveBack(slot)
         case .show where flight.call == .chat && flight.errand == .call && scenario.replicas > 1:
-            // A chat message has no request id, so the client does not retry it.
-            show.chatForLostHome += 1
-            giveBack(slot)
+            repeatChat(slot, isSilent: loss(of: Int(flight.node)).isSilent)
         case .frame, .payoutsDue, .debit, .credits, .show:
             // The sender repeats the message until a backup has taken over.
             if scenario.replicas > 1 {

@@ -15,7 +15,7 @@ struct CapacityDiagnosis {
         self.result = result
     }
 
-    var judgement: CapacityJudgement { CapacityJudgement(scenario, [result], isForSizing: true) }
+    var judgement: CapacityJudgement { CapacityJudgement(scenario, [result]) }
 
     /// The use of all CPUs in the busiest 100 ms.
     var clusterCPU: Double {
@@ -90,15 +90,10 @@ struct CapacityDiagnosis {
     /// A paragraph for each cause of a missed objective, with what would help. Keys of the scenario
     /// file are in backticks.
     func causes(_ judgement: CapacityJudgement) -> [String] {
-        var missed = judgement.objectives.filter { !$0.holds }
-        let lostHome = lostHomeCauses(missed)
-        if !lostHome.isEmpty,
-            (result.show?.preventableUnservedPart ?? 0) <= scenario.mostUnserved ?? 1
-        {
-            missed.removeAll { $0.name == "requests" }
-        }
+        let missed = judgement.objectives.filter { !$0.holds }
         let others =
-            lostHome + returnCauses(missed) + causes(of: missed.filter { $0.name != "connections" })
+            returnCauses(missed) + lostHomeCauses(missed)
+            + causes(of: missed.filter { $0.name != "connections" })
         guard missed.contains(where: { $0.name == "connections" }) else { return others }
         let full =
             "A full node refuses further phones, while the other figures here are those of nodes that "
@@ -111,8 +106,8 @@ struct CapacityDiagnosis {
             missed.contains(where: { $0.name == "requests" })
         else { return [] }
         return [
-            "The room's home is on a lost node, so \(Text.count(failed, "chat message")) failed before a "
-                + "backup took over. More nodes do not prevent that, and a plan leaves it out."
+            "The room's home is on a lost node, so phones sent \(Text.count(failed, "chat message")) "
+                + "again. Those came on top of the usual load, and failed if they were shed or 10 s old."
         ]
     }
 

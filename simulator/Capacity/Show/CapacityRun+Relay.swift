@@ -31,14 +31,17 @@ extension CapacityRun where Queue: ~Copyable {
                 clockNs += service.writeNs
                 return giveBack(slot)
             }
-            let share = RoomBeat.chatShare(
-                viewers: viewers(ofNode: node), of: show.viewers,
-                nodes: livingLoops / scenario.cores)
+            let share = chatShare(ofNode: node)
             show.relays[node].chat.spend(1, perSecond: share, atNs: nowNs)
         }
         show.relays[node].gathered.push(slot, &flights)
         guard show.beat.gatherMs > 0 else { return sendGathered(node, &clockNs) }
         planDeparture(loop, afterNs: nowNs)
+    }
+
+    func chatShare(ofNode node: Int) -> Int {
+        RoomBeat.chatShare(
+            viewers: viewers(ofNode: node), of: show.viewers, nodes: livingLoops / scenario.cores)
     }
 
     func viewers(ofNode node: Int) -> Int {

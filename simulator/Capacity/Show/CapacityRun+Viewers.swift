@@ -10,6 +10,8 @@ extension CapacityRun where Queue: ~Copyable {
     private static var secondNs: UInt64 { 1_000_000_000 }
     /// A node fails a call that another node has not answered by then, as `RoomTimes.callMs` says.
     private static var callTimeoutNs: UInt64 { 4 * secondNs }
+    /// For so long our client sends a chat message again.
+    private static var chatRetryNs: UInt64 { 10 * secondNs }
     /// The messages of a full reply to `room.messages`.
     private static var historyPage: Int { 30 }
     /// When the page reads the balance after a win, until the win is there.
@@ -134,6 +136,31 @@ extension CapacityRun where Queue: ~Copyable {
         queue.push(timeNs: atNs, payload: slot)
     }
 
+    /// A chat message has reached a lost home. Its phone sends it again with the same key: after the
+    /// error of a broken link, or after the call's timeout if the home is silent.
+    mutating func repeatChat(_ slot: UInt32, isSilent: Bool) {
+        var chat = flights[Int(slot)]
+        guard !servers[Int(chat.entry)].isLost else { return withdrawCall(slot, .chat) }
+        if chat.failures == 0 {
+            show.chatForLostHome += 1
+            chat.saidNs = chat.sendNs
+        }
+        let node = Int(chat.entry) / scenario.cores
+        let share = chatShare(ofNode: node)
+        if !isSilent { show.relays[node].chat.giveBack(1, perSecond: share) }
+        let failedNs = isSilent ? max(nowNs, chat.sendNs + Self.callTimeoutNs) : nowNs
+        let waitNs = RetryPolicy.downpour.waitNs(failures: chat.failures, isDial: false, toldMs: 0)
+        {
+            drawForShow(below: $0)
+        }
+        let atNs = failedNs + 2 * delayNs(of: chat) + waitNs
+        guard atNs <= chat.saidNs + Self.chatRetryNs else { return giveBack(slot) }
+        chat.failures += 1
+        (chat.stage, chat.errand, chat.node) = (.entering, .note, chat.entry)
+        flights[Int(slot)] = chat
+        queue.push(timeNs: atNs, payload: slot)
+    }
+
     /// A shed call waits in its phone, where equal calls join it.
     mutating func holdCall(_ slot: UInt32, _ call: Audience.Call, untilNs: UInt64) {
         guard call.isMerged else { return }
@@ -241,5 +268,13 @@ extension CapacityRun where Queue: ~Copyable {
                 homes.reduce(0) { max($0, servers[$1].longestNs) }),
             chatOverShare: show.chatOverShare, chatForLostHome: show.chatForLostHome,
             giftFlushes: show.giftFlushes)
+    }
+}
+
+extension InFlight {
+    /// When a repeated chat message was first sent. No chat waits for a disk, so it takes that field.
+    fileprivate var saidNs: UInt64 {
+        get { durableNs }
+        set { durableNs = newValue }
     }
 }

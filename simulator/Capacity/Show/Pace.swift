@@ -20,4 +20,8 @@ struct Allowance {
     mutating func spend(_ amount: Int, perSecond: Int, atNs nowNs: UInt64) {
         paidNs = max(paidNs, nowNs) + UInt64(amount * 1_000_000_000 / max(1, perSecond))
     }
+
+    mutating func giveBack(_ amount: Int, perSecond: Int) {
+        paidNs -= min(paidNs, UInt64(amount * 1_000_000_000 / max(1, perSecond)))
+    }
 }

@@ -189,20 +189,13 @@ public struct ShowResult: Codable, Sendable {
     public var homeLongestWaitMs: Double
     /// Chat messages that nodes shed because they exceeded their share of the room's chat.
     public var chatOverShare: Int
-    /// Chat messages that failed because the room's home was lost, and no backup had taken over yet.
+    /// Chat messages that phones had to send again, because no backup had replaced a lost home yet.
     public var chatForLostHome: Int
     /// How often a shard passed its gifts on.
     public var giftFlushes: Int
 
     /// That of the kind of request that fares worst.
     var unservedPart: Double { requests.values.map(\.unservedPart).max() ?? 0 }
-
-    /// The same without `chatForLostHome`, which no number of nodes prevents.
-    var preventableUnservedPart: Double {
-        var rest = self
-        rest.requests[Audience.Call.chat.rawValue]?.count -= chatForLostHome
-        return rest.unservedPart
-    }
 
     var sentence: String {
         let sent = requests.values.reduce(0) { $0 + $1.count }
