@@ -1,6 +1,6 @@
 // The types that the sources' annotations name as `Types.…`. This file is not in the package.
 
-import type { Announcement, CallOptions, DownpourError, Result } from "./src/index";
+import type { Announcement, CallOptions, DownpourError, Result, Status } from "./src/index";
 
 export * from "./src/index";
 export type { Connection } from "./src/downpour-connection";
@@ -55,14 +55,56 @@ export interface Batch {
   reply?: Promise<any>;
 }
 
+/** What is known about the copies of one call. The times are by the server's clock. */
+export interface Copies {
+  /** The latest deadline of a copy that has had no reply, and when the first such copy was sent. */
+  openUntil?: number;
+  openSince?: number;
+  /** How often a copy has come too late, so that the next has twice as long. */
+  doublings?: number;
+}
+
+export type SendTap = (key: string, deadline?: number) => Promise<any>;
+
+export interface SavedTap {
+  name: string;
+  key: string;
+  openUntil?: number;
+  keptUntil: number;
+}
+
+/** A refused grab or reservation, of which an unanswered copy may have won. */
+export interface Doubt {
+  type: "rain" | "stock";
+  id: string;
+  openSince: number;
+  openUntil: number;
+  keptUntil: number;
+}
+
+export interface LateOwner {
+  read(path: string): Promise<any>;
+  /** True while another tap on the same pool is under way. */
+  isTapping(doubt: Doubt): boolean;
+  /** False if the win could not be reported yet. */
+  report(doubt: Doubt, win: Result): boolean;
+}
+
+export interface ChatRoom {
+  channel: string;
+  status: Status;
+  hasLeft: boolean;
+}
+
 /** A call with a request id. */
-export interface Tap {
+export interface Tap extends Copies {
   /** The method and its data. */
   name: string;
   /** Empty until the first attempt, when the user's saved ids are known. */
   key: string;
   /** Resolves to true at a prompt reply, and to false as soon as the call has to wait. */
   isPrompt: Promise<boolean>;
+  isPayment: boolean;
   wasSent?: boolean;
   /** True if an attempt with this id may have been applied. */
   isUnconfirmed?: boolean;
@@ -80,7 +122,7 @@ export interface ConnectionOwner {
 }
 
 /** The part of a grab or reservation that outlives a reload. */
-export interface SavedRequest {
+export interface SavedRequest extends Copies {
   type: "rain" | "stock";
   id: string;
   qty?: number;
@@ -114,6 +156,7 @@ export interface Request {
 
 export interface RequestsOwner {
   send(saved: SavedRequest, onWait: () => void): Promise<Result>;
+  read(path: string): Promise<any>;
   announcementOf(saved: SavedRequest): Announcement | undefined;
 }
 

@@ -114,7 +114,8 @@ struct ImportTests {
         #expect(
             try Set(files.contentsOfDirectory(atPath: Self.sources))
                 == Set(
-                    Self.layers + ["Java", "JavaScript", "Manual", "README.md", "regenerate"]))
+                    Self.layers
+                        + ["Java", "JavaScript", "Manual", "Mobile", "README.md", "regenerate"]))
         #expect(
             try files.contentsOfDirectory(atPath: "\(Self.sources)/downpour")
                 .filter { $0.contains(".") } == [])

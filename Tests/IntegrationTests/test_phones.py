@@ -58,13 +58,17 @@ def url_of(node):
     return f"http://127.0.0.1:{node.port('http')}"
 
 
-def play(app, nodes, script, *arguments, **env):
-    edge = {"key": tokens.KEY, "nodes": [
+def edge_of(nodes):
+    """What the scenarios read from EDGE."""
+    return json.dumps({"key": tokens.KEY, "nodes": [
         {"url": url_of(node), "resp": node.port("resp"), "admin": node.port("admin"),
          "pid": node.process.pid} for node in nodes
-    ]}
+    ]})
+
+
+def play(app, nodes, script, *arguments, **env):
     print(run(app, "node", "--experimental-vm-modules", f"{script}.mjs", *arguments,
-              EDGE=json.dumps(edge), **env), end="")
+              EDGE=edge_of(nodes), **env), end="")
 
 
 def example(language, page="Phones.md", place=0):

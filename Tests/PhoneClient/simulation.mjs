@@ -55,6 +55,8 @@ export class Edge {
   sockets = new Set();
   messages = 0;
   tokenSeconds = 0;
+  /** @type {string[] | undefined} Of the list of nodes. Release 0.7.0 has none. */
+  features = undefined;
   /** @type {(name: string) => {region: string, zone?: string}} Without zones, the list has no spares, as in release 0.6.0. */
   placeOf = () => ({ region: "here" });
   callMs = 0; // How long a node takes for a call.
@@ -128,7 +130,8 @@ export class Edge {
     const turn = Math.floor(Math.random() * this.names.length);
     const listed = (name) => ({ url: `http://${name}`, ...this.placeOf(name) });
     const nodes = [...new Set([this.usersNode, ...this.names.slice(turn), ...this.names])].map(listed);
-    return nodes[0].zone ? { nodes, spares: this.#sparesOf(this.usersNode).slice(0, 3).map(listed), route: "shard=1", now: wallMs } : { nodes, now: wallMs };
+    const list = { nodes, now: wallMs, features: this.features };
+    return nodes[0].zone ? { ...list, spares: this.#sparesOf(this.usersNode).slice(0, 3).map(listed), route: "shard=1" } : list;
   }
 
   // One way over the link. TCP sends a lost segment again after a time-out, which doubles each time.
@@ -170,7 +173,7 @@ export class Edge {
       const { id, rpc, ...command } = JSON.parse(text);
       this.messages++;
       if (!id || this.faults[node] === "silent") return;
-      const error = this.errorOf(rpc ? rpc.method : Object.keys(command)[0], rpc?.data);
+      const error = this.errorOf(rpc ? rpc.method : Object.keys(command)[0], rpc?.data ?? command.publish?.data ?? command.connect);
       if (error) return deliver({ id, error });
       if (rpc) this.arrivals.push([node, rpc.data.key]);
       const session = { node, ping: PING_MS / 1000, expires: this.tokenSeconds > 0, ttl: this.tokenSeconds };

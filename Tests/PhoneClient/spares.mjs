@@ -129,7 +129,7 @@ await runInTurn({
     }
   },
 
-  async "chat and reads dial no spare, and chat is not sent again"() {
+  async "chat and reads dial no spare, and without keys chat is not sent again"() {
     const { edge, phone } = await crowd(1);
     let said = 0;
     edge.errorOf = (name) => void (said += name === "publish");

@@ -121,6 +121,8 @@ export class Connection {
         if (this.hasEnded()) return;
         cause = await this.serve();
         this.nodes.ending = this.endingOf(cause);
+        // The phone's own outage is over, and must not lengthen the next wait.
+        if (cause.wasOpen && this.nodes.excused) this.failures = this.nodes.excused = 0;
         wasLost = this.liveTicks > 0 && isLoss(cause);
         const isFinal = cause.code === INVALID_TOKEN ? renew
           : cause.code > INVALID_TOKEN && cause.code < 4000 && !PASSING_CODES.includes(cause.code);
@@ -129,6 +131,8 @@ export class Connection {
         if (isFinal) cause = { code: ENDED, message: cause.message };
       } catch (error) {
         cause = error;
+        // No node is to blame if the app has not got a token.
+        if (!this.hasToken) this.nodes.excused = this.failures + 1;
         this.setStatus("connecting", error.message);
       }
       if (cause.code === ENDED && !this.options.alwaysReconnect) this.end(cause.message);
@@ -154,6 +158,11 @@ export class Connection {
     while (!this.hasEnded() && clock.steady() < until) await clock.sleep(until - clock.steady());
     // A page cannot read the Retry-After of a rejected upgrade, which is up to 10 s.
     if (!this.hasEnded()) await clock.sleep(backOffMs(failures, 500, 10000));
+  }
+
+  // A user who taps probably has a network again.
+  hurry() {
+    if (this.status === "connecting" && (this.nodes.seemsOffline() || this.nodes.excused)) this.clock.interrupt();
   }
 
   /** @param {boolean} renew */

@@ -1,11 +1,12 @@
 // Finds the user's node and its spare, and sends HTTP requests.
 
-import { check, DownpourError, ignore, is } from "./downpour-errors.js";
+import { check, DownpourError, ignore, is, OFFLINE } from "./downpour-errors.js";
 
 const LIST_TIMEOUT_MS = 3000;
 const RELIST_TIMEOUT_MS = 1000; // The earlier list will do, and the node that is asked may be the silent one.
 const HINTED_ATTEMPTS = 3; // After so many failures, any node will do.
 const AVOIDING_ATTEMPTS = 6; // After so many, even one of the lost zone.
+const OFFLINE_TURNS = 3; // While nothing replies, one dial in so many is not to the user's own node.
 
 /** @type {(address: any) => Types.Node} */
 const nodeAt = (address) => {
@@ -48,6 +49,10 @@ export class Nodes {
     this.wasServedByBest = false;
     this.wasAway = false; // From the user's own node.
     this.lostZone = ""; // Until the next list.
+    this.wasUnanswered = false; // The last request for a list has had no reply of any kind.
+    this.excused = 0; // The failures that were the phone's own.
+    /** @type {string[]} What the cluster can do beyond release 0.7.0. */
+    this.features = [];
   }
 
   /** @param {string} name Called when the user has signed in at `current`. */
@@ -108,8 +113,16 @@ export class Nodes {
     return Boolean(spare);
   }
 
-  /** @type {(token: string, failures: number) => Promise<void>} */
-  async choose(token, failures) {
+  // True if neither the last list nor the last dial has reached any node.
+  seemsOffline() {
+    return this.wasUnanswered && this.ending === "unreachable";
+  }
+
+  /** @type {(token: string, attempts: number) => Promise<void>} `attempts` have failed in a row. */
+  async choose(token, attempts) {
+    const wasOffline = this.seemsOffline();
+    if (wasOffline) this.excused = attempts;
+    const failures = attempts - this.excused;
     this.current = { ...this.current, query: undefined };
     this.usesHint = failures < HINTED_ATTEMPTS;
     if (this.ending === "failed" && !this.lostZone) this.lostZone = this.zoneOf(this.current);
@@ -121,8 +134,17 @@ export class Nodes {
     const listing = this.list(asked, token, timeoutMs).then(ignore, (error) => error);
     // A route stays valid, so a reconnect through a balancer does not wait for it.
     const error = this.isBalanced && this.route ? undefined : await listing;
-    this.current = (this.usesHint && this.preferred()) || asked;
+    const [own] = this.listed;
+    const triesOwn = wasOffline && own && (this.reachesListed() || this.isSeed(own))
+      && (!this.wasUnanswered || attempts % OFFLINE_TURNS > 0);
+    this.current = (triesOwn && own) || (this.usesHint && this.preferred()) || this.near(asked);
     if (error && error.waitMs && this.usesHint && isSame(this.current, asked)) throw error;
+  }
+
+  /** @param {Types.Node} node Another one if it is outside the region that the app has named. */
+  near(node) {
+    const isNear = (/** @type {Types.Node} */ { region }) => !this.keepsRegion || !region || region === this.region;
+    return isNear(node) ? node : anyOf(this.usable(this.listed.filter(isNear))) || node;
   }
 
   /** @param {Types.Node[]} nodes */
@@ -155,7 +177,10 @@ export class Nodes {
   /** @param {Types.Node} asked @param {string} token */
   async list(asked, token, timeoutMs = LIST_TIMEOUT_MS) {
     const query = this.region ? `?region=${encodeURIComponent(this.region)}` : "";
-    const { nodes, spares = [], route, node } = await this.fetch(`${asked.http}/v1/nodes${query}`, token, timeoutMs);
+    const reply = this.fetch(`${asked.http}/v1/nodes${query}`, token, timeoutMs);
+    this.wasUnanswered = await reply.then(() => false, ({ code }) => code === OFFLINE);
+    const { nodes, spares = [], route, node, features = [] } = await reply;
+    this.features = features;
     this.route = route || this.route;
     this.lostZone = "";
     if (this.isBalanced) return;

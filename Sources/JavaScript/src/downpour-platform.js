@@ -48,7 +48,8 @@ function miniProgram(api, dataType) {
       };
       // Closing can fail before the socket is open.
       task.onOpen(() => (isClosed ? close() : onOpen()));
-      task.onMessage((/** @type {Types.Fields} */ { data }) => onText(data));
+      // uni-app passes on Alipay's message as it is, which is one level deeper.
+      task.onMessage((/** @type {Types.Fields} */ { data }) => onText(typeof data === "string" ? data : data.data));
       task.onClose(onClose);
       task.onError(fail);
       return { send: (data) => task.send({ data, fail }), close };

@@ -1,6 +1,7 @@
 // Takes grabs and reservations to their final outcomes. Each has one request id, which is saved before it is sent.
 
 import { ENDED, notify } from "./downpour-errors.js";
+import { LateWins } from "./downpour-late.js";
 import { newKey } from "./downpour-retries.js";
 import { SavedList } from "./downpour-saved.js";
 
@@ -36,12 +37,19 @@ export class Requests {
     this.open = new Map();
     /** @type {Set<(result: Types.Result) => void>} */
     this.listeners = new Set();
+    this.late = new LateWins(connection, {
+      read: owner.read,
+      isTapping: ({ type, id }) => [...this.open.values()]
+        .some(({ saved, isRunning }) => isRunning && !saved.askAt && saved.type === type && saved.id === id),
+      report: ({ id }, win) => this.reportLate(id, win),
+    });
   }
 
   /** @param {string} user Nothing has been sent yet, so a new request can take over a saved one. */
   restore(user) {
     this.stored.restore(user);
     this.wins.restore(user);
+    this.late.doubts.restore(user);
     for (const saved of this.stored.read()) {
       const request = this.open.get(nameOf(saved));
       if (request) Object.assign(request.saved, saved);
@@ -66,6 +74,14 @@ export class Requests {
     return false;
   }
 
+  /** @type {(id: string, win: Types.Result) => boolean} False if no listener could be told. */
+  reportLate(id, win) {
+    if (!this.listeners.size) return false;
+    const result = { ...win, resumed: true, late: true };
+    if (!this.noteWin(id, { ...win, replayed: true })) this.listeners.forEach((listener) => notify(listener, result));
+    return true;
+  }
+
   forgetOld() {
     this.open.forEach(({ saved, isRunning }, name) => {
       if (!isRunning && saved.keptUntil < Date.now()) this.open.delete(name);
@@ -75,7 +91,9 @@ export class Requests {
   // Without a listener the result would be lost, so a request then waits for the next call.
   resume() {
     this.forgetOld();
-    if (this.listeners.size) this.open.forEach((request) => this.run(request));
+    if (!this.listeners.size) return;
+    this.open.forEach((request) => this.run(request));
+    if (this.clock.isSet()) this.late.resume();
   }
 
   /** @type {(type: "rain" | "stock", id: string, options: Types.Fields) => Promise<Types.Result>} */
@@ -89,6 +107,7 @@ export class Requests {
     request.isUrgent = true;
     this.open.set(nameOf(saved), request);
     this.save();
+    this.connection.hurry();
     return new Promise((resolve, reject) => {
       request.callers.push({ resolve, reject, onEntered, onWait });
       this.run(request);
@@ -123,9 +142,11 @@ export class Requests {
   }
 
   /** @param {Types.Request} request */
-  finish({ saved }) {
+  finish({ saved }, hasWon = false) {
+    if (!hasWon) this.late.add(saved);
     this.open.delete(nameOf(saved));
     this.save();
+    if (this.listeners.size) this.late.resume();
   }
 
   /** @type {(request: Types.Request, reply: Types.Result) => boolean} True while the request stays open. */
@@ -151,7 +172,7 @@ export class Requests {
       saved.isOnWaitingList = saved.isOnWaitingList || reply.waiting;
       this.save();
     } else {
-      this.finish(request);
+      this.finish(request, ["granted", "reserved", "ended"].includes(reply.outcome));
     }
     if (isEntered) {
       callers.forEach(({ onEntered }) => notify(onEntered, { drawsAt: saved.drawsAt }));

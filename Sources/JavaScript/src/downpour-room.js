@@ -1,5 +1,6 @@
 // A subscription to a room, which recovers the events that it missed.
 
+import { Chat } from "./downpour-chat.js";
 import { check, ignore, is, notify } from "./downpour-errors.js";
 import { backOffMs } from "./downpour-time.js";
 
@@ -31,6 +32,8 @@ export class Room {
     this.host = undefined;
     /** @type {Map<string, Types.Announcement>} */
     this.pools = new Map();
+    /** @type {Chat} */
+    this.chat = new Chat(connection, merges.retries, this);
     // A crowd must not start to ping all at once.
     this.leadMs = NEAR_MS + SPREAD_MS * Math.random();
   }
@@ -63,10 +66,9 @@ export class Room {
   /** @type {Types.Room["say"]} */
   async say(text, extra) {
     check("text", text, is.text);
-    const { connection, channel } = this;
+    const { connection } = this;
     const isGuest = !connection.token;
-    const publish = () =>
-      this.merges.retries.once("publish", () => connection.send("publish", { channel, data: { text, extra } }));
+    const publish = () => this.chat.send({ text, extra });
     try {
       await publish();
     } catch (error) {
@@ -151,6 +153,7 @@ export class Room {
   deliver({ offset, data }) {
     if (offset && this.position) this.position.offset = offset;
     const type = data && data.type;
+    if (type === "chat" && !offset && this.chat.isRepeat(data)) return;
     if (type === "rain" || type === "stock") {
       this.keep(data);
       notify(type === "rain" ? this.handlers.onRain : this.handlers.onStock, data);

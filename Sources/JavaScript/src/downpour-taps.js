@@ -1,6 +1,8 @@
 // Calls with a request id, such as gifts. A user who sees no result taps again, and must not pay again.
 
+import { CLOCKS_DIFFER_MS, isExpired, mayBeApplied, sendCopy, waitUntil } from "./downpour-copies.js";
 import { DownpourError, REPEATED_TAP } from "./downpour-errors.js";
+import { Outboxes } from "./downpour-outbox.js";
 import { newKey } from "./downpour-retries.js";
 import { SavedList } from "./downpour-saved.js";
 
@@ -11,8 +13,8 @@ const COMBO_MS = 2000;
 const KEPT_KEYS = 50;
 const KEPT_MS = 15 * 60000;
 
-/** @type {(error: DownpourError) => boolean} False if the node has said that it changed nothing. */
-const mayBeApplied = ({ code }) => code <= 100 || [500, 502, 504].includes(code);
+/** @type {(reply: Types.Fields) => boolean} */
+const isPaid = ({ outcome }) => outcome === "sent" || outcome === "repeat";
 
 export class Taps {
   /** @param {Types.Connection} connection @param {Types.Retries} retries */
@@ -22,17 +24,28 @@ export class Taps {
     this.retries = retries;
     /** @type {Set<Types.Tap>} */
     this.running = new Set();
-    /** @type {SavedList<{name: string, key: string, keptUntil: number}>} The ids whose outcome is unknown. */
+    this.conversations = new Outboxes();
+    /** @type {SavedList<Types.SavedTap>} The ids whose outcome is unknown. */
     this.unconfirmed = new SavedList(connection.platform, "taps", KEPT_KEYS);
   }
 
   /**
-   * @param {string} method @param {object} data Calls with the same method and data are taps on one button.
-   * @param {(key: string) => Promise<any>} send @param {Types.CallOptions} options @param {string} [ownKey]
+   * @param {string} method @param {Types.Fields} data Calls with the same method and data are taps on one button.
+   * @param {Types.SendTap} send @param {Types.CallOptions} options @param {string} [ownKey]
    */
-  async run(method, data, send, options, ownKey) {
+  run(method, data, send, options, ownKey) {
+    const tap = (/** @type {Promise<unknown>=} */ turn) => this.tap(method, data, send, options, ownKey, turn);
+    return method === "dm.send" ? this.conversations.run(String(data.to), tap) : tap();
+  }
+
+  /**
+   * @param {string} method @param {object} data @param {Types.SendTap} send @param {Types.CallOptions} options
+   * @param {string} [ownKey] @param {Promise<unknown>} [turn] The end of the conversation's earlier messages.
+   */
+  async tap(method, data, send, options, ownKey, turn) {
     const name = JSON.stringify([method, data]);
     const tappedAt = this.clock.steady();
+    this.connection.hurry();
     const earlier = [...this.running].filter((other) => other.name === name);
     // Only a prompt reply to the earlier taps shows that this one is a combo, and not impatience.
     if (earlier.length && !(await Promise.all(earlier.map(({ isPrompt }) => isPrompt))).every(Boolean)) {
@@ -42,15 +55,18 @@ export class Taps {
     let release = () => {};
     const isPrompt = new Promise((resolve) => (release = resolve));
     /** @type {Types.Tap} */
-    const tap = { name, key: ownKey || "", isPrompt };
+    const tap = { name, key: ownKey || "", isPrompt, isPayment: PAYMENTS.includes(method) };
     const timer = setTimeout(() => release(false), COMBO_MS);
     this.running.add(tap);
     // A user does not expect to pay long after the tap, so sleep counts here.
     const deadline = () =>
-      (PAYMENTS.includes(method) ? tappedAt + (tap.wasSent ? LAST_ATTEMPT_MS : FIRST_ATTEMPT_MS) : Infinity);
+      (tap.isPayment ? tappedAt + (tap.wasSent ? LAST_ATTEMPT_MS : FIRST_ATTEMPT_MS) : Infinity);
     try {
-      return await this.retries.run(method, () => this.attempt(tap, send),
+      if (turn) await turn;
+      const result = this.retries.run(method, () => this.attempt(tap, send),
         { ...options, deadline, onFailure: ({ temporary }) => temporary && release(false) });
+      const isRefused = await result.then((reply) => !isPaid(reply), ({ temporary }) => !temporary);
+      return (isRefused && tap.openUntil && await this.lookUp(method, tap, send)) || await result;
     } catch (error) {
       // The error of an overloaded node is shared between calls.
       throw error instanceof DownpourError
@@ -62,7 +78,7 @@ export class Taps {
     }
   }
 
-  /** @type {(tap: Types.Tap, send: (key: string) => Promise<any>) => Promise<any>} */
+  /** @type {(tap: Types.Tap, send: Types.SendTap) => Promise<any>} */
   async attempt(tap, send) {
     if (this.connection.status !== "live") throw this.connection.error();
     if (!tap.key) this.chooseKey(tap);
@@ -70,13 +86,31 @@ export class Taps {
     tap.wasSent = true;
     this.mark(tap, true);
     try {
-      const reply = await send(tap.key);
-      this.mark(tap, false);
+      const reply = await (tap.isPayment
+        ? sendCopy(this.connection, tap, () => this.mark(tap, true), (deadline) => send(tap.key, deadline))
+        : send(tap.key));
+      this.mark(tap, Boolean(tap.openUntil) && !isPaid(reply));
       return reply;
     } catch (error) {
       if (!wasUnconfirmed && !mayBeApplied(error)) this.mark(tap, false);
       throw error;
     }
+  }
+
+  /**
+   * A payment was refused, but an earlier copy got no reply and could still pay. This waits until that copy has
+   * expired, and sends it again: it then gets the first result if there is one, and pays nothing.
+   * @type {(method: string, tap: Types.Tap, send: Types.SendTap) => Promise<any>} Undefined if nothing was paid.
+   */
+  async lookUp(method, tap, send) {
+    const deadline = Number(tap.openUntil);
+    await waitUntil(this.connection, deadline + CLOCKS_DIFFER_MS);
+    const look = () => send(tap.key, deadline).then(
+      (reply) => (isPaid(reply) ? reply : Promise.reject(new DownpourError({ message: "the node's clock is slow" }))),
+      (error) => (isExpired(error) ? undefined : Promise.reject(error)));
+    const paid = await this.retries.run(method, look, {});
+    this.mark(tap, false);
+    return paid;
   }
 
   /** @param {Types.Tap} tap Takes over the id of an earlier tap that ended without an outcome. */
@@ -85,13 +119,15 @@ export class Taps {
     const earlier = this.unconfirmed.read().find(({ name, key }) => name === tap.name && !taken.includes(key));
     tap.key = earlier ? earlier.key : newKey();
     tap.isUnconfirmed = Boolean(earlier);
+    tap.openUntil = earlier && earlier.openUntil;
   }
 
   /** @type {(tap: Types.Tap, isUnconfirmed: boolean) => void} */
   mark(tap, isUnconfirmed) {
-    const { name, key } = tap;
+    const { name, key, openUntil } = tap;
     const others = this.unconfirmed.read().filter((other) => other.key !== key);
     tap.isUnconfirmed = isUnconfirmed;
-    this.unconfirmed.write(isUnconfirmed ? [...others, { name, key, keptUntil: Date.now() + KEPT_MS }] : others);
+    const keptUntil = Date.now() + KEPT_MS;
+    this.unconfirmed.write(isUnconfirmed ? [...others, { name, key, openUntil, keptUntil }] : others);
   }
 }

@@ -22,7 +22,8 @@ export interface Options {
   region?: string;
   /**
    * How long a call is retried: 90,000 by default. Sleep and the wait for a draw do not count.
-   * "gift.send" and "rain.send" also end 30 s after the call, or 5 s if they could not be sent at all.
+   * "gift.send" and "rain.send" are not paid for by a retry later than 30 s after the call, and end after
+   * 5 s if they could not be sent at all.
    */
   timeoutMs?: number;
   /** Connect again even after a final close code, such as that of an invalid token or a ban. */
@@ -61,6 +62,8 @@ export interface Result {
   waiting?: boolean;
   /** True if no call waits for this result, as after a reload. */
   resumed?: boolean;
+  /** True for a win of a delayed request, whose refusal was shown. Only `onResult` gets it, some seconds later. */
+  late?: boolean;
   /** True if an earlier result had this win. `onResult` does not get it again. */
   repeated?: boolean;
   now: number;
@@ -150,8 +153,8 @@ export interface RoomHandlers {
 
 export interface Room {
   /**
-   * Sends chat. It is not retried, because a retry could show it twice. After an error with `waitMs`
-   * it has not been sent: keep the text for the user.
+   * Sends chat, in the order of the calls. If the connection or the room's node is lost, it is sent again
+   * for up to 10 s, and shown once. After an error, keep the text for the user.
    */
   say(text: string, extra?: unknown): Promise<void>;
   /** Counts the room's connections on all nodes. */
@@ -195,7 +198,7 @@ export class DownpourError extends Error {
   temporary: boolean;
   /**
    * Set by `call` and `request`: the call has a request id, and may have been applied. The same call
-   * within 15 minutes takes that id, so the two are applied once.
+   * within 15 minutes takes that id, so the two are applied once. `say` does so for 30 s.
    */
   unconfirmed: boolean;
   /** The wait that the node has asked for, or 0. */
@@ -236,7 +239,8 @@ export class Downpour {
    * Calls any method of the WebSocket, such as "gift.send", and adds a `key` where one is needed. Such a
    * call waits for the reply to an equal one, and fails with `REPEATED_TAP` unless that comes within 2 s.
    * A gift in a joined room gets the `host` of the moment, so that a retry cannot pay the next one.
-   * While the node asks for a wait, the counts of "room.like" add up, and equal reads become one.
+   * The "dm.send"s to one user leave in order. While the node asks for a wait, the counts of
+   * "room.like" add up, and equal reads become one.
    */
   call(method: string, data?: Record<string, unknown>, options?: CallOptions): Promise<any>;
   /** Calls an HTTP route, such as "/v1/cashier". With a body it is a POST with an idempotency key. */

@@ -1,6 +1,7 @@
 // Downpour's client for browsers and WeChat mini programs. index.d.ts describes it.
 
 import { Connection } from "./downpour-connection.js";
+import { sendCopy } from "./downpour-copies.js";
 import { check, checkOptions, DownpourError, ignore, is, notify, report } from "./downpour-errors.js";
 import { Merges, MOST_LIKES } from "./downpour-merges.js";
 import { detectPlatform } from "./downpour-platform.js";
@@ -57,6 +58,7 @@ export class Downpour {
     /** @type {Requests} */
     this._requests = new Requests(this._connection, {
       send: (saved, onWait) => this._retries.run(saved.type, () => this._attempt(saved), { onWait }),
+      read: (path) => this.request(path),
       announcementOf: ({ type, id }) =>
         [...this._rooms.values()].map(({ pools }) => pools.get(`${type} ${id}`)).find((pool) => pool && pool.draw),
     });
@@ -146,7 +148,8 @@ export class Downpour {
     // A delayed gift must not reach the room's next host.
     const room = method === "gift.send" ? this._rooms.get(`room:${data.room}`) : undefined;
     const host = room && room.host;
-    const send = (/** @type {string=} */ key) => this._connection.rpc(method, { host, ...fields, key });
+    /** @type {(key?: string, deadline?: number) => Promise<any>} */
+    const send = (key, deadline = fields.deadline) => this._connection.rpc(method, { host, ...fields, key, deadline });
     if (READS.includes(method)) return this._read(method, fields, () => send(ownKey), options);
     const reply = await (ownKey || KEYED_METHODS.includes(method)
       ? this._taps.run(method, fields, send, options, ownKey) : this._retries.run(method, send, options));
@@ -200,11 +203,13 @@ export class Downpour {
   }
 
   /** @param {Types.SavedRequest} saved */
-  async _attempt({ type, id, qty, note, key }) {
+  async _attempt(saved) {
+    const { type, id, qty, note, key } = saved;
     const isJoining = () => [...this._rooms.values()].some(({ status }) => status === "connecting");
     const wasJoining = isJoining();
-    const reply = await (type === "rain" ? this._connection.rpc("rain.grab", { id, key })
-      : this._connection.rpc("stock.reserve", { sku: id, qty, note, key }));
+    const reply = await sendCopy(this._connection, saved, () => this._requests.save(), (deadline) =>
+      (type === "rain" ? this._connection.rpc("rain.grab", { id, key, deadline })
+        : this._connection.rpc("stock.reserve", { sku: id, qty, note, key, deadline })));
     // A pool may be for a room's viewers only, and the nodes' clocks differ a little.
     if ((reply.outcome === "denied" && (wasJoining || isJoining()))
       || (reply.outcome === "early" && reply.opensAt - reply.now < CLOCK_ERROR_MS)) {

@@ -1,0 +1,1 @@
+../../../JavaScript/src/downpour-chat.js
