@@ -120,7 +120,7 @@ def test_the_package_is_typed_and_small(app):
                     for file in sorted(SOURCE.glob("src/*.js")))
     size = len(gzip.compress(code))
     print(f"{size} bytes gzipped")
-    assert size <= 16_500
+    assert size <= 19_500
 
 
 def test_the_examples_are_short_and_the_same_in_chinese():

@@ -10,6 +10,7 @@ const runtime = process.argv[2];
 const [mini, next, lobby] = ["mini", "next", "lobby"].map((name) => `${name}-${runtime}`);
 const [storage, listeners] = [new Map(), new Set()];
 let [failedConnects, losesWins, lostWins, logins] = [0, true, 0, 0];
+let app, definition;
 
 const api = {
   login: async () => ({ code: mini }),
@@ -28,13 +29,15 @@ const api = {
   // The first connection fails. As on a phone, it reports an error and no close.
   connectSocket({ url, fail: onFail }) {
     if (runtime === "uni" && !onFail) return Promise.resolve();
+    // uni-app is built for Alipay here.
+    const eventOf = (data) => (runtime === "uni" ? { data: { data, isBuffer: false } } : { data });
     const socket = new WebSocket(failedConnects++ ? url : `${nodes[0].url.replace("http", "ws")}/nowhere`);
     const ifOpen = (step, fail) => (socket.readyState === WebSocket.OPEN ? step() : fail({ errMsg: "fail not open" }));
     return {
       onOpen: (call) => socket.on("open", () => call({})),
       onError: (call) => socket.on("error", () => call({ errMsg: "connectSocket:fail" })),
       onClose: (call) => socket.on("open", () => socket.on("close", (code, reason) => call({ code, reason: String(reason) }))),
-      onMessage: (call) => socket.on("message", (data) => (losesWins && data.includes("granted") ? lostWins++ : call({ data: String(data) }))),
+      onMessage: (call) => socket.on("message", (data) => (losesWins && data.includes("granted") ? lostWins++ : call(eventOf(String(data))))),
       send: ({ data, fail }) => ifOpen(() => socket.send(data), fail),
       close: ({ fail }) => ifOpen(() => socket.close(1000), fail),
     };
@@ -50,10 +53,16 @@ function source(path) {
   return path === "page.js" ? text.replaceAll("wx.", `${runtime}.`).replace("lobby", lobby) : text;
 }
 
+function openPage() {
+  const page = { ...definition, data: {}, setData: (change) => Object.assign(page.data, change) };
+  page.onShow();
+  return page;
+}
+
 async function launch() {
-  const page = { data: {}, setData: (change) => Object.assign(page.data, change) };
-  const Page = (definition) => Object.assign(page, definition);
-  const context = createContext({ [runtime]: api, Page, setTimeout, clearTimeout, setInterval, clearInterval });
+  app = {};
+  const [Page, getApp] = [(given) => (definition = given), () => app];
+  const context = createContext({ [runtime]: api, Page, getApp, setTimeout, clearTimeout, setInterval, clearInterval });
   const modules = {};
   const load = (path) => (modules[path] ??= new SourceTextModule(source(path), { context }));
   // "Build npm" copies the folder that the package names, and starts at its index.js.
@@ -61,8 +70,7 @@ async function launch() {
   const { miniprogram } = JSON.parse(readFileSync(`${root}/package.json`));
   await load("page.js").link((name) => load(`${root}/${miniprogram}/${name.replace("downpour-client", "index.js")}`));
   await load("page.js").evaluate();
-  page.onLoad();
-  return page;
+  return openPage();
 }
 
 await run({
@@ -72,6 +80,13 @@ await run({
     let page = await launch();
     try {
       await until(() => page.data.left > 3000);
+      const dials = failedConnects;
+      for (let stacked = 1; stacked < 6; stacked++) {
+        page.onHide();
+        page = openPage();
+        await until(() => page.data.left > 3000);
+      }
+      assert.equal(failedConnects, dials);
       await backEnd(`RAIN.ALTER ${mini} soon OPENS +1s`);
       await until(() => page.data.left === 0);
       await backEnd(`RAIN.CREATE ${next} AMOUNT 0 COUNT 1 TIERS 1x0=cup OPENS +1h`);
@@ -84,19 +99,21 @@ await run({
       page.grab();
       await until(() => lostWins);
       page.onUnload();
+      app.client.close();
       assert.equal(listeners.size, 0);
       losesWins = false;
       page = await launch();
       await until(() => page.data.result);
       assert.equal(page.data.result, "¥8.88");
       assert.equal(await countOf(`RAIN.CLAIMS ${mini} ${mini}`), 1);
-      assert.equal((await page.client.request(`/v1/rains/${mini}/grab`, {})).amount, 888);
+      assert.equal((await app.client.request(`/v1/rains/${mini}/grab`, {})).amount, 888);
       await backEnd(`RAIN.ALTER ${next} soon OPENS +1s`);
       await until(() => page.data.id === next && page.data.left === 0);
       page.grab();
       await until(() => page.data.result === "cup");
     } finally {
       page.onUnload();
+      app.client.close();
     }
   },
 });

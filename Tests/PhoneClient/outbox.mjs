@@ -5,6 +5,7 @@ import { token } from "./phone.mjs";
 import { Edge, pass, runInTurn } from "./simulation.mjs";
 
 const FEATURES = ["deadlines", "chatKeys"];
+const EXPIRED = { code: 503, message: "the deadline has passed; nothing was applied, so retry with a later one", temporary: true };
 const NO_HOME = { code: 100, message: "the node that serves this room or user cannot be reached; try again", temporary: true };
 
 // Returns the chat and the direct messages that have reached a node too.
@@ -92,11 +93,26 @@ await runInTurn({
     assert.deepEqual([outcome, calls.map(({ deadline }) => deadline)], ["insufficient", [undefined, undefined]]);
   },
 
+  async "a red packet's error waits for the unanswered copy to expire, even across a reload"() {
+    const edge = Object.assign(new Edge(), { features: FEATURES });
+    const [first, copies] = [edge.phone(), []];
+    const send = ({ client }) => client.call("rain.send", { room: "lobby", amount: 888, count: 5 });
+    edge.errorOf = (name, data) => name === "rain.send" && copies.push({ ...data, at: Date.now() })
+      && (data.deadline < Date.now() ? EXPIRED : { code: 409, message: "the wallet does not cover it" });
+    await pass(1000);
+    edge.fail("mute");
+    await Promise.all([assert.rejects(send(first), { unconfirmed: true }), pass(100).then(() => first.client.close())]);
+    edge.fail(undefined);
+    await Promise.all([assert.rejects(send(edge.phone({}, first.storage)), { code: 409, unconfirmed: false }), pass(8000)]);
+    const [lost, , lookUp] = copies;
+    assert.deepEqual([copies.length, new Set(copies.map(({ key }) => key)).size, lookUp.deadline], [3, 1, lost.deadline]);
+    assert.ok(lookUp.at >= lost.deadline + 2000);
+  },
+
   async "a copy that has expired is sent again with a longer deadline"() {
     const { edge, client } = await inRoom();
     const lives = [];
-    edge.errorOf = (name, { deadline } = {}) => name === "rain.grab" && lives.push(Math.round((deadline - Date.now()) / 1000)) < 3
-      && { code: 503, message: "the deadline has passed; nothing was applied, so retry with a later one", temporary: true };
+    edge.errorOf = (name, { deadline } = {}) => name === "rain.grab" && lives.push(Math.round((deadline - Date.now()) / 1000)) < 3 && EXPIRED;
     await Promise.all([client.grab("gala"), pass(3000)]);
     assert.deepEqual(lives, [5, 10, 20]);
   },
