@@ -627,6 +627,7 @@ def test_a_shed_reservation_and_payment_wait_and_keep_their_keys(demo, open_tab)
     expect(tab.locator("#terms")).to_contain_text("为你保留")
     expect(tab.locator("#busy")).to_be_hidden()
     times, data = zip(*overload.of("stock.reserve"))
+    assert len({copy.pop("deadline") for copy in data}) == 3
     assert data == (data[0],) * 3
     assert times[1] - times[0] >= 1.2 and times[2] - times[1] >= 0.7
 
@@ -666,6 +667,7 @@ def test_more_taps_neither_shorten_a_wait_nor_spend_more(demo, open_tab):
     assert tab.evaluate("said") == "Your last tap is still waiting"
     expect(tab.locator("#busy")).to_be_hidden()
     (shed_at, first), (again_at, second) = overload.of("gift.send")
+    assert first.pop("deadline") < second.pop("deadline")
     assert first == second and again_at - shed_at >= 2
     assert [at for at, _ in overload.of("room.like") if at < shed_at + 2] == []
 
@@ -679,6 +681,7 @@ def test_a_shed_grab_is_sent_again_with_its_key(demo, open_tab):
     catch_a_packet(tab)
     expect(tab.locator("#toast .win")).to_have_text("+¥1.23")
     (shed_at, first), (again_at, second) = overload.of("rain.grab")
+    assert first.pop("deadline") < second.pop("deadline")
     assert first == second and again_at - shed_at >= 1
 
 

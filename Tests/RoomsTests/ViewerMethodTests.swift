@@ -34,6 +34,7 @@ extension MethodSpec.Field {
         case .user, .optionalUser, .text, .requestID, .paymentID: ["[]", #""""#]
         case .orderNote: ["[]", "\"\(String(repeating: "x", count: 257))\""]
         case .order, .gift: ["[]"]
+        case .deadline: ["[]", "0", "-1", "1.5", "\(1 << 53)"]
         }
     }
 }
@@ -83,6 +84,24 @@ struct ViewerMethodTests {
         } else {
             #expect(reply.hasPrefix(#"{"id":7,"rpc":"#) && session.cluster.poolCalls.isEmpty)
         }
+    }
+
+    @Test("a deadline is passed on only once every node can read it", arguments: [false, true])
+    func deadline(isUpgraded: Bool) throws {
+        let session = try Session()
+        session.cluster.speak(ProtocolVersion.deadlines - (isUpgraded ? 0 : 1))
+        for method: ViewerMethod in [.rainGrab, .stockReserve, .giftSend, .rainSend] {
+            _ = session.call(method, with: ["deadline": "77"])
+        }
+        let given = session.cluster.poolCalls.map { call -> UnixMs? in
+            switch call.task {
+            case .request(let request), .noted(let request, _): request.deadline.ms
+            case .money(.sendGift(_, _, _, _, _, _, let deadline)): deadline.ms
+            case .money(.sendRain(_, _, _, _, _, let deadline)): deadline.ms
+            case .money: nil
+            }
+        }
+        #expect(given == [UnixMs?](repeating: isUpgraded ? 77 : 0, count: 4))
     }
 
     @Test("only the required fields must be given", arguments: ViewerMethod.allCases)

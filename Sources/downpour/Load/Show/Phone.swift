@@ -22,6 +22,8 @@ final class Phone {
     private var nodeName: String?
     /// Takes the place of `route` after that node was lost.
     private var detour: String?
+    /// The server's time and the loop's, as of the last list; nil if the cluster has no deadlines.
+    private var clock: (serverMs: UInt64, atNs: UInt64)?
     private var socket: ShowLine?
     private var http: ShowLine?
     private var failures = 0
@@ -43,6 +45,9 @@ final class Phone {
     private static let probeTicks = 4
     private static let stableTicks = 5
     private static let hintedAttempts = 3
+    // These follow downpour-copies.js.
+    private static let deadlineMs: UInt64 = 5_000
+    private static let methodsWithDeadline = ["rain.grab", "stock.reserve", "gift.send"]
 
     init(_ show: Show, token: String, firstNode: Int, ownNode: Int?) {
         self.show = show
@@ -68,8 +73,16 @@ final class Phone {
         _ method: String, _ data: String = "", as name: String? = nil, retries: Bool = false,
         then finish: ShowReply.Handler? = nil
     ) {
-        let fields = Self.rpc(method, data)
-        request(name ?? method, retries: retries, send: { self.send(fields, $0) }, then: finish)
+        request(
+            name ?? method, retries: retries,
+            send: { self.send(Self.rpc(method, data + self.deadlineField(of: method)), $0) },
+            then: finish)
+    }
+
+    private func deadlineField(of method: String) -> String {
+        guard let clock, Self.methodsWithDeadline.contains(method) else { return "" }
+        let nowMs = clock.serverMs + (show.loop.nowNs - clock.atNs) / 1_000_000
+        return #","deadline":\#(nowMs + Self.deadlineMs)"#
     }
 
     /// The fields of the command that calls a method.
@@ -191,7 +204,11 @@ final class Phone {
             {
                 return reconnect(after: failure)
             }
-            route = (try? result.get())?.json?.string("route") ?? route
+            let list = (try? result.get())?.json
+            route = list?.string("route") ?? route
+            if list?["features"] != nil, let nowMs = list?["now"]?.unsigned {
+                clock = (nowMs, show.loop.nowNs)
+            }
             if failures < 2 { node = ownNode ?? node }
             connect()
         }
