@@ -50,7 +50,9 @@ struct ChatKeyTests {
 
     @Test("a key is remembered for 15 s, and forgotten after twice that")
     func forgetting() {
-        let cluster = TestCluster.joined()
+        var settings = RoomSettings()
+        settings.pingIntervalMs = 3_600_000
+        let cluster = TestCluster.joined(settings)
         for pauseMs: Int64 in [14_500, 16_500, 0] {
             #expect(cluster.reply(to: "after \(pauseMs)", key: "k", on: 1).isResult)
             cluster.pass(ms: pauseMs)
@@ -80,10 +82,11 @@ struct ChatKeyTests {
     func rate(hasKey: Bool) {
         let cluster = TestCluster.joined()
         cluster.leader.isLeased = false
-        let replies = (0..<6).map { _ in
+        // A hub allows twice the burst of the home.
+        let replies = (0..<9).map { _ in
             cluster.reply(to: "hi", key: hasKey ? "k" : nil, on: 1, afterMs: 20)
         }
-        #expect(replies.count { $0.contains(#""code":100"#) } == (hasKey ? 6 : 3))
+        #expect(replies.count { $0.contains(#""code":100"#) } == (hasKey ? 9 : 6))
     }
 
     @Test("only chat with a key is told to retry after a silent home", arguments: [true, false])
