@@ -147,6 +147,8 @@ public enum ProtocolVersion {
     public static let busBooleans: UInt16 = 25
     /// A closing sale takes withdrawals, a branch records doubts, and refills and resolutions are events.
     public static let saleEndings: UInt16 = 25
+    /// A phone's grab, reservation or payment may have a deadline, and its chat a key.
+    public static let deadlines: UInt16 = 25
     /// A pool's further options travel in one tagged block.
     public static let optionBlock: UInt16 = 25
     /// Primaries deliver events from memory, and the store has schema 20.
