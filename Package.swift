@@ -327,7 +327,8 @@ targets += layer(
             "EdgeRecovery", "Wallets", "Pages", "Admission", "HTTPCalls", "Authentication",
             "Backups", "Checkpoints", "EdgeBus", "EventQueues", "NodeBasics", "NodeRuntime",
             "OutboundHTTP", "PersonalData", "Procedures", "RedisStore", "RedisSync", "Sinks",
-            "StoreQueries", "UserRequests", "StrictYAML", "TopologyFiles", "EdgeReplica",
+            "StoreQueries", "UserRequests", "StrictYAML", "TopologyFiles", "EdgeReplica", "Bills",
+            "Providers",
             "ChildNodes", "RoomTypes", "NIOCore", "NIOPosix", "NIOHTTP1", "Logging", "Hummingbird",
             "HummingbirdCore",
             exclude: ["Console/Page"]),
@@ -379,7 +380,7 @@ targets += layer(
             "EdgeMemory", "EdgeReconciler", "EdgeRecovery", "EdgeServer", "EdgeStores", "EdgeTypes",
             "EventQueues", "HTTPCalls", "JSON", "NodeRuntime", "Procedures", "Providers",
             "RedisStore", "RedisSync", "StoreDumps", "StoreQueries", "StoreRetention", "Wallets",
-            "ArgumentParser"),
+            "Strictness", "ArgumentParser"),
         module(
             "CLIInit", at: "Init", uses: "CLISettings", "CLIShared", "CLITopology", "Arbiters",
             "Authentication", "EdgeCluster", "EdgeReconciler", "EdgeServer", "EdgeStores",

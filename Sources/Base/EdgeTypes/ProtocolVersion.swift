@@ -143,6 +143,11 @@ public enum ProtocolVersion {
     public static let retiredGroupPools: UInt16 = 24
     /// A pool records its maker and its events, and a prize's name may have spaces.
     public static let poolRecords: UInt16 = 24
+    /// A payout can wait for its payee, who then gets a case.
+    public static let payeeBlame: UInt16 = 25
+    /// The wallets keep a rain's approved terms and the values of prizes, and rooms a show's pause.
+    public static let boundApprovals: UInt16 = 25
+    public static let showPauses: UInt16 = 25
     /// The bus has tags for `Value.boolean`. A link of an earlier version carries 0 or 1 instead.
     public static let busBooleans: UInt16 = 25
     /// A pool's further options travel in one tagged block.

@@ -5,6 +5,7 @@ public enum StrictRule: Int, CaseIterable, Sendable {
     case selfPayments, staleRevocations, cleanChat, cronWeekdays, seededDraws, orderPrices
     case redirections, poolRegions, groupLayouts, lateRounds, refundDebts, payoutHolds
     case claimKeys, loadConsent
+    case boundApprovals, failingPayouts, showPauses, checkedPoolFiles, billTiming
     case openRedPackets, viewerBytes, slowNodes, switchovers, unfundedPayouts, spacedRefunds
     case ownSource, closedPools, pastOpenings, unwrittenEvents, directCommands
     case endedReservations
@@ -202,6 +203,49 @@ public enum StrictRule: Int, CaseIterable, Sendable {
                 """,
                 risk: "a retried reservation looks live although its order has ended",
                 chinese: "订单已取消或过期，重试下单却仍显示抢购成功")
+        case .boundApprovals:
+            Entry(
+                .node, .fifth,
+                """
+                An [approval binds a rain's terms](../operating/Roles.md#an-approval-binds-the-terms), \
+                and named prizes count. Only the managers of a rain's wallet retitle, attach or \
+                detach it.
+                """,
+                risk: "one manager can change an approved rain so that one user takes it all",
+                chinese: "一名运营就能修改已审批的红包雨，让一个人全部领走")
+        case .failingPayouts:
+            Entry(
+                .node, .fifth,
+                """
+                Payouts [stop](../guides/Payouts.md#when-one-payout-after-another-fails) after those \
+                of ten payees in a row have failed, unless `unfunded_payouts` is `"fail"`.
+                """,
+                risk: "a restricted merchant account fails every payout, without a case",
+                chinese: "商户号被限制时，提现会全部失败，且不产生待办事项")
+        case .showPauses:
+            Entry(
+                .node, .fifth,
+                """
+                Campaigns that join a [paused show](../operating/Roles.md#pausing-a-show) wait too. \
+                A manager resumes only what a manager's pause has stopped.
+                """,
+                risk: "a campaign can open during its show's pause, and an evening can shift twice",
+                chinese: "整场暂停期间新加的活动仍会开始，整晚的时间也可能被顺延两次")
+        case .checkedPoolFiles:
+            Entry(
+                .node, .fifth,
+                "`pool apply` rejects a new pool whose opening time is over a minute past.",
+                risk: "a mistyped date in a pool file opens a campaign at once",
+                chinese: "活动文件里的日期填错，活动会立即开始")
+        case .billTiming:
+            Entry(
+                .node, .fifth,
+                """
+                With this level in its own environment, `reconcile` exits with 0 if a bill \
+                [differs only by time](../guides/Finance.md#closing-a-day).
+                """,
+                risk: "reconcile fails on payouts that were unconfirmed at midnight",
+                chinese: "零点时尚未确认的提现会让对账命令报错")
         case .claimKeys:
             Entry(
                 .node, .third,

@@ -28,7 +28,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
     /// The first step of `PurchaseFee`.
     case buyerSeek
     /// See `StaffCommand`.
-    case staffMove
+    case staffMove, staffBind, staffUnbind, staffValue, staffPrizes
 
     typealias Argument = CommandSpec.Argument
 
@@ -46,6 +46,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         if [.tradeGet, .tradePut, .paymentFind].contains(self) { return spec }
         if [.staffClaim, .staffRelease, .staffDecide, .staffList].contains(self) { return spec }
         if self == .buyerSeek || self == .staffMove { return spec }
+        if [.staffBind, .staffUnbind, .staffValue, .staffPrizes].contains(self) { return spec }
         if self == .survey || self == .erase { return spec }
         if spec.protocolVersion == ProtocolVersion.liveShop { return spec }
         spec.recordsActor = [.transfer, .capture, .giftSend, .giftPay].contains(self)
@@ -74,6 +75,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
             .holdSeek, .reversalBegin, .reversalReport:
             break
         case .staffClaim, .staffRelease, .staffDecide, .staffList, .staffMove: break
+        case .staffBind, .staffUnbind, .staffValue, .staffPrizes: break
         case .giftSet, .giftSend: spec.locate = { _, _ in Gift.catalogueShard }
         case .paymentTake: spec.locate = { given, shards in given.paymentName.shard(of: shards) }
         case .suspend, .resume, .cut, .repair, .survey, .erase:
@@ -215,6 +217,10 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         case .staffDecide: StaffCommand.decide.spec
         case .staffList: StaffCommand.list.spec
         case .staffMove: StaffCommand.move.spec
+        case .staffBind: StaffCommand.bind.spec
+        case .staffUnbind: StaffCommand.unbind.spec
+        case .staffValue: StaffCommand.value.spec
+        case .staffPrizes: StaffCommand.prizes.spec
         case .giftSet, .giftList, .giftSend, .giftPay: giftDeclaration
         case .suspend: Self.aboutLoss("wallet.suspend", [Self.number("end"), Self.number("since")])
         case .survey: Erasure.surveySpec("wallet.survey")
