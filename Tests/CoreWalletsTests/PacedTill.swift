@@ -17,6 +17,8 @@ final class PacedTill {
     var mood: Mood?
     /// The refunds and payouts of this amount are rejected in this way.
     var rejected: (fen: Fen, answer: CoreAnswer)?
+    /// Gives the provider's reply to a payout that is sent, or nil for the usual one.
+    var intercept: (Trade) -> CoreAnswer? = { _ in nil }
     /// The money in the merchant's account.
     var fundsFen = Fen.max
     /// The refunds and payouts that the provider has made, in order.
@@ -32,7 +34,7 @@ final class PacedTill {
     init() {
         var account = ProviderAccount(key: "wx", names: ["wx"])
         (account.payoutsWait, account.refundGapMs) = (true, 60_000)
-        till.accounts = ["wx": account]
+        till.accounts = ["wx": account, "wx2": account]
         queue.configure(
             [
                 .payout: CallLimit(callsPerSecond: 100),
@@ -42,7 +44,11 @@ final class PacedTill {
     }
 
     /// Puts payouts into the line, each from a wallet of its own, and returns their ids.
-    func queuePayouts(_ amounts: [Fen]) throws -> [String] {
+    ///
+    /// - Parameter payee: by default, each has its own.
+    func queuePayouts(_ amounts: [Fen], to payee: String? = nil, at name: String = "wx") throws
+        -> [String]
+    {
         till.hasTurns = false
         defer { till.hasTurns = true }
         return try amounts.map { fen in
@@ -50,9 +56,13 @@ final class PacedTill {
             let wallet = "user:\(nowMs)"
             _ = try till.core.settled("wallet.transfer external:bank \(wallet) \(fen) t\(nowMs)")
             return try #require(
-                try till.run(.payout, "wx p \(fen) wallet \(wallet) account a")["id"])
+                try till.run(
+                    .payout, "\(name) p \(fen) wallet \(wallet) account \(payee ?? "a\(nowMs)")")[
+                        "id"])
         }
     }
+
+    func probePayouts() -> Bool { queue.probePayouts(nowMs: nowMs) }
 
     /// Returns the id of a paid top-up. A refund from a platform's wallet needs no search of the
     /// postings, for which `DomainCore` reads its whole journal.
@@ -146,9 +156,11 @@ final class PacedTill {
             func proceed(hasTurn: Bool) throws {
                 guard hasTurn else { return try resume(ProviderResult.noTurn, then: then) }
                 let (answer, policy) = (reply(to: call, trade), till.cashier.policy(for: trade))
+                let rules = till.cashier.payeeRules(for: trade)
                 func end() throws {
                     try resume(
-                        queue.callEnded(call, trade, with: answer, policy, nowMs: nowMs), then: then
+                        queue.callEnded(call, trade, with: answer, policy, rules, nowMs: nowMs),
+                        then: then
                     )
                 }
                 events.append((nowMs + (mood == .hanging ? 10_000 : 100), end))
@@ -164,6 +176,7 @@ final class PacedTill {
             return result.answer
         }
         if call == .start { startCount += 1 }
+        if call == .start, let answer = intercept(trade) { return answer }
         switch mood {
         case .refusing: if call == .start { return rejection(.account) }
         case .rejectingKeys: return .error(ProviderResult.accountError, "401")

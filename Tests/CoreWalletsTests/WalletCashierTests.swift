@@ -224,7 +224,8 @@ struct WalletCashierTests {
         till.outcome = fails ? .absent : .succeeded
         try till.run(.refund, "\(id) a 600", steps: steps)
         try till.core.restart(fromSnapshots: steps % 2 == 0)
-        try till.wait(seconds: 10)
+        // The dead node's attempt may still arrive, so a rejection counts only after the quiet time.
+        try till.wait(seconds: fails ? 90 : 10)
         #expect(try till.core.money("user:1") == [fails ? 1_000 : 400, 0])
         till.outcome = .succeeded
         #expect(try till.run(.refund, "\(id) a 600")["state"] == (fails ? "failed" : "succeeded"))

@@ -36,6 +36,36 @@ struct WalletStaffTests {
         #expect(try claim("d", 100) == "counted")
     }
 
+    @Test("approved terms and the values of prizes outlast a restart", arguments: [false, true])
+    func boundTerms(fromSnapshots: Bool) throws {
+        let opensMs = DomainCore.startMs + 3_600_000
+        func bound(_ line: String) throws -> Bool {
+            try core.run("staff.bind " + line).contains("\(opensMs)")
+        }
+        #expect(try bound("r 100 \(opensMs) 1"))
+        _ = try core.run("staff.value phone wei fen 999")
+        try core.restart(fromSnapshots: fromSnapshots)
+        #expect(try bound("r 100 5 1") && !bound("r 101 5 1"))
+        _ = try core.run("staff.unbind r")
+        #expect(try bound("r 100 \(opensMs) 1"))
+        core.pass(ms: 24 * 3_600_000, strideMs: 3_600_000)
+        #expect(try bound("r 100 5 1"))
+        core.pass(ms: 2 * 3_600_000, strideMs: 3_600_000)
+        #expect(try !bound("r 100 5 1"))
+        #expect(try core.run("staff.prizes").joined().contains("999"))
+        _ = try core.run("staff.value phone wei")
+        #expect(try !core.run("staff.prizes").joined().contains("999"))
+    }
+
+    @Test("an approval lapses early for a request that says so")
+    func lapsing() throws {
+        #expect(try claim("a", 500, "reason why call c") == "waiting")
+        _ = try core.run("staff.decide a wei approve seen")
+        core.pass(ms: 4 * 3_600_000, strideMs: 3_600_000)
+        #expect(try claim("a", 500, "within 10800000") == "over")
+        #expect(try claim("a", 500) == "used")
+    }
+
     @Test("a request counts until each of its copies has failed")
     func copies() throws {
         #expect(try [claim("a", 100), claim("a", 100)] == ["counted", "counted"])

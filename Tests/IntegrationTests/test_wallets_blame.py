@@ -57,9 +57,45 @@ def test_one_users_rejected_payouts_hold_up_no_others(start_node, stand_in, code
         fund(node, 1000, "user:greedy")
         retried(node, [f"PAYOUT.CREATE {provider.name} p{number} 10 WALLET user:greedy ACCOUNT odd"
                        for number in range(100)])
-        eventually(lambda: facts.cases(node, "account"))
+        eventually(lambda: len(provider.calls) >= 30)
         ids = withdraw(node, provider, 5)
         eventually(lambda: set(provider.trades) == set(ids))
+        (case,) = eventually(lambda: facts.cases(node, "payee"), 400)
+        assert "to odd" in case["reason"] and "resolve each payout" in case["action"]
+
+
+def test_a_wrong_app_stops_the_payouts_until_staff_ask_for_a_probe(start_node):
+    with providers.WeChatPay() as wechat:
+        wechat.payee_errors = {f"o{number}": "PARAM_ERROR Openid格式错误" for number in range(60)}
+        node = start_node(env=providers.settings(wechat) | {"DOWNPOUR_STRICT": "0.8"})
+        assert "no payouts have stopped" in probe(node, "--retry").stdout
+        withdraw(node, wechat, 60)
+        (case,) = eventually(lambda: facts.cases(node))
+        assert "payout after payout fails" in case["reason"]
+        assert "Openid" in str(api(node, "GET", "/v1/status")["providerRejections"])
+        assert "tries one payout of wx" in probe(node, "--retry").stdout
+        wechat.payee_errors = {}
+        eventually(lambda: len(wechat.trades) + count(node, "payout.failed") == 60, 60)
+        assert len(wechat.trades) >= 30
+
+
+def test_staff_cancel_a_transfer_that_stays_in_processing(start_node):
+    with providers.WeChatPay() as wechat:
+        wechat.payouts = "unfunded"
+        node = start_node(env=waiting(wechat))
+        (payout,) = withdraw(node, wechat, 1)
+        eventually(lambda: payout in wechat.trades)
+        assert "PAYMENT.CLOSE" in str(attempt(node, "PAYMENT.RESOLVE", payout, "failed"))
+        facts.run("payment", "close", payout, "--admin", node.ready["admin"])
+        eventually(lambda: command(node, "PAYMENT.CHECK", payout)["state"] == "failed")
+        assert info(node, "user:0") == (100, 0)
+
+
+def test_a_trailing_comma_in_the_providers_is_named_with_its_line(directory):
+    text = '{\n  "demo": {\n    "format": "demo",\n  }\n}'
+    result = downpour("node", "--data", directory / "data", "--insecure",
+                      env={"DOWNPOUR_PAYMENT_PROVIDERS": text})
+    assert result.returncode != 0 and "line 3" in result.stderr and "comma" in result.stderr
 
 
 @pytest.mark.long

@@ -51,6 +51,7 @@ public struct Cashier: Sendable {
     var holdsCases: Bool { spoken >= ProtocolVersion.heldCases }
     var knowsDebts: Bool { spoken >= ProtocolVersion.refundDebts }
     var knowsBlame: Bool { spoken >= ProtocolVersion.providerBlame }
+    var blamesPayees: Bool { spoken >= ProtocolVersion.payeeBlame }
 
     /// True if a rejected refund stays pending until it is paid or waived.
     var keepsRefundsOwed: Bool { knowsDebts && rules.has(.refundDebts) }

@@ -1,4 +1,5 @@
 import EdgeTypes
+import Strictness
 import Wallets
 
 /// A merchant's account at a provider. Each of its apps has a name in the settings, and they share
@@ -20,6 +21,8 @@ public struct ProviderAccount: Sendable {
     public var payoutsWait = false
     /// The time that the provider may demand between two refunds of one payment.
     public var refundGapMs: Int64 = 0
+    /// For how long a query finds a payout; nil if the provider names no limit.
+    public var payoutWindowMs: Int64?
     /// True if the link of an H5 payment stops working before the payment expires.
     public var renewsLinks = false
 
@@ -40,7 +43,25 @@ public enum BlamePolicy: Sendable {
     case waits
 }
 
+/// What a queue may conclude from the replies about different payees.
+public struct PayeeRules: Sendable {
+    /// A payee who alone is rejected waits alone.
+    public var parksPayees = false
+    /// A run of failed payouts stops the others.
+    public var stopsAfterFailures = false
+
+    public init() {}
+}
+
 extension Cashier {
+    public func payeeRules(for trade: Trade) -> PayeeRules {
+        var payees = PayeeRules()
+        guard trade.kind == .payout else { return payees }
+        payees.parksPayees = blamesPayees
+        payees.stopsAfterFailures = policy(for: trade) == .waits && rules.has(.failingPayouts)
+        return payees
+    }
+
     public func policy(for trade: Trade) -> BlamePolicy {
         guard knowsBlame else { return .notUpgraded }
         let waits =

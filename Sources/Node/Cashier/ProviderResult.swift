@@ -26,6 +26,8 @@ public struct ProviderResult: Sendable {
         case funds
         /// The merchant's account, or this node's address or keys.
         case account
+        /// The payout fails, and the queue has stopped because many have. See `FailureRun`.
+        case run
     }
 
     /// The error of a call whose outcome is unknown because of the account: the merchant's keys
@@ -35,8 +37,14 @@ public struct ProviderResult: Sendable {
     static let briefOutageError = ErrorCode.frozen
     /// The error of a refund or payout that is rejected with a code that is not known to be final.
     public static let unlistedError = ErrorCode.mismatch
+    /// The error of a payout that does not go on because of its payee. Its outcome is not known.
+    static let payeeError = ErrorCode.exists
     /// How the text of an `accountError` begins after a run of failures. Cases store it.
     static let outage = "call after call fails"
+    /// The same for `Blame.run`.
+    static let failures = "payout after payout fails, so the others wait"
+    /// The `reason` of a payout that has failed because the merchant has cancelled it.
+    static let cancelled = "CANCELLED"
     /// The error of a call that has got no turn, or that the provider has rejected as too frequent.
     public static let busyError = ErrorCode.full
     public static let noTurn = CoreAnswer.error(busyError, "too many calls wait for the provider")

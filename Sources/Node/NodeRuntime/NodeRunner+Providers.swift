@@ -26,7 +26,7 @@ extension NodeRunner {
             ?? PaymentProviders(gates: gates)
     }
 
-    var providerAccounts: [ProviderAccount] {
+    package var providerAccounts: [ProviderAccount] {
         shared.providers.value.accounts.filter { $0.key == $0.value.names[0] }
             .sorted { $0.key < $1.key }.map(\.value)
     }
@@ -62,6 +62,11 @@ extension NodeRunner {
         var results: [(name: String, problems: [String], warnings: [String])] = []
         for (name, warnings, task) in probes { results.append((name, await task.value, warnings)) }
         return results
+    }
+
+    /// Returns the accounts whose payouts a run of failures has stopped. Each now tries one.
+    package func retryStoppedPayouts() -> [String] {
+        providerAccounts.filter { shared.accountQueues.probePayouts(of: $0) }.map { $0.names[0] }
     }
 
     /// Each account is shown under its first name.

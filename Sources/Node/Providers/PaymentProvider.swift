@@ -15,6 +15,7 @@ package protocol PaymentProvider: Sendable {
     /// See `ProviderAccount`.
     static var refundGapMs: Int64 { get }
     static var renewsLinks: Bool { get }
+    static var payoutWindowMs: Int64? { get }
 
     init(_ settings: inout ProviderSettings) throws
 
@@ -42,6 +43,7 @@ package protocol PaymentProvider: Sendable {
 extension PaymentProvider {
     package static var refundGapMs: Int64 { 0 }
     package static var renewsLinks: Bool { false }
+    package static var payoutWindowMs: Int64? { nil }
     package var warnings: [String] { [] }
 
     /// Queries trades that do not exist, and returns what is wrong with the replies.

@@ -25,6 +25,9 @@ package struct PaymentProviders: Sendable {
     package init(_ text: String, gates: AccountGates, waitsByDefault: Bool) throws {
         self.gates = gates
         let bytes = Array(text.utf8.dropFirst(text.unicodeScalars.first == "\u{feff}" ? 3 : 0))
+        if let fault = bytes.withUnsafeBytes({ Self.syntaxFault($0) }) {
+            throw ProviderError(fault)
+        }
         guard let all = ProviderJSON(bytes)?.fields, (1...64).contains(all.count) else {
             throw ProviderError(
                 #"expected JSON with 1 to 64 providers, such as {"wx": {"format": "wechatpay", …}}"#
@@ -63,6 +66,7 @@ package struct PaymentProviders: Sendable {
                 byKey[account]?.payoutsWait = settings.waitsForFunds
                 byKey[account]?.refundGapMs = format.refundGapMs
                 byKey[account]?.renewsLinks = format.renewsLinks
+                byKey[account]?.payoutWindowMs = format.payoutWindowMs
                 byName[name] = try format.init(&settings)
                 if let key = settings.unread.keys.min() {
                     throw ProviderError("its format has no key '\(key.prefix(24))'")
@@ -74,6 +78,25 @@ package struct PaymentProviders: Sendable {
         for account in byKey.values {
             for name in account.names { accounts[name] = account }
         }
+    }
+
+    /// Where an object stops being JSON, and why. It repeats none of the text, which has secrets.
+    private static func syntaxFault(_ bytes: UnsafeRawBufferPointer) -> String? {
+        var scanner = JSONScanner(bytes)
+        guard bytes.first(where: { $0 > 0x20 }) == UInt8(ascii: "{"),
+            scanner.value() == nil || !scanner.isAtEnd
+        else { return nil }
+        let end = min(scanner.offset, bytes.count)
+        let last = bytes[..<end].lastIndex { $0 > 0x20 }
+        let next = bytes[end...].firstIndex { $0 > 0x20 }
+        var (place, cause) = (next ?? end, "a quote, comma, colon or bracket is missing or wrong")
+        if let last, let next, bytes[last] == UInt8(ascii: ","), "}]".utf8.contains(bytes[next]) {
+            (place, cause) = (last, "remove the comma before the closing bracket")
+        } else if next == nil {
+            cause = "the text ends before its closing bracket"
+        }
+        let line = 1 + bytes[..<place].count { $0 == 0x0a }
+        return "expected JSON, but in line \(line) it is not: \(cause)"
     }
 }
 

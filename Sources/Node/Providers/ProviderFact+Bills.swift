@@ -39,3 +39,10 @@ extension ProviderFact {
         }
     }
 }
+
+extension BillDownload {
+    package func bill(of day: BillDay) throws -> Bill {
+        try content.map { try Bill(content: $0, day: day.description) }
+            ?? Bill(emptyOn: day.number, kinds: hasPayouts ? [.payout] : [.payment, .refund])
+    }
+}

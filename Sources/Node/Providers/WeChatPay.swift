@@ -23,6 +23,8 @@ struct WeChatPay: PaymentProvider {
 
     static let refundGapMs: Int64 = 60_000
     static let renewsLinks = true
+    /// A query finds the transfers of the last 30 days, whose first may count as a whole day.
+    static let payoutWindowMs: Int64? = 29 * 86_400_000
 
     private let name: String
     private let merchant: String

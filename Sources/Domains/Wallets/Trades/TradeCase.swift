@@ -24,6 +24,8 @@ public enum TradeCase: String, CaseIterable, Sendable {
     case bill, paused
     /// The provider rejects the merchant, and not only one trade.
     case account
+    /// The provider keeps rejecting one payee's payouts. It needs `ProtocolVersion.payeeBlame`.
+    case payee
 
     // About orders.
     /// See `ClearingCase`.
@@ -56,6 +58,9 @@ public enum TradeCase: String, CaseIterable, Sendable {
         case .bill: "book the bill if all its lines are this cluster's, or dismiss it"
         case .paused: "book the bills if this is the live cluster, or dismiss it to release now"
         case .account: "correct the account at the provider; the next success closes the case"
+        case .payee:
+            "have the payee mend their account; or resolve each payout as failed, "
+                + "or close one that the provider has"
         case .unassigned: "book it with its ORDERS or FROM a wallet, or dismiss it to write it off"
         case .rejected:
             "retry it, book it to the buyer's WALLET or with the TRANSACTION that you have paid, "

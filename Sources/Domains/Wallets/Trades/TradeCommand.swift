@@ -88,7 +88,7 @@ public enum TradeCommand: CaseIterable, Sendable {
         case .close:
             Self.spec(
                 "payment.close", [Self.id], .post("/v1/payments/{id}/close"),
-                "Closes a payment, unless it has been paid.")
+                "Closes a payment, or cancels a payout at its provider, unless it has been paid.")
         case .refund:
             Self.spec(
                 "payment.refund", [Self.id, Self.request, Self.fen],

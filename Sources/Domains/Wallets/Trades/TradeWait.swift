@@ -22,6 +22,13 @@ public enum TradeWait: Equatable, Sendable {
     case earlierAttempt
     /// A query about it has failed. If the next one fails too, it is stuck.
     case unanswered
+    /// The provider rejects its payee, and not the account. The payee has one case for all such
+    /// payouts. It needs `ProtocolVersion.payeeBlame`.
+    case payee
+    /// It is older than the trades that the provider's queries find, so only the bills can tell.
+    case tooOld
+    /// The same, and its `actor` has found no payment on the bills. A second person must agree.
+    case secondPerson
     /// A cause that is only shown to an operator.
     case other(String)
 
@@ -36,7 +43,7 @@ public enum TradeWait: Equatable, Sendable {
         guard !text.isEmpty else { return nil }
         let known: [Self] = [
             .paused, .account, .stopped, .resolving, .retry, .funds, .payment, .frozen,
-            .earlierAttempt, .unanswered,
+            .earlierAttempt, .unanswered, .payee, .tooOld, .secondPerson,
         ]
         self = known.first { $0.stored == text } ?? .other(text)
     }
@@ -54,6 +61,9 @@ public enum TradeWait: Equatable, Sendable {
         case .frozen: "its wallet is frozen"
         case .earlierAttempt: "an earlier attempt may still reach the provider"
         case .unanswered: "the provider gives no reply to the last query"
+        case .payee: "the provider does not go on with this payee's payouts"
+        case .tooOld: "it is too old for the provider's queries; look for it on the bills"
+        case .secondPerson: "one person has found it on no bill; a second must resolve it as failed"
         case .other(let text): text
         }
     }
@@ -66,8 +76,9 @@ public enum TradeWait: Equatable, Sendable {
     /// True if an operator has to look at this one trade.
     var needsCase: Bool {
         switch self {
-        case .stopped, .resolving, .other: true
-        case .paused, .account, .retry, .funds, .payment, .frozen, .earlierAttempt, .unanswered:
+        case .stopped, .resolving, .tooOld, .secondPerson, .other: true
+        case .paused, .account, .retry, .funds, .payment, .frozen, .earlierAttempt, .unanswered,
+            .payee:
             false
         }
     }

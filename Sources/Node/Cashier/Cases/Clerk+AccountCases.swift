@@ -3,7 +3,7 @@ import EdgeTypes
 import Wallets
 
 /// An account has one case, however many trades its provider rejects or leaves without a reply.
-/// Payouts that wait for funds have another.
+/// Payouts that wait for funds have another, and so has each payee whom it keeps rejecting.
 extension Clerk {
     /// While the trouble lasts, each node's next probe renews the case within this time.
     private static let renewalMs: Int64 = 60_000
@@ -25,6 +25,21 @@ extension Clerk {
             .account, id: accountCaseID(record.provider, topic), provider: record.provider, fen: 0,
             reason: "\(summary): \(reason)")
         (new.about, new.timeMs) = (record.id, cashier.nowMs)
+        try renew(new)
+    }
+
+    /// A case outlives the erasure of a user, so it has only the end of the payee's account.
+    func openPayeeCase(about payout: Outgoing, _ reason: String) throws {
+        let (key, account) = (cashier.account(of: payout.provider).key, payout.account)
+        let payee = account.count > 8 ? "…\(account.suffix(6))" : account
+        var new = CashierCase(
+            .payee, id: cashier.id(.case, ["payee", key, account]), provider: payout.provider,
+            fen: 0, reason: "the payouts to \(payee) do not go on: \(reason.prefix(200))")
+        (new.about, new.timeMs) = (payout.id, cashier.nowMs)
+        try renew(new)
+    }
+
+    private func renew(_ new: CashierCase) throws {
         try change(add(new)) {
             // A crowd's rejections must not all write to one shard.
             guard !$0.isOpen || abs(new.timeMs - $0.timeMs) > 10_000 else { return }

@@ -15,6 +15,10 @@ extension Clerk {
                 try hold(rejected: find(Repayment.self, known.about), for: known.id)
             }
         case .account: if try hasRecovered(known) { try close(known) }
+        case .payee:
+            // A further payout of that payee opens it again.
+            let payout = try find(Outgoing.self, known.about)
+            if !payout.isOpen || !payout.parameters.isEmpty { try close(known) }
         case .unknownPayment, .noWallet, .maybeRecorded, .conflict:
             if let fact = known.fact { try book(fact) }
         case .maybeTwice: try review(doubt: known)
@@ -115,7 +119,7 @@ extension Clerk {
             (bill.isOnce, bill.dayStartMs) = (true, known.timeMs)
             try add(bill)
             try close(known, by: decision)
-        case .unknownPayment, .noWallet, .maybeRecorded, .conflict, .maybeTwice, .account:
+        case .unknownPayment, .noWallet, .maybeRecorded, .conflict, .maybeTwice, .account, .payee:
             guard var fact = known.fact else {
                 throw Rejection(
                     .badArgument, "case \(known.id) has nothing to book; \(known.problem.action)")

@@ -20,6 +20,8 @@ extension Cashier {
                 try clerk.reading { try clerk.show(clerk.find(id, for: user)) }
             }
         case .check: return check(id)
+        case .close where Trade.kind(ofID: id) == .payout:
+            return showing { try $0.cancel($0.find(Outgoing.self, id)).trade }
         case .close: return showing { try $0.close(payment: id).trade }
         case .refund:
             let (request, fen) = (try given.requestID(), try given.fen(at: 2, "fen"))

@@ -36,6 +36,11 @@ extension Clerk {
         } else if let result = try providersOutcome(of: held, wanted: outcome) {
             _ = try take(result, for: held)
         } else {
+            if outcome == .failed, isBeyondWindow(held),
+                try held.attempts > 0 || gap(before: held) != nil
+            {
+                try requireSecondPerson(actor, toFail: held)
+            }
             var next = held
             next.actor = actor
             if outcome == .failed {
@@ -55,6 +60,24 @@ extension Clerk {
         return ended
     }
 
+    /// `PAYMENT.CLOSE` of a payout. Its money returns only once the provider reports it as cancelled.
+    func cancel(_ held: Outgoing) throws -> Outgoing {
+        precondition(held.kind == .payout)
+        guard held.isOpen, held.reason.isEmpty, held.transaction.isEmpty else {
+            return try send(held)
+        }
+        let found = held.attempts == 0 ? ProviderResult(.absent) : try ask(.query, held)
+        switch found.state {
+        case .absent:
+            throw Rejection(
+                .mismatch, "the provider does not have payout \(held.id); resolve it as failed")
+        case .succeeded, .failed: return try take(found, for: held)
+        case .pending, .incomplete:
+            let result = try ask(.close, held)
+            return try take(result.state == .absent ? found : result, for: held)
+        }
+    }
+
     /// Nil if the operator may decide.
     private func providersOutcome(of held: Outgoing, wanted: Trade.State) throws -> ProviderResult?
     {
@@ -70,7 +93,8 @@ extension Clerk {
         }
         if case .success(let result) = reply, result.state != .absent {
             guard result.state == .succeeded || result.state == .failed else {
-                throw Rejection(.mismatch, "the provider is still working on \(name)")
+                let advice = held.kind == .payout ? "; PAYMENT.CLOSE asks it to cancel" : ""
+                throw Rejection(.mismatch, "the provider is still working on \(name)" + advice)
             }
             if held.attempts == 0, let problem = try reserve(held) {
                 throw Rejection(.mismatch, problem)

@@ -54,7 +54,7 @@ extension Clerk {
         let result: ProviderResult
         do { result = try ask(.query, held) } catch let rejection as Rejection {
             // Its last attempt was turned away, so it is not stuck. The same id is safe to send.
-            if held.trade.isInLine { return try sendUnlessPaused(held) }
+            if held.trade.isInLine, !isBeyondWindow(held) { return try sendUnlessPaused(held) }
             guard !rejection.isBusy, !rejection.isOfAccount else { throw rejection }
             var next = held
             if isQuiet(held), try !isInTrouble(held.provider) {
@@ -80,6 +80,9 @@ extension Clerk {
             return try take(ifPossible { try ask(.close, held) } ?? result, for: held)
         }
         switch result.state {
+        // Sent again, it could be paid twice, or be rejected although it was paid.
+        case .absent where isBeyondWindow(held):
+            return held.waiting == .secondPerson ? held : try wait(held, for: .tooOld)
         case .absent:
             let restMs =
                 held.waiting == .resolving
@@ -119,6 +122,7 @@ extension Clerk {
         (next.state, next.attempts, next.sentMs) = (.pending, held.attempts + 1, cashier.nowMs)
         let over: [TradeWait?] = [
             .paused, .stopped, .resolving, .payment, .frozen, .earlierAttempt, .unanswered,
+            .payee,
         ]
         if over.contains(next.waiting) || held.trade.isInLine { next.waiting = nil }
         do {
@@ -147,6 +151,14 @@ extension Clerk {
             return isEarly ? try postpone(next, for: .payment) : next
         case .failure(let rejection) where rejection.isOfAccount:
             return try postpone(next, for: .retry)
+        case .failure(let rejection) where rejection.isOfPayee:
+            if next.attempts >= Self.quietAttempts {
+                try ifPossible { try openPayeeCase(about: next, rejection.text) }
+            }
+            // It leaves the line, and its attempts grow further apart.
+            var parked = next
+            parked.waiting = .payee
+            return try put(parked, over: next) ?? find(Outgoing.self, held.id)
         case .failure(let rejection):
             guard next.attempts >= Self.quietAttempts, try !isInTrouble(held.provider) else {
                 throw rejection
@@ -159,12 +171,12 @@ extension Clerk {
     ///
     /// - Parameter held: the trade before that attempt.
     private func cause(ofWaitAfter result: ProviderResult, for held: Outgoing) -> TradeWait? {
-        // Another node, or this one at another time, may not have been refused.
+        // A rejection says nothing about an earlier attempt that is still inside the provider.
         let rest: TradeWait? = result.state == .absent && !isQuiet(held) ? .earlierAttempt : nil
         return switch (result.blame, cashier.policy(for: held.trade)) {
         case (.funds, .notUpgraded): .account
         case (_, .notUpgraded): nil
-        case (.trade, _): result.isAmbiguous && held.kind == .payout ? rest : nil
+        case (.trade, _), (.run, _): rest
         case (.payment, _): .payment
         case (.funds, _): .funds
         case (.account, .waits): result.state == .absent ? .retry : nil
@@ -274,10 +286,5 @@ extension Clerk {
                 throw Rejection(.unknown, rejection.text)
             }
         }
-    }
-
-    /// True if no attempt can still be on its way to the provider.
-    func isQuiet(_ held: Outgoing) -> Bool {
-        held.attempts == 0 || cashier.nowMs - held.sentMs >= cashier.quietMs
     }
 }

@@ -108,7 +108,8 @@ extension Clerk {
     func close(payment id: String) throws -> Payment {
         let trade = try find(id)
         guard let payment = Payment(trade) else {
-            throw Rejection(.badArgument, "\(id) is a \(trade.kind); only a payment can be closed")
+            throw Rejection(
+                .badArgument, "\(id) is a \(trade.kind); only a payment or a payout can be closed")
         }
         return payment.isOpen ? try poll(payment, isClosing: true) : payment
     }

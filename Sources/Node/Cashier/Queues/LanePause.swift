@@ -1,4 +1,3 @@
-import EdgeTypes
 import Wallets
 
 /// Decides from the provider's replies whether one lane of one node stops, and what may pass then.
@@ -23,55 +22,35 @@ struct LanePause {
         case throttled
     }
 
-    /// While the account cannot cover its oldest payout, smaller ones may take that payout's amount
-    /// in all. The account held less, so anything beyond it is new money, which the oldest gets first.
-    private struct Shortage {
-        var oldestFen: Fen
-        /// The last amount that was too much.
-        var tooMuchFen: Fen
-        var passedFen: Fen = 0
-        var sinceMs: Int64
-    }
-
-    private static let probeIntervalMs: Int64 = 5_000
+    static let probeIntervalMs: Int64 = 5_000
     /// The account is at fault after this many refusals in a row, or failures of different trades.
     private static let refusalLimit = 3
     private static let failureLimit = 5
-    /// Quotas are daily, so a payout above its quota does not stop the smaller ones for good.
-    private static let allowanceMs: Int64 = 86_400_000
-    /// After a shortage, this many accepted payouts allow one more at a time. So money that covers
-    /// only some goes to the oldest.
-    private static let acceptedPerPlace = 4
 
-    /// Set during a pause. From this time on, one call may try again.
-    private(set) var probeMs: Int64?
+    var payees = PayeeEvidence()
+    var run = FailureRun()
+    var shortages = Shortages()
+    private var faultProbeMs: Int64?
     /// Since when the account has been at fault.
     private(set) var faultMs: Int64?
     /// True if the last error may be the trade's own. Only another trade can show that.
     private var isVague = false
+    /// True if it may also be that of the few payees who have failed so far.
+    private var isNarrow = false
     private var refusals = 0
     private var failed: Set<String> = []
-    private var shortage: Shortage?
-    private var overtaker: String?
-    private var acceptedSinceShortage: Int?
+
+    /// Set during a pause. From this time on, one call may try again.
+    var probeMs: Int64? { run.probeMs.map { max($0, faultProbeMs ?? $0) } ?? faultProbeMs }
 
     var isAccountAtFault: Bool {
         refusals >= Self.refusalLimit || failed.count >= Self.failureLimit
     }
 
-    var isInDoubt: Bool { isAccountAtFault && isVague }
+    var isInDoubt: Bool { isAccountAtFault && isVague && run.probeMs == nil }
 
     /// The most calls under way.
-    var places: Int {
-        probeMs != nil ? 1 : acceptedSinceShortage.map { 1 + $0 / Self.acceptedPerPlace } ?? .max
-    }
-
-    /// The largest payout that may pass between two probes.
-    var passingFen: Fen {
-        shortage.map { min($0.tooMuchFen - 1, $0.oldestFen - $0.passedFen) } ?? 0
-    }
-
-    mutating func letPass(_ id: String) { overtaker = id }
+    var places: Int { probeMs == nil || (isInDoubt && isNarrow) ? shortages.places : 1 }
 
     /// - Parameter mayPause: false for the calls of buyers, which are never held back.
     mutating func record(
@@ -81,26 +60,26 @@ struct LanePause {
         if policy != .notUpgraded { count(reply, id: trade.id) }
         faultMs = isAccountAtFault ? faultMs ?? nowMs : nil
         guard mayPause else { return }
-        let hasOvertaken = overtaker == trade.id
-        if hasOvertaken { overtaker = nil }
-        switch reply {
-        case _ where isAccountAtFault:
-            (probeMs, shortage) = (nowMs + Self.probeIntervalMs, nil)
-        case .short where hasOvertaken: shortage?.tooMuchFen = trade.fen
-        case .accepted where hasOvertaken, .silent where hasOvertaken,
-            .unlisted where hasOvertaken:
-            shortage?.passedFen += trade.fen
-        case _ where hasOvertaken: break
-        case .short:
-            probeMs = nowMs + Self.probeIntervalMs
-            if policy != .notUpgraded { lack(trade.fen, nowMs: nowMs) }
-        case .accepted:
-            acceptedSinceShortage = shortage == nil ? acceptedSinceShortage.map { $0 + 1 } : 0
-            (probeMs, shortage) = (nil, nil)
-        case .rejected where wasAtFault: probeMs = nil
-        case .rejected, .refused, .silent, .unlisted, .ambiguous, .throttled:
-            if probeMs != nil { probeMs = nowMs + Self.probeIntervalMs }
+        let nextMs = nowMs + Self.probeIntervalMs
+        guard !isAccountAtFault else {
+            faultProbeMs = nextMs
+            return shortages.removeAll()
         }
+        if policy != .notUpgraded { shortages.record(reply, about: trade, nowMs: nowMs) }
+        switch reply {
+        case .short: faultProbeMs = policy == .notUpgraded ? nextMs : nil
+        case .accepted: faultProbeMs = nil
+        case .rejected where wasAtFault: faultProbeMs = nil
+        case .rejected, .refused, .silent, .unlisted, .ambiguous, .throttled:
+            if faultProbeMs != nil { faultProbeMs = nextMs }
+        }
+    }
+
+    /// Takes a reply that was its payee's fault, so it says nothing about the account. It has used up
+    /// the probe of a retry, but not that of the trades that have not been tried.
+    mutating func recordPayeesFault(nowMs: Int64) {
+        guard isAccountAtFault else { return }
+        (isVague, faultProbeMs) = (true, nowMs + Self.probeIntervalMs)
     }
 
     private mutating func count(_ reply: Reply, id: String) {
@@ -110,14 +89,9 @@ struct LanePause {
         case .silent, .unlisted: if failed.count < Self.failureLimit { failed.insert(id) }
         case .throttled: return
         }
-        isVague = reply == .unlisted || reply == .ambiguous
-    }
-
-    private mutating func lack(_ fen: Fen, nowMs: Int64) {
-        var next = Shortage(oldestFen: fen, tooMuchFen: fen, sinceMs: nowMs)
-        if let known = shortage, nowMs - known.sinceMs < Self.allowanceMs {
-            (next.passedFen, next.sinceMs) = (known.passedFen, known.sinceMs)
-        }
-        shortage = next
+        isNarrow = reply != .silent && payees.isNarrow
+        isVague =
+            reply == .unlisted || reply == .ambiguous
+            || (reply == .refused && (isNarrow || payees.isRepeated))
     }
 }

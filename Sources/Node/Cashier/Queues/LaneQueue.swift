@@ -8,6 +8,7 @@ struct LaneQueue<Listener, Waiter> {
     /// A running procedure that waits for a turn.
     struct Call {
         let id: String
+        let provider: String
         let listener: Listener
         let waiter: Waiter
         /// True if the turn is kept for a call that follows.
@@ -24,8 +25,6 @@ struct LaneQueue<Listener, Waiter> {
     private enum Rank: Int, CaseIterable { case call, check, payout, last }
 
     private static var patienceMs: Int64 { 1_500 }
-    /// Further due trades are dropped, since their shards name them again.
-    private static var dueLimit: Int { 100_000 }
     /// A procedure that hangs loses its turn and its place after this time.
     private static var leaseMs: Int64 { 30_000 }
 
@@ -41,44 +40,36 @@ struct LaneQueue<Listener, Waiter> {
     /// True once the provider has rejected a refund because of another of the same payment.
     private var spacesRefunds = false
     private var calls: ArraySlice<Call> = []
-    private var checks = DueList()
+    private var checks = DueList<Listener>()
     /// Polls and retries.
-    private var last = DueList()
+    private var last = DueList<Listener>()
     /// Since when each trade is being checked, and since when each has an unused turn.
     private var checking: [String: Int64] = [:]
     private var turns: [String: Int64] = [:]
     private var grantCount = 0
-
-    private struct DueList {
-        private var items: ArraySlice<(id: String, listener: Listener)> = []
-        private var ids: Set<String> = []
-
-        var count: Int { items.count }
-
-        mutating func add(_ id: String, _ listener: Listener) {
-            if count < dueLimit, ids.insert(id).inserted { items.append((id, listener)) }
-        }
-
-        mutating func removeFirst() -> (id: String, listener: Listener)? {
-            guard let first = items.popFirst() else { return nil }
-            ids.remove(first.id)
-            return first
-        }
-    }
 
     init(_ lane: CallLane) { self.lane = lane }
 
     var dueCount: Int { checks.count + checking.count }
     private var hasRecords: Bool {
         checks.count + last.count + payouts.namedCount > 0
-            || payouts.oldest(upToFen: pause.passingFen) != nil
+            || shortages.contains {
+                payouts.oldest(of: $0.key, upToFen: $0.value.passingFen) != nil
+            }
     }
+
+    private var shortages: [String: Shortages.Shortage] { pause.shortages.byName }
+    private var isFunded: (_ provider: String) -> Bool { { [shortages] in shortages[$0] == nil } }
 
     func isChecking(_ id: String) -> Bool { checking[id] != nil }
 
     mutating func add(_ due: TradeDue, from listener: Listener) {
         guard !isChecking(due.id) else { return }
-        if due.isPoll { last.add(due.id, listener) } else { checks.add(due.id, listener) }
+        if due.isPoll {
+            last.add(due.id, of: due.provider, listener)
+        } else {
+            checks.add(due.id, of: due.provider, listener)
+        }
     }
 
     mutating func add(_ waiting: WaitingPayouts, from listener: Listener, nowMs: Int64) {
@@ -86,7 +77,9 @@ struct LaneQueue<Listener, Waiter> {
         rest.next.removeAll { isChecking($0.id) }
         rest.bySize.removeAll { isChecking($0.id) }
         payouts.replace(rest, from: listener, nowMs: nowMs)
-        for id in waiting.retries where !isChecking(id) { last.add(id, listener) }
+        for id in waiting.retries where !isChecking(id) {
+            last.add(id, of: waiting.provider, listener)
+        }
     }
 
     /// - Parameter isInLine: true for a payout that must not overtake those that wait.
@@ -99,16 +92,17 @@ struct LaneQueue<Listener, Waiter> {
         let servedInTime = Int(pacer.perSecond * Double(Self.patienceMs) / 1_000) + 1
         guard calls.count < min(places.calls, pacer.isPacing ? servedInTime : .max),
             !lane.sends || pause.isInDoubt || call.sinceMs >= pause.probeMs ?? .min,
-            !isInLine || payouts.namedCount == 0
+            call.sinceMs >= shortages[call.provider]?.probeMs ?? .min,
+            !isInLine || !payouts.namesAny(where: { $0 == call.provider || shortages[$0] == nil })
         else { return reject(call, into: &actions) }
         calls.append(call)
     }
 
     private mutating func reject(_ call: Call, into actions: inout [Action]) {
         if call.isDeferrable, call.isRetry {
-            last.add(call.id, call.listener)
+            last.add(call.id, of: call.provider, call.listener)
         } else if call.isDeferrable {
-            checks.add(call.id, call.listener)
+            checks.add(call.id, of: call.provider, call.listener)
         }
         actions.append(.reject(call.waiter))
     }
@@ -126,12 +120,16 @@ struct LaneQueue<Listener, Waiter> {
 
     mutating func endCheck(of id: String, nowMs: Int64) {
         checking[id] = nil
+        pause.shortages.end(id)
         returnTurn(of: id, nowMs: nowMs)
     }
 
     mutating func removeStale(nowMs: Int64) {
         payouts.removeStale(nowMs: nowMs)
-        for (id, sinceMs) in checking where nowMs - sinceMs > Self.leaseMs { checking[id] = nil }
+        for (id, sinceMs) in checking where nowMs - sinceMs > Self.leaseMs {
+            checking[id] = nil
+            pause.shortages.end(id)
+        }
         for (id, sinceMs) in turns where nowMs - sinceMs > Self.leaseMs {
             returnTurn(of: id, nowMs: nowMs)
         }
@@ -150,40 +148,58 @@ struct LaneQueue<Listener, Waiter> {
             let pausedMs = (pause.probeMs ?? nowMs) - nowMs
             // An operator's or a notification's query does not wait for the end of a pause.
             let mayAsk = pause.probeMs != nil && !lane.sends && !calls.isEmpty
-            let smaller =
-                pausedMs > 0 && pacer.running == 0 ? payouts.oldest(upToFen: pause.passingFen) : nil
             let untried =
                 pause.isInDoubt ? [Rank.call, .check, .payout].first { isWaiting($0) } : nil
-            let mayPass = mayAsk || smaller != nil || untried != nil
+            let mayPass = mayAsk || untried != nil
             var waitMs = max(pacer.waitMs(nowMs: nowMs), mayPass ? 0 : pausedMs)
             if waitMs == 0 {
-                if let smaller {
-                    payouts.remove(smaller.id)
-                    pause.letPass(smaller.id)
-                    beginCheck(smaller, nowMs: nowMs, into: &actions)
-                    continue
-                }
-                if pacer.running < min(places.calls, mayAsk ? .max : pause.places),
-                    let rank = mayAsk ? .call : untried ?? nextRank
-                {
-                    grant(rank, nowMs: nowMs, into: &actions)
-                    continue
+                if pacer.running < min(places.calls, mayAsk ? .max : pause.places) {
+                    if tryUnfunded(nowMs: nowMs, into: &actions) { continue }
+                    if let rank = mayAsk ? .call : untried ?? nextRank {
+                        grant(rank, nowMs: nowMs, into: &actions)
+                        continue
+                    }
                 }
                 // The end of a call or a check usually comes first.
-                waitMs = 1_000
+                waitMs = shortages.values.map { $0.probeMs - nowMs }.filter { $0 > 0 }
+                    .reduce(1_000, min)
             }
             return min(nowMs + waitMs, calls.first.map { $0.sinceMs + Self.patienceMs } ?? .max)
         }
         return .max
     }
 
+    /// Takes a payout of a name that lacks funds, if one may go now.
+    private mutating func tryUnfunded(nowMs: Int64, into actions: inout [Action]) -> Bool {
+        for (name, shortage) in shortages.sorted(by: { $0.key < $1.key })
+        where shortage.tried == nil {
+            let (overtakes, isOwn) = (
+                nowMs < shortage.probeMs, { (other: String) in other == name }
+            )
+            guard
+                let next =
+                    overtakes
+                    ? payouts.oldest(of: name, upToFen: shortage.passingFen)
+                    : checks.removeFirst(where: isOwn) ?? payouts.removeOldest(where: isOwn)
+                        ?? last.removeFirst(where: isOwn)
+            else { continue }
+            payouts.remove(next.id)
+            beginCheck(next, nowMs: nowMs, into: &actions)
+            if isChecking(next.id) {
+                pause.shortages.begin(next.id, of: name, overtakes: overtakes)
+            }
+            return true
+        }
+        return false
+    }
+
     private func isWaiting(_ rank: Rank) -> Bool {
-        let mayCheck = checking.count < places.checks
+        let (mayCheck, isFunded) = (checking.count < places.checks, isFunded)
         return switch rank {
         case .call: !calls.isEmpty
-        case .check: mayCheck && checks.count > 0
-        case .payout: mayCheck && payouts.namedCount > 0
-        case .last: mayCheck && last.count > 0
+        case .check: mayCheck && checks.hasAny(where: isFunded)
+        case .payout: mayCheck && payouts.namesAny(where: isFunded)
+        case .last: mayCheck && last.hasAny(where: isFunded)
         }
     }
 
@@ -195,15 +211,16 @@ struct LaneQueue<Listener, Waiter> {
 
     private mutating func grant(_ rank: Rank, nowMs: Int64, into actions: inout [Action]) {
         grantCount += 1
+        let isFunded = isFunded
         let next: (id: String, listener: Listener)?
         switch rank {
         case .call:
             let call = calls.removeFirst()
             if call.keepsTurn { keepTurn(for: call.id, nowMs: nowMs) } else { pacer.begin() }
             return actions.append(.proceed(call.waiter))
-        case .check: next = checks.removeFirst()
-        case .payout: next = payouts.removeOldest()
-        case .last: next = last.removeFirst()
+        case .check: next = checks.removeFirst(where: isFunded)
+        case .payout: next = payouts.removeOldest(where: isFunded)
+        case .last: next = last.removeFirst(where: isFunded)
         }
         guard let next else { preconditionFailure("a turn was given to an empty rank") }
         beginCheck(next, nowMs: nowMs, into: &actions)

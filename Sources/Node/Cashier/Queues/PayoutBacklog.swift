@@ -35,11 +35,19 @@ struct ShardPayouts<Listener> {
         }
     }
 
+    /// O(shards).
+    func namesAny(where isWanted: (_ provider: String) -> Bool) -> Bool {
+        namedCount > 0
+            && signals.contains { !$0.value.payouts.next.isEmpty && isWanted($0.key.provider) }
+    }
+
     /// - Complexity: O(shards).
-    mutating func removeOldest() -> (id: String, listener: Listener)? {
+    mutating func removeOldest(where isWanted: (_ provider: String) -> Bool)
+        -> (id: String, listener: Listener)?
+    {
         var oldest: (key: Key, payout: (sinceMs: UnixMs, id: String))?
         for (key, signal) in signals {
-            guard let first = signal.payouts.next.first else { continue }
+            guard let first = signal.payouts.next.first, isWanted(key.provider) else { continue }
             if oldest.map({ first < $0.payout }) ?? true { oldest = (key, first) }
         }
         guard let oldest, let listener = signals[oldest.key]?.listener else { return nil }
@@ -48,9 +56,10 @@ struct ShardPayouts<Listener> {
     }
 
     /// The oldest of the payouts that are named by their size, and are no larger than this.
-    func oldest(upToFen mostFen: Fen) -> (id: String, listener: Listener)? {
+    func oldest(of provider: String, upToFen mostFen: Fen) -> (id: String, listener: Listener)? {
         guard mostFen > 0 else { return nil }
-        let firsts = signals.values.compactMap { signal in
+        let firsts = signals.values.filter { $0.payouts.provider == provider }.compactMap {
+            signal in
             signal.payouts.bySize.first { $0.fen <= mostFen }.map { ($0, signal.listener) }
         }
         return firsts.min { $0.0 < $1.0 }.map { ($0.0.id, $0.1) }
@@ -68,7 +77,7 @@ struct ShardPayouts<Listener> {
     }
 
     /// - Parameter perSecond: nil during a pause.
-    func backlog(perSecond: Double?) -> PayoutBacklog {
+    func backlog(perSecond: Double?, isShort: (_ provider: String) -> Bool) -> PayoutBacklog {
         var backlog = PayoutBacklog()
         for signal in signals.values {
             backlog.count += signal.payouts.count
@@ -76,7 +85,9 @@ struct ShardPayouts<Listener> {
         }
         if backlog.count == 0 {
             backlog.doneInMs = 0
-        } else if let perSecond, !signals.values.contains(where: { $0.payouts.isFrozen }) {
+        } else if let perSecond,
+            !signals.values.contains(where: { $0.payouts.isFrozen || isShort($0.payouts.provider) })
+        {
             backlog.doneInMs = Int64(1_000 * Double(backlog.count) / perSecond)
         }
         return backlog

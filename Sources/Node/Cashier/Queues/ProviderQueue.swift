@@ -32,6 +32,8 @@ public struct ProviderQueue<Listener, Waiter> {
     private var actions: [Action] = []
     /// The last error of each lane whose calls keep failing without a reason that blames anything.
     private var silences: [CallLane: (text: String, atMs: Int64)] = [:]
+    /// The last failure, while a `FailureRun` stops the payouts.
+    private var stop: String?
     private var timerMs = Int64.max
     private var nextSweepMs = Int64.min
 
@@ -63,12 +65,23 @@ public struct ProviderQueue<Listener, Waiter> {
         let queries = self[.payoutQuery]
         let isPaused =
             lane.pause.probeMs != nil || (queries.pause.probeMs != nil && queries.dueCount > 0)
-        return lane.payouts.backlog(perSecond: isPaused ? nil : lane.pacer.perSecond)
+        return lane.payouts.backlog(perSecond: isPaused ? nil : lane.pacer.perSecond) {
+            lane.pause.shortages.byName[$0] != nil
+        }
+    }
+
+    /// Lets payouts that a run of failures has stopped try one at the next `advance`.
+    ///
+    /// - Returns: false if they have not stopped.
+    public mutating func probePayouts(nowMs: Int64) -> Bool {
+        self[.payout].pause.run.probe(nowMs: nowMs)
     }
 
     /// The last error, while the calls about one trade after another fail.
     public func silence(nowMs: Int64) -> String? {
-        silences.values.filter { nowMs - $0.atMs < Self.memoryMs }.max { $0.atMs < $1.atMs }?.text
+        stop
+            ?? silences.values.filter { nowMs - $0.atMs < Self.memoryMs }.max { $0.atMs < $1.atMs }?
+            .text
     }
 
     // MARK: The shards' signals
@@ -96,7 +109,8 @@ public struct ProviderQueue<Listener, Waiter> {
         precondition(trade.isOutgoing)
         lanes[CallLane(.start, trade.kind).rawValue].add(
             .init(
-                id: trade.id, listener: listener, waiter: waiter, keepsTurn: true,
+                id: trade.id, provider: trade.provider, listener: listener, waiter: waiter,
+                keepsTurn: true,
                 isDeferrable: !trade.isInLine, sinceMs: nowMs, isEarly: trade.waiting == .payment,
                 isRetry: trade.waiting == .retry),
             isInLine: trade.isInLine, into: &actions)
@@ -115,16 +129,18 @@ public struct ProviderQueue<Listener, Waiter> {
         let lane = CallLane(call, trade.kind)
         lanes[lane.rawValue].add(
             .init(
-                id: trade.id, listener: listener, waiter: waiter, keepsTurn: false,
+                id: trade.id, provider: trade.provider, listener: listener, waiter: waiter,
+                keepsTurn: false,
                 isDeferrable: lane == .payoutCancel, sinceMs: nowMs),
             isInLine: false, into: &actions)
     }
 
-    /// - Returns: the reply for the procedure. After a run of failures, it blames the account.
+    /// - Returns: the reply for the procedure. It blames the payee or the account if the replies about
+    ///   other trades show whose fault it is.
     @discardableResult
     public mutating func callEnded(
         _ call: ProviderCall, _ trade: Trade, with answer: CoreAnswer, _ policy: BlamePolicy,
-        nowMs: Int64
+        _ rules: PayeeRules = PayeeRules(), nowMs: Int64
     ) -> CoreAnswer {
         let (lane, result) = (CallLane(call, trade.kind), ProviderResult(answer.value))
         let reply = Self.reply(answer, result, in: lane, policy)
@@ -145,7 +161,18 @@ public struct ProviderQueue<Listener, Waiter> {
         self[lane].pacer.end(outcome, nowMs: nowMs)
         // A bill has its own case, and a cancellation fails whenever the payee was quicker.
         guard lane != .books, lane != .payoutCancel else { return answer }
+        if lane == .payout, rules.parksPayees, isOfPayee(reply, result, trade) {
+            self[lane].pause.recordPayeesFault(nowMs: nowMs)
+            if case .error(_, let text) = answer { return .error(ProviderResult.payeeError, text) }
+            return .error(ProviderResult.payeeError, result?.reason ?? "")
+        }
         self[lane].pause.record(reply, about: trade, policy, mayPause: lane.mayPause, nowMs: nowMs)
+        if trade.kind == .payout, var failure = result,
+            continuesStop(call, trade, failure, rules, nowMs: nowMs)
+        {
+            failure.blame = .run
+            return failure.answer
+        }
         guard let faultMs = self[lane].pause.faultMs else {
             silences[lane] = nil
             return answer
@@ -158,6 +185,45 @@ public struct ProviderQueue<Listener, Waiter> {
         return .error(
             isBrief ? ProviderResult.briefOutageError : ProviderResult.accountError,
             "\(ProviderResult.outage); \(text)")
+    }
+
+    private mutating func isOfPayee(
+        _ reply: LanePause.Reply, _ result: ProviderResult?, _ payout: Trade
+    )
+        -> Bool
+    {
+        switch reply {
+        case .accepted: self[.payout].pause.payees.accept(payout)
+        case .refused, .ambiguous, .unlisted:
+            return self[.payout].pause.payees.refuse(payout, namesAccount: reply != .unlisted)
+        case .short:
+            return result?.state == .incomplete && self[.payout].pause.payees.stall(payout)
+        case .rejected, .silent, .throttled: break
+        }
+        return false
+    }
+
+    /// Gives a reply about a payout to the `FailureRun`. True if it is a failure during a stop.
+    private mutating func continuesStop(
+        _ call: ProviderCall, _ payout: Trade, _ result: ProviderResult, _ rules: PayeeRules,
+        nowMs: Int64
+    ) -> Bool {
+        // What becomes of a payout that its payee can confirm, or that staff cancel, is up to them.
+        guard payout.isOpen, payout.attempts > 0, payout.parameters.isEmpty,
+            result.reason != ProviderResult.cancelled
+        else { return false }
+        guard rules.stopsAfterFailures, result.state != .succeeded, result.parameters.isEmpty else {
+            self[.payout].pause.run.end()
+            stop = nil
+            return false
+        }
+        if call == .start { self[.payout].pause.run.send(nowMs: nowMs) }
+        let isRejected = call == .start && result.state == .absent && result.blame == .trade
+        guard isRejected || result.state == .failed else { return false }
+        self[.payout].pause.run.fail(payout, nowMs: nowMs)
+        guard self[.payout].pause.run.probeMs != nil else { return false }
+        stop = "provider \(payout.provider): \(ProviderResult.failures); \(result.reason)"
+        return true
     }
 
     private static func reply(

@@ -53,6 +53,8 @@ struct Rejection: Error {
     var isBusy = false
     /// True if the provider has failed the whole account, which gets one case for that.
     var isOfAccount = false
+    /// True if the provider fails one payee's payouts, and not those of others.
+    var isOfPayee = false
 
     init(_ code: ErrorCode, _ text: String) { (self.code, self.text) = (code, text) }
 

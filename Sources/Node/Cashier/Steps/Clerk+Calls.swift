@@ -57,13 +57,19 @@ extension Clerk {
                     failure.isOfAccount = cashier.knowsBlame
                 case ProviderResult.briefOutageError: failure.isOfAccount = true
                 case ProviderResult.busyError: failure.isBusy = true
+                case ProviderResult.payeeError: failure.isOfPayee = true
                 case ProviderResult.unlistedError: break
                 default: throw rejection
                 }
                 throw failure
             }
-            guard let result = ProviderResult(answer.value) else {
+            guard var result = ProviderResult(answer.value) else {
                 throw Rejection(.unknown, "the provider's reply is malformed")
+            }
+            if result.blame == .run {
+                let reason = "\(ProviderResult.failures); \(result.reason)"
+                try ifPossible { try openAccountCase(about: record, reason) }
+                result.blame = .trade
             }
             return result
         }

@@ -37,6 +37,13 @@ package final class AccountQueues: @unchecked Sendable {
         lock.withLock { queues[account.key]?.silence(nowMs: Self.nowMs) }
     }
 
+    /// Lets payouts that a run of failures has stopped try one, at their shards' next signal.
+    ///
+    /// - Returns: false if the account's payouts have not stopped.
+    package func probePayouts(of account: ProviderAccount) -> Bool {
+        lock.withLock { queues[account.key]?.probePayouts(nowMs: Self.nowMs) ?? false }
+    }
+
     private func queue(for account: ProviderAccount?) -> AccountQueue {
         var queue = AccountQueue()
         queue.configure(account?.limits ?? [:], share: share, loops: loops)

@@ -52,9 +52,7 @@ struct BillRun: Sendable {
     }
 
     private func compare(_ file: BillDownload) throws -> ([ProviderFact], isComplete: Bool) {
-        let bill =
-            try file.content.map { try Bill(content: $0, day: day.description) }
-            ?? Bill(emptyOn: day.number, kinds: file.hasPayouts ? [.payout] : [.payment, .refund])
+        let bill = try file.bill(of: day)
         var facts: [ProviderFact] = []
         let result = try BillComparison(bill, provider: name, in: StoreHistory(store)) { found in
             guard facts.count < Self.differenceLimit,

@@ -22,6 +22,8 @@ struct PaymentProbeCommand: AsyncParsableCommand {
         each node tries its address.
         """
 
+    @Flag(help: "Instead, have each node whose payouts have stopped after failures try one now.")
+    var retry = false
     @OptionGroup var options: AdminOptions
 
     private struct Finding {
@@ -32,6 +34,7 @@ struct PaymentProbeCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if retry { return try await retryPayouts() }
         let findings = Self.findings(try await probeAll())
         if options.json {
             let rows = findings.map { finding -> [String: Any] in
@@ -59,6 +62,39 @@ struct PaymentProbeCommand: AsyncParsableCommand {
             Console.say("\n" + Self.limits)
         }
         guard findings.allSatisfy(\.problems.isEmpty) else { throw Exit.failed }
+    }
+
+    /// A node that cannot be asked does not keep the others from trying.
+    private func retryPayouts() async throws {
+        let client = options.client
+        let cluster = try await client.clusterIfAny()
+        let peers = (cluster?.nodes ?? []).filter { $0.name != cluster?.node }
+        var results = [
+            (
+                cluster?.node ?? "the node",
+                Optional(try await client.require(AdminAPI.retryPayouts).read())
+            )
+        ]
+        for member in peers {
+            // The token is not sent where the network could read it.
+            let peer = client.peer(member)
+            let reply = peer.isPrivate ? try? await peer.require(AdminAPI.retryPayouts).read() : nil
+            results.append((member.name, reply))
+        }
+        if options.json {
+            let rows = results.map { node, reply -> [String: Any] in
+                ["node": node, "providers": reply.map { $0.providers as Any } ?? NSNull()]
+            }
+            try Console.say(json: ["retries": rows])
+        }
+        for (node, reply) in results where !options.json {
+            let names = reply?.providers.joined(separator: ", ")
+            let text =
+                names.map { $0.isEmpty ? "no payouts have stopped" : "tries one payout of \($0)" }
+                ?? "not asked; run this command with its address as --admin"
+            Console.say("\(node): \(text)")
+        }
+        if results.contains(where: { $0.1 == nil }) { throw Exit.failed }
     }
 
     /// The reply of each node, or nil.

@@ -7,7 +7,7 @@ import Wallets
 /// Periods in which the provider refuses the account or one node, fails or hangs. It also takes only
 /// one refund of a payment within `refundGapMs`.
 ///
-/// No mood may make a payout fail.
+/// No mood but `restricted` may make a payout fail.
 final class SimulatedMoods {
     enum Mood {
         /// It rejects new refunds and payouts, and replies to queries.
@@ -19,6 +19,13 @@ final class SimulatedMoods {
         case failing
         /// It makes some calls, and the caller's time runs out.
         case hanging
+        /// An attempt is still inside it when the caller's time runs out, and it rejects the retries
+        /// until then.
+        case slow
+        /// It rejects one wallet's payouts, with a code that suggests the account or with a new one.
+        case rejectingPayee(wallet: String, isListed: Bool)
+        /// It takes new payouts, and each fails.
+        case restricted
     }
 
     static let refundGapMs: Int64 = 2_000
@@ -30,6 +37,8 @@ final class SimulatedMoods {
     private var nowMs: UInt64 { driver.nowNs / 1_000_000 }
     private var mood: Mood?
     private var endMs: UInt64 = 0
+    /// The trades that have an attempt inside the provider.
+    private var arriving: Set<String> = []
     /// By the provider's id of a payment.
     private var lastRefunds: [String: (id: String, atMs: UInt64)] = [:]
 
@@ -45,7 +54,8 @@ final class SimulatedMoods {
         begin(
             clients.pick([
                 .refusing(node: node), .rejectingKeys(node: node), .givingUnlistedCode, .failing,
-                .hanging,
+                .hanging, .slow, .restricted,
+                .rejectingPayee(wallet: clients.pick(clients.userWallets), isListed: node == nil),
             ]),
             forMs: lengthMs)
         clients.later(ms: lengthMs + driver.below(6_000)) { [unowned self] in change() }
@@ -60,11 +70,35 @@ final class SimulatedMoods {
     ///
     /// - Parameter isNew: true if the provider has no trade with this id.
     func intercept(
-        _ call: ProviderCall, _ trade: Trade, from caller: Int, isNew: Bool, perform: () -> Void,
-        reply: @escaping (CoreAnswer) -> Void
+        _ call: ProviderCall, _ trade: Trade, from caller: Int, isNew: Bool,
+        perform: @escaping () -> Void, reply: @escaping (CoreAnswer) -> Void
     ) -> Bool {
         let sends = call == .start && trade.isOutgoing
+        let sendsNew = sends && isNew && trade.account != SimulatedProvider.muteAccount
+        if sendsNew, arriving.contains(trade.id) {
+            reply(ProviderResult(.absent, reason: "DUPLICATE").answer)
+            return true
+        }
         switch nowMs < endMs ? mood : nil {
+        // Earlier protocols have no way to wait for such an attempt.
+        case .slow?
+        where sendsNew && trade.kind == .payout
+            && clients.scenario.firstProtocol >= ProtocolVersion.providerBlame:
+            arriving.insert(trade.id)
+            clients.later(ms: Self.timeoutMs) { [unowned self] in
+                arriving.remove(trade.id)
+                // The cashier may assume that no call is under way for longer than the quiet period.
+                if driver.provider?.isQuiet(trade) == false { perform() }
+            }
+            reply(.error(.unknown, "the call has timed out"))
+        case .restricted? where sendsNew && trade.kind == .payout:
+            driver.provider?.block(trade.id)
+            reply(ProviderResult(.failed, reason: "FAIL").answer)
+        case .rejectingPayee(let wallet, let isListed)?
+        where sendsNew && trade.kind == .payout && trade.wallet == wallet:
+            var result = ProviderResult(.absent, reason: Self.refusal)
+            result.blame = .account
+            reply(isListed ? result.answer : .error(ProviderResult.unlistedError, "NEW_CODE"))
         case .refusing(let node)? where sends && node ?? caller == caller:
             var result = ProviderResult(.absent, reason: Self.refusal)
             result.blame = .account
@@ -77,7 +111,8 @@ final class SimulatedMoods {
         case .hanging?:
             if driver.below(2) == 0 { perform() }
             driver.after(ms: Self.timeoutMs) { reply(.error(.unknown, "the call has timed out")) }
-        case .refusing?, .rejectingKeys?, .givingUnlistedCode?, nil:
+        case .refusing?, .rejectingKeys?, .givingUnlistedCode?, .slow?, .restricted?,
+            .rejectingPayee?, nil:
             guard sends, isNew, trade.kind == .refund, isTooEarly(trade) else { return false }
             reply(.error(ProviderResult.busyError, "429"))
         }

@@ -65,6 +65,9 @@ final class SimulatedProvider {
     /// A coordinator has read its node's clock.
     func noteTime(_ nowMs: UnixMs) { latestMs = max(latestMs, nowMs) }
 
+    /// True if some cashier may have concluded that this attempt can no longer arrive.
+    func isQuiet(_ attempt: Trade) -> Bool { attempt.sentMs + Self.quietMs <= latestMs }
+
     // MARK: The cashier's calls
 
     /// A delayed call arrives even if its node has died, or has stopped waiting for it.
@@ -75,7 +78,7 @@ final class SimulatedProvider {
         if trade.account == Self.muteAccount { mute.insert(trade.id) }
         let isIntercepted = moods?.intercept(
             call, trade, from: node, isNew: trades[trade.id] == nil,
-            perform: { _ = perform(call, trade) }, reply: reply)
+            perform: { [unowned self] in _ = perform(call, trade) }, reply: reply)
         if isIntercepted == true { return }
         guard trade.account != SimulatedLimits.crowdAccount else {
             return reply(perform(call, trade))

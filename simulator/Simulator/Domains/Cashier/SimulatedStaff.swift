@@ -76,7 +76,7 @@ final class SimulatedStaff {
     private func work(on item: Value) {
         let (id, trade) = (item["id"].text ?? "", item["trade"].text ?? "")
         switch TradeCase(rawValue: item["problem"].text ?? "") {
-        case .noReply, .waiting:
+        case .noReply, .waiting, .payee:
             if [.refund, .payout].contains(Trade.kind(ofID: trade)) { return resolve(trade) }
             if item["orders"] != .null { shop.repay(surplus: item) }
         case .rejected: shop.refunds.decide(rejected: item)
