@@ -195,8 +195,12 @@ class Provider:
         """The merchant has been granted larger amounts than the defaults."""
         self.quotas = {}
 
+    def now(self):
+        return datetime.now(timezone(timedelta(hours=8)))
+
     def add(self, kind, identifier, fen, **rest):
         assert re.fullmatch(r"[\w-]{1,32}", identifier)
+        rest.setdefault("at", self.now())
         trade = self.trades.setdefault(identifier, Trade(kind, identifier, fen, **rest))
         self.by_transaction[trade.transaction] = trade
         return trade

@@ -124,6 +124,16 @@ public struct Bill {
         return start(days?.lowerBound ?? 0)..<start((days?.upperBound ?? 0) + 1)
     }
 
+    /// True if the provider's clock, or a late notification, may put this time on another day.
+    func isNearMidnight(_ timeMs: UnixMs) -> Bool {
+        min(abs(timeMs - period.lowerBound), abs(timeMs - period.upperBound)) <= 300_000
+    }
+
+    /// What the merchant's account has gained by the bill's lines.
+    public var netFen: Fen {
+        payments.fen &- refunds.fen &- payouts.fen &- feesFen &- couponsFen
+    }
+
     /// A time as the bills write it.
     static func text(ofMs timeMs: UnixMs) -> String {
         String(CloudEvent.time(timeMs + offsetMs).prefix(19).map { $0 == "T" ? " " : $0 })

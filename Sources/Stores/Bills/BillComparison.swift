@@ -35,10 +35,29 @@ public struct BillComparison {
         /// Of a coupon: true if the books have its payment or refund, so it is not another system's.
         public var isOfKnownLine = false
 
+        /// True if the bill and the books only have it on different sides of a midnight.
+        public var isTiming = false
+
         /// The id under which the line's coupon is booked.
         public var couponID: String {
             String(("coupon:" + id + (payment.isEmpty ? "" : ":" + payment)).prefix(255))
         }
+    }
+
+    /// A trade of the books that agrees with the bill, or differs from it only by time.
+    struct Trace {
+        var kind: Bill.Kind
+        var id: String
+        /// The cashier's id; empty for a payment that has no receipt.
+        var trade = ""
+        var fen: Fen
+        var state: String
+        /// When the provider has moved the money, as far as the books know.
+        var timeMs: UnixMs
+        var createdMs: UnixMs
+        var endedMs: UnixMs
+        /// The amount of the bill's line; negative for a payout that has come back.
+        var billFen: Fen?
     }
 
     /// Clocks differ and notifications are late, so a line may be booked on another day.
@@ -46,6 +65,8 @@ public struct BillComparison {
 
     public private(set) var matched = Bill.Total()
     public private(set) var differences = 0
+    /// Those of the `differences` that are `isTiming`.
+    public private(set) var timingDifferences = 0
     /// Matched payments whose money has not reached its purpose.
     public private(set) var suspended = Bill.Total()
     /// The period's payouts in the books. Only an account's bill lists them.
@@ -53,6 +74,7 @@ public struct BillComparison {
 
     private let bill: Bill
     private let report: (Difference) -> Void
+    private let trace: (Trace) -> Void
     /// By entry of the bill.
     private var isSeen: [Bool]
     /// The fees and coupons of the books, by the ids of their facts.
@@ -65,7 +87,14 @@ public struct BillComparison {
         _ bill: Bill, provider: String, in history: StoreHistory,
         report: @escaping (Difference) -> Void
     ) throws {
-        (self.bill, self.report) = (bill, report)
+        try self.init(bill, provider: provider, in: history, report: report, trace: { _ in })
+    }
+
+    init(
+        _ bill: Bill, provider: String, in history: StoreHistory,
+        report: @escaping (Difference) -> Void, trace: @escaping (Trace) -> Void
+    ) throws {
+        (self.bill, self.report, self.trace) = (bill, report, trace)
         isSeen = Array(repeating: false, count: bill.entries.count)
         try history.asOfOneMoment { history in
             let accounts = try history.rows(TradeCase.open(.bill, limit: 1_000))
@@ -119,7 +148,7 @@ public struct BillComparison {
                 CASE WHEN kind = 'receipt' OR actor = 'provider'
                     THEN coalesce(paid_at, created_at) ELSE created_at END,
                 kind, created_at, coalesce(ended_at, created_at), coalesce(transaction_id, ''),
-                coalesce(reference, '')
+                coalesce(reference, ''), id
             FROM (
                 SELECT id AS wanted FROM (
                     SELECT id FROM trades WHERE provider = ? AND ended_at >= ?
@@ -143,7 +172,8 @@ public struct BillComparison {
             }
         }
         try engine.read(
-            "SELECT payment, fen, 'paid', received_at FROM provider_payments"
+            "SELECT payment, fen, 'paid', received_at, 'receipt', received_at, received_at, '', '', '' "
+                + "FROM provider_payments"
                 + engine.using(index: "provider_payments_by_provider")
                 + " WHERE provider = ? AND received_at >= ?", values
         ) { row in
@@ -153,7 +183,7 @@ public struct BillComparison {
         }
     }
 
-    /// - Parameter row: an id, an amount, a state and a time.
+    /// - Parameter row: with the columns that `read` selects of `trades`.
     /// - Returns: true if the bill has the id.
     @discardableResult
     private mutating func compare(_ kind: Bill.Kind, _ row: any SQLRow) -> Bool {
@@ -166,10 +196,25 @@ public struct BillComparison {
             found.books = (fen, state, Bill.text(ofMs: timeMs))
             return found
         }
-        guard let number = bill.find(kind, row.bytes(0)) ?? findReported(kind, row) else {
-            if hasMoved, bill.kinds.contains(kind), bill.period.contains(timeMs) {
-                add(difference(.notOnBill, nil))
+        let endsLater = kind != .payment && row.integer(6) >= bill.period.upperBound
+        func note(_ found: Difference?, isTiming: Bool = false, billFen: Fen?) {
+            if var found {
+                found.isTiming = isTiming
+                add(found)
+                guard isTiming else { return }
             }
+            trace(
+                Trace(
+                    kind: kind, id: row.text(0), trade: row.text(9), fen: fen, state: state,
+                    timeMs: timeMs, createdMs: row.integer(5), endedMs: row.integer(6),
+                    billFen: billFen))
+        }
+        guard let number = bill.find(kind, row.bytes(0)) ?? findReported(kind, row) else {
+            guard hasMoved, bill.kinds.contains(kind) else { return false }
+            // A refund or payout may have waited for its turn until the next day.
+            note(
+                bill.period.contains(timeMs) ? difference(.notOnBill, nil) : nil,
+                isTiming: endsLater || bill.isNearMidnight(timeMs), billFen: nil)
             return false
         }
         guard !isSeen[number] else { return true }
@@ -177,10 +222,18 @@ public struct BillComparison {
         let entry = bill.entries[number]
         // A payout that has failed comes back on the bill of a later day.
         if kind == .payout, entry.fen == -fen {
-            if state == "failed" { matched.add(fen) } else { add(difference(.state, entry)) }
-        } else if entry.fen != fen || !hasMoved {
-            add(difference(entry.fen != fen ? .amount : .state, entry))
+            if state == "failed" { matched.add(fen) }
+            note(state == "failed" ? nil : difference(.state, entry), billFen: entry.fen)
+        } else if entry.fen != fen {
+            add(difference(.amount, entry))
+        } else if !hasMoved {
+            // The provider takes a payout's money before its payee confirms it, and a refund's before
+            // the bank has it.
+            let isOpen = state == "pending" && kind != .payment
+            let hasLapsed = state == "failed" && kind == .payout && endsLater
+            note(difference(.state, entry), isTiming: isOpen || hasLapsed, billFen: fen)
         } else {
+            note(nil, billFen: fen)
             matched.add(kind == .payment ? fen : -fen)
             if state == "suspense" || state == "due" || state == "unapplied" { suspended.add(fen) }
         }
@@ -197,6 +250,7 @@ public struct BillComparison {
 
     private mutating func add(_ difference: Difference) {
         differences += 1
+        if difference.isTiming { timingDifferences += 1 }
         report(difference)
     }
 }

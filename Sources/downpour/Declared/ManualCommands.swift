@@ -7,6 +7,7 @@ import Foundation
 import Pools
 import Rooms
 import Strictness
+import Wallets
 
 /// Writes the entries of Commands.md from the `CommandSpec`s and their examples, the table of
 /// WebSocket.md from the `MethodSpec`s, the tables of StrictRules.md, or Store.md's table of events.
@@ -21,7 +22,7 @@ package struct ManualCommands: ParsableCommand {
     var methods = false
     @Flag(help: "Take the tables of strict rules instead.")
     var rules = false
-    @Flag(help: "Take the table of events instead.")
+    @Flag(help: "Take the tables of postings and events instead.")
     var events = false
 
     package init() {}
@@ -43,7 +44,9 @@ package struct ManualCommands: ParsableCommand {
             ? StrictRule.Part.allCases.map(Self.ruleBlock)
             : methods
                 ? [Self.methodBlock]
-                : events ? [Self.eventBlock] : Self.sections.map { Self.block($0, examples) }
+                : events
+                    ? [Self.postingBlock, Self.eventBlock]
+                    : Self.sections.map { Self.block($0, examples) }
         guard let update else { return Console.say(blocks.joined(separator: "\n\n")) }
         var page = try String(contentsOfFile: update, encoding: .utf8)
         for block in blocks {
@@ -135,6 +138,12 @@ package struct ManualCommands: ParsableCommand {
     }
 
     /// Types with equal declarations share a row.
+    private static var postingBlock: String {
+        let rows = PostingKind.allCases.map { row(["`\($0.rawValue)`", $0.help]) }
+        let head = [start(["kinds of postings"]), "", "| `kind` | what has moved |", "|---|---|"]
+        return (head + rows + ["", end]).joined(separator: "\n")
+    }
+
     private static var eventBlock: String {
         var lines = [
             start(["event types"]), "", "| type | when | subject | fields of `data` |",

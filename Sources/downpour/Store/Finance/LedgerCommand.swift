@@ -12,7 +12,7 @@ import StoreRetention
 package struct LedgerCommand: ParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "ledger", abstract: "Close the books, and verify their export files.",
-        subcommands: [Verify.self, Close.self])
+        subcommands: [Verify.self, Close.self, LedgerDay.self])
 
     package init() {}
 

@@ -10,6 +10,7 @@ import JSON
 import Procedures
 import Providers
 import StoreQueries
+import Strictness
 import Wallets
 
 /// Compares a provider's daily bill with the store's books.
@@ -26,7 +27,7 @@ package struct ReconcileCommand: AsyncParsableCommand {
             it. What it cannot book becomes a case. Use it only for an account that no other \
             system shares. The exit code is then 1 only if a case remains.
 
-            Exit code 0: no difference; 1: there is one; 65: the bill is damaged; any other code: \
+            Exit code 0: no difference, or with DOWNPOUR_STRICT=0.8 none but by time; 1: there is one; 65: the bill is damaged; any other code: \
             the store could not be read.
             """)
 
@@ -60,7 +61,9 @@ package struct ReconcileCommand: AsyncParsableCommand {
             if book {
                 return try await send(facts + ProviderFact.fees(of: bill, provider: provider))
             }
-            guard result.differences > 0 else { return }
+            let level = (try? Secret.read("STRICT")).flatMap { StrictLevel($0) } ?? .off
+            let excused = Rules(level: level).has(.billTiming) ? result.timingDifferences : 0
+            guard result.differences > excused else { return }
             if result.matched.count == 0 {
                 Console.note(
                     "downpour reconcile: no line matches; is it the bill of '\(provider)'?")
@@ -111,7 +114,7 @@ package struct ReconcileCommand: AsyncParsableCommand {
 
     // MARK: Text
 
-    private static func yuan(_ fen: Fen) -> String {
+    static func yuan(_ fen: Fen) -> String {
         "\(fen < 0 ? "-" : "")¥\(fen.magnitude / 100).\(fen.magnitude / 10 % 10)\(fen.magnitude % 10)"
     }
 
@@ -126,14 +129,11 @@ package struct ReconcileCommand: AsyncParsableCommand {
 
     private func summary(_ bill: Bill, _ result: BillComparison) -> String {
         func text(_ total: Bill.Total) -> String { "\(total.count), \(Self.yuan(total.fen))" }
-        let netFen =
-            bill.payments.fen &- bill.refunds.fen &- bill.payouts.fen &- bill.feesFen
-            &- bill.couponsFen
         var lines = [
             "bill of \(bill.firstDay)"
                 + (bill.lastDay == bill.firstDay ? "" : " to \(bill.lastDay)"),
             "payments: \(text(bill.payments))", "refunds: \(text(bill.refunds))",
-            "fees: \(Self.yuan(bill.feesFen))", "net: \(Self.yuan(netFen))",
+            "fees: \(Self.yuan(bill.feesFen))", "net: \(Self.yuan(bill.netFen))",
             "matched: \(text(result.matched))",
         ]
         if bill.couponsFen != 0 { lines.insert("coupons: \(Self.yuan(bill.couponsFen))", at: 4) }
@@ -144,6 +144,9 @@ package struct ReconcileCommand: AsyncParsableCommand {
             lines.insert("payouts: \(text(bill.payouts))", at: 3)
         } else if result.payouts.count > 0 {
             lines.append("payouts, to compare with the account's bill: \(text(result.payouts))")
+        }
+        if result.timingDifferences > 0 {
+            lines.append("only by time: \(result.timingDifferences)")
         }
         lines.append(
             result.differences == 0 ? "clean: no difference" : "differences: \(result.differences)")
@@ -157,6 +160,7 @@ package struct ReconcileCommand: AsyncParsableCommand {
             $0.add("problem", found.problem.rawValue)
             $0.add("kind", "\(found.kind)")
             $0.add("id", found.id)
+            if found.isTiming { $0.add("timing", flag: true) }
             if let bill = found.bill {
                 $0.add("line", bill.line)
                 $0.add("billFen", bill.fen)
@@ -187,6 +191,7 @@ package struct ReconcileCommand: AsyncParsableCommand {
             $0.add("feesFen", bill.feesFen)
             if bill.couponsFen != 0 { $0.add("couponsFen", bill.couponsFen) }
             $0.add("differences", result.differences)
+            if result.timingDifferences > 0 { $0.add("timing", result.timingDifferences) }
         }
     }
 }
