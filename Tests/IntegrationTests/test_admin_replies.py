@@ -113,6 +113,11 @@ def history(api, send):
     for verb in "Pause", "Resume":
         api.listed("getShowsIdPlan", "pools", id="live", action=verb.lower(), shift="1m")
         api.listed(f"postShowsId{verb}", "pools", id="live")
+        assert bool(api("getShowsIdPause", id="live")["pause"]) == (verb == "Pause")
+    api("postPrizesSet", prize="teapot", fen=9_900)
+    api.listed("getPrizes", "prizes")
+    api("postProvidersRetry")
+    api.listed("getDaysDay", "wallets", day=time.strftime("%F", time.gmtime(time.time() + 28_800)))
     api.listed("getShows", "shows", **{"from": now_ms(), "to": now_ms() + 10**6})
     with contextlib.closing(sqlite3.connect(api("getStore")["sqlite"], timeout=30)) as store, store:
         store.execute("INSERT INTO room_messages VALUES ('live', '1', 'u', 'tea', ?)", [now_ms()])

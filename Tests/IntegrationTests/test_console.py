@@ -168,7 +168,7 @@ def test_a_hidden_tab_sends_no_requests(shared, open_tab):
 
 @pytest.mark.parametrize(("level", "locale", "title", "text"), [
     ("0.4", "zh-CN", "严格级别：0.4", "可能中两次（级别 0.5）"),
-    pytest.param("0.7", "en", "Strict level: 0.7", "All rules are on.", marks=pytest.mark.long)])
+    pytest.param("0.8", "en", "Strict level: 0.8", "All rules are on.", marks=pytest.mark.long)])
 def test_the_overview_names_the_strict_level_and_the_rules_that_are_off(
         start_node, open_tab, level, locale, title, text):
     rules = card(open_tab(start_node(env={"DOWNPOUR_STRICT": level}), locale=locale), title)

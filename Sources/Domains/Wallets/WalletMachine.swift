@@ -71,6 +71,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         if trades.hasFacts { status.snapshotVersion = SnapshotVersion.shields }
         if finance.hasDebtsOrStaff { status.snapshotVersion = SnapshotVersion.shields }
         if !wins.isEmpty { status.snapshotVersion = SnapshotVersion.localWins }
+        if finance.approvalCount > 0 { status.snapshotVersion = SnapshotVersion.boundApprovals }
         guard isPrimary else { return status }
         (status.stuck, status.cases) = (trades.stuck.count, trades.cases.count)
         let hasAsks = !(charges.asks.isEmpty && finance.asks.isEmpty) && !loss.isSuspended
@@ -117,6 +118,10 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             case .staffDecide: try decide(command, &step)
             case .staffList: listStaff(command, &step)
             case .staffMove: moveCounts(command, &step)
+            case .staffBind: try bindTerms(command, &step)
+            case .staffUnbind: unbindTerms(command, &step)
+            case .staffValue: try setPrizeValue(command, &step)
+            case .staffPrizes: listPrizeValues(command, &step)
             case .giftSet: try setGift(command, &step)
             case .giftList: step.reply(command.ticket, catalogue)
             case .giftPay: try payGift(command, &step)
@@ -276,6 +281,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             return applyForgetting(type, record, &step)
         case .debtAnnounced, .debtNoted: return applyDebt(type, record, &step)
         case .staffChanged, .staffForgotten: return applyStaff(type, record)
+        case .termsBound, .termsForgotten, .prizeValued, .prizeForgotten:
+            return applyApproval(type, record)
         case .lossChanged:
             guard let next = LossState(record) else { return false }
             loss = next

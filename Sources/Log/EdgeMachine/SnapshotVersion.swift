@@ -44,6 +44,10 @@ public enum SnapshotVersion {
     public static let runningOrder: UInt32 = 17
     /// Rooms that remember the pools that have left them.
     public static let departedPools: UInt32 = 18
+    /// Rooms whose show is paused.
+    public static let showPauses: UInt32 = 19
+    /// Wallets with the approved terms of rains, or the values of prizes.
+    public static let boundApprovals: UInt32 = 19
     /// Rooms whose rains have a title, a limit and a wallet to show.
     public static let rainDisplays: UInt32 = 18
     /// Pools that owe their totals, what buyers were charged, and pending withdrawals of stock.

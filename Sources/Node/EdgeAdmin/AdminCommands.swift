@@ -20,6 +20,15 @@ enum AdminCommands {
         for command in RoomCommand.allCases {
             add(command.spec, to: router) { arguments in
                 let call = try command.call(arguments, settings: runner.options.rooms)
+                if command == .attach || command == .detach {
+                    let family: PoolFamily = arguments.text("kind") == "rain" ? .rain : .stock
+                    let pool = PoolName(family, arguments.text("id") ?? "")
+                    try await AdminSpending(runner).checkDisplay(of: pool)
+                    if command == .attach {
+                        try await ShowControls(runner: runner)
+                            .admit(pool, to: arguments.text("room") ?? "")
+                    }
+                }
                 return try await AdminLimits(runner).run(
                     amount: { try await AdminAmounts(runner).fen(of: command.spec, arguments) },
                     { await runner.ask(call).named(as: command.spec.reply) })
@@ -30,11 +39,30 @@ enum AdminCommands {
                 if AdminCaller.current.account != nil {
                     try await lookUp(command.spec, arguments, runner)
                 }
+                if command.spec.name == "rain.draw" {
+                    return try await draw(command, arguments, runner)
+                }
                 return try await AdminLimits(runner).run(
                     amount: { try await AdminAmounts(runner).fen(of: command.spec, arguments) },
                     check: { try await AdminPrechecks(runner).check(command.spec, arguments) },
                     { await runner.loops[0].ask(command, arguments).named(as: command.spec.reply) })
             }
+        }
+    }
+
+    private static func draw(
+        _ command: DeclaredCommand, _ given: CommandArguments, _ runner: NodeRunner
+    )
+        async throws -> CoreAnswer
+    {
+        try await BoundApprovals(runner).run(.draw, of: given.name("id")) { round in
+            var arguments = given
+            if let round, given["round"] == nil {
+                var named = ["round": Array("\(round)".utf8), "actor": given.actor.bytes]
+                for key in ["id", "request"] { named[key] = given[key] }
+                arguments = try CommandArguments(command.spec, named: named)
+            }
+            return await runner.loops[0].ask(command, arguments).named(as: command.spec.reply)
         }
     }
 

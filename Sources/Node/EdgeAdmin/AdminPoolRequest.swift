@@ -57,6 +57,19 @@ struct AdminPoolRequest {
     /// The name that the journal keeps with a change.
     var actor: Text64 { header("X-Actor").flatMap { Text64($0.utf8) } ?? "admin" }
 
+    /// For a dry run of `pool apply`: what the file's earlier new pools take from this pool's wallet,
+    /// and how many of them join its room. They are in the query, which an older node ignores.
+    func earlierInFile() throws -> (fen: Fen, pools: Int64)? {
+        guard let fen = request?.query("earlierFen") else { return nil }
+        let query = AdminBody(texts: [
+            "earlierFen": fen, "earlierPools": request?.query("earlierPools") ?? "0",
+        ])
+        return (
+            try query.integer("earlierFen", in: 0...Limits.amountFen) ?? 0,
+            try query.integer("earlierPools", in: 0...1_000_000) ?? 0
+        )
+    }
+
     func arguments() throws -> PoolArguments {
         var given = PoolArguments()
         for argument in declaration.arguments where declaration.place(of: argument) != .path {

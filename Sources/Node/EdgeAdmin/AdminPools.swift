@@ -88,11 +88,17 @@ struct AdminPools: Sendable {
         }
         let reply: CoreAnswer
         do {
-            reply = try await AdminLimits(runner).run(
-                rain: draft?.name,
-                amount: { try await AdminAmounts(runner).fen(of: command, arguments, draft) },
-                check: { try await precheck(command, built, arguments) },
-                { try await send().named(as: command.spec.reply) })
+            if command == .rainAlter || command == .rainResume {
+                reply = try await BoundApprovals(runner).run(
+                    command == .rainAlter ? .alter(arguments) : .resume, of: arguments.pool
+                ) { _ in try await send().named(as: command.spec.reply) }
+            } else {
+                reply = try await AdminLimits(runner).run(
+                    rain: draft?.name, terms: draft?.terms.opensWhenSent == true ? .timely : [],
+                    amount: { try await AdminAmounts(runner).fen(of: command, arguments, draft) },
+                    check: { try await precheck(command, built, arguments) },
+                    { try await send().named(as: command.spec.reply) })
+            }
             try reply.check()
         } catch let problem as AdminProblem {
             guard case .create(_, let new) = built else { throw problem }
@@ -238,6 +244,10 @@ struct AdminPools: Sendable {
             resolved.terms = draft.terms.resolved(
                 from: runner.shared.time.now().wallMs)
             if let problem = resolved.problem { throw AdminProblem(problem) }
+            if let earlier = try input.earlierInFile() {
+                try await AdminPrechecks(runner).check(
+                    new: definition, in: input.fields.text("attach"), after: earlier)
+            }
             return .body(.map([.init("outcome", .text("created"))]))
         }
         // Creating a pool that exists only compares the two definitions.
@@ -255,4 +265,9 @@ struct AdminPools: Sendable {
         case .ok, .body, .outcome, .grab, .reserve: return true
         }
     }
+}
+
+extension PoolTerms {
+    /// True if the opening depends on when the request is carried out.
+    var opensWhenSent: Bool { opensMs == 0 || RelativeTime.isRelative(opensMs) }
 }

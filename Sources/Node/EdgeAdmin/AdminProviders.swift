@@ -14,9 +14,18 @@ package struct ProviderProbes: ReplyRecord, Decodable {
     package var providers: [Provider] = []
 }
 
+/// `POST /v1/providers/retry`.
+package struct RetriedPayouts: ReplyRecord, Decodable {
+    /// The accounts whose payouts had stopped on this node.
+    package var providers: [String] = []
+}
+
 /// Lets an operator try this node's accounts at the payment providers.
 enum AdminProviders {
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
+        routes.serve(AdminAPI.retryPayouts) { _, _ in
+            RetriedPayouts(providers: runner.retryStoppedPayouts())
+        }
         routes.serve(AdminAPI.providers) { _, _ in
             // A query and the download of a new certificate may take 10 s each.
             AdminDeadline.allow(waitMs: 20_000)

@@ -46,9 +46,21 @@ struct AdminReplacement: Sendable {
         trial.onlyChecks = true
         let reply: CoreAnswer
         do {
+            let bound = BoundApprovals(runner)
+            let verdict =
+                family == .rain
+                ? try await bound.judge(.replace(given), of: given.pool).0
+                : BoundApprovals.Verdict()
+            let opensWhenSent =
+                given[.opensMs].map { PoolTerms(opensMs: $0).opensWhenSent } ?? false
             reply = try await AdminLimits(runner).run(
-                rain: given.pool, amount: { try await addedFen(given, old) },
-                check: { try await finish(trial).check() }, { await finish(procedure) })
+                rain: given.pool, terms: opensWhenSent ? .timely : [],
+                amount: { try await addedFen(given, old).map { max($0, verdict.fen ?? 0) } },
+                check: { try await finish(trial).check() },
+                {
+                    try await bound.bindSuccessor(of: old, after: verdict)
+                    return await finish(procedure)
+                })
             try reply.check()
         } catch let problem as AdminProblem {
             if problem.code == "exists" { throw problem.at(.id, .exists) }
@@ -88,7 +100,9 @@ struct AdminReplacement: Sendable {
 
     /// Gives back to the daily limits what the successor has less than the old rain.
     private func moveCounts(from old: Text64, to successor: Text64) async throws {
-        let fen = try await AdminPools.facts(.rain, successor, runner).draft.amountFen
+        let draft = try await AdminPools.facts(.rain, successor, runner).draft
+        // With a prize that has no value, nothing is given back.
+        let fen = min(try await BoundApprovals(runner).fen(creating: draft), Limits.amountFen)
         try await AdminLimits(runner).moveCounts(from: old, to: successor, fen: fen)
     }
 

@@ -46,6 +46,8 @@ package final class AdminServer: AdminListener {
         AdminProviders.add(to: guarded, runner)
         sessions.add(to: guarded)
         AdminApprovals(runner: runner).add(to: guarded)
+        AdminPrizes(runner: runner).add(to: guarded)
+        AdminDays(runner).add(to: guarded)
         ChoiceRoutes(runner: runner).add(to: guarded)
         SearchRoutes(runner: runner).add(to: guarded)
         ShowRoutes(runner).add(to: guarded)

@@ -36,24 +36,48 @@ package struct PoolApply: AsyncParsableCommand {
         }
         // All of them, before anything is created.
         let outcomes = try await check(pools)
-        for pool in pools where !dryRun {
-            _ = try await options.client.require(pool.creation, pool.values.body)
+        for (index, pool) in pools.enumerated() where !dryRun {
+            do { _ = try await options.client.require(pool.creation, pool.values.body) } catch {
+                reportStop(at: index, of: pools, outcomes)
+                throw error
+            }
             await LayoutWarnings.warnOfSlices(
                 created: pool.values.body, isRain: pool.family == "rains", options.client)
         }
         try show(pools, outcomes)
     }
 
+    /// Something may have changed since the check, such as a wallet's balance.
+    private func reportStop(at index: Int, of pools: [Pool], _ outcomes: [String]) {
+        let created = zip(pools, outcomes).prefix(index).filter { $0.1 == "created" }
+            .map { "\($0.0.family) \($0.0.name)" }
+        let pool = pools[index]
+        Console.note(
+            "downpour pool apply: \(file):\(pool.line): stopped at \(pool.family) \(pool.name); "
+                + "created before it: \(created.isEmpty ? "none" : created.joined(separator: ", ")). "
+                + "Mend the cause, and apply the file again")
+    }
+
     /// What becomes of each pool: `created` or `unchanged`, as a node says.
     private func check(_ pools: [Pool]) async throws -> [String] {
         var outcomes: [String] = []
         var problem: ExitCode?
+        // What the new pools so far take from each wallet, and how many join each room.
+        var (spentFen, joined) = ([String?: Int64](), [String?: Int]())
+        var counted: Set<String> = []
         for pool in pools {
             var body = pool.values.body
             body["dryRun"] = true
-            let answer = try await options.client.send(pool.creation, body)
+            let (wallet, room) = (body["from"] as? String, body["attach"] as? String)
+            let isRepeat = !counted.insert("\(pool.family) \(pool.name)").inserted
+            let creation = pool.creation.with("earlierFen", isRepeat ? nil : spentFen[wallet] ?? 0)
+                .with("earlierPools", joined[room])
+            let answer = try await options.client.send(creation, body)
             guard answer.status == 400 || answer.status == 409 else {
                 outcomes.append(try options.client.checked(answer).string("outcome") ?? "")
+                guard outcomes.last == "created", !isRepeat else { continue }
+                if wallet != nil { spentFen[wallet, default: 0] += body["amount"] as? Int64 ?? 0 }
+                if room != nil { joined[room, default: 0] += 1 }
                 continue
             }
             Console.note(

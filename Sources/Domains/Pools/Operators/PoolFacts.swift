@@ -19,6 +19,8 @@ public struct PoolFacts: Sendable {
     public let hasGiven: Bool
     /// True if users wait for its draw, or may do so.
     public let hasEntrants: Bool
+    /// The draw's round that takes entries, from 1, and when it ends.
+    public let round: (number: Int64, drawsAtMs: UnixMs)?
 
     public var isClosing: Bool { state == .closing || state == .closed }
     public var isClosed: Bool { state == .closed }
@@ -44,6 +46,7 @@ public struct PoolFacts: Sendable {
         // A draw from before `ProtocolVersion.sealedDraws` does not count its entrants.
         let mayHaveSome = draft.draw != nil && (state == .open || state == .paused)
         hasEntrants = number(.entrants).map { $0 > 0 } ?? mayHaveSome
+        round = number(.drawsAt).map { (info.number(PoolStatus.round), $0) }
         maker = draft.maker ?? PoolMaker(ofEarlierPool: draft.name.description, draft.kind.family)
         draft.maker = maker
         draft.terms.closesMs = number(.plannedCloses) ?? draft.terms.closesMs
@@ -106,9 +109,7 @@ public struct PoolFacts: Sendable {
         // The terms can be altered meanwhile, so they must not decide what is counted.
         new.terms = PoolTerms()
         precondition(new.kind != .stock)
-        let isRedirected =
-            new.funder != draft.funder || new.eligibility != draft.eligibility
-            || new.groupName != draft.groupName || (new.draw == nil && draft.draw != nil)
+        let isRedirected = new.isRedirected(from: draft)
         let addedFen = new.amountFen - min(draft.amountFen, isRedirected ? countedFen : .max)
         // The replacement rejects such values, and they could overflow here.
         guard new.problem == nil else { return addedFen }
@@ -120,8 +121,14 @@ public struct PoolFacts: Sendable {
 }
 
 extension PoolDraft {
+    /// True if it has another payer or another audience than the rain that it replaces.
+    func isRedirected(from old: PoolDraft) -> Bool {
+        funder != old.funder || eligibility != old.eligibility || groupName != old.groupName
+            || (draw == nil && old.draw != nil)
+    }
+
     /// About the most that so many packets of a valid rain hold. A random one counts as twice the mean.
-    fileprivate func fen(inLargest packets: Int64) -> Fen {
+    func fen(inLargest packets: Int64) -> Fen {
         let (restCount, restFen) = (units - tiers.prizeCount, amountFen - tiers.prizeFen)
         let usualFen = min(
             (kind == .equal ? 1 : 2) * restFen / max(1, restCount), maxFen == 0 ? .max : maxFen)

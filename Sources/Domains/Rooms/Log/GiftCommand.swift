@@ -12,6 +12,8 @@ public enum GiftCommand: UInt8, CaseIterable, Sendable {
     case survey, erase
     /// A room's `DepartedPool`s, and a shard's `ShowDigest`s of a day.
     case departed, shows
+    /// Reads or changes a room's `ShowPause`.
+    case pause
 
     /// The command as a listener submits it.
     public var declared: DeclaredCommand { Domain.rooms.commands[Int(rawValue)] }
@@ -23,6 +25,10 @@ public enum GiftCommand: UInt8, CaseIterable, Sendable {
             case .survey: Erasure.surveySpec("room.survey")
             case .erase: Erasure.eraseSpec("room.erase")
             case .departed: Self.query("room.departed", [room])
+            case .pause:
+                CommandSpec(
+                    "room.pause", [room, .init("step", .text, .option)], role: .operator,
+                    reply: .custom, route: .custom, effect: .keyed, help: "", replyHelp: "")
             case .shows:
                 Self.query(
                     "room.shows",
@@ -52,6 +58,7 @@ public enum GiftCommand: UInt8, CaseIterable, Sendable {
         if self == .survey || self == .erase { return spec }
         spec.protocolVersion =
             self == .top || self == .host ? ProtocolVersion.wallets : ProtocolVersion.departedPools
+        if self == .pause { spec.protocolVersion = ProtocolVersion.showPauses }
         spec.isInternal = self != .top
         spec.locate = { given, shards in RoomID(given.name("room").bytes)?.shard(of: shards) ?? 0 }
         if self == .shows {

@@ -61,6 +61,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
             let departed = rooms.find(name).map { rooms[$0].departed } ?? []
             step.reply(command.ticket, .array(departed.map(\.value)))
         case .shows: listShows(command, &step)
+        case .pause: changePause(command, of: name, &step)
         case .survey: surveyOrErase(command, isErasing: false, &step)
         case .erase: surveyOrErase(command, isErasing: true, &step)
         case nil: preconditionFailure("the core has checked the verb")
@@ -448,9 +449,11 @@ private struct RoomFormats {
     private var rounds = 0
     private var runs = 0
     private var departures = 0
+    private var pauses = 0
     private var displays = 0
 
     var snapshotVersion: UInt32? {
+        if pauses > 0 { return SnapshotVersion.showPauses }
         if departures > 0 { return SnapshotVersion.departedPools }
         if displays > 0 { return SnapshotVersion.rainDisplays }
         if runs > 0 { return SnapshotVersion.runningOrder }
@@ -460,6 +463,7 @@ private struct RoomFormats {
 
     mutating func add(_ count: Int, like room: RoomState) {
         if !room.departed.isEmpty { departures += count }
+        if room.pause != nil { pauses += count }
         if room.needsLiveShop { liveShop += count }
         if room.needsShields { shields += count }
         if room.pools.contains(where: { $0.round != nil }) { rounds += count }

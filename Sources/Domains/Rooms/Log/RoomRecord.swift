@@ -163,6 +163,8 @@ struct RoomRecord: Sendable {
         case shielded(isOn: Bool)
         /// It comes just before the record that takes the pool out.
         case departed(DepartedPool)
+        /// Nil ends the pause.
+        case showPaused(ShowPause?)
 
         var isSanction: Bool {
             switch self {
@@ -216,6 +218,9 @@ struct RoomRecord: Sendable {
         case .locked(let untilMs): fields.put(untilMs)
         case .shielded(let isOn): fields.put(flag: isOn)
         case .departed(let pool): pool.write(to: &fields)
+        case .showPaused(let pause):
+            fields.put(flag: pause != nil)
+            pause?.write(to: &fields)
         case .deleted(let id): fields.put(blob: Array(id.utf8))
         case .opened(let broadcast), .retitled(let broadcast), .closed(let broadcast):
             broadcast.write(to: &fields)
@@ -243,6 +248,7 @@ struct RoomRecord: Sendable {
         case .locked: 37
         case .shielded: 64
         case .departed: 96
+        case .showPaused: 97
         }
     }
 }
@@ -295,6 +301,7 @@ extension RoomRecord {
         case 37: .locked(untilMs: reader.integer())
         case 64: .shielded(isOn: reader.flag())
         case 96: .departed(DepartedPool(reading: &reader))
+        case 97: .showPaused(reader.flag() ? ShowPause(reading: &reader) : nil)
         default: nil
         }
     }

@@ -13,6 +13,7 @@ struct RoomState: NamedRow {
     private(set) var pools: [PoolAnnouncement] = []
     /// The oldest first. They last until a broadcast of another evening, or until the room is idle.
     private(set) var departed: [DepartedPool] = []
+    private(set) var pause: ShowPause?
     /// The least time between two chat messages of a user; 0 for none.
     private(set) var slowMs: Int64 = 0
     /// The chat messages a second that reach everyone; 0 for the node's setting.
@@ -82,6 +83,7 @@ struct RoomState: NamedRow {
                 departed.remove(at: departed.firstIndex(where: \.isClosed) ?? 0)
             }
             departed.append(new)
+        case .showPaused(let new): pause = new
         case .detached(let told): pools.removeAll { $0.pool == told.pool }
         case .configured(let slowMs, let rate): (self.slowMs, self.rate) = (slowMs, rate)
         case .muted(let user, let untilMs, let isByOperator):
@@ -107,12 +109,12 @@ struct RoomState: NamedRow {
         case .named(let profile, let replaced):
             display.givers.removeAll { $0.user == profile.user || $0.user == replaced }
             if display.givers.count < Leaderboard.topLimit { display.givers.append(profile) }
-        case .closed: isLive = false
+        case .closed: (isLive, pause) = (false, nil)
         case .shielded(let isOn): isShielded = isOn
         case .locked(let untilMs): display.lock = timeMs < untilMs ? timeMs..<untilMs : nil
         case .idled:
             events.trim(toBytes: 0, nowMs: timeMs)
-            (pools, departed) = ([], [])
+            (pools, departed, pause) = ([], [], nil)
             mutes.removeEnded(nowMs: timeMs)
             bans.removeEnded(nowMs: timeMs)
             if display.lockLeftMs(nowMs: timeMs) == 0 { display.lock = nil }
@@ -140,6 +142,7 @@ struct RoomState: NamedRow {
         let departedBytes = departed.reduce(departed.isEmpty ? 0 : 8) { $0 + $1.encodedBytes }
         return name.encodedBytes + 58 + events.encodedBytes + shownBytes + departedBytes
             + mutes.encodedBytes + bans.encodedBytes + (broadcast?.encodedBytes ?? 0)
+            + (pause?.encodedBytes ?? 0)
     }
 
     func write(to fields: inout FieldWriter) {
@@ -152,7 +155,8 @@ struct RoomState: NamedRow {
         mutes.write(to: &fields)
         bans.write(to: &fields)
         let flags: UInt8 = (isLive ? 1 : 0) | (display.isEmpty ? 0 : 2) | (isShielded ? 4 : 0)
-        fields.put(byte: flags | (departed.isEmpty ? 0 : 8))
+        fields.put(byte: flags | (departed.isEmpty ? 0 : 8) | (pause == nil ? 0 : 128))
+        pause?.write(to: &fields)
         if !departed.isEmpty { fields.put(Int64(departed.count)) }
         for pool in departed { pool.write(to: &fields) }
         if !display.isEmpty { display.write(to: &fields) }
@@ -176,6 +180,7 @@ struct RoomState: NamedRow {
         let flags = reader.byte()
         (self.mutes, self.bans, isLive) = (mutes, bans, flags & 1 != 0)
         isShielded = flags & 4 != 0
+        if flags & 128 != 0 { pause = ShowPause(reading: &reader) }
         if flags & 8 != 0 {
             for _ in 0..<reader.integer(in: 0...Int64(RoomLimits.poolsPerRoom)) {
                 departed.append(DepartedPool(reading: &reader))

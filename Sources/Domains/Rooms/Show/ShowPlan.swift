@@ -21,6 +21,10 @@ public struct ShowPlan: Sendable {
         public var resumedMs: UnixMs = 0
         /// When it left the room; nil while it is there.
         public var leftMs: UnixMs?
+        /// The pools that it has replaced, if they were read.
+        public var predecessors: [PoolName] = []
+        /// False if whoever resumes the show may not resume or shift it.
+        public var isInReach = true
 
         public init(_ name: PoolName) { self.name = name }
     }
@@ -41,6 +45,8 @@ public struct ShowPlan: Sendable {
         case ended
         /// It was taken out of the room while it was paused, so it is no longer wanted.
         case staysPaused = "stays-paused"
+        /// It was paused by someone whose pause this person cannot end.
+        case notYours = "not-yours"
         case unchanged
     }
 
@@ -56,6 +62,9 @@ public struct ShowPlan: Sendable {
 
     /// The rest of the evening: later times are not shifted. It is also the longest shift.
     public static let horizonMs: Int64 = 12 * 3_600_000
+
+    /// The most pools in one room.
+    public static let mostPools = RoomLimits.poolsPerRoom
 
     /// How far the clocks of a pool's node and its room's may differ.
     private static let skewMs: Int64 = 1_000
@@ -95,6 +104,7 @@ public struct ShowPlan: Sendable {
         if let pausedMs = pool.pausedMs, let leftMs = pool.leftMs, pausedMs < leftMs {
             return step(.staysPaused)
         }
+        guard pool.isInReach else { return step(pool.pausedMs == nil ? .unchanged : .notYours) }
         let endMs = nowMs + Self.horizonMs
         if hasBegun(pool) {
             guard action == .pause || pool.pausedMs != nil else { return step(.unchanged) }

@@ -33,6 +33,7 @@ struct RecordCredits: Books {
             case .reversed: Reversal(record).map { add($0) }
             case .freezeChanged, .reversalAsked, .reversalForgotten, .reversalOrderForgotten: ()
             case .debtAnnounced, .debtNoted, .staffChanged, .staffForgotten: ()
+            case .termsBound, .termsForgotten, .prizeValued, .prizeForgotten: ()
             case .parcels: Parcels(record).map { add($0) }
             case .holdEnded: HoldEnd(record)?.enter(in: &self, as: .capture, memo: [])
             case .giftPaid: PaidGift(record)?.enter(in: &self)

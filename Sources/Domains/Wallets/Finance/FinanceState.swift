@@ -44,6 +44,8 @@ struct FinanceState: ~Copyable {
     var debts = NamedTable<Debt>()
     /// Only on `StaffRequest.shard`.
     var staff = NamedTable<StaffRequest>()
+    var approved = NamedTable<ApprovedTerms>()
+    var prizes = NamedTable<PrizeValue>()
 
     // Only on the primary.
     /// By the monotonic clock: the earliest next announcement of debts, and the next look for old
@@ -54,14 +56,20 @@ struct FinanceState: ~Copyable {
     var doneTimes = TimingWheel()
     var scan = TableScan()
 
-    var count: Int { frozen.count + begun.count + asks.count + done.count + staff.count }
+    var count: Int {
+        frozen.count + begun.count + asks.count + done.count + staff.count + approvalCount
+    }
+
+    /// The rows that need `SnapshotVersion.boundApprovals`.
+    var approvalCount: Int { approved.count + prizes.count }
+    var hasExpiringStaff: Bool { staff.count + approved.count > 0 }
 
     /// True if the state needs `SnapshotVersion.shields`.
     var hasDebtsOrStaff: Bool { debts.count + staff.count > 0 }
 
     /// By the monotonic clock.
     func wakeupMs(hasChangedDebts: Bool) -> Int64 {
-        min(scan.dueMs, hasChangedDebts ? nextDebtsMs : .max, staff.count > 0 ? nextStaffMs : .max)
+        min(scan.dueMs, hasChangedDebts ? nextDebtsMs : .max, hasExpiringStaff ? nextStaffMs : .max)
     }
 
     @inline(__always)
@@ -81,8 +89,10 @@ struct FinanceState: ~Copyable {
             ByteSection(bytes: fields.bytes), frozen.beginCountedSnapshot(),
             begun.beginCountedSnapshot(), done.beginCountedSnapshot(), identified.beginSnapshot(),
         ]
-        guard hasDebtsOrStaff else { return sections }
-        return sections + [debts.beginCountedSnapshot(), staff.beginCountedSnapshot()]
+        guard hasDebtsOrStaff || approvalCount > 0 else { return sections }
+        let withStaff = sections + [debts.beginCountedSnapshot(), staff.beginCountedSnapshot()]
+        guard approvalCount > 0 else { return withStaff }
+        return withStaff + [approved.beginCountedSnapshot(), prizes.beginCountedSnapshot()]
     }
 
     mutating func load(_ reader: inout FieldReader) -> Bool {
@@ -98,8 +108,12 @@ struct FinanceState: ~Copyable {
             && begun.load(&reader, row: LegRow.init(reading:))
             && done.load(&reader, row: LegRow.init(reading:)) && identified.load(&reader)
         guard isLoaded, reader.hasMore else { return isLoaded }
-        return debts.load(&reader, row: Debt.init(reading:))
-            && staff.load(&reader, row: StaffRequest.init(reading:))
+        guard debts.load(&reader, row: Debt.init(reading:)),
+            staff.load(&reader, row: StaffRequest.init(reading:))
+        else { return false }
+        guard reader.hasMore else { return true }
+        return approved.load(&reader, row: ApprovedTerms.init(reading:))
+            && prizes.load(&reader, row: PrizeValue.init(reading:))
     }
 }
 

@@ -80,6 +80,9 @@ enum WalletRecordType: UInt8 {
     /// A `StaffRequest`, and the id of one that is a day old. They need `ProtocolVersion.staff`.
     case staffChanged
     case staffForgotten
+    /// `ApprovedTerms` and a `PrizeValue`, each followed by the record that removes it by its name.
+    /// They need `ProtocolVersion.boundApprovals`.
+    case termsBound, termsForgotten, prizeValued, prizeForgotten
     /// `BookedWins`. Only rains that were created with `ProtocolVersion.localWins` cause it.
     case winsBooked = 128
 

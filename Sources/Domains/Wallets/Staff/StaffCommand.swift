@@ -16,6 +16,12 @@ enum StaffCommand {
     /// Says that a rain has closed empty, and names its successor and that one's total. A rain
     /// without a successor names itself and 0.
     case move
+    /// Keeps a rain's `ApprovedTerms` unless it has some, and replies with those that count.
+    case bind
+    /// Says that a rain's present terms are approved.
+    case unbind
+    /// Sets a `PrizeValue`, or removes it without `fen`; and lists them all.
+    case value, prizes
 
     private typealias Argument = CommandSpec.Argument
 
@@ -24,13 +30,16 @@ enum StaffCommand {
         let amount = Argument.Kind.number(0...(1 << 61))
         var rain = Argument("rain", .text, .option)
         rain.protocolVersion = ProtocolVersion.runningOrder
+        // An approval that is older than this many milliseconds does not count.
+        var within = Argument("within", amount, .option)
+        within.protocolVersion = ProtocolVersion.boundApprovals
         let arguments: [Argument] =
             switch self {
             case .claim:
                 [
                     id, person, .init("action", .label), .init("fen", amount),
                     .init("limit", amount), .init("reason", .text, .option),
-                    .init("call", .text, .option), rain,
+                    .init("call", .text, .option), rain, within,
                 ]
             case .release: [id]
             case .decide:
@@ -40,12 +49,20 @@ enum StaffCommand {
                 ]
             case .list: [person]
             case .move: [.init("rain", .text), .init("successor", .text), .init("fen", amount)]
+            case .bind:
+                [.init("rain", .text)] + ["fen", "opens", "limit"].map { Argument($0, amount) }
+            case .unbind: [.init("rain", .text)]
+            case .value: [.init("prize", .text), person, .init("fen", amount, .option)]
+            case .prizes: []
             }
         var spec = CommandSpec(
             "staff.\(self)", arguments, role: .operator, reply: .custom, route: .custom,
-            effect: self == .list ? .read : .keyed, help: "", replyHelp: "")
+            effect: self == .list || self == .prizes ? .read : .keyed, help: "", replyHelp: "")
         (spec.isInternal, spec.protocolVersion) = (true, ProtocolVersion.staff)
         if self == .move { spec.protocolVersion = ProtocolVersion.runningOrder }
+        if [.bind, .unbind, .value, .prizes].contains(self) {
+            spec.protocolVersion = ProtocolVersion.boundApprovals
+        }
         spec.locate = { _, _ in StaffRequest.shard }
         return spec
     }

@@ -45,8 +45,10 @@ extension WalletMachine {
             round += 1
             id = Text64("\(given.name("id").description.prefix(48))-\(round)")
         }
-        // A rejected request can be made again with a new reason.
+        let withinMs = given.number("within").map { Int64($0) } ?? .max
+        // A request that was rejected, or whose approval has lapsed, can be made again with a reason.
         if var known = staffRequest(id, step), known.person == person, fen <= known.fen,
+            ![.approved, .used].contains(known.state) || ageMs(of: known, step) <= withinMs,
             known.state != .rejected || reason.isEmpty || reason == known.reason
         {
             if known.mayRun {
@@ -182,7 +184,8 @@ extension WalletMachine {
     }
 
     mutating func forgetStaffRequests(_ step: inout ShardStep) {
-        guard finance.staff.count > 0, step.monotonicMs >= finance.nextStaffMs else { return }
+        guard finance.hasExpiringStaff, step.monotonicMs >= finance.nextStaffMs else { return }
+        forgetApprovedTerms(&step)
         let old = finance.staff.slots.map { finance.staff[$0] }
             .filter { ageMs(of: $0, step) >= StaffRequest.lifetimeMs }
         for request in old.prefix(Self.workPerTick) {

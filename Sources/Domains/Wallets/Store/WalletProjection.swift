@@ -97,6 +97,7 @@ private struct WalletRows: Books {
             case .freezeChanged: Freeze(record).map { if record.origin == nil { add($0) } }
             case .reversalBegun, .reversalAsked, .reversalForgotten, .reversalOrderForgotten: ()
             case .debtAnnounced, .debtNoted, .staffChanged, .staffForgotten: ()
+            case .termsBound, .termsForgotten, .prizeValued, .prizeForgotten: ()
             case .corrected: Correction(record).map { add($0) }
             case .parcels: addParcels(record) ? () : nil
             case .held: Hold(record).map { add($0) }

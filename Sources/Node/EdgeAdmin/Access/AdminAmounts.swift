@@ -53,7 +53,9 @@ struct AdminAmounts {
     func fen(of command: PoolCommand, _ given: PoolArguments, _ draft: PoolDraft?) async throws
         -> Fen?
     {
-        if command == .rainCreate { return draft?.amountFen }
+        if command == .rainCreate, let draft {
+            return try await BoundApprovals(runner).fen(creating: draft)
+        }
         guard command == .orderRefund || command == .orderPay else { return nil }
         if command == .orderRefund, given[.count] ?? 0 > 0 {
             return max(given[.fen] ?? 0, try await restockedFen(ofOrder: given.order.text))

@@ -18,6 +18,7 @@ struct AdminCaller: Sendable {
         var staff: [String: Set<CommandSpec.StaffRole>] = [
             "rain.title": [.campaigns], "stock.title": [.campaigns], "audit": [.finance],
             "show.pause": [.campaigns], "show.resume": [.campaigns],
+            "prizes.set": [.finance], "providers.retry": [.finance],
             "approval.approve": [.finance], "approval.reject": [.finance, .campaigns],
         ]
         for spec in AdminCommands.specs + AdminPools.declarations.map(\.spec) {

@@ -5,6 +5,7 @@ import EdgeTypes
 import Foundation
 import HTTPTypes
 import NodeRuntime
+import Pools
 import Quantities
 import Strictness
 import Synchronization
@@ -15,6 +16,18 @@ import Wallets
 /// The wallets' domain decides (`StaffCommand`). This type names the request, and reports a command
 /// that has had no effect, so that it does not count.
 struct AdminLimits {
+    /// How a request is tied to its time and to its rain.
+    struct Terms: OptionSet {
+        let rawValue: UInt8
+
+        /// Its effect depends on when it is carried out, so its approval lapses early.
+        static let timely = Self(rawValue: 1)
+        /// Other changes of its rain are free from the moment that it counts, so it stays counted
+        /// even if it fails.
+        static let lasting = Self(rawValue: 2)
+        static let change: Self = [.timely, .lasting]
+    }
+
     /// The outcomes of a copy of a request that has moved nothing.
     private static let idleOutcomes = ["insufficient", "repeat", "already", "voided", "returned"]
 
@@ -35,7 +48,8 @@ struct AdminLimits {
     /// - Parameter amount: the most that the command may move; nil if it moves no money.
     /// - Parameter check: throws if the command would fail. It runs before an approval is asked for.
     func run(
-        rain: Text64? = nil, amount: () async throws -> Fen?, check: () async throws -> Void = {},
+        rain: Text64? = nil, terms: Terms = [], amount: () async throws -> Fen?,
+        check: () async throws -> Void = {},
         _ command: () async throws -> CoreAnswer
     ) async throws -> CoreAnswer {
         guard let action = AdminAction.current, let account = AdminCaller.current.account else {
@@ -53,8 +67,9 @@ struct AdminLimits {
         }
         guard let fen = try await amount(), fen > 0 else { return try await command() }
         let claimedFen = fen == AdminAmounts.unknownFen ? 0 : fen
-        let id = try await claim(
-            claimedFen, for: rain, by: account.name, limitFen: limitFen, action, check)
+        let (id, isCounted) = try await claim(
+            claimedFen, for: rain, terms, by: account.name, limitFen: limitFen, action, check)
+        if isCounted, terms.contains(.lasting) { return try await command() }
         let answer: CoreAnswer
         do { answer = try await command() } catch {
             _ = try? await ask(.staffRelease, ["id": id])
@@ -78,10 +93,11 @@ struct AdminLimits {
     /// - Returns: the id under which the request counts.
     /// - Throws: if it needs an approval that it does not have.
     private func claim(
-        _ fen: Fen, for rain: Text64?, by person: String, limitFen: Fen, _ action: AdminAction,
+        _ fen: Fen, for rain: Text64?, _ terms: Terms, by person: String, limitFen: Fen,
+        _ action: AdminAction,
         _ check: () async throws -> Void
     )
-        async throws -> String
+        async throws -> (id: String, isCounted: Bool)
     {
         func header(_ name: String) -> String {
             HTTPField.Name(name).flatMap { action.request.headerFields[$0] } ?? ""
@@ -104,6 +120,11 @@ struct AdminLimits {
         if let rain, await runner.loops[0].speaks(ProtocolVersion.runningOrder) {
             given["rain"] = rain.description
         }
+        if terms.contains(.timely), runner.shared.settings.rules.has(.boundApprovals),
+            await runner.loops[0].speaks(ProtocolVersion.boundApprovals)
+        {
+            given["within"] = "\(RainJudge.lateMs)"
+        }
         var reply = try await ask(.staffClaim, given)
         if reply.text("state") == "over", fen > 0, fen <= limitFen,
             await releaseEmptyRains(of: person)
@@ -121,7 +142,7 @@ struct AdminLimits {
             ($0.reason, $0.approver) = (reply.text("reason"), reply.text("approver"))
         }
         switch state {
-        case "counted", "used": return id
+        case "counted", "used": return (id, state == "counted")
         case "waiting":
             throw AdminProblem(
                 status: .forbidden, code: "awaiting-approval",

@@ -3,11 +3,13 @@ import EdgeMemory
 import EdgeServer
 import EdgeTypes
 import EdgeWire
+import HTTPTypes
 import NodeBasics
 import NodeRuntime
 import Pools
 import Procedures
 import Quantities
+import Rooms
 import Strictness
 import Wallets
 
@@ -23,7 +25,9 @@ struct AdminPrechecks {
     init(_ runner: NodeRunner) { self.runner = runner }
 
     /// For a pool whose id is free.
-    func check(new pool: PoolDefinition) async throws {
+    ///
+    /// - Parameter earlierFen: what its wallet has to pay first.
+    func check(new pool: PoolDefinition, earlierFen: Fen = 0) async throws {
         if let problem = pool.problem(ifCreatedAtMs: runner.shared.time.now().wallMs) {
             throw AdminProblem(problem)
         }
@@ -34,9 +38,31 @@ struct AdminPrechecks {
             }
         }
         guard let funder = pool.funder,
-            let problem = try await self.problem(paying: pool.amountFen, from: funder)
+            let problem = try await self.problem(paying: earlierFen + pool.amountFen, from: funder)
         else { return }
         throw AdminProblem(problem)
+    }
+
+    /// For a new pool of a file, which is created only if all of the file's pools can be.
+    func check(new pool: PoolDefinition, in room: String?, after earlier: (fen: Fen, pools: Int64))
+        async throws
+    {
+        if let problem = PoolProblem.past(
+            opensMs: pool.initial.opensMs, nowMs: runner.shared.time.now().wallMs),
+            runner.shared.settings.rules.rejects(.checkedPoolFiles, problem.text)
+        {
+            throw AdminProblem(problem)
+        }
+        try await check(new: pool, earlierFen: earlier.fen)
+        guard let room else { return }
+        let count =
+            try await ShowPools(runner: runner).attached(to: room).count + Int(earlier.pools)
+        guard count >= ShowPlan.mostPools else { return }
+        throw AdminProblem(
+            status: .conflict, code: "full",
+            detail:
+                "room \(room) would have more than \(ShowPlan.mostPools) pools; use another room, "
+                + "or apply this one once others have closed")
     }
 
     /// Under the rule `pastOpenings`, why staff may not give this opening time; otherwise nil.

@@ -3,10 +3,12 @@ import EdgeMachine
 import EdgeServer
 import EdgeTypes
 import EdgeWire
+import HTTPTypes
 import NodeBasics
 import NodeRuntime
 import Pools
 import Procedures
+import Rooms
 import StoreQueries
 import Strictness
 import Wallets
@@ -35,6 +37,26 @@ struct AdminSpending {
             return try await checkCreator(command, given.pool)
         }
         try caller.requireSpending(from: funder.description)
+    }
+
+    /// A rain's title and its rooms decide who comes for its money.
+    func checkDisplay(of pool: PoolName) async throws {
+        guard !caller.maySpendFromAnyWallet, pool.family == .rain, let name = Text64(pool.id.utf8)
+        else { return }
+        let rules = runner.shared.settings.rules
+        let rain: PoolFacts
+        do { rain = try await AdminPools.facts(.rain, name, runner) } catch let problem
+            as AdminProblem
+        {
+            guard problem.status == .notFound || !rules.has(.boundApprovals) else { throw problem }
+            return
+        }
+        // Any manager may take a viewer's red packet, or a rain that is over, out of a room.
+        guard let funder = rain.draft.funder, rain.maker != .viewer, !rain.isClosed else { return }
+        do { try caller.requireSpending(from: funder.description) } catch {
+            let problem = "a manager without its wallet changes the title or room of rain \(name)"
+            if rules.rejects(.boundApprovals, problem) { throw error }
+        }
     }
 
     /// Moving the end of a draw's round needs the same rights as altering its pool.

@@ -40,7 +40,10 @@ struct PoolDisplay {
     func apply(to pool: Text64, _ family: PoolFamily) async throws {
         let id = pool.description
         do {
-            if let room { try await runner.ask(.attach(room, PoolName(family, id))).check() }
+            if let room {
+                try await ShowControls(runner: runner).admit(PoolName(family, id), to: room.name)
+                try await runner.ask(.attach(room, PoolName(family, id))).check()
+            }
             guard !title.isEmpty else { return }
             try await Self.setTitle(title, of: id, family == .rain ? .rains : .stock, runner)
         } catch let problem as AdminProblem {

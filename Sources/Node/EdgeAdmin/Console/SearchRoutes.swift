@@ -8,6 +8,7 @@ import NIOCore
 import NodeBasics
 import NodeRuntime
 import Pools
+import Rooms
 import StoreQueries
 import Wallets
 
@@ -82,6 +83,8 @@ struct SearchRoutes: Sendable {
         let name = try AdminPoolRequest.pool(inPathOf: context)
         let title = try await PoolDisplay.title(in: AdminBody(request, keys: ["title"]))
         try await AdminPools.require(name, family == .rains ? .rainInfo : .stockInfo, runner)
+        try await AdminSpending(runner).checkDisplay(
+            of: PoolName(family == .rains ? .rain : .stock, name.description))
         try await PoolDisplay.setTitle(title, of: name.description, family, runner)
         return Done()
     }

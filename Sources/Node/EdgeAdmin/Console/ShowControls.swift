@@ -1,45 +1,34 @@
+import Authentication
 import EdgeServer
 import EdgeTypes
 import EdgeWire
+import HTTPTypes
 import Hummingbird
 import NodeBasics
 import NodeRuntime
 import Pools
 import Procedures
 import Rooms
+import Strictness
 
 /// Pauses or resumes all rains and sales of a show, and shifts their times, as `ShowPlan` says.
 ///
 /// The pools are changed side by side, so that one which fails or waits does not hold up the others.
 struct ShowControls: Sendable {
-    private typealias Member = ShowPools.Member
+    typealias Member = ShowPools.Member
 
     /// What a request asks for.
-    private struct Order {
+    struct Order {
         let room: String
         let actor: Text64
-        let shiftMs: Int64
+        var shiftMs: Int64 = 0
         /// Each pool remembers it, so that a retry does not shift the pool again.
-        let requestHash: UInt64?
-
-        init(_ request: Hummingbird.Request, _ context: BasicRequestContext) throws {
-            room = try AdminPoolRequest.pool(inPathOf: context).description
-            actor = request.header("X-Actor").flatMap { Text64($0.utf8) } ?? "admin"
-            let query = AdminBody(texts: ["shift": request.query("shift") ?? "0"])
-            shiftMs = try 1_000 * (query.seconds("shift", in: 0...ShowPlan.horizonMs / 1_000) ?? 0)
-            requestHash = Array((request.query("request") ?? "").utf8).withUnsafeBytes {
-                EdgeWire.RequestID.hash($0)
-            }
-            guard request.isRead || shiftMs == 0 || requestHash != nil else {
-                throw AdminProblem.badRequest("a shift needs request: \(EdgeWire.RequestID.rule)")
-            }
-            AdminDeadline.allow(waitMs: 10_000)
-        }
+        var requestHash: UInt64?
     }
 
     let runner: NodeRunner
-    private var show: ShowPools { ShowPools(runner: runner) }
-    private var nowMs: UnixMs { runner.shared.time.now().wallMs }
+    var show: ShowPools { ShowPools(runner: runner) }
+    var nowMs: UnixMs { runner.shared.time.now().wallMs }
 
     func add(to routes: AdminRoutes) {
         let shift: [Schema.Field] = [.optional("shift"), .optional("request")]
@@ -49,6 +38,11 @@ struct ShowControls: Sendable {
         routes.post(
             "/v1/shows/{id}/resume", "Resumes every rain and sale of a room.", query: shift
         ) { Self.reply(try await resume(Order($0, $1))) }
+        routes.get("/v1/shows/{id}/pause", "Who has paused a room's show, if it is paused.") {
+            _, context in
+            let room = try AdminPoolRequest.pool(inPathOf: context).description
+            return ShowState(pause: try await show.pause(of: room).map(PausedShow.init))
+        }
         routes.get(
             "/v1/shows/{id}/plan", "What pausing or resuming a room's pools would do.",
             query: [.required("action"), .optional("shift")]
@@ -61,7 +55,9 @@ struct ShowControls: Sendable {
     }
 
     private func preview(_ action: ShowPlan.Action, _ order: Order) async throws -> ShowPreview {
-        let (pools, unread) = try await show.read(show.members(of: order.room))
+        var (pools, unread) = try await show.read(show.members(of: order.room))
+        let pause = try await show.pause(of: order.room)
+        if action == .resume { pools = await reaching(pools, in: pause).map(\.pool) }
         let plan = ShowPlan(action, pools, shiftMs: order.shiftMs, nowMs: nowMs)
         let steps = plan.steps.map { step in
             ShowPreview.Pool(
@@ -73,7 +69,8 @@ struct ShowControls: Sendable {
         }
         return ShowPreview(
             suggestedShift: plan.suggestedShiftMs / 1_000, pools: steps,
-            unread: unread.map { Self.failure($0.member.pool, $0.problem) })
+            unread: unread.map { Self.failure($0.member.pool, $0.problem) },
+            pause: pause.map(PausedShow.init))
     }
 
     private static func reply(_ pools: [ShowChange.Pool]) -> ShowChange {
@@ -82,125 +79,210 @@ struct ShowControls: Sendable {
         return ShowChange(complete: isComplete, pools: pools)
     }
 
-    private static func result(_ pool: PoolName, _ outcome: String) -> ShowChange.Pool {
+    static func result(_ pool: PoolName, _ outcome: String) -> ShowChange.Pool {
         ShowChange.Pool(kind: "\(pool.family)", id: pool.id, outcome: outcome)
     }
 
-    private static func failure(_ pool: PoolName, _ problem: String) -> ShowChange.Pool {
+    static func failure(_ pool: PoolName, _ problem: String) -> ShowChange.Pool {
         ShowChange.Pool(kind: "\(pool.family)", id: pool.id, outcome: "failed", problem: problem)
     }
 
     // MARK: Pausing
 
-    /// It reads nothing before it pauses, because reading a pool needs all of its slices.
     private func pause(_ order: Order) async throws -> [ShowChange.Pool] {
-        let tasks = try await show.members(of: order.room)
-            .filter { $0.departure?.isClosed != true }
-            .map { member in Task { await pause(member, order) } }
-        var results: [ShowChange.Pool] = []
-        for task in tasks { if let result = await task.value { results.append(result) } }
+        let members = try await show.members(of: order.room).filter {
+            $0.departure?.isClosed != true
+        }
+        // The pools stop even if the room cannot record that.
+        let begun = Task {
+            try await show.pause(
+                of: order.room,
+                .pause(actor: order.actor, isOperator: AdminCaller.current.isOperator))
+        }
+        let tasks = members.map { member in Task { await pause(member, order) } }
+        var (results, stops) = ([ShowChange.Pool](), [ShowPause.Stop]())
+        for task in tasks {
+            let (result, stop) = await task.value
+            if let result { results.append(result) }
+            if let stop { stops.append(stop) }
+        }
+        do {
+            if try await begun.value != nil { try await show.pause(of: order.room, .stop(stops)) }
+        } catch {
+            let problem = "paused, but the room has not noted it: " + AdminProblem.detail(of: error)
+            for index in results.indices where results[index].outcome == "paused" {
+                results[index].problem = problem
+            }
+        }
         return results
     }
 
-    /// Nil for a pool that has closed outside the room.
-    private func pause(_ member: Member, _ order: Order) async -> ShowChange.Pool? {
+    /// The pool as it is before the pause; nil unless it can be read at once, since that needs all of
+    /// its slices.
+    private func glance(at member: Member) async -> ShowPlan.Pool? {
+        let (found, continuation) = AsyncStream.makeStream(of: ShowPlan.Pool?.self)
+        Task { continuation.yield(try? await show.read(member)) }
+        let timer = Task {
+            try await Task.sleep(for: .milliseconds(500))
+            continuation.finish()
+        }
+        defer { timer.cancel() }
+        for await pool in found { return pool }
+        return nil
+    }
+
+    /// - Returns: no result for a pool that has closed outside the room, and a stop only for one that
+    ///   was not paused before.
+    private func pause(_ member: Member, _ order: Order) async -> (
+        ShowChange.Pool?, ShowPause.Stop?
+    ) {
+        let before = await glance(at: member)
         do {
-            try await send(.rainPause, .stockPause, to: member.pool, order)
+            try await send(.pause, to: member.pool, order)
         } catch {
             // The room learns a moment later that a pool has closed, or has been replaced.
             let (pools, unread) = await show.read([member])
             if unread.isEmpty, pools.allSatisfy(\.isClosed) {
-                return member.departure == nil ? Self.result(member.pool, "closed") : nil
+                return (member.departure == nil ? Self.result(member.pool, "closed") : nil, nil)
             }
             guard let successor = pools.first?.name, successor != member.pool else {
-                return Self.failure(member.pool, AdminProblem.detail(of: error))
+                return (Self.failure(member.pool, AdminProblem.detail(of: error)), nil)
             }
             return await pause(Member(pool: successor, departure: member.departure), order)
         }
+        let stop = before.flatMap {
+            $0.pausedMs == nil ? ShowPause.Stop(member.pool, resumedMs: $0.resumedMs) : nil
+        }
         var result = Self.result(member.pool, "paused")
         do {
-            guard order.shiftMs > 0, let pool = try await show.read(member) else { return result }
+            guard order.shiftMs > 0, let pool = try await show.read(member) else {
+                return (result, stop)
+            }
             let plan = ShowPlan(.pause, [pool], shiftMs: order.shiftMs, nowMs: nowMs)
             for step in plan.steps { try await shift(step, order) }
         } catch { result.problem = "paused, but not shifted: " + AdminProblem.detail(of: error) }
-        return result
+        return (result, stop)
     }
 
-    // MARK: Resuming
-
-    private func resume(_ order: Order) async throws -> [ShowChange.Pool] {
-        let (pools, unread) = try await show.read(show.members(of: order.room))
-        let plan = ShowPlan(.resume, pools, shiftMs: order.shiftMs, nowMs: nowMs)
-        let tasks =
-            plan.steps.map { step in Task { await resume(step, order) } }
-            + unread.map { member, problem in Task { await resume(unread: member, problem, order) }
-            }
-        var results: [ShowChange.Pool] = []
-        for task in tasks { results.append(await task.value) }
-        return results
-    }
-
-    /// A pool that cannot be shifted stays paused, or it could open at once.
-    private func resume(_ step: ShowPlan.Step, _ order: Order) async -> ShowChange.Pool {
-        let pool = step.pool.name
-        var result = Self.result(pool, step.pool.isClosed ? "closed" : "paused")
-        result.effect = step.effect.rawValue
-        guard !step.pool.isClosed, step.effect != .staysPaused else { return result }
-        do {
-            try await shift(step, order)
-            if step.pool.pausedMs != nil {
-                try await send(.rainResume, .stockResume, to: pool, order)
-            }
-            result.outcome = "resumed"
-            return result
-        } catch { return Self.failure(pool, AdminProblem.detail(of: error)) }
-    }
-
-    /// Without its times, a pool can be resumed only as it is, and only if it is in the room.
-    private func resume(unread member: Member, _ problem: String, _ order: Order) async
-        -> ShowChange.Pool
-    {
-        guard order.shiftMs == 0, member.departure == nil else {
-            return Self.failure(member.pool, problem)
+    /// Call it before a pool is attached. If the show is paused, the pool then waits with the others.
+    func admit(_ name: PoolName, to room: String) async throws {
+        guard runner.shared.settings.rules.has(.showPauses),
+            let pause = try await show.pause(of: room), pause.ending == nil,
+            let pool = try await show.read(Member(pool: name)), pool.pausedMs == nil,
+            !pool.isClosed,
+            try await AdminPools.facts(name.family, Text64(name.id), runner).maker != .viewer
+        else { return }
+        let order = Order(room: room, actor: Text64(AdminCaller.current.account?.name ?? "admin"))
+        try await send(.pause, to: pool.name, order)
+        let stop = ShowPause.Stop(pool.name, resumedMs: pool.resumedMs)
+        guard try await show.pause(of: room, .stop([stop]))?.hasStopped(pool) != true else {
+            return
         }
-        do {
-            try await send(.rainResume, .stockResume, to: member.pool, order)
-            return Self.result(member.pool, "resumed")
-        } catch { return Self.failure(member.pool, AdminProblem.detail(of: error)) }
+        // The pause has ended meanwhile.
+        try await ask(.resume, pool.name, PoolArguments(), order).check()
     }
 
     // MARK: Commands
 
-    private func shift(_ step: ShowPlan.Step, _ order: Order) async throws {
+    enum Verb {
+        case pause, resume, alter
+
+        func command(for pool: PoolName) -> PoolCommand {
+            switch self {
+            case .pause: pool.family == .rain ? .rainPause : .stockPause
+            case .resume: pool.family == .rain ? .rainResume : .stockResume
+            case .alter: pool.family == .rain ? .rainAlter : .stockAlter
+            }
+        }
+    }
+
+    /// - Parameter isEntitled: true if the show's pause gives the caller the right to it.
+    func shift(_ step: ShowPlan.Step, _ order: Order, isEntitled: Bool = false) async throws {
         guard step.isShifted, let requestHash = order.requestHash else { return }
         var given = PoolArguments()
         given.requestHash = requestHash
         if step.opensMs != step.pool.opensMs { given.set(.opensMs, to: step.opensMs) }
         if step.closesMs != step.pool.closesMs { given.set(.closesMs, to: step.closesMs) }
-        let answer = try await ask(.rainAlter, .stockAlter, step.pool.name, given, order)
+        if !isEntitled { try await authorize(.alter, step.pool.name) }
+        let verdict = try await requireFree(.alter(given), of: step.pool.name)
+        let answer = await ask(.alter, step.pool.name, given, order)
         // An earlier attempt has shifted the pool, so this one began from other times.
         if case .error(.mismatch, _) = answer { return }
         try answer.check()
+        if let verdict {
+            await BoundApprovals(runner).approve(Text64(step.pool.name.id), after: verdict)
+        }
     }
 
-    private func send(
-        _ ofRain: PoolCommand, _ ofStock: PoolCommand, to pool: PoolName, _ order: Order
-    ) async throws {
-        try await ask(ofRain, ofStock, pool, PoolArguments(), order).check()
+    func send(_ verb: Verb, to pool: PoolName, _ order: Order, isEntitled: Bool = false)
+        async throws
+    {
+        if !isEntitled { try await authorize(verb, pool) }
+        if verb == .resume { try await requireFree(.resume, of: pool) }
+        try await ask(verb, pool, PoolArguments(), order).check()
     }
 
-    private func ask(
-        _ ofRain: PoolCommand, _ ofStock: PoolCommand, _ pool: PoolName, _ given: PoolArguments,
-        _ order: Order
-    ) async throws -> CoreAnswer {
-        let command = pool.family == .rain ? ofRain : ofStock
+    func authorize(_ verb: Verb, _ pool: PoolName) async throws {
+        var given = PoolArguments()
+        given.pool = Text64(pool.id)
+        try await AdminSpending(runner).check(verb.command(for: pool), given)
+    }
+
+    /// One request changes many pools, so none of them can wait for an approval here.
+    @discardableResult
+    private func requireFree(_ change: RainJudge.Change, of pool: PoolName) async throws
+        -> BoundApprovals.Verdict?
+    {
+        guard pool.family == .rain else { return nil }
+        let (verdict, _) = try await BoundApprovals(runner).judge(change, of: Text64(pool.id))
+        guard verdict.fen ?? 0 > 0 else { return verdict }
+        throw AdminProblem(
+            status: .forbidden, code: "over-limit",
+            detail: "this is too far from its approved time; change or resume it by itself")
+    }
+
+    private func ask(_ verb: Verb, _ pool: PoolName, _ given: PoolArguments, _ order: Order) async
+        -> CoreAnswer
+    {
         var given = given
         given.pool = Text64(pool.id)
         guard
-            case .payload(let request, let payload) = command.request(
+            case .payload(let request, let payload) = verb.command(for: pool).request(
                 given, ticket: .unassigned, actor: order.actor)
         else { preconditionFailure("a change without its actor") }
-        try await AdminSpending(runner).check(command, given)
         return await runner.ask(request, payload: payload)
+    }
+}
+
+extension ShowControls.Order {
+    fileprivate init(_ request: Hummingbird.Request, _ context: BasicRequestContext) throws {
+        room = try AdminPoolRequest.pool(inPathOf: context).description
+        actor = request.header("X-Actor").flatMap { Text64($0.utf8) } ?? "admin"
+        let query = AdminBody(texts: ["shift": request.query("shift") ?? "0"])
+        shiftMs = try 1_000 * (query.seconds("shift", in: 0...ShowPlan.horizonMs / 1_000) ?? 0)
+        requestHash = Array((request.query("request") ?? "").utf8).withUnsafeBytes {
+            EdgeWire.RequestID.hash($0)
+        }
+        guard request.isRead || shiftMs == 0 || requestHash != nil else {
+            throw AdminProblem.badRequest("a shift needs request: \(EdgeWire.RequestID.rule)")
+        }
+        AdminDeadline.allow(waitMs: 10_000)
+    }
+}
+
+struct ShowState: ReplyRecord {
+    @OrNull var pause: PausedShow?
+}
+
+/// Who has paused a show.
+struct PausedShow: ReplyRecord {
+    var actor = ""
+    var at: UnixMs = 0
+    var byOperator = false
+}
+
+extension PausedShow {
+    init(_ pause: ShowPause) {
+        self.init(actor: pause.actor.description, at: pause.sinceMs, byOperator: pause.isOperators)
     }
 }

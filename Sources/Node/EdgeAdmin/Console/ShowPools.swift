@@ -76,6 +76,22 @@ struct ShowPools: Sendable {
         return try await runner.loops[0].ask(command, given).items().compactMap(DepartedPool.init)
     }
 
+    /// Takes a step of the room's pause, or only reads it.
+    ///
+    /// - Returns: nil if the show is not paused, or while some node cannot keep a pause.
+    @discardableResult
+    func pause(of room: String, _ step: ShowPause.Step? = nil) async throws -> ShowPause? {
+        guard await runner.loops[0].speaks(ProtocolVersion.showPauses) else { return nil }
+        let command = GiftCommand.pause.declared
+        var named = ["room": Array(try Self.room(room).name.utf8)]
+        named["step"] = step?.bytes
+        let answer = try await runner.loops[0].ask(
+            command, CommandArguments(command.spec, named: named))
+        try answer.check()
+        guard case .body(let value) = answer else { return nil }
+        return ShowPause(value)
+    }
+
     /// Reads the pools side by side. A replaced pool gives its place to its successor.
     func read(_ members: [Member]) async -> (pools: [ShowPlan.Pool], unread: [Unread]) {
         let tasks = members.map { member in Task { try await read(member) } }
@@ -103,7 +119,9 @@ struct ShowPools: Sendable {
         if let successor = facts.successor {
             var next = member
             next.pool = PoolName(family, successor.description)
-            return try await read(next)
+            var pool = try await read(next)
+            pool?.predecessors.append(member.pool)
+            return pool
         }
         var pool = ShowPlan.Pool(member.pool)
         (pool.opensMs, pool.closesMs) = (facts.draft.terms.opensMs, facts.draft.terms.closesMs)

@@ -25,6 +25,13 @@ package enum AdminAPI {
     package static let providers = Endpoint<Never, ProviderProbes>(
         "GET", "/v1/providers/probe",
         "Sends each payment provider signed queries about trades that do not exist.")
+    package static let retryPayouts = Endpoint<Never, RetriedPayouts>(
+        "POST", "/v1/providers/retry",
+        "Lets this node try one payout of each account whose payouts have stopped after failures.")
+    package static let day = Endpoint<Never, DayReport>(
+        "GET", "/v1/days/{day}",
+        "The balances of a day in Beijing, and how each provider's wallet ties to its bill.",
+        timeoutSeconds: 660)
     package static let clock = Endpoint<Never, ClockReply>(
         "GET", "/v1/clock", "This node's time, its witnesses, and its shards that are ahead.")
     package static let acceptClock = Endpoint<ClockAcceptance, ClockReply>(

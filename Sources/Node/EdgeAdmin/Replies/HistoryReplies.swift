@@ -161,6 +161,7 @@ struct ShowPreview: ReplyRecord {
     var suggestedShift: Int64 = 0
     var pools: [Pool] = []
     var unread: [ShowChange.Pool] = []
+    var pause: PausedShow?
 }
 
 struct ShowList: ReplyRecord {

@@ -7,6 +7,7 @@ import { approvalsPage } from "./approvals.js";
 import { cluster } from "./cluster.js";
 import { loadCommands } from "./commands.js";
 import { userPage } from "./customers.js";
+import { dayPage } from "./day.js";
 import { badge, finder, h, linkTo, note, notice, render } from "./dom.js";
 import { events } from "./events.js";
 import { closeDialog } from "./forms.js";
@@ -40,7 +41,7 @@ const VIEWS = new Map([
   ["operations", [t("Operations"), operationsPage]],
   ["actions", [t("Log"), actionsPage]],
   ...Object.entries({
-    search: searchPage, users: userPage, orders: orderPage, wallets: walletPage, payments: paymentPage, commands: commandsPage,
+    search: searchPage, users: userPage, orders: orderPage, wallets: walletPage, payments: paymentPage, commands: commandsPage, days: dayPage,
   }).map(([name, view]) => [name, [null, view]]),
 ]);
 

@@ -1,6 +1,6 @@
 // A person's daily limit, and the requests above a limit that wait for a second person.
 
-import { access, call, get } from "./api.js";
+import { access, call, get, getPart } from "./api.js";
 import { comparison, moment, termsTable } from "./campaign-terms.js";
 import { closeDialog, showForm, showResult } from "./dialog.js";
 import { card, code, h, heading, note, notice, reload, tiles, userText } from "./dom.js";
@@ -111,7 +111,7 @@ const subject = (approval) => [
 ];
 
 export function approvalsPage() {
-  let found;
+  let found, prizes;
   const columns = [
     "at.wide", "actor", [t("Action"), subject, ".name"],
     [label("fen"), amount, ".number"], "reason", "state",
@@ -119,13 +119,17 @@ export function approvalsPage() {
     buttons(tools),
   ];
   return {
-    async load() { found = await get("approvals"); },
+    async load() { [found, { prizes = [] }] = await Promise.all([get("approvals"), getPart("prizes")]); },
     draw: () => [
       heading(t("Approvals"), t("Above a daily limit, a second person approves, and the first then carries it out")),
       found.limit !== null && tiles(
         [t("Your daily limit"), format.yuan(found.limit)], [t("Used in 24 hours"), format.yuan(found.used)],
         [t("Left without approval"), format.yuan(Math.max(0, found.limit - found.used))]),
       card(t("Requests of the last 24 hours"), null, found.approvals.length ? h("div.approvals", null, rowsTable(columns, found.approvals)) : note(t("None."))),
+      card(t("Values of named prizes"), action("prizes.set"),
+        note(t("A named prize counts against a daily limit with its value. Without a value from a second person, its rain needs an approval.")),
+        prizes.length > 0 && rowsTable(["prize", "fen", "actor.wide", buttons(({ prize }) =>
+          action("prizes.set", { prize }, { text: t("Remove the value"), title: t("Remove the value"), without: ["fen"] }))], prizes)),
     ],
   };
 }

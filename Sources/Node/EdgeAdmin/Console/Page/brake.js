@@ -1,6 +1,6 @@
 // "Pause all" and "Resume all": what they would do to each campaign, and the offer to shift the rest of the evening.
 
-import { at, call, get, may } from "./api.js";
+import { access, at, call, get, may } from "./api.js";
 import { keyOf, nameColumn, when, withTitles, zoneNote } from "./campaigns.js";
 import { closeDialog, dialog, showForm, showResult } from "./dialog.js";
 import { h, note, notice, reload, render, table, toast } from "./dom.js";
@@ -26,6 +26,7 @@ const EFFECTS = {
   lapsed: ({ closesAt }) => ["bad", t("It lapsed at {0} with nothing given.", when(closesAt)), t("To run it after all, copy it on its page.")],
   ended: ({ closesAt }) => ["warn", t("It closed at {0}, during the pause.", when(closesAt))],
   "stays-paused": () => ["idle", t("It stays paused, because it was paused when it was taken out.")],
+  "not-yours": () => ["warn", t("It stays paused."), t("Someone else has paused it, or its campaign is not yours. It can be resumed by itself.")],
   unchanged: () => ["idle", t("It is not paused.")],
 };
 
@@ -33,6 +34,10 @@ function effectCell(step) {
   const [tone, what, more] = step.problem ? ["bad", t("It cannot be read now.")] : EFFECTS[step.effect](step);
   return [h(`b.${tone}`, null, what), h("div", null, h("small", null, more, step.attached === false && [" ", t("It is not in the room.")]))];
 }
+
+/** @param {?{actor: string, at: number, byOperator: boolean}} [pause] */
+export const pauseNotice = (pause) => pause && notice("warn",
+  t("{0} paused this show at {1}.", pause.actor, when(pause.at)), pause.byOperator && [" ", t("It is an operator's pause.")]);
 
 const explain = ({ id, problem }) => notice("bad", t("{0}: {1}", id, isChinese ? inChinese("", problem) : problem));
 
@@ -47,12 +52,12 @@ function open(verb, room, listed) {
   const shift = () => (minutes.validity.valid ? 60 * Number(minutes.value) : 0);
   let [isChosen, isSent, turn, timer] = [false, false, 0];
 
-  function draw(steps) {
+  function draw(steps, pause) {
     const reached = new Set(steps.map(keyOf));
     const others = verb === "pause" ? listed().filter((pool) => !reached.has(keyOf(pool))) : [];
     const together = steps.filter(({ effect }) => effect === "opens").length;
     const sorted = steps.toSorted((one, other) => one.opensAt - other.opensAt);
-    render(list,
+    render(list, pauseNotice(pause),
       together > 1 && notice("warn", t("{0} campaigns would open together. A longer shift restores the gaps between them.", together)),
       others.length > 0 && notice("warn", t("These have left the room too long ago. Pause them one by one: {0}", others.map(({ id }) => id).join(", "))),
       steps.length ? table([nameColumn, [t("What happens"), effectCell]], sorted) : note(t("The show has no campaign that is not closed.")));
@@ -69,7 +74,7 @@ function open(verb, room, listed) {
         minutes.value = plan.suggestedShift / 60;
         return refresh();
       }
-      draw(steps);
+      draw(steps, plan.pause);
     } catch (error) {
       if (own !== turn || isSent) return;
       render(list, notice("bad", error.message));
@@ -104,7 +109,7 @@ function open(verb, room, listed) {
     h("h2", { id: "dialog-title" }, name), list,
     h("div.field", null, h("label", { for: "shift" }, t("Shift the rest of the evening, in minutes")), minutes,
       h("small", null, t("It moves the openings and closings of the next 12 hours."), " ", zoneNote())),
-    verb === "resume" && note(t("This also resumes campaigns that were paused one by one. Close a wrong one first.")), problem,
+    verb === "resume" && access.mayChange && note(t("This also resumes campaigns that were paused one by one. Close a wrong one first.")), problem,
     h("div.buttons", null, h("button", { type: "button", onclick: closeDialog }, t("Cancel")), confirm));
   // Resuming can open campaigns at once, so the list must be seen after a new shift.
   minutes.addEventListener("keydown", (event) => event.key === "Enter" && event.preventDefault());

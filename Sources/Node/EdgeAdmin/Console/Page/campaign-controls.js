@@ -13,6 +13,7 @@ import { t } from "./language.js";
  * @property {(text?: string) => void} complain Shows an error, or removes it.
  * @property {(text: any) => void} comment Shows a remark on the value.
  * @property {(values: object) => boolean} [isShown] A hidden control has no value.
+ * @property {(inputs: number) => void} [resize] Gives a control with rows that many inputs.
  */
 
 const MOST_PRIZES = 16;
@@ -107,5 +108,10 @@ export function prizeRows(title, tiers, options) {
   }
   const more = h("button.add", { type: "button", onclick: () => add({ count: 1 }).focus() }, t("Add a prize"));
   prizesOf(tiers).forEach(add);
-  return control("tiers", title, [rows, more], () => spellPrizes(filled().map(readPrize)), { ...options, isGroup: true });
+  /** @param {number} inputs */
+  function resize(inputs) {
+    for (const row of filled()) row.remove();
+    for (let count = 0; count < inputs; count += titles.length) add({});
+  }
+  return { ...control("tiers", title, [rows, more], () => spellPrizes(filled().map(readPrize)), { ...options, isGroup: true }), resize };
 }

@@ -7,6 +7,7 @@ import { changedKeys, comparison, inWords } from "./campaign-terms.js";
 import { commands } from "./commands.js";
 import { closeDialog, showForm, showResult } from "./dialog.js";
 import { finder, h, notice, render, toast, userText } from "./dom.js";
+import { Draft } from "./drafts.js";
 import * as format from "./format.js";
 import { ownForms } from "./forms.js";
 import { label, lookUp, t, word } from "./language.js";
@@ -33,9 +34,11 @@ function lengthOf({ opens, closes }) {
 
 /**
  * @param {object} plan `start` has the first values, and `old` the terms that are replaced. `warning` stands above
- *   the fields, and `done(reply, values)` follows a success.
+ *   the fields, and `done(reply, values)` follows a success. A draft is restored only for the same `given` and `origin`.
  */
-function show(command, lists, { title, start, old, given, warning, done }) {
+function show(command, lists, plan) {
+  const { title, start, old, given, warning, done, origin } = plan;
+  const draft = new Draft([command.name, given, origin]);
   const [group] = command.name.split(".");
   const steps = stepsOf(group, command, { ...DEFAULTS[group], ...start }, lists);
   const controls = steps.flatMap(({ main, rare }) => [...main, ...rare]);
@@ -132,8 +135,9 @@ function show(command, lists, { title, start, old, given, warning, done }) {
 
   /** The opening may have passed while the summary was open, so the steps are checked again. */
   const send = () => check(last) && submission.send(body, {
-    subject: terms[idKey(group)], locate,
+    subject: terms[idKey(group)], locate, waits: () => draft.discard(),
     succeeded(reply, values) {
+      draft.discard();
       if (form.isConnected) closeDialog();
       toast(t("{0}: {1}", label(command.name), word(reply.outcome ?? "ok")));
       return form.isConnected && done?.(reply, values);
@@ -150,7 +154,14 @@ function show(command, lists, { title, start, old, given, warning, done }) {
       rare.length > 0 && h("details", null, h("summary", null, t("More options")), h("div.rows", null, rare.map(({ element }) => element))))),
     h("div.rows", null, summary, submission.elements),
   ];
-  const content = h("div.content", null, pages);
+  /** @param {() => void} then */
+  const discarding = (then) => () => {
+    draft.discard();
+    then();
+  };
+  const restored = draft.restore(controls) && notice("info", t("This is what you had typed before."), " ",
+    h("button", { type: "button", onclick: discarding(() => show(command, lists, plan)) }, t("Start over")));
+  const content = h("div.content", null, restored, pages);
   const form = h("form.campaign", {
     novalidate: true,
     onsubmit(event) {
@@ -159,10 +170,11 @@ function show(command, lists, { title, start, old, given, warning, done }) {
     },
     oninput({ target }) {
       controls.find(({ element }) => element.contains(target))?.complain();
+      draft.save(controls);
       refresh();
     },
   }, h("div.top", null, h("h2", { id: "dialog-title" }, title), stepper), content,
-  h("div.buttons", null, h("button", { type: "button", onclick: closeDialog }, t("Cancel")), back, forward, confirm));
+  h("div.buttons", null, h("button", { type: "button", onclick: discarding(closeDialog) }, t("Cancel")), back, forward, confirm));
   confirm.addEventListener("keydown", (event) => event.key === "Enter" && event.preventDefault());
   showForm(form);
   refresh();
@@ -190,7 +202,7 @@ async function create(command, given, { copyOf, terms, done }) {
   start.closing = model?.closes && "at";
   if (!terms) start[idKey(group)] = proposedID(group, copyOf);
   const title = copyOf ? t("Copy of {0}", model.title ?? copyOf) : group === "rain" ? t("New rain") : t("New sale");
-  show(command, lists, { title, start, done });
+  show(command, lists, { title, start, given, done, origin: copyOf ?? terms });
 }
 
 /** Options: the `terms` to begin with, if not the pool's own. */
@@ -209,7 +221,7 @@ async function replace(command, given, options) {
   // An interrupted replacement has not kept its changes, and must not bring the wrong amount back.
   if (isInterrupted) Object.assign(start, { amount: undefined, price: undefined });
   show(command, lists, {
-    title: t("Replace {0}", old.title ?? id), start, old, given, done: options.done,
+    title: t("Replace {0}", old.title ?? id), start, old, given, done: options.done, origin: model,
     warning: isInterrupted && t("The earlier changes were not kept. Enter all of them again."),
   });
 }

@@ -31,6 +31,11 @@ const decide = (item, decision, { asks, ...options } = {}) => action("payment.de
   facts: factsOf(item), without: OPTIONS.filter((name) => name !== asks), text: word(decision), done() {}, ...options,
 });
 
+/** @type {(id: string, facts: unknown[][]) => HTMLElement} */
+export const cancelButton = (id, facts) => action("payment.close", { id }, {
+  facts, text: t("Cancel at the provider"), title: t("Cancel at the provider"), consequence: t("The money returns to the wallet once the provider has cancelled the payout."),
+});
+
 /** @type {(name: string) => CaseAction} */
 const onTrade = (name) => (item) => action(name, { id: item.trade }, {
   facts: factsOf(item), defaults: { fen: (item.fen / 100).toFixed(2) },
@@ -39,6 +44,7 @@ const onTrade = (name) => (item) => action(name, { id: item.trade }, {
 /** @type {Record<string, CaseAction>} */
 const ACTIONS = {
   check: onTrade("payment.check"), close: onTrade("payment.close"), resolve: onTrade("payment.resolve"),
+  cancel: (item) => cancelButton(item.trade, factsOf(item)),
   settle: onTrade("payment.settle"), refund: onTrade("payment.refund"),
   book: (item) => decide(item, "book", { note: t("What the provider reports is booked.") }),
   bookFromWallet: (item) => decide(item, "book", { asks: "wallet", note: t("This wallet pays the amount.") }),
@@ -79,7 +85,7 @@ const BY_PROBLEM = {
  * The other cases close with their trade, whose id begins with its kind: bill, payment, refund or payout.
  * @type {Record<string, string[]>}
  */
-const BY_TRADE = { b: ["dismiss"], p: ["check", "close"], r: ["check", "resolve"], o: ["check", "resolve"] };
+const BY_TRADE = { b: ["dismiss"], p: ["check", "close"], r: ["check", "resolve"], o: ["check", "cancel", "resolve"] };
 
 /** @param {Case} item */
 function caseActions(item) {

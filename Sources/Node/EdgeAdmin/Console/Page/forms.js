@@ -64,7 +64,7 @@ function open(command, given, options) {
     const known = consequence(command.name) ? values({ skipsErrors: true }) : given;
     const rows = shown.filter(({ name }) => known[name] !== undefined).map((one) => [labelOf(command, one), userText(show(one, known[one.name]))]);
     const all = [...rows, ...(options.facts ?? [])];
-    render(summary, all.length > 0 && facts(...all), options.details?.(), consequence(command.name) && notice("warn", options.note, " ", consequence(command.name)));
+    render(summary, all.length > 0 && facts(...all), options.details?.(), consequence(command.name) && notice("warn", options.note, " ", options.consequence ?? consequence(command.name)));
   }
 
   function checkedValues() {
@@ -104,7 +104,7 @@ function open(command, given, options) {
  * A button that asks for the arguments that are not `given`, and runs the command.
  *
  * Options: its `text` and `style`; the form's `title`; `atOnce`, to ask nothing; the fields' `defaults`; arguments to do
- * `without` or that are `required` here, and `extra` ones; a `note`, `facts` and `details()` to show; `derive(values)`, for further values;
+ * `without` or that are `required` here, and `extra` ones; a `note`, `facts`, `details()` and another `consequence` to show; `derive(values)`, for further values;
  * `done(reply, values)`; and `load()`, which fetches further options at the click. One of `ownForms` has options of its own.
  */
 export function action(name, given = {}, options = {}) {

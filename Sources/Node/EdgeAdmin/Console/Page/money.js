@@ -1,8 +1,8 @@
 // What waits for finance, and the pages of a wallet and of a payment.
 
 import { at, get } from "./api.js";
-import { CASE_COLUMNS } from "./cases.js";
-import { badge, card, heading, link, missing, reload, select, tiles, userText } from "./dom.js";
+import { CASE_COLUMNS, cancelButton } from "./cases.js";
+import { badge, card, h, heading, link, missing, reload, select, tiles, userText } from "./dom.js";
 import { exportButton } from "./downloads.js";
 import * as format from "./format.js";
 import { action } from "./forms.js";
@@ -21,7 +21,7 @@ function tradeActions({ id, kind, state, fen, refunded, order, wallet }) {
     && !(state === "paid" && order && !wallet);
   return [
     ["pending", "stuck"].includes(state) && [
-      action("payment.check", { id }), kind === "payment" && action("payment.close", { id }),
+      action("payment.check", { id }), kind === "payment" && action("payment.close", { id }), kind === "payout" && cancelButton(id, facts),
       ["refund", "payout"].includes(kind) && action("payment.resolve", { id }, { facts }),
     ],
     state === "suspense" && action("payment.settle", { id }, { facts }),
@@ -42,7 +42,7 @@ export function financePage() {
     load: () => loadAll(totals, payouts, cases, trades, frozen),
     draw: () => [
       heading(t("Finance"), t("Search above for any wallet, order or payment"),
-        ["wallet.find", "wallet.holdinfo", "audit", "wallet.transfer", "payout.create"].map((name) => action(name))),
+        h("a", { href: "#/days" }, t("Close a day")), ["wallet.find", "wallet.holdinfo", "audit", "wallet.transfer", "payout.create"].map((name) => action(name))),
       totals.draw(),
       payouts.draw(),
       cases.card(label("payment.cases"), null, CASE_COLUMNS),

@@ -1,14 +1,14 @@
 // A show's rains and sales by their opening time, and what staff do with all of them at once.
 
 import { at, get, getPart, may } from "./api.js";
-import { brakeButtons } from "./brake.js";
+import { brakeButtons, pauseNotice } from "./brake.js";
 import { campaignState, fromNow, isSoldOut, keyOf, nameColumn, nameOf, when, withTitles, zoneNote } from "./campaigns.js";
 import { Pager, card, h, note, notice, render, table, userText } from "./dom.js";
 import { exportAllButton } from "./downloads.js";
 import * as format from "./format.js";
 import { action, showResult } from "./forms.js";
 import { label, t, word } from "./language.js";
-import { FAMILIES, RAINS, SALES, copyButton, isActive, openingOf, pathOf, poolActions, progress, replaceButton, startButton } from "./pools.js";
+import { FAMILIES, RAINS, SALES, copyButton, isActive, openingOf, pathOf, poolAction, poolActions, progress, replaceButton, startButton } from "./pools.js";
 import { buttons } from "./records.js";
 import { GRANT_COLUMNS, moment, plain } from "./results.js";
 
@@ -61,6 +61,18 @@ const contents = (item) => [
   nameOf(item), item.info.tiers && h("div", null, h("small", null, t("Prizes: {0}", ""), userText(format.prizes(item.info.tiers)))),
   item.info.draw && h("div", null, h("small", null, draw(item.info))),
 ];
+
+/**
+ * Detaching only hides a campaign.
+ * @param {"rain" | "stock"} kind
+ * @param {object} info
+ */
+function stillGives(kind, info) {
+  if (!isActive(info)) return null;
+  const text = info.state === "scheduled" && !info.paused
+    ? t("It still opens at {0}, and gives to anyone who knows its id.", when(info.opensAt)) : t("This does not close it. While it is open, it gives to anyone who knows its id.");
+  return notice("warn", text, " ", poolAction(FAMILIES[kind], info, "close", { text: t("Close it instead"), note: FAMILIES[kind].closing(info) }));
+}
 
 export class RunningOrder {
   /** @type {Item[]} Viewers' own red packets come last. */
@@ -144,12 +156,15 @@ export class RunningOrder {
     ];
   }
 
-  /** @param {{failure?: string, complete?: boolean}} reply Of the show. */
-  draw({ failure, complete }) {
+  /**
+   * @param {{failure?: string, complete?: boolean}} reply Of the show.
+   * @param {?{actor: string, at: number, byOperator: boolean}} pause
+   */
+  draw({ failure, complete }, pause) {
     const { room } = this;
     const tools = ({ kind, id, attached, info }) => [
       startButton(FAMILIES[kind], info), replaceButton(FAMILIES[kind], info), copyButton(FAMILIES[kind], { ...info, id }, room),
-      poolActions(FAMILIES[kind], info, true), attached && action("room.detach", { room, kind, id }, { text: t("Detach") }),
+      poolActions(FAMILIES[kind], info, true), attached && action("room.detach", { room, kind, id }, { text: t("Detach"), details: () => stillGives(kind, info) }),
     ];
     const columns = [
       [label("opens"), times, ".tight"], [label("title"), contents, ".name"],
@@ -157,7 +172,7 @@ export class RunningOrder {
       [label("fen"), ({ kind, info }) => (kind === "rain" ? format.yuan(info.amount) : t("{0} each", format.yuan(info.price))), ".number"],
       [t("Progress"), ({ kind, info }) => progress(FAMILIES[kind], info), ".grow"], buttons(tools),
     ];
-    return card(t("Campaigns"), [failure && action("room.detach", { room }), this.#tools()],
+    return card(t("Campaigns"), [failure && action("room.detach", { room }), this.#tools()], pauseNotice(pause),
       complete === false && notice("warn", t("Some campaigns are not counted yet, or the show has more than 500.")), this.#upNext(), this.#total(),
       this.page.length ? h("div.running-order", null, table(columns, this.page)) : failure ? notice("bad", failure) : note(t("None.")),
       this.pager.draw(), note(zoneNote()));

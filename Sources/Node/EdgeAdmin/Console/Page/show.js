@@ -11,11 +11,12 @@ import { loadWaiting, waitingCard } from "./waiting.js";
 export class Show {
   reply = {};
   waiting = [];
+  pause = null;
 
   constructor(room) { Object.assign(this, { room, runningOrder: new RunningOrder(room) }); }
 
   async load() {
-    [this.reply, this.waiting] = await Promise.all([getPart(at`shows/${this.room}`), loadWaiting()]);
+    [this.reply, this.waiting, { pause: this.pause }] = await Promise.all([getPart(at`shows/${this.room}`), loadWaiting(), getPart(at`shows/${this.room}/pause`)]);
     await this.runningOrder.load([...this.reply.pools ?? [], ...this.reply.earlierPools ?? []]);
   }
 
@@ -32,7 +33,7 @@ export class Show {
 
   campaigns() {
     const isOwn = ({ isNew, room, id }) => (isNew ? room === this.room : this.runningOrder.all.some((item) => item.kind === "rain" && item.id === id));
-    return [waitingCard(this.waiting.filter(isOwn)), this.runningOrder.draw(this.reply)];
+    return [waitingCard(this.waiting.filter(isOwn)), this.runningOrder.draw(this.reply, this.pause)];
   }
 
   orders() {

@@ -89,10 +89,10 @@ export class Submission {
 
   /**
    * @param {() => object} read Gives the values, or throws an error for the user.
-   * @param {{succeeded: (reply: object, values: object) => any, locate?: (error: Error) => boolean, subject?: string}} options
-   *   `locate` returns true if it has shown the error at a field.
+   * @param {{succeeded: (reply: object, values: object) => any, locate?: (error: Error) => boolean, subject?: string, waits?: () => void}} options
+   *   `locate` returns true if it has shown the error at a field. `waits` is called if the request now awaits an approval.
    */
-  async send(read, { succeeded, locate, subject }) {
+  async send(read, { succeeded, locate, subject, waits }) {
     const reason = this.#approval.querySelector("input");
     if (this.button.disabled || reason?.reportValidity() === false) return;
     this.button.disabled = this.isBusy = true;
@@ -103,6 +103,7 @@ export class Submission {
       await succeeded(reply, values);
     } catch (error) {
       this.button.disabled = this.isBusy = false;
+      if (error.code === "awaiting-approval") waits?.();
       this.#report(error, locate);
     }
     reload();
