@@ -338,7 +338,8 @@ targets += layer(
             "Backups", "Checkpoints", "EdgeBus", "EventDelivery", "EventQueues", "EventRuntime",
             "NodeBasics", "NodeRuntime",
             "OutboundHTTP", "PersonalData", "Procedures", "RedisStore", "RedisSync", "Sinks",
-            "StoreQueries", "UserRequests", "StrictYAML", "TopologyFiles", "EdgeReplica",
+            "StoreQueries", "UserRequests", "StrictYAML", "TopologyFiles", "EdgeReplica", "Bills",
+            "Providers",
             "ChildNodes", "RoomTypes", "NIOCore", "NIOPosix", "NIOHTTP1", "Logging", "Hummingbird",
             "HummingbirdCore",
             exclude: ["Console/Page"]),
@@ -391,7 +392,7 @@ targets += layer(
             "EventDelivery", "EventQueues", "HTTPCalls", "JSON", "NodeRuntime", "Procedures",
             "Providers",
             "RedisStore", "RedisSync", "StoreDumps", "StoreQueries", "StoreRetention", "Wallets",
-            "ArgumentParser"),
+            "Strictness", "ArgumentParser"),
         module(
             "CLIInit", at: "Init", uses: "CLISettings", "CLIShared", "CLITopology", "Arbiters",
             "Authentication", "EdgeCluster", "EdgeReconciler", "EdgeServer", "EdgeStores",
