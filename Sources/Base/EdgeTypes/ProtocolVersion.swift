@@ -145,6 +145,8 @@ public enum ProtocolVersion {
     public static let poolRecords: UInt16 = 24
     /// The bus has tags for `Value.boolean`. A link of an earlier version carries 0 or 1 instead.
     public static let busBooleans: UInt16 = 25
+    /// A proposal that certainly failed is withdrawn; see `ReplicaMessage.resumed`.
+    public static let withdrawnProposals: UInt16 = 25
     /// A pool's further options travel in one tagged block.
     public static let optionBlock: UInt16 = 25
     public static let newest: UInt16 = 25

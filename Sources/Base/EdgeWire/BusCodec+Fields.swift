@@ -451,6 +451,7 @@ extension BusCodec {
         case .seekCopy: 8
         case .takeOver: 9
         case .kept: 11
+        case .resumed: 12
         }
     }
 
@@ -476,7 +477,8 @@ extension BusCodec {
             sink.integer(epoch)
             sink.integer(last)
             sink.integer(greeting)
-        case .diverged(let epoch), .noted(let epoch), .seekCopy(let epoch), .takeOver(let epoch):
+        case .diverged(let epoch), .noted(let epoch), .seekCopy(let epoch), .takeOver(let epoch),
+            .resumed(let epoch):
             sink.integer(epoch)
         case .stale(let configuration): write(configuration, to: &sink)
         case .holding(let epoch, let logEpoch, let last, let isComplete, let hasDiscarded):
@@ -524,6 +526,7 @@ extension BusCodec {
         case 11:
             return .kept(
                 epoch: reader.integer(), last: reader.integer(), greeting: reader.integer())
+        case 12: return .resumed(epoch: reader.integer())
         default: return nil
         }
     }
