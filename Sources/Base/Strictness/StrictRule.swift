@@ -7,7 +7,7 @@ public enum StrictRule: Int, CaseIterable, Sendable {
     case claimKeys, loadConsent
     case openRedPackets, viewerBytes, slowNodes, switchovers, unfundedPayouts, spacedRefunds
     case ownSource, closedPools, pastOpenings, unwrittenEvents, directCommands
-    case endedReservations
+    case endedReservations, silentMembers
 
     case verifiedEmail, verifiedShows, strictAccounts, reviewGoods, strictOrders, unpaidOrders
     case operatorLimits, strictListings, couponCap, offerConsent, oneShare, orderSteps
@@ -202,6 +202,12 @@ public enum StrictRule: Int, CaseIterable, Sendable {
                 """,
                 risk: "a retried reservation looks live although its order has ended",
                 chinese: "订单已取消或过期，重试下单却仍显示抢购成功")
+        case .silentMembers:
+            Entry(
+                .node, .fifth,
+                "`downpour cluster status` exits with 1 if it cannot ask a running node.",
+                risk: "cluster status can exit with 0 although a node writes no rows",
+                chinese: "即使有节点写不进数据库，cluster status 仍可能以 0 退出")
         case .claimKeys:
             Entry(
                 .node, .third,
