@@ -48,6 +48,7 @@ public final class World {
     var bus: Bus
     /// Nil unless the scenario has half-failures or a lasting fault.
     var linkChecks: LinkChecks?
+    var sickArbiter: SickArbiterOracle?
     private var progressOracle: ProgressOracle?
     var arbiter: ArbiterModel
     /// Nil unless the scenario has a `switchover`.
@@ -244,6 +245,7 @@ public final class World {
         linkChecks?.start()
         progressOracle?.start()
         FitnessOracle.watch(self)
+        sickArbiter = SickArbiterOracle(self)
         SlowNodeOracle.watch(self)
         if scenario.rooms != nil { rooms?.start() }
         // Rooms and the client of due times use a driver too.
