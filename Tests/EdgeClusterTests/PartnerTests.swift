@@ -270,18 +270,39 @@ struct PartnerTests {
         #expect(node.outputs.contains(.lost(id(1))))
     }
 
-    @Test("a node with most of its partners in one dead zone does not wait", arguments: [2, 3])
-    func deadZone(lastZone: Int) {
-        let plan = ReplicaPlan(
-            replicas: 2, candidates: [[0, 1], [0, 2], [0, 3], [0, 4]],
-            zones: [0, 1, 2, 2, lastZone])
-        var node = Node(nodes: 5, plan: plan)
-        (node.answering, node.sending) = ([1, 2, 3, 4], [1, 2, 3, 4])
-        node.read([row(0, 2, [0, 1]), row(1, 2, [0, 2]), row(2, 2, [0, 3]), row(3, 2, [0, 4])])
+    /// Node 0 of seven, which shares a shard with each of some partners.
+    private func seventh(partners: [Int]) -> Node {
+        let candidates = partners.map { partner in
+            ([0, partner] + (1..<7).filter { $0 != partner }).map { UInt16($0) }
+        }
+        var node = Node(nodes: 7, plan: ReplicaPlan(replicas: 2, candidates: candidates))
+        (node.answering, node.sending) = (Set(1..<7), Set(partners))
+        node.read(partners.enumerated().map { row(ShardID($0), 2, [0, $1]) })
         node.run(5)
+        return node
+    }
+
+    @Test("a node with most of its partners in one dead zone does not wait, if most nodes run")
+    func deadZone() {
+        var node = seventh(partners: [1, 2, 3, 4])
+        #expect(node.beaconed == [1, 2, 3, 4])
+        node.answering = [1, 5, 6]
+        node.run(1.3)
+        #expect(node.outputs.contains(.lost(id(2))))
+    }
+
+    @Test("a node on the smaller side waits, although it hears half of its partners")
+    func smallerSide() {
+        var node = seventh(partners: [1, 2])
         node.answering = [1]
+        node.run(3)
+        #expect(!node.outputs.contains(.lost(id(2))))
+        #expect(node.agent.unreachedMajority(nowNs: node.nowNs) == [2, 3, 4, 5, 6])
+        node.read([row(0, 3, [3]), row(1, 3, [2])])
         node.run(2)
-        #expect(node.outputs.contains(.lost(id(2))) == (lastZone == 2))
+        #expect(node.agent.isOutnumbered(by: [2, 3], nowNs: node.nowNs))
+        #expect(!node.agent.isOutnumbered(by: [], nowNs: node.nowNs))
+        #expect(!node.agent.isOutnumbered(by: [4, 5], nowNs: node.nowNs), "they lead no shard")
     }
 
     @Test("a node with one partner waits only if a third is silent too", arguments: [false, true])

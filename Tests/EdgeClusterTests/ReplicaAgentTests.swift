@@ -107,7 +107,7 @@ struct ReplicaAgentTests {
     }
 
     @Test(
-        "a failover needs neither a proof nor a fast arbiter, but waits while the arbiter is away",
+        "a failover needs no fast arbiter, but waits while the arbiter is away",
         arguments: [0, 1] as [UInt64], [ArbiterHealth.unproved, .overdue])
     func failoverWaits(own: UInt64, later: ArbiterHealth) {
         var node = agent(id(own))
@@ -122,6 +122,77 @@ struct ReplicaAgentTests {
             node.tick(nowNs: tick * Self.secondNs, into: &outputs)
             #expect(outputs.contains(verdict) == (health != .away))
         }
+    }
+
+    /// A node that shares a shard with one peer, and has last heard it at 1 s.
+    private func sharing(own: UInt64) -> ReplicaAgent {
+        var node = agent(id(own))
+        var outputs: [AgentOutput] = []
+        node.withdrawsProposals = true
+        node.read(
+            [row(2, id(0), [id(0), id(1)])], revision: 1, nowNs: Self.secondNs, into: &outputs)
+        node.beacon(1, from: id(1 - own), nowNs: Self.secondNs, into: &outputs)
+        return node
+    }
+
+    @Test(
+        "a failover needs a recent write that began after the peer fell silent",
+        arguments: [0, 1] as [UInt64],
+        [(1_100, 2_400, false), (1_300, 1_400, true), (1_300, 1_400, false)]
+            as [(UInt64, UInt64, Bool)])
+    func needsTestWrite(own: UInt64, write: (beganMs: UInt64, endedMs: UInt64, counts: Bool)) {
+        var node = sharing(own: own)
+        var outputs: [AgentOutput] = []
+        node.lastWriteNs = 0...0
+        node.tick(nowNs: 1_250_000_000, into: &outputs)
+        #expect(!node.wantsTestWrite)
+        node.tick(nowNs: 1_300_000_000, into: &outputs)
+        #expect(node.wantsTestWrite, "it begins during the grace period")
+        node.lastWriteNs = (write.beganMs * 1_000_000)...(write.endedMs * 1_000_000)
+        node.tick(nowNs: write.counts ? 2_500_000_000 : 3_000_000_000, into: &outputs)
+        let verdict: AgentOutput = own == 0 ? .lost(id(1)) : .graceIsOver(id(0))
+        #expect(outputs.contains(verdict) == write.counts)
+        #expect(node.wantsTestWrite != write.counts)
+    }
+
+    @Test("an arbiter that cannot decide is sent no proposal, and every attempt gets its outcome")
+    func noProposalsWhileAway() {
+        var backup = sharing(own: 1)
+        var outputs: [AgentOutput] = []
+        let change = ConfigurationChange(
+            expected: row(2, id(0), [id(0), id(1)]), next: row(3, id(1), [id(1)]))
+        backup.arbiterHealth = .away
+        backup.propose([change, change], nowNs: Self.secondNs, into: &outputs)
+        #expect(outputs == [.decided(change, .notCommitted), .decided(change, .notCommitted)])
+    }
+
+    @Test("a primary gets leases again once all cores have withdrawn since the last grace period")
+    func leaseAfterWithdrawal() throws {
+        var backup = sharing(own: 1)
+        func heartbeat(at second: UInt64) -> (round: UInt64?, isAcknowledged: Bool) {
+            var outputs: [AgentOutput] = []
+            backup.beacon(second, from: id(0), nowNs: second * Self.secondNs, into: &outputs)
+            var round: UInt64?
+            for case .withdraw(id(0), let asked) in outputs { round = asked }
+            return (round, outputs.contains(.beaconAnswer(number: second, to: id(0))))
+        }
+        func takesOver(at second: UInt64) -> Bool {
+            var outputs: [AgentOutput] = []
+            backup.tick(nowNs: second * Self.secondNs, into: &outputs)
+            return outputs.contains(.graceIsOver(id(0)))
+        }
+        #expect(takesOver(at: 2))
+        let first = try #require(heartbeat(at: 3).round)
+        #expect(!takesOver(at: 3))
+        backup.withdrawn(id(0), round: first, core: 0, of: 2)
+        #expect(!heartbeat(at: 3).isAcknowledged)
+        #expect(takesOver(at: 4))
+        let second = try #require(heartbeat(at: 5).round)
+        for core in 0..<2 { backup.withdrawn(id(0), round: first, core: core, of: 2) }
+        backup.withdrawn(id(0), round: second, core: 1, of: 2)
+        #expect(!heartbeat(at: 5).isAcknowledged)
+        backup.withdrawn(id(0), round: second, core: 0, of: 2)
+        #expect(heartbeat(at: 5) == (nil, true))
     }
 
     @Test("whoever takes a shard over gives its primary no lease before that knows of it")

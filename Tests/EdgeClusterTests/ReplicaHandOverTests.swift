@@ -200,6 +200,81 @@ import Testing
         #expect(trio.replicas[0].role == .primary && trio.replicas[0].committed == 1)
     }
 
+    /// Node 1 has proposed twice to take over, and has ignored the primary's entry since.
+    private static func takingOver() throws -> (Trio, ConfigurationChange) {
+        var trio = Trio()
+        let primary = trio.id(0)
+        trio.on(1) { $0.graceIsOver(of: primary, into: &$1) }
+        trio.on(1) { $0.remind(into: &$1) }
+        trio.append(0)
+        try #require(trio.proposals.count == 2 && trio.replicas[0].committed == 0)
+        trio.on(1) { $0.withdraw(against: primary, into: &$1) }
+        return (trio, trio.proposals[0])
+    }
+
+    @Test("a takeover is withdrawn when its last attempt has failed, and asks for what it ignored")
+    func withdrawn() throws {
+        var (trio, change) = try Self.takingOver()
+        trio.on(1) { $0.decided(change, .notCommitted, into: &$1) }
+        trio.on(1) { $0.remind(into: &$1) }
+        #expect(trio.replicas[1].proposal == change && trio.proposals.count == 2)
+        trio.effects = []
+        trio.silent = [0]
+        trio.on(1) { $0.decided(change, .notCommitted, into: &$1) }
+        #expect(trio.replicas[1].proposal == nil && trio.effects.isEmpty)
+        trio.silent = []
+        trio.on(1) { $0.remind(into: &$1) }
+        #expect(trio.effects.map(\.1) == [.stream(to: trio.id(1), after: 0)])
+        #expect(!trio.replicas[1].needsReminder)
+    }
+
+    @Test("one unknown attempt keeps a takeover open, and it is repeated")
+    func notWithdrawn() throws {
+        var (trio, change) = try Self.takingOver()
+        trio.on(1) { $0.decided(change, .unknown, into: &$1) }
+        for attempts in 3...8 {
+            trio.on(1) { $0.decided(change, .notCommitted, into: &$1) }
+            trio.on(1) { $0.remind(into: &$1) }
+            #expect(trio.replicas[1].proposal == change && trio.proposals.count == attempts)
+        }
+        #expect(trio.replicas[1].awaitsArbiter)
+    }
+
+    @Test("a drop that leaves one member is withdrawn only after its write, whose record is voided")
+    func withdrawnDrop() throws {
+        var trio = Trio()
+        let (second, third) = (trio.id(1), trio.id(2))
+        trio.on(0) { $0.lost(third, into: &$1) }
+        let first = try #require(trio.proposals.last)
+        trio.on(0) { $0.decided(first, .applied, into: &$1) }
+        trio.on(0) { $0.lost(second, into: &$1) }
+        trio.on(0) { $0.withdraw(against: second, into: &$1) }
+        let change = try #require(trio.replicas[0].proposal)
+        trio.append(0)
+        trio.on(0) { $0.secured(epoch: 3, 0, incarnation: 0, into: &$1) }
+        #expect(trio.replicas[0].committed == 0)
+        trio.on(0) { $0.decided(change, .notCommitted, into: &$1) }
+        #expect(trio.replicas[0].committed == 1 && trio.replicas[0].mayAnswer)
+        #expect(trio.effects.contains { $0.1 == .secure(epoch: 1) })
+    }
+
+    @Test("commits stop waiting for a silent learner whose admission has failed")
+    func withdrawnAdmission() throws {
+        var trio = Trio()
+        let third = trio.id(2)
+        trio.on(0) { $0.lost(third, into: &$1) }
+        let drop = try #require(trio.proposals.last)
+        trio.on(0) { $0.decided(drop, .applied, into: &$1) }
+        trio.on(0) { $0.invite(third, into: &$1) }
+        let change = try #require(trio.replicas[0].proposal)
+        trio.silent = [2]
+        trio.append(0)
+        trio.on(0) { $0.withdraw(admitting: third, into: &$1) }
+        #expect(trio.replicas[0].committed == 0)
+        trio.on(0) { $0.decided(change, .notCommitted, into: &$1) }
+        #expect(trio.replicas[0].committed == 1 && trio.replicas[0].learners == 0)
+    }
+
     @Test("while somebody is being admitted or dropped, both sides must hold what is acknowledged")
     func bothSides() throws {
         var trio = Trio()

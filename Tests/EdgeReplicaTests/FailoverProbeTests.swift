@@ -13,9 +13,9 @@ import Testing
         var nowNs: UInt64 { UInt64(ms) * 1_000_000 }
         var reason: ArbiterFailure.Reason? { probe.failure(nowNs: nowNs)?.reason }
 
-        mutating func startsProbe() -> Bool {
+        mutating func startsProbe(isUrgent: Bool = false) -> Bool {
             let turn = turn
-            let isDue = probe.startsProbe(nowNs: nowNs, wallMs: ms) { turn }
+            let isDue = probe.startsProbe(nowNs: nowNs, wallMs: ms, isUrgent: isUrgent) { turn }
             if isDue { probe.began(nowNs: nowNs) }
             return isDue
         }
@@ -69,15 +69,18 @@ import Testing
         #expect(starts && node.reason == nil)
     }
 
-    @Test("a failed probe is repeated each second, and reads do not hide it")
+    @Test("a failed probe is repeated after 1 s and then every 2 s, and reads do not hide it")
     func failure() {
         var node = Node(turn: (499, 500))
-        let failed = node.run(untilMs: 3_000, readOnly)
-        #expect(failed == [0, 1_000, 2_000])
+        let failed = node.run(untilMs: 30_000, readOnly)
+        let pauses = zip(failed, failed.dropFirst()).map { $1 - $0 }
+        #expect((1_000...1_250).contains(pauses[0]))
+        #expect(pauses.dropFirst().allSatisfy { (2_000...2_450).contains($0) })
+        #expect(Set(pauses).count > 3, "nodes do not keep in step")
         node.call(.read(nil))
         #expect(node.reason == .readOnly)
         let passed = node.run(untilMs: 60_000)
-        #expect(passed == [3_000])
+        #expect(passed.count == 1 && passed[0] <= 32_450)
         #expect(node.reason == nil && node.probe.lastError == "read_only is on")
     }
 
@@ -89,6 +92,35 @@ import Testing
         node.call(.read(nil))
         _ = node.run(untilMs: 5_050, readOnly)
         #expect(node.reason == .readOnly)
+    }
+
+    @Test("failed reads back off, and are the only calls until one succeeds")
+    func readsBackOff() {
+        var node = Node.waiting()
+        for leastMs: UInt64 in [250, 500, 1_000, 2_000, 2_000] {
+            node.call(.read(readOnly))
+            let pauseMs = (node.probe.readAgainNs - node.nowNs) / 1_000_000
+            #expect((leastMs...leastMs * 6 / 5).contains(pauseMs))
+            let probes = node.run(untilMs: node.ms + Int64(pauseMs))
+            #expect(probes.isEmpty)
+        }
+        node.call(.read(ArbiterFailure(.switchover, error: "n2 has not agreed")))
+        #expect(node.probe.readAgainNs <= node.nowNs + 300_000_000, "a switchover gets on")
+        node.call(.read(nil))
+        let starts = node.startsProbe()
+        #expect(starts && node.probe.readAgainNs == 0)
+    }
+
+    @Test(
+        "a failover's probe waits neither for its turn nor for other calls, and has its own start")
+    func urgent() {
+        var node = Node.waiting()
+        node.probe.began(nowNs: node.nowNs)
+        let (usual, urgent) = (node.startsProbe(), node.startsProbe(isUrgent: true))
+        #expect(!usual && urgent)
+        node.probe.ended(.read(nil), nowNs: 5_100_000_000)
+        node.probe.ended(.probe(nil), nowNs: 5_300_000_000)
+        #expect(node.probe.lastWriteNs == 5_100_000_000...5_300_000_000)
     }
 
     @Test("a call without a reply is a failure after 8 s, but a queue that moves is none")
@@ -137,7 +169,7 @@ import Testing
         #expect(times == [5_000, 8_000, 11_000])
     }
 
-    @Test("the arbiter is proved by a recent write, and away while it hangs or only reads")
+    @Test("the arbiter is proved by a recent write, and away while it hangs or rejects writes")
     func health() {
         var node = Node()
         var health: ArbiterHealth { node.probe.health(nowNs: node.nowNs) }
@@ -157,9 +189,9 @@ import Testing
         node.ms += 1
         #expect(health == .away)
         node.probe.ended(.changeFailed, nowNs: node.nowNs)
-        #expect(health == .unproved)
+        #expect(health == .doubted)
         _ = node.run(untilMs: 12_000, ArbiterFailure(.locked, error: "locked"))
-        #expect(health == .unproved)
+        #expect(health == .away)
         _ = node.run(untilMs: 14_000, ArbiterFailure(.readOnly, error: "read-only"))
         #expect(health == .away)
         _ = node.run(untilMs: 16_000)

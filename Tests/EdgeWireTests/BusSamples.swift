@@ -298,7 +298,7 @@ struct BusSamples {
             .holding(
                 epoch: random.any(), logEpoch: random.any(), last: random.any(),
                 isComplete: random.flag(), hasDiscarded: random.flag())
-        case 4: .diverged(epoch: random.any())
+        case 4: [.diverged(epoch: random.any()), .resumed(epoch: 5)][below(2)]
         case 5: .stale(configuration())
         default:
             [.noted(epoch: random.any()), .seekCopy(epoch: 7), .takeOver(epoch: 9)][below(3)]

@@ -77,13 +77,13 @@ import Testing
 
     @Test("there is a seed for every built-in bug")
     func complete() {
-        let named = Set(Self.mutants.map(\.0))
         // Those of disks, stores and plans, which this model lacks, and of learners, which it does
         // not ask, are in the mutants' table.
         let elsewhere: Set<ReplicationMutant> = [
             .none, .learnersBelowStore, .standInDropped, .proposedGrantNothing,
             .reopensUnasked, .learnerProposes,
         ]
+        let named = Set(Self.mutants.map(\.0) + SickArbiterTests.modelMutants.map(\.0))
         #expect(named == Set(ReplicationMutant.allCases).subtracting(elsewhere))
     }
 }

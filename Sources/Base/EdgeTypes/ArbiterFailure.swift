@@ -27,6 +27,9 @@ public struct ArbiterFailure: Hashable, Sendable {
         self.error = error
     }
 
+    /// Part of the error of a server that is not written to because it is still replicating.
+    public static let applierWords = "is still applying"
+
     public var remedy: String { remedy(absent: []) }
 
     /// The advice for an operator.
@@ -42,6 +45,8 @@ public struct ArbiterFailure: Hashable, Sendable {
             "start a majority of etcd's members, and check the network to them and between them"
         case .unreachable: "start the database, and check the network to it"
         case .noReply: "check the load, locks and disk of the arbiter's server, and the network"
+        case .readOnly where error.firstRange(of: Self.applierWords) != nil:
+            "wait for the server's replication to catch up; SHOW REPLICA STATUS has its progress"
         case .readOnly:
             "make the database writable, or point DOWNPOUR_STORE_URL at the writable server"
         case .full where isEtcd:

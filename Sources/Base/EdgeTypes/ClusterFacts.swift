@@ -11,7 +11,7 @@ public struct ClusterFacts: Hashable, Sendable {
     /// By node number: the processes up to this `ReplicaID.boot` are gone for good, with their
     /// data.
     public var forgotten: [UInt16: UInt64] = [:]
-    /// By node number: the id of an operator's roll call that the node has not replied to.
+    /// By node number: the id of a roll call that the node has not replied to.
     public var called: [UInt16: UInt64] = [:]
 
     /// A change of the facts. The arbiter applies it atomically, and it is safe to repeat.
@@ -23,6 +23,8 @@ public struct ClusterFacts: Hashable, Sendable {
         case add(homes: Set<HomeRegion>, forgotten: [UInt16: UInt64])
         /// Starts a roll call, which asks these nodes to show that they are running.
         case call([UInt16], id: UInt64)
+        /// A node's own roll call. It leaves the calls that are open, which may be an operator's.
+        case ask([UInt16], id: UInt32)
         case reply(UInt16)
         /// Declares the nodes' processes gone. It has no effect if any of these nodes has replied
         /// to the roll call.
@@ -41,6 +43,8 @@ public struct ClusterFacts: Hashable, Sendable {
             homes.formUnion(names)
             forgotten.merge(lives, uniquingKeysWith: max)
         case .call(let nodes, let id): for node in nodes { called[node] = id }
+        case .ask(let nodes, let id):
+            for node in nodes where called[node] == nil { called[node] = UInt64(id) }
         case .reply(let node): called[node] = nil
         case .forget(let lives, let id):
             guard lives.keys.allSatisfy({ called[$0] == id }) else { return }

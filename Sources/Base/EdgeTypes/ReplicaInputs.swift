@@ -51,6 +51,9 @@ public enum ReplicaInput: Sendable {
     /// The grace period of a silent primary is over. Its lease has surely expired, so its backups
     /// on this core may take over.
     case graceIsOver(ReplicaID)
+    /// A silent process is heard again, so the proposals against it are withdrawn where that is
+    /// safe. The core replies `ReplicaOutput.withdrawn` if it is taking over no shard from it.
+    case withdraw(ReplicaID, round: UInt64)
     /// Another process has promised not to take over before `untilNs` of the monotonic clock.
     case lease(ReplicaID, untilNs: UInt64)
     /// The store holds a shard's entries up to `sequence`.
@@ -95,6 +98,9 @@ public enum ReplicaOutput: Sendable {
     /// This core has taken the shard over from the given process. Grant that process no lease until
     /// it has confirmed the new configuration.
     case depose(ShardID, ReplicaID)
+    /// The reply to `ReplicaInput.withdraw`: this core has no open proposal to take a shard over
+    /// from the given process.
+    case withdrawn(ReplicaID, round: UInt64, core: Int, cores: Int)
     /// The given process has confirmed that it knows the configuration of `epoch`.
     case noted(ShardID, epoch: UInt32, ReplicaID)
     /// The shard's state came from a copy or from the store. Persist a snapshot of it, and then

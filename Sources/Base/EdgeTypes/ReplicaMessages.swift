@@ -22,6 +22,8 @@ public enum ReplicaMessage: Hashable, Sendable {
     /// The follower holds more entries than the primary began with, or cannot apply the primary's
     /// entries.
     case diverged(epoch: UInt32)
+    /// The backup has withdrawn a takeover. It ignored entries meanwhile, and needs a new handshake.
+    case resumed(epoch: UInt32)
 
     // In either direction.
     /// The receiver's epoch is over, and this is the newer configuration.

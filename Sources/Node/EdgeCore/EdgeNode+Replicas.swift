@@ -27,6 +27,10 @@ extension EdgeNode {
             run(change.next.shard, now: now, into: &effects) {
                 $0.decided(change, outcome, into: &$1)
             }
+            // A withdrawn admission ends its learner's stream.
+            if outcome == .notCommitted, let local = log.local(change.next.shard) {
+                forgetStrangers(local)
+            }
         case .resume(let told, let boot, let epoch, let born, let isWhole):
             // One that was sealed may have ended before it put anything out of play.
             if let local = log.local(told.shard) {
@@ -90,6 +94,7 @@ extension EdgeNode {
                 effects.replicas.append(.awaitsStore(shard, learner))
             }
         case .drop(let shard, let member):
+            run(shard, now: now, into: &effects) { $0.withdraw(admitting: member, into: &$1) }
             if let local = log.local(shard) { lose(member, local, now: now, into: &effects) }
         case .secured(let shard, let epoch, let last, let incarnation):
             run(shard, now: now, into: &effects) {
@@ -118,6 +123,7 @@ extension EdgeNode {
             for local in 0..<log.shards.count {
                 run(local, now: now, into: &effects) { $0.graceIsOver(of: other, into: &$1) }
             }
+        case .withdraw(let other, let round): withdraw(other, round, now: now, into: &effects)
         case .remind:
             for local in 0..<log.shards.count where replicas?.marks[local].mayNeedReminder == true {
                 replicas?.marks[local].mayNeedReminder = false
@@ -230,7 +236,7 @@ extension EdgeNode {
             return pools.announcePools(of: shard, to: Int(sender.node), &log, into: &effects)
         // Those come with their bytes.
         case .copy, .entries, .holding, .takeOver: return refuseFrame()
-        case .position, .kept, .diverged: break
+        case .position, .kept, .diverged, .resumed: break
         }
         run(shard, now: now, into: &effects) { $0.receive(message, from: sender, into: &$1) }
         if case .diverged = message, let local = log.local(shard) { forgetStrangers(local) }

@@ -117,6 +117,20 @@ extension EdgeNode {
         }
     }
 
+    /// See `ReplicaInput.withdraw`. O(shards of the core).
+    mutating func withdraw(
+        _ other: ReplicaID, _ round: UInt64, now: Instant, into effects: inout EffectBuffer
+    ) {
+        for local in 0..<log.shards.count where replicas?.shards[local].proposal != nil {
+            run(local, now: now, into: &effects) { $0.withdraw(against: other, into: &$1) }
+        }
+        guard replicas?.shards.contains(where: { $0.isTakingOver(from: other) }) == false else {
+            return
+        }
+        effects.replicas.append(
+            .withdrawn(other, round: round, core: configuration.core, cores: configuration.cores))
+    }
+
     /// After a restart: what the disk holds is what the shard's only member held.
     mutating func resume(
         _ told: ShardConfiguration, boot: UInt64, epoch: UInt32, born: UInt32, now: Instant,
@@ -207,9 +221,9 @@ extension EdgeNode {
         }
     }
 
-    /// See `ShardReplica.restsInDoubt`. O(shards of the core).
-    public var shardsRestingInDoubt: [ShardID] {
-        replicas?.shards.filter(\.restsInDoubt).map(\.shard) ?? []
+    /// The local shards whose replicas are in some state. O(shards of the core).
+    public func shards(where isMeant: (ShardReplica) -> Bool) -> [ShardID] {
+        replicas?.shards.filter(isMeant).map(\.shard) ?? []
     }
 
     /// Whether this core serves a shard.

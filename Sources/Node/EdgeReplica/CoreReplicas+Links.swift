@@ -47,7 +47,7 @@ extension CoreReplicas {
         case .stale(let row): host.report(.heard(row))
         case .holding, .takeOver: return host.report(.message(message, shard, from: peer))
         case .seekCopy: host.report(.message(message, shard, from: peer))
-        case .copy, .entries, .position, .kept, .diverged, .noted: break
+        case .copy, .entries, .position, .kept, .diverged, .resumed, .noted: break
         }
         tell(.message(shard, message, from: peer), shard)
     }

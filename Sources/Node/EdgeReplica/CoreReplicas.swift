@@ -56,7 +56,7 @@ package final class CoreReplicas {
                 }
                 outgoing.begin(copy, epoch: epoch, to: peer)
                 pump()
-            case .propose, .read, .depose, .noted, .handedOver, .kept, .awaitsStore:
+            case .propose, .read, .depose, .noted, .handedOver, .kept, .awaitsStore, .withdrawn:
                 forNode.append(output)
             case .secure(let shard, let epoch, let born, let last, let incarnation):
                 let record = SoleRecord(

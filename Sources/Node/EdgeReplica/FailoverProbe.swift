@@ -5,7 +5,8 @@ import EdgeTypes
 ///
 /// The running nodes take turns, so the arbiter gets one probe in each interval whatever the size of
 /// the cluster, and every node's own connection is tried. A node also probes when it starts, when an
-/// operator asks, and after a failure until a probe succeeds. Times are the monotonic clock's.
+/// operator asks, when a peer falls silent, and after a failure until a probe succeeds. Calls that
+/// keep failing are repeated less and less often. Times are the monotonic clock's.
 package struct FailoverProbe: Sendable {
     /// How a call to the arbiter ended.
     enum Result {
@@ -18,11 +19,28 @@ package struct FailoverProbe: Sendable {
         case changeFailed
         /// A call that proves nothing either way.
         case other
+
+        init(_ reply: ArbiterReply) {
+            switch reply {
+            case .probed(let failure): self = .probe(failure)
+            case .polled: self = .read(nil)
+            case .pollFailed(let failure): self = .read(failure)
+            case .inserted(let failure): self = failure == nil ? .changed : .changeFailed
+            case .decided(_, let outcomes) where outcomes.contains(.applied): self = .changed
+            case .decided(_, let outcomes):
+                let hasFailed = outcomes.contains { $0 == .unknown || $0 == .notCommitted }
+                self = hasFailed ? .changeFailed : .other
+            case .recorded, .registered, .raised: self = .other
+            }
+        }
     }
 
     static let intervalNs: UInt64 = 3_000_000_000
-    /// The shortest time between two probes of one node.
+    /// The shortest time between two probes of one node, and the same while a failover waits.
     static let pauseNs: UInt64 = 1_000_000_000
+    static let urgentPauseNs: UInt64 = 250_000_000
+    /// The pause after a failed call doubles up to this, which a minority's wait must exceed.
+    static let longestPauseNs: UInt64 = 2_000_000_000
     /// An arbiter that leaves a call without a reply for this long cannot decide.
     static let silenceNs: UInt64 = 8_000_000_000
     /// No hand-over is begun behind a call that has run for this long.
@@ -32,6 +50,13 @@ package struct FailoverProbe: Sendable {
 
     /// When this node last wrote to the arbiter.
     package private(set) var provedNs: UInt64?
+    /// See `ReplicaAgent.lastWriteNs` and `readAgainNs`.
+    private(set) var lastWriteNs: ClosedRange<UInt64> = 0...0
+    private(set) var readAgainNs: UInt64 = 0
+    private var probeAgainNs: UInt64 = 0
+    /// Failures in a row.
+    private var failedReads = 0
+    private var failedProbes = 0
     /// It stays after the failure has ended.
     package private(set) var lastError: String?
     /// True until a probe that is needed outside this node's turn has ended.
@@ -57,14 +82,13 @@ package struct FailoverProbe: Sendable {
     }
 
     func health(nowNs: UInt64) -> ArbiterHealth {
-        if readFailure != nil || probeFailure?.reason == .readOnly { return .away }
+        if failure(nowNs: nowNs) != nil { return .away }
+        if hasFailedChange { return .doubted }
         let waitedNs = calls > 0 ? nowNs - min(nowNs, waitingSinceNs) : 0
-        let isSlow = waitedNs >= Self.slowNs
-        if isSlow, failure(nowNs: nowNs) != nil { return .away }
         if waitedNs >= Self.overdueNs { return .overdue }
-        guard !isSlow, probeFailure == nil, !hasFailedChange, let provedNs,
-            nowNs < provedNs + Self.intervalNs
-        else { return .unproved }
+        guard waitedNs < Self.slowNs, let provedNs, nowNs < provedNs + Self.intervalNs else {
+            return .unproved
+        }
         return .proved
     }
 
@@ -78,16 +102,20 @@ package struct FailoverProbe: Sendable {
     ///
     /// - Parameters:
     ///   - wallMs: Unix time, which numbers the turns. A wrong clock only moves this node's turn.
+    ///   - isUrgent: true if a failover waits for the probe.
     ///   - turn: this node's place among the running nodes, and their number.
     mutating func startsProbe(
-        nowNs: UInt64, wallMs: Int64, turn: () -> (place: Int, count: Int)
+        nowNs: UInt64, wallMs: Int64, isUrgent: Bool = false, turn: () -> (place: Int, count: Int)
     ) -> Bool {
+        // While reads fail, they are the node's only calls.
+        guard !isProbing, readFailure == nil, nowNs >= probeAgainNs else { return false }
         // A probe waits for real work, unless that keeps failing for a reason that is not known.
-        guard !isProbing, calls == 0 || hasFailedChange else { return false }
-        if let probedNs, nowNs < probedNs + Self.pauseNs { return false }
+        guard calls == 0 || hasFailedChange || isUrgent else { return false }
+        let pauseNs = isUrgent && !hasFailedChange ? Self.urgentPauseNs : Self.pauseNs
+        if let probedNs, nowNs < probedNs + pauseNs { return false }
         let slot = UInt64(clamping: wallMs) / (Self.intervalNs / 1_000_000)
         defer { lastSlot = slot }
-        if !needsProbe, probeFailure == nil {
+        if !needsProbe, !isUrgent, probeFailure == nil {
             guard slot != lastSlot else { return false }
             let (place, count) = turn()
             precondition((0..<count).contains(place))
@@ -103,27 +131,43 @@ package struct FailoverProbe: Sendable {
         calls += 1
     }
 
-    /// The running call has its reply, so what follows from that reply is not behind an overdue call.
-    mutating func noteReply(nowNs: UInt64) { waitingSinceNs = nowNs }
-
     mutating func ended(_ result: Result, nowNs: UInt64) {
         precondition(calls > 0)
         calls -= 1
+        let callNs = min(waitingSinceNs, nowNs)...nowNs
         waitingSinceNs = nowNs
         switch result {
         case .read(let failure):
+            // Each read is a step of a switchover, and a new error shows that it gets on.
+            if failure?.reason == .switchover, failure != readFailure { failedReads = 0 }
             readFailure = failure
-            guard let failure else { return }
+            guard let failure else { return (failedReads, readAgainNs) = (0, 0) }
+            readAgainNs = nowNs + Self.pause(from: Self.urgentPauseNs, failedReads, nowNs)
+            failedReads += 1
             // The server that comes back may be one that only reads.
             (lastError, needsProbe) = (failure.error, true)
         case .probe(let failure):
             precondition(isProbing)
             (isProbing, needsProbe, hasFailedChange, probedNs) = (false, false, false, nowNs)
-            probeFailure = failure
-            if let failure { lastError = failure.error } else { provedNs = nowNs }
-        case .changed: (provedNs, probeFailure, hasFailedChange) = (nowNs, nil, false)
+            guard let failure else { return wrote(callNs) }
+            (probeFailure, lastError) = (failure, failure.error)
+            probeAgainNs = nowNs + Self.pause(from: Self.pauseNs, failedProbes, nowNs)
+            failedProbes += 1
+        case .changed: wrote(callNs)
         case .changeFailed: (needsProbe, hasFailedChange) = (true, true)
         case .other: break
         }
+    }
+
+    private mutating func wrote(_ callNs: ClosedRange<UInt64>) {
+        (lastWriteNs, provedNs) = (callNs, callNs.upperBound)
+        (probeFailure, hasFailedChange, failedProbes, probeAgainNs) = (nil, false, 0, 0)
+    }
+
+    /// Doubles with each failure. Up to a fifth is added by the clock's last digits, which differ
+    /// between nodes, so that their calls spread.
+    private static func pause(from firstNs: UInt64, _ failures: Int, _ nowNs: UInt64) -> UInt64 {
+        let pauseNs = min(firstNs << min(failures, 8), longestPauseNs)
+        return pauseNs + pauseNs / 5_000 * (nowNs % 997)
     }
 }

@@ -23,6 +23,7 @@ extension ReplicaNode {
         var outputs: [AgentOutput] = []
         let nowNs = nowNs
         agent.arbiterHealth = probe.health(nowNs: nowNs)
+        (agent.lastWriteNs, agent.readAgainNs) = (probe.lastWriteNs, probe.readAgainNs)
         input(&agent, nowNs, &outputs)
         for output in outputs { execute(output) }
     }
@@ -31,7 +32,9 @@ extension ReplicaNode {
     package var symptoms: [Unfitness] {
         if isStalled { return [.diskStalled] }
         guard sendsHeartbeats, !exhaustion.isExhausted else { return [] }
-        return agent.isIsolated(nowNs: nowNs) ? [.isolated] : []
+        if agent.isIsolated(nowNs: nowNs) { return [.isolated] }
+        let running = rollCall.running(nowNs: nowNs)
+        return agent.isOutnumbered(by: running, nowNs: nowNs) ? [.outnumbered] : []
     }
 
     /// The input of `PaceWatch`; nil until all nodes can replace a slow node's copies.
@@ -74,6 +77,8 @@ extension ReplicaNode {
             case .handedOver(let row): run { $0.handedOver(row, nowNs: $1, into: &$2) }
             case .read: agent.wantsRows()
             case .depose(let shard, let peer): agent.deposed(peer, shard)
+            case .withdrawn(let peer, let round, let core, let cores):
+                agent.withdrawn(peer, round: round, core: core, of: cores)
             case .noted(let shard, let epoch, let peer): agent.noted(shard, epoch: epoch, by: peer)
             case .learned(let shard, _), .kept(let shard): agent.learned(shard)
             case .awaitsStore(let shard, let learner):
@@ -146,6 +151,7 @@ extension ReplicaNode {
             host.tell(.decided(change, outcome), change.next.shard)
         case .lost(let peer): host.tellAll(.lost(peer))
         case .graceIsOver(let peer): host.tellAll(.graceIsOver(peer))
+        case .withdraw(let peer, let round): host.tellAll(.withdraw(peer, round: round))
         case .lease(let peer, let untilNs): host.tellAll(.lease(peer, untilNs: untilNs))
         case .invite(let shard, let peer):
             guard losses.update({ $0.mayCopy(shard, logs) }) else { return }

@@ -19,12 +19,15 @@ struct ArbiterSession {
     var recordedProtocol: UInt16?
     var isRecording = false
     var recordAgainNs: UInt64 = 0
+    /// `ReplicaAgent.rowChanges` when another server was last given the rows, and the time of that.
+    var raised: (rowChanges: Int, atNs: UInt64)?
 }
 
 /// The node's calls of the arbiter.
 extension ReplicaNode {
     private static let protocolPollNs: UInt64 = 250_000_000
     private static let recordPauseNs: UInt64 = 1_000_000_000
+    private static let raisePauseNs: UInt64 = 10_000_000_000
     /// By then the agent has said which shards wait, and that keeps the node from being ready.
     private static let waitingShardsNs: UInt64 = 500_000_000
 
@@ -50,9 +53,9 @@ extension ReplicaNode {
 
     func probeIfDue() {
         let now = host.machineTime
-        let isDue = probe.startsProbe(nowNs: now.monotonicNs, wallMs: now.wallMs) { [host] in
-            host.turn
-        }
+        let isDue = probe.startsProbe(
+            nowNs: now.monotonicNs, wallMs: now.wallMs, isUrgent: agent.wantsTestWrite
+        ) { [host] in host.turn }
         if isDue { ask(.probe) }
     }
 
@@ -68,40 +71,28 @@ extension ReplicaNode {
     }
 
     package func receive(_ reply: ArbiterReply) {
-        probe.noteReply(nowNs: nowNs)
-        let result = isRunning ? take(reply) : .other
-        probe.ended(result, nowNs: nowNs)
-    }
-
-    /// - Returns: what the reply shows about failover.
-    private func take(_ reply: ArbiterReply) -> FailoverProbe.Result {
+        // First, so that the agent sends nothing further to an arbiter that has just failed.
+        probe.ended(FailoverProbe.Result(reply), nowNs: nowNs)
+        guard isRunning else { return }
         switch reply {
-        case .probed(let failure): return .probe(failure)
-        case .decided(let changes, let outcomes): return decided(changes, outcomes)
-        case .inserted(let failure): return inserted(failure)
+        case .probed, .raised: break
+        case .decided(let changes, let outcomes): decided(changes, outcomes)
+        case .inserted(let failure): inserted(failure)
         case .polled(let news, let target):
             note(nil)
+            arbiter.raised = nil
             polled(news, target)
-            return .read(nil)
         case .pollFailed(let failure):
             note(failure)
-            if failure.reason == .otherServer || failure.reason == .switchover { raiseRows() }
+            if failure.reason == .otherServer || failure.reason == .switchover { raiseNewRows() }
             run { $0.read(nil, revision: 0, nowNs: $1, into: &$2) }
-            return .read(failure)
         case .recorded(let change, let facts):
             arbiter.isRecording = false
-            guard let facts else {
-                arbiter.recordAgainNs = nowNs + Self.recordPauseNs
-                return .other
-            }
+            guard let facts else { return arbiter.recordAgainNs = nowNs + Self.recordPauseNs }
             if case .agree(let version) = change { arbiter.recordedProtocol = version }
             take(facts)
             recordFacts()
-            return .other
-        case .registered(let failure):
-            note(failure)
-            return .other
-        case .raised: return .other
+        case .registered(let failure): note(failure)
         }
     }
 
@@ -113,17 +104,13 @@ extension ReplicaNode {
 
     // MARK: Configurations
 
-    private func decided(
-        _ changes: [ConfigurationChange], _ outcomes: [ConfigurationOutcome]
-    ) -> FailoverProbe.Result {
+    private func decided(_ changes: [ConfigurationChange], _ outcomes: [ConfigurationOutcome]) {
         precondition(changes.count == outcomes.count)
         for (change, outcome) in zip(changes, outcomes)
         where outcome == .applied && agent.rows[Int(change.next.shard)] != change.next {
             host.report(.replicasChanged(change.next))
         }
         run { $0.answered(changes, outcomes, nowNs: $1, into: &$2) }
-        if outcomes.contains(.applied) { return .changed }
-        return outcomes.contains { $0 == .unknown || $0 == .notCommitted } ? .changeFailed : .other
     }
 
     /// The disk must show that this process is a new shard's only member before the arbiter does.
@@ -137,12 +124,10 @@ extension ReplicaNode {
         }
     }
 
-    private func inserted(_ failure: ArbiterFailure?) -> FailoverProbe.Result {
+    private func inserted(_ failure: ArbiterFailure?) {
         note(failure)
         agent.inserted()
-        guard failure == nil else { return .changeFailed }
-        found()
-        return .changed
+        if failure == nil { found() }
     }
 
     private func found() {
@@ -202,6 +187,16 @@ extension ReplicaNode {
     /// The arbiter keeps them until an operator accepts that server.
     private func raiseRows() { ask(.raise(agent.rows.compactMap(\.self))) }
 
+    private func raiseNewRows() {
+        if let (rowChanges, atNs) = arbiter.raised, rowChanges == agent.rowChanges,
+            nowNs < atNs + Self.raisePauseNs
+        {
+            return
+        }
+        arbiter.raised = (agent.rowChanges, nowNs)
+        raiseRows()
+    }
+
     private func learn(_ changed: [UInt16: ClusterNode]) {
         guard !changed.isEmpty, let all = host.learn(nodes: changed, homes: []) else { return }
         precondition(all.count >= nodes.count, "a node keeps its number for good")
@@ -217,6 +212,7 @@ extension ReplicaNode {
         let before = arbiter.recorded
         guard facts != before else { return }
         arbiter.recorded = facts
+        if let before { rollCall.noteReplies(from: before, to: facts, nowNs: nowNs) }
         if facts.isForgotten(me) || facts.fences(start.lives, of: me.node) {
             return end(.forgotten)
         }
@@ -252,7 +248,9 @@ extension ReplicaNode {
             homes: arbiter.known.homes, forgotten: arbiter.known.forgotten)
         var added = recorded
         added.apply(addition)
-        return added == recorded ? nil : addition
+        guard added == recorded else { return addition }
+        guard probe.failure(nowNs: nowNs) == nil else { return nil }
+        return rollCall.call(agent.unreachedMajority(nowNs: nowNs), recorded, nowNs: nowNs)
     }
 
     /// A node replaces the record only on its own evidence: it has heard an older node, or all nodes.

@@ -70,6 +70,7 @@ package final class ReplicaNode {
     /// The nodes to which `target` gives shards.
     private(set) var holders: Set<Int> = []
     var arbiter = ArbiterSession()
+    var rollCall = RollCall()
     var departure = Departure()
     /// When this process last created shards; nil once they no longer count as empty.
     var foundedNs: UInt64?
@@ -174,6 +175,7 @@ package final class ReplicaNode {
         precondition(agreed >= durable)
         (spoken, floor) = (agreed, durable)
         agent.seeksCopies = agreed >= ProtocolVersion.formerCopies
+        agent.withdrawsProposals = agreed >= ProtocolVersion.withdrawnProposals
         agent.reportsDiscards = agreed >= ProtocolVersion.progress
         host.remember(spoken: agreed, floor: floor)
         host.speak()

@@ -88,6 +88,8 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     case busSmallOnly
     /// The node drops all packets from node `magnitude`. Likewise.
     case busOneWay
+    /// The node and the next one reach only each other.
+    case busSplit
     // The arbiter.
     /// It refuses everything.
     case arbiterDown
@@ -98,6 +100,18 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     /// Changes stand still until the end, and are made then, though whoever asked has given up or is dead.
     /// It can be read.
     case arbiterStalled
+    /// It can be read. Writes wait for a lock, and are rejected after 3 s.
+    case arbiterLocked
+    /// It can be read. Writes fail with an error that does not say whether they were made.
+    case arbiterFull
+    /// It can be read, and rejects every write at once.
+    case arbiterDenied
+    /// It takes probes and rejects changes, as when a lock begins between the two.
+    case arbiterRejectsChanges
+    /// It replies to nothing. Callers give up after 5 s, and their changes are made at the end.
+    case arbiterHangs
+    /// Every call takes `magnitude` ms longer.
+    case arbiterSlow
     /// At its end a copy that lagged takes its place: it has what there was at the beginning. An operator
     /// accepts it some seconds later.
     case arbiterRestored
@@ -178,7 +192,13 @@ extension FaultKind {
         return 1 << 24 | hash >> 40
     }
 
-    var isBetweenNodes: Bool { self == .busCut || self == .busBroken || self == .busSlow }
+    var isBetweenNodes: Bool { [.busCut, .busBroken, .busSlow, .busSplit].contains(self) }
+
+    /// The states of an arbiter that runs, and is unwell.
+    static let sickArbiters: [FaultKind] = [
+        .arbiterLocked, .arbiterFull, .arbiterDenied, .arbiterRejectsChanges, .arbiterHangs,
+        .arbiterSlow,
+    ]
 
     var isHalfFailure: Bool { self == .busSmallOnly || self == .busOneWay }
 
@@ -187,7 +207,7 @@ extension FaultKind {
         case .arbiterDown, .arbiterAnswerLost, .arbiterStalled, .arbiterRestored, .arbiterCut,
             .databaseRestored:
             true
-        default: false
+        default: Self.sickArbiters.contains(self)
         }
     }
 
@@ -207,7 +227,7 @@ extension FaultKind {
         self == .storeRestored || self == .diskStuck || takesAll || self == .leave
             || self == .leaveAll || self == .arbiterStalled || self == .arbiterRestored
             || isWrongDisk || forgetsNodes || self == .arbiterCut || self == .databaseRestored
-            || self == .memoryFull
+            || self == .memoryFull || self == .busSplit || Self.sickArbiters.contains(self)
     }
 
     /// Whether it is the subject of the scenarios that allow it, so that no seed leaves it out.

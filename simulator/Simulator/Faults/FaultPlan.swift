@@ -129,6 +129,7 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         switch kind {
         case .slowCPU, .slowLink, .diskStall, .busSlow: 2 + 98 * unit * unit
         case .storeSlow, .redisSlow: 10 + 990 * unit
+        case .arbiterSlow: 50 + 1_500 * unit * unit
         case .diskStuck: 1_000 + 9_000 * unit
         case .clockForward, .clockBack: 1 + 5_000 * unit * unit
         case .clockDrift: -500 + 1_000 * unit

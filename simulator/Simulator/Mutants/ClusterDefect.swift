@@ -12,6 +12,14 @@ public enum ClusterDefect: Sendable, CaseIterable {
     case fullNodeKeepsShards
     /// A node that is cut off drops its backups before they take over.
     case minorityDoesNotWait
+    /// The test before a takeover or a drop succeeds at an arbiter that takes no writes.
+    case probeOnlyReads
+    /// A proposal stays open although it has certainly failed and its peer is back.
+    case nothingWithdrawn
+    /// An attempt whose outcome is unknown counts as failed, so its proposal is withdrawn.
+    case unknownTakenForFailed
+    /// A primary gets leases again before the cores have withdrawn their takeovers.
+    case withdrawalNotAwaited
     /// A slow or unsteady node stops leading, but stays a backup.
     case slowBackupStays
     /// A node takes its peers for fast and steady, whatever they report.

@@ -29,6 +29,9 @@ public enum ReplicationMutant: String, Sendable, CaseIterable {
     case anyNoteCounts
     case lateWordsForget
     case learnerGivenUp
+    case unknownWithdrawn
+    case runningAttemptsIgnored
+    case resumesWithoutHandshake
 
     /// What the bug is, in a sentence.
     public var summary: String {
@@ -71,6 +74,10 @@ public enum ReplicationMutant: String, Sendable, CaseIterable {
             "a node forgets what its dead process was a member with, where that is decided late"
         case .learnerGivenUp:
             "a primary goes on without a silent learner that its open proposal makes a member"
+        case .unknownWithdrawn: "a proposal is withdrawn after an attempt without an outcome"
+        case .runningAttemptsIgnored: "a proposal is withdrawn while an attempt is on its way"
+        case .resumesWithoutHandshake:
+            "a backup that has withdrawn a takeover is not sent the entries that it ignored"
         case .gapAccepted: "a backup takes entries that do not follow its last"
         }
     }

@@ -55,6 +55,13 @@ final class SimulatedReplicaHost: ReplicaHost {
         if world.mutant == .ownersForgotten, case .configuration(let row) = input {
             return owner.tell(input, row.shard)
         }
+        if case .withdraw(let peer, let round) = input {
+            if world.clusterDefect == .nothingWithdrawn { return }
+            if world.clusterDefect == .withdrawalNotAwaited {
+                let done = ReplicaOutput.withdrawn(peer, round: round, core: 0, cores: 1)
+                owner.after(ns: 0) { [self] in node.receive(.outputs([done])) }
+            }
+        }
         for core in owner.cores.indices { owner.tell(input, core: core) }
     }
 
@@ -77,6 +84,7 @@ final class SimulatedReplicaHost: ReplicaHost {
     }
 
     func sendHeartbeat(_ number: UInt64, isReply: Bool, to peer: ReplicaID) {
+        if isReply { world.sickArbiter?.grantsLease(owner, to: peer) }
         let message = isReply ? BusMessage.beaconAnswer(number: number) : .beacon(number: number)
         guard let checks = world.linkChecks else { return cores[0].send(message, to: peer) }
         guard world.nodes[Int(peer.node)].replicaID == peer else { return }
@@ -111,7 +119,13 @@ final class SimulatedReplicaHost: ReplicaHost {
 
     func receive(_ reply: ArbiterReply) {
         queries.removeFirst()
+        world.sickArbiter?.replied(reply, to: owner)
         if let next = queries.first { world.ask(next, owner) }
+        if world.clusterDefect == .unknownTakenForFailed,
+            case .decided(let changes, let all) = reply
+        {
+            return node.receive(.decided(changes, all.map { $0 == .unknown ? .notCommitted : $0 }))
+        }
         node.receive(reply)
     }
 

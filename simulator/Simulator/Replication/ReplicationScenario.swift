@@ -13,6 +13,9 @@ public struct ReplicationScenario: Sendable {
     /// After the faults: everything answered, every shard whole again.
     public var patienceNs: UInt64 = 60_000_000_000
     public var times = LeaseTimes()
+    /// True if the arbiter is often unable to write just when a node pauses. Nodes then withdraw
+    /// their proposals against a peer that they hear again.
+    public var hasSickArbiter = false
     public var mutant = ReplicationMutant.none
 
     public init() {}

@@ -35,6 +35,16 @@ extension ReplicationWorld {
                     downUntilNs: min(at + span(), window), losesAnswers: happens(0.6)))
         }
         for _ in 0..<times(30) { schedule(below(window), .handOver(node: node())) }
+        for _ in 0..<(scenario.hasSickArbiter ? 6 : 0) {
+            let at = below(window)
+            let backNs = min(at + 1_000_000_000 + below(1_500_000_000), window)
+            schedule(at, .pause(node: node(), untilNs: backNs))
+            schedule(
+                at,
+                .arbiterFault(
+                    downUntilNs: min(backNs + below(2_000_000_000), window),
+                    losesAnswers: happens(0.3)))
+        }
     }
 
     /// kill -9 or a loss of power: what was not flushed is gone. Only where the promise covers it.

@@ -98,7 +98,8 @@ extension ReplicationWorld {
         }
         if nowNs < arbiterLosesUntilNs, happens(0.7) {
             probe(.unknownProposal)
-            return say(asker, change, .unknown)
+            let isMistaken = scenario.mutant == .unknownWithdrawn
+            return say(asker, change, isMistaken ? .notCommitted : .unknown)
         }
         say(asker, change, outcome)
     }

@@ -133,6 +133,7 @@ extension ReplicationWorld {
             node.pairs[slot] = (from, pair)
         }
         node.pairs[slot]?.pair.lease.heard(nowNs: clockNs)
+        if scenario.hasSickArbiter { withdraw(node, against: from) }
         guard number > 0 else { return }
         // No lease for whom a shard is being taken from, or who does not know yet that one was.
         let isTaking = node.shards.contains { $0.replica.isTakingOver(from: from) }
@@ -145,6 +146,21 @@ extension ReplicationWorld {
         if isTaking || !taken.isEmpty, scenario.mutant != .answersWhileTakingOver { return }
         sendDatagram(
             node.index, slot, .answer(from: node.id, to: from, number: number))
+    }
+
+    private func withdraw(_ node: ModelNode, against other: ReplicaID) {
+        for shard in 0..<scenario.shards {
+            guard let proposal = node.shards[shard].replica.proposal else { continue }
+            effects = []
+            node.shards[shard].replica.withdraw(against: other, into: &effects)
+            if scenario.mutant == .runningAttemptsIgnored {
+                for _ in inFlight[shard].filter({ $0 == proposal.next }) {
+                    node.shards[shard].replica.decided(proposal, .notCommitted, into: &effects)
+                }
+            }
+            if node.shards[shard].replica.proposal == nil { withdrawals += 1 }
+            execute(node, shard)
+        }
     }
 
     /// Whether the leases that its answers need hold.
@@ -166,7 +182,8 @@ extension ReplicationWorld {
         switch message {
         case .begin(let configuration, _, _, _, _), .stale(let configuration):
             shard = Int(configuration.shard)
-        case .copy, .entries, .position, .kept, .diverged, .noted, .holding, .seekCopy, .takeOver:
+        case .copy, .entries, .position, .kept, .diverged, .resumed, .noted, .holding, .seekCopy,
+            .takeOver:
             shard = Int(entries[0])
         }
         effects = []
@@ -176,6 +193,7 @@ extension ReplicationWorld {
         {
             node.pairs[Int(from.node)]?.pair.taken.removeAll { Int($0) == shard }
         }
+        if case .resumed = message, scenario.mutant == .resumesWithoutHandshake { return }
         if case .stale = message { probe(.staleHeard) }
         if case .diverged = message { probe(.diverged) }
         let before = node.shards[shard].replica

@@ -45,6 +45,7 @@ public final class ReplicationWorld {
 
     public internal(set) var failure: Failure?
     public internal(set) var probes: Set<ReplicationProbe> = []
+    public internal(set) var withdrawals = 0
     public private(set) var events: UInt64 = 0
     public private(set) var digest: UInt64 = 0
     public var trace: ((String) -> Void)?

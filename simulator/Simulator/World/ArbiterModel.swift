@@ -141,11 +141,14 @@ extension World {
     private static let arbiterPatienceNs: UInt64 = 1_000_000_000
 
     func ask(_ question: ArbiterQuery, _ node: SimulatedNode) {
+        sickArbiter?.asked(question, by: node)
+        let slowNs = UInt64((activeFault(.arbiterSlow)?.magnitude ?? 0) * 1_000_000)
         schedule(
-            nowNs + arbiterDelayNs(), .arbiterAsked(node: node.index, boot: node.boot, question))
+            nowNs + arbiterDelayNs() + slowNs,
+            .arbiterAsked(node: node.index, boot: node.boot, question))
     }
 
-    private func arbiterDelayNs() -> UInt64 {
+    func arbiterDelayNs() -> UInt64 {
         arbiterQuestions += 1
         return 300_000 + random.below(3_000_000, .storeDelay, 1 << 52, arbiterQuestions)
     }
@@ -167,13 +170,16 @@ extension World {
         let outcomes = arbiter.compareAndSet(changes, mutant: replicationMutant)
         for (change, outcome) in zip(changes, outcomes) {
             note("arbiter: \(change.next): \(outcome)")
-            if case .applied = outcome { noteMove(change.next) }
+            guard case .applied = outcome else { continue }
+            noteMove(change.next)
+            sickArbiter?.applied(change)
         }
         return outcomes
     }
 
     /// A question is at the arbiter: what it does stands, even if whoever asked is gone by then.
     func arbitrate(_ node: Int, _ boot: Int, _ question: ArbiterQuery) {
+        if failAsSickArbiter(node, boot, question) { return }
         let reply: ArbiterReply
         var isCut = nodes[node].isCutOff || isActive(.arbiterCut, nodes[node])
         if let servers = database?.arbiter, !isCut {

@@ -26,6 +26,8 @@ struct Bus {
     private var lastNs: [UInt64]
     private var counts: [UInt64]
     private var cuts: [Int]
+    /// For each split of the network: the nodes on one of its sides.
+    private var splits: [(id: UInt64, side: [Int])] = []
     private var slowness: [Double]
     private var attempts: UInt64 = 0
 
@@ -50,7 +52,13 @@ struct Bus {
 
     func isUp(_ a: Int, _ b: Int) -> Bool { isUp[pair(a, b)] }
 
-    func passes(_ a: Int, _ b: Int) -> Bool { cuts[a] == 0 && cuts[b] == 0 }
+    func passes(_ a: Int, _ b: Int) -> Bool {
+        cuts[a] == 0 && cuts[b] == 0
+            && splits.allSatisfy { $0.side.contains(a) == $0.side.contains(b) }
+    }
+
+    mutating func split(_ side: [Int], id: UInt64) { splits.append((id, side)) }
+    mutating func join(id: UInt64) { splits.removeAll { $0.id == id } }
 
     mutating func cut(_ node: Int) { cuts[node] += 1 }
     mutating func mend(_ node: Int) { cuts[node] -= 1 }

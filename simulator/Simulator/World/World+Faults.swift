@@ -71,8 +71,11 @@ extension World {
             arbiter.backUp(fault.id)
             node.store.backUp(fault.id)
         // `arbitrate` looks at the active faults.
-        case .arbiterCut: break
+        case .arbiterCut, .arbiterLocked, .arbiterFull, .arbiterDenied, .arbiterRejectsChanges,
+            .arbiterHangs, .arbiterSlow:
+            break
         case .busCut: bus.cut(node.index)
+        case .busSplit: bus.split([node.index, (node.index + 1) % nodes.count], id: fault.id)
         // `LinkChecks` looks at the active faults.
         case .busSmallOnly, .busOneWay: break
         case .busBroken: breakLinks(of: node.index, afterNs: 0)
@@ -128,12 +131,14 @@ extension World {
         case .clockForward, .clockBack, .brokenConnections, .configRollback, .retryStorm,
             .busBroken, .redisFlushed, .redisKeyDeleted, .arbiterStalled, .wrongDisk,
             .wrongDiskOfLastMember, .wrongDiskAfterBlackout, .journalCut, .regionLost,
-            .regionCutOff, .nodeAdded, .nodeRemoved, .arbiterCut:
+            .regionCutOff, .nodeAdded, .nodeRemoved, .arbiterCut, .arbiterLocked, .arbiterFull,
+            .arbiterDenied, .arbiterRejectsChanges, .arbiterHangs, .arbiterSlow:
             break
         case .arbiterDown: setArbiterDown(isActive(.arbiterDown))
         case .arbiterAnswerLost: arbiter.losesAnswers = isActive(.arbiterAnswerLost)
         case .arbiterRestored: restoreArbiter(fault)
         case .busCut: bus.mend(node.index)
+        case .busSplit: bus.join(id: fault.id)
         case .busSmallOnly, .busOneWay: break
         case .busSlow: if !isActive(.busSlow, node) { bus.slow(node.index, by: 1) }
         case .clockDrift: drift(node)

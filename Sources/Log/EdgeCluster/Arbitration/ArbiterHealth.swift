@@ -5,7 +5,7 @@
 public enum ArbiterHealth: Hashable, Sendable {
     /// A write by this node succeeded a moment ago, and no call has failed since.
     case proved
-    /// The last write is old or has failed, or a call is slow. Leadership transfers and drops of
+    /// The last write is old, or a call is slow. Leadership transfers and drops of
     /// running backups wait for a successful write.
     case unproved
     /// A call may be hanging, so the leadership transfers queued behind it are cancelled. Failovers
@@ -14,4 +14,8 @@ public enum ArbiterHealth: Hashable, Sendable {
     /// The arbiter is known to be unable to decide. Failovers wait too, because a silent peer may
     /// be back before the arbiter is.
     case away
+    /// A change has failed, and nothing is proposed until a probe has found out whether that lasts.
+    case doubted
+
+    var mayDecide: Bool { self != .away && self != .doubted }
 }

@@ -6,6 +6,7 @@ public enum Unfitness: String, CaseIterable, Sendable {
     case diskStalled = "disk_stalled"
     case linkBroken = "link_broken"
     case isolated
+    case outnumbered
     case memoryFull = "memory_full"
     case slow
     case unsteady
@@ -22,6 +23,7 @@ public enum Unfitness: String, CaseIterable, Sendable {
         case .diskStalled: "its disk is stalled"
         case .linkBroken: "a link to another node is broken"
         case .isolated: "it reaches none of the nodes with which it shares shards"
+        case .outnumbered: "it is cut off from most nodes of its region, which run without it"
         case .memoryFull: "it has reached --max-memory"
         case .slow:
             "its disk is slow: syncs take over 100 ms, and five times as long as on its peers"
@@ -37,6 +39,7 @@ public enum Unfitness: String, CaseIterable, Sendable {
         case .diskStalled: "check the data directory's disk, or stop the node"
         case .linkBroken: "check firewalls, routes and the MTU"
         case .isolated: "start those nodes, or check firewalls and routes to their bus ports"
+        case .outnumbered: "check firewalls and routes between the nodes' bus ports"
         case .slow:
             "check the data directory's disk, its limits of IOPS and throughput, and what else uses it"
         case .unsteady: "check the machine for CPU limits, stolen time, swapping and lost packets"

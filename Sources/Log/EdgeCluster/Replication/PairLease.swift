@@ -62,6 +62,9 @@ public struct PairLease: Sendable {
     /// True if the peer cannot have taken over by `nowNs`.
     public func holdsLease(nowNs: UInt64) -> Bool { nowNs < leaseUntilNs }
 
+    /// From this time on, the peer's next heartbeat is late, so it has certainly fallen silent.
+    var silentFromNs: UInt64 { heardNs + times.beaconNs * 3 / 2 }
+
     /// True if every lease that this process granted to the peer has expired.
     public func isGraceOver(nowNs: UInt64) -> Bool { nowNs >= heardNs + times.graceNs }
 

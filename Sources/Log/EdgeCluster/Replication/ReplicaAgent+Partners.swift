@@ -18,7 +18,6 @@ extension ReplicaAgent {
     static let probeAgainAfterNs: UInt64 = 10_000_000_000
     static let mostDoublings = 6
 
-    /// The nodes to which this node sends heartbeats.
     public var partners: [Int] { pairs.indices.filter { pairs[$0]?.isPartner == true } }
 
     /// True if a node was probed or first seen a moment ago, and may still reply.

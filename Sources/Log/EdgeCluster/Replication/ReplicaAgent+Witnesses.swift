@@ -280,7 +280,7 @@ extension ReplicaAgent {
                 last: copy.last)
             orphans[Int(shard)] = Orphan(
                 mine: claim, log: copy, doubt: .otherDirectory, isAccepted: true, isHeir: true)
-        case .begin, .copy, .entries, .position, .kept, .diverged, .stale, .noted:
+        case .begin, .copy, .entries, .position, .kept, .diverged, .resumed, .stale, .noted:
             preconditionFailure("a message for a core")
         }
     }

@@ -35,6 +35,8 @@ public enum AgentOutput: Hashable, Sendable {
     case decided(ConfigurationChange, ConfigurationOutcome)
     case lost(ReplicaID)
     case graceIsOver(ReplicaID)
+    /// For all cores: `ReplicaInput.withdraw`.
+    case withdraw(ReplicaID, round: UInt64)
     case lease(ReplicaID, untilNs: UInt64)
     case invite(ShardID, ReplicaID)
     case drop(ShardID, ReplicaID)
@@ -57,7 +59,8 @@ public enum AgentOutput: Hashable, Sendable {
 ///
 /// - A heartbeat is acknowledged only if this node is taking over no shard from the sender, and the
 ///   sender has confirmed every shard that it lost to this node. Cores learn that a grace period is
-///   over only after the acknowledgements have stopped.
+///   over only after the acknowledgements have stopped, and those resume only once every core has
+///   confirmed since then that it has no takeover open.
 /// - A process counts as dead once a later process of its node is known. A takeover still waits for
 ///   a full grace period, counted from that moment.
 ///
@@ -79,6 +82,12 @@ public struct ReplicaAgent: Sendable {
         var probeAgainNs: UInt64 = 0
         /// True while this node takes over shards from the peer, which gets no lease meanwhile.
         var isTaking = false
+        /// True if a core may have proposed to drop the peer.
+        var isDropping = false
+        /// Nil unless the cores were told to withdraw their proposals against the peer.
+        var withdrawal: Withdrawal?
+        /// True if the peer is sent heartbeats only to count it; see `ReplicaAgent+Minority.swift`.
+        var isCounted = false
         /// The shards taken from the peer whose new configuration it has not confirmed yet.
         var taken: [ShardID] = []
     }
@@ -125,6 +134,9 @@ public struct ReplicaAgent: Sendable {
     public var seeksCopies = false
     /// True once all nodes speak `ProtocolVersion.progress`.
     public var reportsDiscards = false
+    /// True once all nodes speak `ProtocolVersion.withdrawnProposals`.
+    public var withdrawsProposals = false
+    var withdrawalRounds: UInt64 = 0
     /// Which nodes should lead no shard, and to which this one yields.
     public var links = LinkVerdict() {
         didSet { if links.aside != oldValue.aside { partnersAreKnown = false } }
@@ -142,7 +154,7 @@ public struct ReplicaAgent: Sendable {
     public internal(set) var rows: [ShardConfiguration?] {
         didSet { (summary, rowChanges) = (nil, rowChanges + 1) }
     }
-    private(set) var rowChanges = 0
+    public private(set) var rowChanges = 0
     /// Nil while it is outdated.
     var summary: ShardSummary?
     /// The nodes that should hold each shard, the intended primary first.
@@ -168,6 +180,8 @@ public struct ReplicaAgent: Sendable {
     var nextBeaconNs: UInt64 = 0
     /// Nil unless this node reaches only a minority of its partners.
     var minoritySinceNs: UInt64?
+    /// When the arbiter was last known to be unable to decide.
+    var arbiterAwayNs: UInt64 = 0
     /// False if something has changed since `findPartners` last ran.
     var partnersAreKnown = false
     var nextReminderNs: UInt64 = 0
@@ -177,8 +191,14 @@ public struct ReplicaAgent: Sendable {
     /// move and no temporary copy begins then. Dead primaries are still replaced and dead backups
     /// dropped, a planned node may still get its shard back, and moves in progress finish.
     public var isFrozen = false
-    /// The node sets it before each tick and each proposal.
+    /// The node sets these three before each input.
     public var arbiterHealth = ArbiterHealth.proved
+    /// From the start to the end of this node's last successful write to the arbiter.
+    public var lastWriteNs: ClosedRange<UInt64> = .max ... .max
+    /// The earliest time for the next read, which is in the future after a failed one.
+    public var readAgainNs: UInt64 = 0
+    /// True if the last tick found a silent peer, and no write that would let it act on that.
+    public internal(set) var wantsTestWrite = false
     /// True if the last tick postponed a step because `arbiterHealth` was not `.proved`.
     public internal(set) var wantsProof = false
     /// How many of this node's shards may move at the same time.
@@ -300,6 +320,7 @@ public struct ReplicaAgent: Sendable {
             let shard = change.next.shard
             expectedProposals.arrived(shard)
             if let place = proposals.firstIndex(where: { $0.next.shard == shard }) {
+                outputs.append(.decided(proposals[place], .notCommitted))
                 proposals[place] = change
             } else {
                 proposals.append(change)
@@ -326,6 +347,7 @@ public struct ReplicaAgent: Sendable {
             case .applied, .refused, .unknown, .notCommitted: break
             }
             outputs.append(.decided(change, outcome))
+            if outcome == .notCommitted { noteFailure(of: change, nowNs, &outputs) }
         }
         ask(nowNs, &outputs)
     }
@@ -478,6 +500,7 @@ public struct ReplicaAgent: Sendable {
         findPartners(nowNs)
         pairs[place]?.lease.heard(nowNs: nowNs)
         guard let pair = pairs[place], !yields(to: place) else { return }
+        withdrawProposals(against: place, &outputs)
         for shard in pair.taken {
             if let row = rows[Int(shard)] { outputs.append(.send(shard, .stale(row), to: other)) }
         }
@@ -517,7 +540,7 @@ public struct ReplicaAgent: Sendable {
 
     /// Registers a peer process, and returns its node's number. Returns nil if a later process of
     /// that node is known, or if the node is unknown or this one.
-    private mutating func know(_ other: ReplicaID, _ nowNs: UInt64) -> Int? {
+    mutating func know(_ other: ReplicaID, _ nowNs: UInt64) -> Int? {
         let place = Int(other.node)
         guard place < pairs.count, other.node != me.node else { return nil }
         if let known = pairs[place]?.id {
@@ -529,7 +552,7 @@ public struct ReplicaAgent: Sendable {
         return place
     }
 
-    private func isTakingOver(_ pair: Pair) -> Bool {
+    func isTakingOver(_ pair: Pair) -> Bool {
         pair.isTaking
             && rows.contains { row in
                 guard let row else { return false }
@@ -569,8 +592,9 @@ public struct ReplicaAgent: Sendable {
         if isBeaconDue { partnersAreKnown = false }
         findPartners(nowNs)
         if isBeaconDue {
+            choosePeersToCount(nowNs)
             nextBeaconNs = nowNs + times.beaconNs - phaseNs % times.beaconNs
-            for place in pairs.indices where pairs[place]?.isPartner == true {
+            for place in heartbeatPeers {
                 guard !yields(to: place), let number = pairs[place]?.lease.send(nowNs: nowNs),
                     let id = pairs[place]?.id
                 else { continue }
@@ -589,68 +613,6 @@ public struct ReplicaAgent: Sendable {
             reopen(nowNs, &outputs)
         }
         ask(nowNs, &outputs)
-    }
-
-    /// Reports silent backups as lost, and the end of the grace period of silent primaries.
-    private mutating func watch(_ nowNs: UInt64, _ outputs: inout [AgentOutput]) {
-        let summary = summarize()
-        var (led, leading) = (summary.backups, summary.primaries)
-        if isClusterStopping {
-            // Once it has left gossip, this node cannot tell a peer's stop from a crash, so it
-            // assumes a stop.
-            let hasLeft = isListening || isLeaving(me.node)
-            led = led.filter { !hasLeft && !isLeaving($0.node) }
-            leading = leading.filter {
-                (!hasLeft && !isLeaving($0.node)) || pairs[Int($0.node)]?.isTaking == true
-            }
-        } else if isLeaving(me.node), !hasHeirs(nowNs: nowNs) {
-            // All nodes are stopping together. They stay members, so that the first one to restart
-            // can continue the shard.
-            led = led.filter { !isLeaving($0.node) }
-            leading = leading.filter { !isLeaving($0.node) }
-        }
-        let waits = waitsAsMinority(nowNs) || arbiterHealth == .away
-        for other in led where isLost(other, nowNs) && !waits { outputs.append(.lost(other)) }
-        for place in pairs.indices where pairs[place]?.isTaking == true {
-            if let id = pairs[place]?.id, !leading.contains(id) { pairs[place]?.isTaking = false }
-        }
-        // A shard may be handed to a new node before this one has read of that node.
-        for other in leading where Int(other.node) < pairs.count {
-            let place = Int(other.node)
-            // A takeover that has begun is completed, and the old primary gets no lease until then.
-            let isTaking = pairs[place]?.id == other && pairs[place]?.isTaking == true
-            guard isTaking || (isGraceOver(other, nowNs) && !waits) else { continue }
-            if pairs[place]?.id == other { pairs[place]?.isTaking = true }
-            outputs.append(.graceIsOver(other))
-        }
-    }
-
-    private mutating func lease(of other: ReplicaID, _ nowNs: UInt64) -> PairLease? {
-        let place = Int(other.node)
-        guard place < pairs.count else { return nil }
-        // This process of the peer is known only from a configuration. Its silence counts from this
-        // agent's start, or from now if an earlier process of the peer was known.
-        let known = pairs[place]?.id.boot
-        if known.map({ $0 < other.boot }) ?? true {
-            _ = know(other, known == nil ? beganNs : nowNs)
-            pairs[place]?.isPartner = true
-        }
-        guard let pair = pairs[place], pair.id == other else { return nil }
-        return pair.lease
-    }
-
-    private mutating func isGraceOver(_ other: ReplicaID, _ nowNs: UInt64) -> Bool {
-        if let lease = lease(of: other, nowNs) { return lease.isGraceOver(nowNs: nowNs) }
-        guard Int(other.node) < pairs.count, let later = pairs[Int(other.node)],
-            later.id.boot > other.boot
-        else { return false }
-        return nowNs >= later.sinceNs + times.graceNs
-    }
-
-    private mutating func isLost(_ other: ReplicaID, _ nowNs: UInt64) -> Bool {
-        if let lease = lease(of: other, nowNs) { return lease.isLost(nowNs: nowNs) }
-        guard Int(other.node) < pairs.count, let known = pairs[Int(other.node)] else { return true }
-        return known.id.boot > other.boot
     }
 
     /// The node's current process; nil if it is unknown or silent. A node that is not a partner
@@ -675,30 +637,19 @@ public struct ReplicaAgent: Sendable {
         return [Int(row.primary.node)] + backups.map { Int($0.node) }
     }
 
-    /// Returns queued leadership transfers to their cores as not committed. Their shards may be
-    /// rejecting requests, and would otherwise wait behind a call that hangs.
-    private mutating func returnUnsentHandOvers(_ outputs: inout [AgentOutput]) {
-        func isHandOver(_ change: ConfigurationChange) -> Bool {
-            change.expected.primary == me && change.next.primary != me
-        }
-        let (unsent, others) = (proposals.filter(isHandOver), proposals.filter { !isHandOver($0) })
-        proposals = others
-        outputs += unsent.map { .decided($0, .notCommitted) }
-    }
-
     private mutating func ask(_ nowNs: UInt64, _ outputs: inout [AgentOutput]) {
-        if arbiterHealth == .overdue || arbiterHealth == .away { returnUnsentHandOvers(&outputs) }
+        returnHopelessProposals(nowNs, &outputs)
         guard !isAsking, expectedProposals.isEmpty else { return }
         if !proposals.isEmpty {
             isAsking = true
             let changes = Array(proposals.prefix(Self.batch))
             proposals.removeFirst(changes.count)
             outputs.append(.compareAndSet(changes))
-        } else if !insertions.isEmpty {
+        } else if !insertions.isEmpty, arbiterHealth.mayDecide {
             isAsking = true
             outputs.append(.insert(insertions))
             insertions = []
-        } else if wantsRead || nowNs >= lastReadNs + Self.readNs {
+        } else if nowNs >= readAgainNs, wantsRead || nowNs >= lastReadNs + Self.readNs {
             isAsking = true
             outputs.append(.read(after: revision))
         }

@@ -59,6 +59,7 @@ extension ShardReplica {
         proposal = nil
         proposalWaits = false
         successor = nil
+        needsHandshake = false
         if next.primary == me {
             lead(next, before, deposed, &effects)
         } else if next.has(me), role != .absent {
@@ -197,6 +198,8 @@ extension ShardReplica {
             // If the learner were dropped and invited again, it would offer the same log.
             if learnsOnKeptLog(sender) { return outran(sender, into: &effects) }
             lost(sender, into: &effects)
+        case .resumed(let epoch):
+            if epoch == configuration?.epoch { connected(sender, into: &effects) }
         case .stale(let configuration):
             adopt(configuration, from: sender, into: &effects)
             effects.append(.send(.noted(epoch: configuration.epoch), to: sender))
@@ -265,6 +268,7 @@ extension ShardReplica {
         _ told: ShardConfiguration, _ greeting: UInt32, _ sender: ReplicaID
     ) {
         greetedEpoch = told.epoch
+        needsHandshake = false
         leader = sender
         self.greeting = greeting
     }

@@ -10,8 +10,8 @@ public import EdgeTypes
 ///   member, it must be on that member's disk.
 /// - While a proposal is open, the primary acknowledges only entries that the members of both
 ///   configurations hold, and none if it would be the only member. A proposal without a reply is
-///   repeated, and never assumed to have failed. Only a leadership transfer is cancelled, and only
-///   if its single attempt certainly did not commit.
+///   repeated, and never assumed to have failed. It is withdrawn only if every attempt certainly
+///   did not commit.
 /// - No member adopts a leadership transfer until the old primary has stopped taking requests, has
 ///   seen all members hold its log, and has announced the transfer. If the old primary dies first,
 ///   the others take over from the decided configuration.
@@ -88,6 +88,9 @@ public struct ShardReplica: Sendable {
     var proposalWaits = false
     /// True once an attempt of the open proposal has ended without an outcome.
     var hasUnknownAttempt = false
+    var attempts = ProposalAttempts()
+    /// True from the withdrawal of a takeover until the primary's next handshake.
+    var needsHandshake = false
     /// The decided configuration of a leadership transfer, held back until all entries are
     /// committed.
     var successor: ShardConfiguration?
@@ -163,7 +166,7 @@ public struct ShardReplica: Sendable {
     /// False if `remind` has nothing to do.
     public var needsReminder: Bool {
         proposal != nil || (role == .primary && learners > 0)
-            || (role == .backup && greetedEpoch < configuration?.epoch ?? 0)
+            || (role == .backup && (needsHandshake || greetedEpoch < configuration?.epoch ?? 0))
     }
 
     /// The followers that are sent each new entry at once.
@@ -219,7 +222,7 @@ public struct ShardReplica: Sendable {
         // The flush may have been requested before the last entries arrived.
         guard flushed == last else { return effects.append(.flush) }
         proposalWaits = false
-        effects.append(.propose(proposal))
+        attempt(proposal, &effects)
     }
 
     /// Records that the disk has all entries up to `sequence`, and the record that this process is
@@ -232,7 +235,7 @@ public struct ShardReplica: Sendable {
         flushed(sequence, incarnation: incarnation, into: &effects)
         guard proposalWaits, let proposal, proposal.next.epoch == epoch else { return }
         proposalWaits = false
-        effects.append(.propose(proposal))
+        attempt(proposal, &effects)
     }
 
     /// Advances `committed`, and then finishes an opening or a leadership transfer that waited for
@@ -284,6 +287,7 @@ public struct ShardReplica: Sendable {
         precondition(next.epoch == change.expected.epoch + 1, "a change raises the epoch by one")
         proposal = change
         hasUnknownAttempt = false
+        attempts = ProposalAttempts()
         let isShrinking = configuration.members.contains { !next.has($0) }
         if next.members.count == 1 {
             // A single member resumes from its own disk after a restart, so the disk must be
@@ -297,14 +301,20 @@ public struct ShardReplica: Sendable {
             proposalWaits = true
             effects.append(.flush)
         } else {
-            effects.append(.propose(change))
+            attempt(change, &effects)
         }
     }
 
-    private func retry(into effects: inout [ReplicaEffect]) {
+    private mutating func attempt(_ change: ConfigurationChange, _ effects: inout [ReplicaEffect]) {
+        attempts.unsettled += 1
+        effects.append(.propose(change))
+    }
+
+    private mutating func retry(into effects: inout [ReplicaEffect]) {
         guard let proposal, !mayCallOffHandOver else { return }
+        attempts.reminders += 1
         if !proposalWaits {
-            effects.append(.propose(proposal))
+            if !attempts.isUnwanted || hasUnknownAttempt { attempt(proposal, &effects) }
         } else if proposal.next.members.count > 1 {
             effects.append(.flush)
         }
@@ -316,7 +326,9 @@ public struct ShardReplica: Sendable {
     public mutating func remind(into effects: inout [ReplicaEffect]) {
         if proposal != nil { return retry(into: &effects) }
         if role == .primary { return admit(into: &effects) }
-        guard role == .backup, let configuration, greetedEpoch < configuration.epoch else { return }
+        guard role == .backup, let configuration else { return }
+        if needsHandshake { askForHandshake(&effects) }
+        guard greetedEpoch < configuration.epoch else { return }
         effects.append(.send(.stale(configuration), to: configuration.primary))
     }
 
@@ -335,8 +347,13 @@ public struct ShardReplica: Sendable {
                 return takeOver(from: current, without: change.expected.primary, &effects)
             }
             adopt(current, into: &effects)
+            // An arbiter that was restored can reply with an earlier configuration.
+            if change == proposal, change.next.primary == me { hasUnknownAttempt = true }
         case .unknown: if change == proposal { hasUnknownAttempt = true }
-        case .notCommitted: if change == proposal, mayCallOffHandOver { callOffHandOver(&effects) }
+        case .notCommitted:
+            guard change == proposal else { return }
+            attempts.unsettled -= 1
+            if mayCallOffHandOver { callOffHandOver(&effects) } else { finishWithdrawal(&effects) }
         }
     }
 

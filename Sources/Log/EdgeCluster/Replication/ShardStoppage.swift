@@ -13,8 +13,10 @@ public struct ShardStoppage: Hashable, Sendable {
         case opening
         /// The node that was asked is isolated, so it cannot know whether the shard serves.
         case isolated
-        /// Only the shard's own node can report this reason and the next two.
+        /// Only the shard's own nodes can report this reason and the later ones.
         case handOverUnknown = "hand_over_unknown"
+        case awaitsArbiter = "awaits_arbiter"
+        case noLease = "no_lease"
         case full
         case diskFailed = "disk_failed"
     }
@@ -56,6 +58,16 @@ extension ShardStoppage.Reason {
                 "\(names) was handing them over, and the arbiter has not said whether it recorded that",
                 "bring the arbiter back; they then serve again by themselves. Do not stop \(names)"
             )
+        case .awaitsArbiter:
+            (
+                "\(names) has asked to go on without a silent copy, and the arbiter has not decided",
+                "bring the arbiter back; they then serve again by themselves"
+            )
+        case .noLease:
+            (
+                "their primary hears \(names), but gets no lease from there",
+                "see whether \(names) waits for the arbiter; otherwise check the network to it"
+            )
         case .diskFailed:
             (
                 "\(names) cannot record on its disk that it goes on without their other copies",
@@ -88,6 +100,20 @@ extension ReplicaAgent {
     /// - Parameter wereSeenToEnd: true if gossip has reported the death or departure of each.
     public func suggestsForgetting(wereSeenToEnd: Bool, nowNs: UInt64) -> Bool {
         links.unfitness != .isolated && (wereSeenToEnd || nowNs >= beganNs + Self.bootSpreadNs)
+    }
+
+    /// The shards led here that have long had no lease from a backup which is heard. O(shards).
+    public func shardsWithoutLease(nowNs: UInt64) -> [(shard: ShardID, backup: Int)] {
+        rows.compactMap { row in
+            guard let row, row.primary == me else { return nil }
+            let backup = row.members.first { member in
+                guard isCurrent(member), !isSilent(member, nowNs),
+                    let lease = pairs[Int(member.node)]?.lease
+                else { return false }
+                return nowNs >= max(lease.leaseUntilNs, changedNs[Int(row.shard)]) + times.dropNs
+            }
+            return backup.map { (row.shard, Int($0.node)) }
+        }
     }
 
     /// Explains a shard that is known not to serve. O(members).

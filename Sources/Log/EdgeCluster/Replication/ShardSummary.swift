@@ -10,6 +10,8 @@ struct ShardSummary: Sendable {
     let processes: [ReplicaID]
     /// The nodes that share a shard with this one, or should.
     let sharers: Set<Int>
+    /// The nodes of this node's region to which the plan gives shards.
+    let regionNodes: [Int]
     /// True if every shard has a configuration, and those led here match the plan.
     let isSettled: Bool
 
@@ -18,10 +20,12 @@ struct ShardSummary: Sendable {
         let me = agent.me
         var (backups, primaries, processes) = (Set<ReplicaID>(), Set<ReplicaID>(), Set<ReplicaID>())
         var (sharers, isSettled) = (Set<Int>(), true)
+        var regionNodes: [Int]?
         for (shard, row) in agent.rows.enumerated() {
             let (wanted, members) = (agent.plan.wanted(ShardID(shard)), row?.members ?? [])
             for member in members { processes.insert(member) }
             if wanted.contains(UInt16(me.node)) || members.contains(where: { $0.node == me.node }) {
+                regionNodes = regionNodes ?? agent.plan.candidates[shard].map { Int($0) }
                 for node in wanted { sharers.insert(Int(node)) }
                 for member in members { sharers.insert(Int(member.node)) }
             }
@@ -37,6 +41,7 @@ struct ShardSummary: Sendable {
                 primaries.insert(row.primary)
             }
         }
+        self.regionNodes = regionNodes ?? []
         (self.backups, self.primaries) = (backups.sorted(), primaries.sorted())
         (self.processes, self.sharers, self.isSettled) = (processes.sorted(), sharers, isSettled)
     }

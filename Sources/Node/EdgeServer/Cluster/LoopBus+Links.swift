@@ -129,7 +129,7 @@ extension LoopBus {
         renewLayout()
         let verdict = monitor.verdict
         service?.node.heed(verdict)
-        if let partners = service?.node.agent.partners {
+        if let partners = service?.node.agent.heartbeatPeers {
             monitor.partners.withLock { $0 = partners }
         }
         var isReady = true

@@ -154,11 +154,13 @@ package final class ReplicaService: @unchecked Sendable {
         return shards.map(Int.init)
     }
 
-    /// See `ShardReplica.restsInDoubt`.
-    package func shardsRestingInDoubt() async throws -> [Int] {
+    /// The shards whose replicas on this node are in some state.
+    package func shards(
+        where isMeant: @escaping @Sendable (ShardReplica) -> Bool
+    ) async throws -> [Int] {
         var shards: [ShardID] = []
         for loop in loops {
-            shards += try await loop.eventLoop.submit { loop.core.shardsRestingInDoubt }.get()
+            shards += try await loop.eventLoop.submit { loop.core.shards(where: isMeant) }.get()
         }
         return shards.sorted().map(Int.init)
     }
