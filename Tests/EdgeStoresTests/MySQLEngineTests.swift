@@ -394,13 +394,18 @@ struct MySQLEngineTests {
         try put(engine, [1])
         var options = MySQLOptions()
         options.idleSeconds = 1
-        let silent = try MySQLEngine(server.address(database), options)
-        #expect(throws: StoreError.self) {
-            try silent.transaction(.write) {
-                try put(silent, [1], amount: 2)
-                // It waits for the row, until the server has given the other one up.
-                try put(engine, [1], amount: 3)
-                try put(silent, [2], amount: 2)
+        // On a busy machine, the server may end the transaction before that has locked the row.
+        var hasLocked = false
+        for _ in 0..<20 where !hasLocked {
+            let silent = try MySQLEngine(server.address(database), options)
+            #expect(throws: StoreError.self) {
+                try silent.transaction(.write) {
+                    try put(silent, [1], amount: 2)
+                    hasLocked = true
+                    // It waits for the row, until the server has given the other one up.
+                    _ = (0..<20).first { _ in (try? put(engine, [1], amount: 3)) != nil }
+                    try put(silent, [2], amount: 2)
+                }
             }
         }
         #expect(try count(engine, "WHERE amount = 3") == 1)

@@ -26,8 +26,8 @@ public final class MySQLArbiter: Arbiter, Sendable {
     let session: Mutex<Session>
     let address: MySQLAddress
     let following = Mutex(Following())
-    /// Where the store's last proof was made, until `leaveRejectedServer` has used that.
-    let provedServer = Mutex<UInt64?>(nil)
+    /// The earliest time at which `leaveRejectedServer` connects again.
+    let nextReconnect = Mutex(ContinuousClock.now)
 
     /// Longest wait for the server's answer, and for another node's call, seconds.
     static let timeoutSeconds = 5
@@ -141,7 +141,6 @@ public final class MySQLArbiter: Arbiter, Sendable {
                 session.withLock { session in
                     _ = try? session.repeatAfterConflicts { try $0.revokeIfRolledBack() }
                 }
-                leaveRejectedServer()
             }
             throw StoreError.ofArbiter(error)
         }

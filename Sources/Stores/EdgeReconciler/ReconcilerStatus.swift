@@ -49,6 +49,8 @@ public struct ReconcilerStatus: Sendable {
     public var watermarks = WatermarkTable()
     /// The database server's connections, counted about once a minute; nil for SQLite.
     public var connections: StoreConnections?
+    /// What is wrong with that server's own replication, as of the same time.
+    public var replicationWarnings: [String] = []
     /// How long the reconciler's current step has been running; 0 between steps.
     public var stepMs: Int64 = 0
     /// Nil for SQLite, and until all nodes of the cluster are of a release that proves the store.

@@ -56,6 +56,15 @@ final class BatchWriter {
         }
     }
 
+    /// True if the rows in the store do not fit the batch that should follow them.
+    private static func isContradiction(_ error: any Error) -> Bool {
+        switch StoreError.of(error) {
+        case .history: true
+        case .engine(let code, _): MySQLFailure(code: code) == .duplicateKey
+        default: false
+        }
+    }
+
     private var takesBulk: Bool { (engine as? MySQLEngine)?.takesBulk ?? false }
 
     private func transaction<T>(_ body: (LedgerWriter) throws -> T) throws(StoreError) -> T {
@@ -66,6 +75,14 @@ final class BatchWriter {
             writer = LedgerWriter(engine, extraEvents)
             if error as? StoreError == .renouncedServer, let mysql = engine as? MySQLEngine {
                 MySQLHosts.reconsider(mysql.address)
+            }
+            if Self.isContradiction(error), let mysql = engine as? MySQLEngine,
+                let setting = try? mysql.rowSkippingSetting()
+            {
+                throw .badRow(
+                    "the tables contradict the journal, most likely because the server has \(setting) "
+                        + "and replicated part of a batch; remove that setting, and restore a backup"
+                )
             }
             if case StoreError.engine(let code, let text) = error,
                 MySQLFailure(code: code) == .duplicateKey,

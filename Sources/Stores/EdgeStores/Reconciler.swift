@@ -148,6 +148,9 @@ public final class Reconciler: Sendable {
                 countAtMs = beganMs + Self.countConnectionsMs
                 // The next step reports a store that fails.
                 if let found = try? store?.connections() { publish { $0.connections = found } }
+                if let found = try? store?.replicationWarnings() {
+                    publish { $0.replicationWarnings = found }
+                }
                 shared.withLock { $0.wantsCount = false }
             }
             shared.withLock { $0.stepBeganMs = nil }

@@ -87,6 +87,10 @@ public final class SQLStore: LedgerStore {
         return found
     }
 
+    func replicationWarnings() throws -> [String] {
+        try (engine as? MySQLEngine)?.replicationWarnings() ?? []
+    }
+
     deinit { close() }
 
     public func close() {

@@ -30,11 +30,14 @@ final class EtcdSession {
     private var connection: EtcdConnection?
     private var memberIndex = 0
     private var timeoutMs = EtcdSession.timeoutsMs.lowerBound
+    /// Timeouts since the last call that succeeded.
+    private var timeouts = 0
     private var isClosed = false
     /// Checking a password is expensive for etcd, so a denied login is repeated once a second.
     private var denial: (text: String, until: ContinuousClock.Instant)?
 
-    /// A silent member is left soon. The limit doubles after each timeout, for large transfers.
+    /// A silent member is left soon, and so is the next one, which may have passed the request on to
+    /// a dead leader. From then on the limit doubles after each timeout, for large transfers.
     private static let timeoutsMs = 2_000...8_000
     /// A call makes no further attempt after this time.
     private static let patience = Duration.seconds(6)
@@ -58,6 +61,7 @@ final class EtcdSession {
                 connection?.timeoutMs = timeoutMs
                 if connection == nil { try connect() } else if isStale { try refresh() }
                 let result = try body()
+                timeouts = 0
                 timeoutMs = max(timeoutMs * 3 / 4, Self.timeoutsMs.lowerBound)
                 return result
             } catch is Conflict {
@@ -91,7 +95,9 @@ final class EtcdSession {
     }
 
     private func noteTimeout(of connection: EtcdConnection) {
-        if connection.hasTimedOut { timeoutMs = min(2 * timeoutMs, Self.timeoutsMs.upperBound) }
+        guard connection.hasTimedOut else { return }
+        timeouts += 1
+        if timeouts > 1 { timeoutMs = min(2 * timeoutMs, Self.timeoutsMs.upperBound) }
     }
 
     /// A connection is kept only once it has been checked for a restore.

@@ -19,7 +19,6 @@ extension MySQLArbiter {
     ///   - allNodesRun: false if some node could not vote for another server now.
     /// - Returns: why the connection stays at the previous server; nil if it does not.
     fileprivate func followAddress(to server: UInt64, allNodesRun: Bool) -> String? {
-        provedServer.withLock { $0 = server }
         // A session that is busy may be waiting for a server that hangs, and then reconnects itself.
         guard
             let isElsewhere = session.withLockIfAvailable({
@@ -36,14 +35,14 @@ extension MySQLArbiter {
         return next.problem
     }
 
-    /// Leaves a server whose tables a call has just rejected, if the last proof was made elsewhere.
-    /// Failing calls follow each other closely, so `followAddress` may never find the session free.
+    /// Goes through the address again after a server could not be used, at most once in 3 s. The
+    /// address may have moved on, and the other nodes may be waiting there. If no new connection can
+    /// be made, the old one stays.
     func leaveRejectedServer() {
-        guard let proved = provedServer.withLock({ $0.take() }) else { return }
+        guard nextReconnect.withLock({ .now >= $0 }) else { return }
+        nextReconnect.withLock { $0 = .now + .seconds(3) }
         session.withLock { session in
-            guard session.engine.serverKey != proved, let engine = try? connectAgain() else {
-                return
-            }
+            guard let engine = try? connectAgain() else { return }
             session.engine.takeConnection(of: engine)
             session.forgetChecks()
         }

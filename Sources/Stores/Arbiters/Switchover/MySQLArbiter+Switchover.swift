@@ -10,7 +10,11 @@ extension MySQLArbiter {
     func votingOnFailure<T>(_ call: () throws -> T) throws(StoreError) -> T {
         do { return try call() } catch {
             let failure = StoreError.of(error)
-            guard case .otherIdentity = failure else { throw failure }
+            guard case .otherIdentity = failure else {
+                if case .arbiter(.awaitsReports, _) = failure { leaveRejectedServer() }
+                throw failure
+            }
+            defer { leaveRejectedServer() }
             throw try use { try $0.vote() } ?? failure
         }
     }

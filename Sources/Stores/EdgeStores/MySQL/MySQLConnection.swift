@@ -8,7 +8,7 @@ import MySQLClient
 package struct MySQLOptions: Sendable {
     /// Longest wait for the next bytes, seconds; nil: as the address says.
     package var timeoutSeconds: Int?
-    /// Longest wait for another transaction's rows, seconds.
+    /// Longest wait for another session's rows or tables, seconds.
     package var lockWaitSeconds = 5
     /// Longest pause within a transaction, seconds: whoever is gone without a word, by a power loss
     /// or a cut, keeps its locks for so long.
@@ -25,6 +25,13 @@ package struct MySQLOptions: Sendable {
     package var followsAddress = true
 
     package init() {}
+
+    /// The server must give up a lock before the client gives up the server. MySQL does not notice
+    /// that a waiting session's client has gone, so such sessions would pile up.
+    fileprivate mutating func limitLockWait(_ address: MySQLAddress) {
+        let replySeconds = timeoutSeconds ?? address.timeoutSeconds
+        lockWaitSeconds = max(1, min(lockWaitSeconds, replySeconds - 2))
+    }
 }
 
 /// One connection to one server. It blocks, belongs to one thread at a time, and once lost stays
@@ -95,6 +102,8 @@ package final class MySQLConnection {
         self.endpoint = endpoint
         needsWriting = options.needsWriting
         pipelines = address.pipelines
+        var options = options
+        options.limitLockWait(address)
         handle = try Self.connect(address, endpoint, options, place: place)
         do throws(StoreError) { try prepare(options) } catch {
             // A proxy without multi-statements makes the first packet a syntax error.
@@ -102,6 +111,7 @@ package final class MySQLConnection {
             pipelines = false
             try prepare(options)
         }
+        if options.needsWriting { try requireIdleAppliers(of: address.database) }
     }
 
     /// The prepared statements are closed before their connection.
@@ -158,7 +168,8 @@ package final class MySQLConnection {
             ERROR_FOR_DIVISION_BY_ZERO,PIPES_AS_CONCAT',
                 time_zone = '+00:00', autocommit = 1, sql_safe_updates = 0,
                 net_write_timeout = \(options.needsWriting ? 6 * options.idleSeconds : 600),
-                innodb_lock_wait_timeout = \(options.lockWaitSeconds)
+                innodb_lock_wait_timeout = \(options.lockWaitSeconds),
+                lock_wait_timeout = \(options.lockWaitSeconds)
             """)
         setup.add("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
         if options.needsWriting {
@@ -413,6 +424,8 @@ package final class MySQLConnection {
 /// A row as the server has sent it: texts.
 final class MySQLRow: SQLRow {
     fileprivate var cells: MySQLHandle.Cells?
+
+    var columnNames: [String] { cells?.columnNames ?? [] }
 
     /// Of a number with decimals, what stands before the point.
     func integer(_ column: Int) -> Int64 {

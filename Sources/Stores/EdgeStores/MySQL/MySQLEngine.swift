@@ -174,6 +174,21 @@ package final class MySQLEngine: SQLEngine {
         return found
     }
 
+    /// See `MySQLConnection.rowSkippingSetting`.
+    func rowSkippingSetting() throws -> String? { try usable().rowSkippingSetting() }
+
+    /// What is wrong with the server's own replication, for an operator.
+    func replicationWarnings() throws -> [String] {
+        let stopped = try usable().appliers().compactMap { applier in
+            applier.error.map { "the database no longer replicates from \(applier.source): \($0)" }
+        }
+        guard let setting = try rowSkippingSetting() else { return stopped }
+        return stopped + [
+            "the database has \(setting), so its replication can apply half of a batch and make "
+                + "the books wrong; remove that setting"
+        ]
+    }
+
     // MARK: Reading
 
     package func read(_ sql: String, _ values: [SQLValue], _ row: (any SQLRow) throws -> Void)
@@ -325,6 +340,22 @@ package final class MySQLEngine: SQLEngine {
                 throw .unknownOutcome(text)
             }
             throw error
+        }
+    }
+
+    /// Runs statements in one round trip, each as a transaction of its own, up to the first that fails.
+    package func runEach(_ statements: [(sql: String, values: [SQLValue])]) throws {
+        precondition(!isInTransaction)
+        try flush()
+        let each = MySQLPipeline()
+        for (sql, values) in statements {
+            try fill(sql, values)
+            each.add(text.bytes, .statement)
+        }
+        do { try usable().run(each) } catch StoreError.unreachable(let text)
+            where connection?.isLost == true
+        {
+            throw StoreError.unknownOutcome(text)
         }
     }
 

@@ -1,0 +1,38 @@
+import Testing
+
+@testable import EdgeStores
+
+@Suite("A server's own replication")
+struct MySQLApplierTests {
+    /// MariaDB's columns, for an applier at byte 100 of 900.
+    private func applier(_ changes: [String: String] = [:]) -> MySQLApplier {
+        let usual = [
+            "Master_Log_File": "log.000007", "Read_Master_Log_Pos": "900",
+            "Relay_Master_Log_File": "log.000007", "Exec_Master_Log_Pos": "100",
+            "Slave_SQL_Running": "Yes", "Seconds_Behind_Master": "0",
+        ]
+        return MySQLApplier(usual.merging(changes) { $1 })
+    }
+
+    @Test(
+        "it is behind only while it runs and has changes of this database left",
+        arguments: [
+            ([:], true), (["Exec_Master_Log_Pos": "900"], false),
+            (["Slave_SQL_Running": "No"], false), (["Master_Log_File": ""], false),
+            (["Replicate_Do_DB": "crm,dp"], true), (["Replicate_Do_DB": "crm"], false),
+            (["Replicate_Ignore_DB": "dp"], false),
+            (["Master_Log_File": "log.1000000", "Read_Master_Log_Pos": "4"], true),
+        ] as [([String: String], Bool)])
+    func behind(changes: [String: String], isBehind: Bool) {
+        #expect(applier(changes).isBehind(on: "dp", since: nil) == isBehind)
+    }
+
+    @Test("one that keeps up with a busy source is not behind")
+    func busySource() {
+        let later = ["Read_Master_Log_Pos": "2000", "Exec_Master_Log_Pos": "1500"]
+        #expect(!applier(later).isBehind(on: "dp", since: applier()))
+        #expect(applier().isBehind(on: "dp", since: applier()))
+        let lagging = later.merging(["Seconds_Behind_Master": "40"]) { $1 }
+        #expect(applier(lagging).isBehind(on: "dp", since: applier()))
+    }
+}
