@@ -180,6 +180,45 @@ class DatabaseReadOnly(Fault):
         self.site.maria.sql("SET GLOBAL read_only = 0")
 
 
+class DatabaseLock(Fault):
+    """A backup holds the global read lock."""
+
+    def begin(self) -> None:
+        self.backup = self.site.maria.hold("FLUSH TABLES WITH READ LOCK")
+
+    def end(self) -> None:
+        self.backup.communicate()
+
+
+class DatabaseWrites(Fault):
+    """Triggers make the writes of the arbiter fail or crawl. Reads work as usual."""
+
+    BODY: str
+    TABLES = ("arbiter_cluster", "arbiter_configurations")
+
+    def begin(self) -> None:
+        for table in self.TABLES:
+            self.site.maria.sql(
+                f"CREATE TRIGGER sick_{table} BEFORE UPDATE ON {table} FOR EACH ROW {self.BODY}",
+                "dp")
+
+    def end(self) -> None:
+        for table in self.TABLES:
+            self.site.maria.sql(f"DROP TRIGGER sick_{table}", "dp")
+
+
+class DatabaseFull(DatabaseWrites):
+    BODY = "SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1114, MESSAGE_TEXT = 'The table is full'"
+
+
+class DatabaseDenied(DatabaseWrites):
+    BODY = "SIGNAL SQLSTATE '42000' SET MYSQL_ERRNO = 1142, MESSAGE_TEXT = 'UPDATE command denied'"
+
+
+class DatabaseSlow(DatabaseWrites):
+    BODY = "SET @slept = SLEEP(0.04)"
+
+
 class Hang(Fault):
     """Servers keep their connections and do not reply. When they wake, they run what was sent."""
 

@@ -12,7 +12,8 @@ from random import Random
 import pytest
 
 from chaos_checks import Checks
-from chaos_faults import Blackout, CutFromPeers, EtcdHang, Fault, Grow, Kill, Pause, Shrink, Stop
+from chaos_faults import (Blackout, CutFromPeers, DatabaseDenied, DatabaseFull, DatabaseLock,
+                          DatabaseSlow, EtcdHang, Fault, Grow, Kill, Pause, Shrink, Stop)
 from chaos_operator import Operator
 from chaos_schedule import SEEDS, pairs_of, play
 from chaos_show import Show, expect
@@ -80,6 +81,16 @@ def test_a_show_survives_a_fault_while_etcd_hangs(site: Site, other: type[Fault]
     site.use_etcd()
     with running_show(site, SEED, nodes=4) as operator:
         play((other, EtcdHang), operator, Random(SEED))
+
+
+@pytest.mark.long
+@pytest.mark.load
+@pytest.mark.parametrize("other", [Kill, Pause])
+@pytest.mark.parametrize("sickness", [DatabaseLock, DatabaseFull, DatabaseDenied, DatabaseSlow])
+def test_a_show_survives_a_fault_while_the_database_is_sick(
+        site: Site, sickness: type[Fault], other: type[Fault]) -> None:
+    with running_show(site, SEED, nodes=4) as operator:
+        play((other, sickness), operator, Random(SEED))
 
 
 @pytest.mark.long

@@ -145,7 +145,11 @@ enum AdminStatus {
         let warnings =
             runner.passedCalls.lines + runner.options.unwrittenSinkEvents + unwritten
             + runner.options.acceptLossWarnings
-        if !warnings.isEmpty { status.warnings = warnings }
+        if case let all = warnings + (runner.reconciler?.status.replicationWarnings ?? []),
+            !all.isEmpty
+        {
+            status.warnings = all
+        }
         status.clock = AdminClock.reply(try await runner.clockReport(), runner)
         return status
     }

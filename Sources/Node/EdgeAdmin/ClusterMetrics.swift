@@ -50,7 +50,7 @@ extension MetricsText {
         page.add(
             "downpour_unserved_shards", "gauge",
             "Shards that cannot commit, or that this node cannot reach.", "",
-            Double(cluster.unservedShards(reach: numbers.reach).count))
+            Double(try await StoppedShards.countUnserved(cluster, reach: numbers.reach)))
         if let failover = cluster.replicas?.failover { addFailover(failover, &page) }
         if let generation = cluster.replicas?.parts.arbiterGeneration {
             page.add(

@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeReplica
 import EdgeServer
 import EdgeTypes
 import NodeBasics
@@ -23,7 +24,7 @@ struct StoppedShards {
         }
     }
 
-    /// The shards that this node's own disk, memory or hand-overs stop. Other nodes cannot see that.
+    /// The shards that this node's disk, memory, proposals or leases stop. Only it can see that.
     static func own(_ cluster: ClusterService) async throws -> [ClusterReply.Stopped] {
         let (own, copies) = (cluster.plan.own, cluster.view.copies)
         let unrecorded = Set(try await cluster.replicas?.unrecordedShards() ?? [])
@@ -32,12 +33,27 @@ struct StoppedShards {
             isFull && copies[$0].first == own && !unrecorded.contains($0)
         }
         let findings = StoppedShards(view: cluster.view, agent: nil)
+        let inDoubt = try await cluster.replicas?.shards { $0.restsInDoubt } ?? []
+        let undecided = try await cluster.replicas?.shards { $0.awaitsArbiter } ?? []
+        let unleased =
+            try await cluster.replicas?.withNode {
+                $0.agent.shardsWithoutLease(nowNs: SystemClock.now().monotonicNs)
+            } ?? []
         return [
             findings.entry(.diskFailed, unrecorded.sorted(), [own]),
             findings.entry(.full, full, [own]),
-            findings.entry(
-                .handOverUnknown, try await cluster.replicas?.shardsRestingInDoubt() ?? [], [own]),
+            findings.entry(.handOverUnknown, inDoubt, [own]),
+            findings.entry(.awaitsArbiter, undecided.filter { !unrecorded.contains($0) }, [own]),
+            findings.entry(.noLease, unleased.map { Int($0.shard) }, Set(unleased.map(\.backup))),
         ].compactMap(\.self)
+    }
+
+    /// The shards whose requests fail here, for any reason. A full node's still serve reads.
+    static func countUnserved(_ cluster: ClusterService, reach: [Int]) async throws -> Int {
+        let stopped = try await own(cluster).filter {
+            $0.reason != ShardStoppage.Reason.full.rawValue
+        }
+        return Set(cluster.unservedShards(reach: reach) + stopped.flatMap(\.shards)).count
     }
 
     var stranded: ClusterReply.Stranded {

@@ -2,6 +2,7 @@ import ArgumentParser
 import CLIShared
 import EdgeAdmin
 import Foundation
+import Strictness
 
 /// What a node knows of its cluster.
 package struct ClusterCommand: AsyncParsableCommand {
@@ -34,7 +35,8 @@ struct ClusterStatus: AsyncParsableCommand {
             reach the store until an operator acts, while only some nodes reach it, while they \
             go to another server than its address leads to, and while \
             wallets await `loss repair`; an outage of the store or of a sink does not change it. A \
-            single node gives 1, and so does a cluster that is prepared to stop.
+            single node gives 1, and so does a cluster that is prepared to stop. From strict level \
+            0.8 on, so does a running node that this command cannot ask.
             """)
 
     @OptionGroup var options: AdminOptions
@@ -53,6 +55,7 @@ struct ClusterStatus: AsyncParsableCommand {
         failover[cluster.node] = cluster.failover
         let clocks = ClockReading.findings(nodes.map(\.clock))
         let hasShortLogs = nodes.contains(where: \.hasShortLogs)
+        let unasked = cluster.unaskedMembers(replied: Set(replies.keys))
         if options.json {
             var document = answer.object
             document["nodes"] = try zip(cluster.nodes, answer.rows("nodes") ?? [])
@@ -60,6 +63,7 @@ struct ClusterStatus: AsyncParsableCommand {
                     fields.object.merging(try replies[member.name].map(Self.fields) ?? [:]) { $1 }
                 }
             document["clockFindings"] = clocks
+            document["unasked"] = unasked.map(\.name)
             document["stopped"] = ([answer.object] + (document["nodes"] as? [[String: Any]] ?? []))
                 .flatMap { $0["stopped"] as? [Any] ?? [] }
             document["settingFindings"] = SharedSettings(nodes).differences
@@ -80,6 +84,7 @@ struct ClusterStatus: AsyncParsableCommand {
             ),
             nodes.allSatisfy({ $0.writeError(among: nodes) == nil }),
             NodeStatus.repairLine(nodes) == nil, ProofFindings.lines(nodes).isEmpty,
+            unasked.isEmpty || !nodes.contains(where: { $0.follows(.silentMembers) }),
             !failover.values.contains(where: \.isSuspended)
         else { throw Exit.failed }
     }
@@ -178,9 +183,9 @@ struct ClusterStatus: AsyncParsableCommand {
         let all = Array(statuses.values)
         let staying = members.filter { !cluster.isRemoved($0) }
         let well = staying.count { member in
-            let status = statuses[member.name]
-            return member.isHealthy && status?.unfit == nil && status?.writeError(among: all) == nil
-                && status?.isProved != false
+            guard let status = statuses[member.name] else { return false }
+            return member.isHealthy && status.unfit == nil && status.writeError(among: all) == nil
+                && status.isProved
         }
         Console.say(
             "cluster \(cluster.cluster), \(cluster.shards) shards, "
@@ -239,9 +244,11 @@ struct ClusterStatus: AsyncParsableCommand {
                 "the cluster uses protocol \(cluster.protocol); the features of protocol \(newest) stay off until "
                     + "every node speaks it")
         }
-        let silent = members.filter { statuses[$0.name] == nil && $0.state == "alive" }
+        let silent = cluster.unaskedMembers(replied: Set(statuses.keys))
         if !silent.isEmpty {
-            Console.say("no answer to this command from the admin API of \(names(silent))")
+            Console.say(
+                "no answer to this command from the admin API of \(names(silent)), "
+                    + "whose health is therefore unknown")
             if let hint = options.client.readTokenHint { Console.say(hint) }
         }
         if members.count == 1 {
@@ -256,6 +263,7 @@ struct ClusterStatus: AsyncParsableCommand {
                 Console.say(
                     "  \(min(awaiting, cluster.short)) of them wait for the store: a new copy counts only once "
                         + "the database has the entries in it")
+                if let advice = ProofFindings.accountAdvice(reports) { Console.say("  " + advice) }
             }
         }
         if cluster.unserved > 0 {

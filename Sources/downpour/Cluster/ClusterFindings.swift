@@ -1,10 +1,16 @@
 import EdgeAdmin
 import Foundation
+import Strictness
 
 // What the command line makes of the parts of a status.
 
 extension ClusterReply {
     func isRemoved(_ member: Member) -> Bool { removed.contains { $0.name == member.name } }
+
+    /// The running nodes whose own status this command has not got.
+    func unaskedMembers(replied: Set<String>) -> [Member] {
+        nodes.filter { $0.state == "alive" && !replied.contains($0.name) }
+    }
 
     /// The removed nodes that still run or hold shards. The count of healthy nodes leaves them out.
     var removalLines: [String] {
@@ -66,6 +72,11 @@ extension FailoverStatus {
 extension NodeStatus {
     var hasShortLogs: Bool { shardsWaiting + shardsPossiblyLost > 0 }
     var blockage: Blockage? { storeBlocked ?? nil }
+
+    /// False also for a node of a release that lacks the rule's level.
+    func follows(_ rule: StrictRule) -> Bool {
+        strict.flatMap { StrictLevel($0) }.map { $0 >= rule.entry.level } ?? false
+    }
 
     /// Nil unless the cluster has wallets, and a loss that was not repaired.
     static func repairLine(_ nodes: [NodeStatus]) -> String? {

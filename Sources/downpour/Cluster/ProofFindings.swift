@@ -22,7 +22,9 @@ enum ProofFindings {
                 "the rows of \(names(where: \.old)) are not proved: no new connection to the store's "
                     + "address has worked for \(old.ageMs / 1_000) s, although open ones do",
                 "  error: \(old.error ?? "none yet")",
-                "  remedy: check where that address leads, and the database's max_connections",
+                "  "
+                    + (accountAdvice(nodes)
+                        ?? "remedy: check where that address leads, and the database's max_connections"),
             ]
         }
         if let problem = proofs.compactMap(\.1.arbiterProblem).first {
@@ -32,6 +34,20 @@ enum ProofFindings {
             ]
         }
         return lines
+    }
+
+    /// Nil unless the database rejects some node's new connections for their account.
+    static func accountAdvice(_ nodes: [NodeStatus]) -> String? {
+        let denied = nodes.filter { node in
+            [node.storeProof?.error, node.storeError ?? nil].contains {
+                $0?.hasPrefix("the store denied access") == true
+            }
+        }
+        guard !denied.isEmpty else { return nil }
+        return "remedy: the database rejects the account of "
+            + denied.map(\.name).sorted().joined(separator: ", ")
+            + ". Correct it in DOWNPOUR_STORE_URL's file and send SIGHUP, or give the account its "
+            + "password and rights back; restart no node before the shards have their copies"
     }
 }
 
