@@ -1,4 +1,6 @@
 import EdgeCluster
+import EdgeReplica
+import EdgeTypes
 import Testing
 
 @testable import Simulator
