@@ -154,6 +154,8 @@ public enum ProtocolVersion {
     public static let saleEndings: UInt16 = 25
     /// A phone's grab, reservation or payment may have a deadline, and its chat a key.
     public static let deadlines: UInt16 = 25
+    /// A proposal that certainly failed is withdrawn; see `ReplicaMessage.resumed`.
+    public static let withdrawnProposals: UInt16 = 25
     /// A pool's further options travel in one tagged block.
     public static let optionBlock: UInt16 = 25
     /// Primaries deliver events from memory, and the store has schema 20.

@@ -8,7 +8,7 @@ public enum StrictRule: Int, CaseIterable, Sendable {
     case boundApprovals, failingPayouts, showPauses, checkedPoolFiles, billTiming
     case openRedPackets, viewerBytes, slowNodes, switchovers, unfundedPayouts, spacedRefunds
     case ownSource, closedPools, pastOpenings, unwrittenEvents, directCommands
-    case endedReservations, outageGrace, closingWithdrawals, usedPools
+    case endedReservations, outageGrace, closingWithdrawals, usedPools, silentMembers
 
     case verifiedEmail, verifiedShows, strictAccounts, reviewGoods, strictOrders, unpaidOrders
     case operatorLimits, strictListings, couponCap, offerConsent, oneShare, orderSteps
@@ -272,6 +272,12 @@ public enum StrictRule: Int, CaseIterable, Sendable {
                 """,
                 risk: "reconcile fails on payouts that were unconfirmed at midnight",
                 chinese: "零点时尚未确认的提现会让对账命令报错")
+        case .silentMembers:
+            Entry(
+                .node, .fifth,
+                "`downpour cluster status` exits with 1 if it cannot ask a running node.",
+                risk: "cluster status can exit with 0 although a node writes no rows",
+                chinese: "即使有节点写不进数据库，cluster status 仍可能以 0 退出")
         case .claimKeys:
             Entry(
                 .node, .third,
