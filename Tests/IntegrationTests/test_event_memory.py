@@ -136,11 +136,13 @@ def test_a_waiting_read_ends_with_its_connection(start_node):
         connection.call("EVENTS.SET g AFTER commit")
         for number in range(5):
             with node.resp() as gone:
-                gone.send(encode("PING") + encode("EVENTS.READ", "g", "WAIT", 30_000, "LEASE", 3_600_000))
+                gone.send(encode("PING"))
+                gone.send(encode("EVENTS.READ", "g", "WAIT", 30_000, "LEASE", 3_600_000))
                 assert gone.read() == "PONG"
             fire(node, f"t{number}")
             [(_, text)] = insist(connection, "EVENTS.READ", "g", "WAIT", 20_000, "COUNTED", "yes")
-            assert (json.loads(text)["subject"], json.loads(text)["deliveries"]) == (f"t{number}", 1)
+            event = json.loads(text)
+            assert (event["subject"], event["deliveries"]) == (f"t{number}", 1)
 
 
 def test_a_clean_restart_keeps_acknowledgements_and_leases(start_node):
@@ -179,7 +181,8 @@ def test_an_erased_user_is_not_delivered_from_memory(start_node):
 def test_kafka_waits_for_room_in_its_producer_and_not_for_the_store(start_node, maria):
     with Kafka() as kafka:
         node = start_node(
-            "--kafka-brokers", kafka.brokers, "--kafka-events", "rain.claimed", "--kafka-after", "commit",
+            "--kafka-brokers", kafka.brokers, "--kafka-events", "rain.claimed",
+            "--kafka-after", "commit",
             env={**NEWEST, "DOWNPOUR_STORE_URL": maria.url,
                  "DOWNPOUR_KAFKA_PROPERTIES": "queue.buffering.max.messages=20"})
         with node.resp() as connection:
@@ -220,7 +223,8 @@ def test_consumers_lose_nothing_through_a_rolling_upgrade_under_load(directory, 
                     while running:
                         step(connection)
             except (Failure, Closed, OSError):
-                eventually(lambda: not running or nodes[place].request("GET", "/readyz").status == 200)
+                eventually(
+                    lambda: not running or nodes[place].request("GET", "/readyz").status == 200)
 
     def write(connection):
         name = f"t{len(fired)}"
@@ -241,7 +245,8 @@ def test_consumers_lose_nothing_through_a_rolling_upgrade_under_load(directory, 
         insist(connection, "EVENTS.NACK", "picky", dead)
         insist(connection, "EVENTS.NACK", "picky", retried, "UNTRIED", "yes", "DELAY", 3_600_000)
     with ThreadPoolExecutor() as threads:
-        tasks = [threads.submit(persist, write, 0), *(threads.submit(persist, consume, n) for n in range(3))]
+        tasks = [threads.submit(persist, write, 0)]
+        tasks += [threads.submit(persist, consume, place) for place in range(3)]
         try:
             for node in nodes:
                 count = len(read)

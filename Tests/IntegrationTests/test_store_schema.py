@@ -141,7 +141,8 @@ def test_mariadb_store_has_the_released_schema(directory, make_node):
             node.stop()
             found = describe_mariadb(server, "dp")
             new = new or found
-            assert [row for row in found if row[1] not in UNUSED_INDEXES] == new, f"from version {version}"
+            used = [row for row in found if row[1] not in UNUSED_INDEXES]
+            assert used == new, f"from version {version}"
         assert {row[1] for row in new} >= ADDED_INDEXES
 
         def kept(rows, query):
