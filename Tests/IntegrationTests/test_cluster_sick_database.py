@@ -31,6 +31,7 @@ class Site:
             self.etcd = Etcd(directory)
             stack.callback(self.etcd.kill)
             env["DOWNPOUR_ETCD_URLS"] = self.etcd.start().urls
+        env["DOWNPOUR_STRICT"] = "0.8"
         self.cluster = Cluster(directory, make_node, cores=2, replicas=replicas, shards=shards,
                                store=self.maria.url, arbiter=arbiter, env=env).start()
         self.first, _, self.third = self.cluster.nodes.values()

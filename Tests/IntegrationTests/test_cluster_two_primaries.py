@@ -9,6 +9,7 @@ from cluster import Cluster, free_ports
 from failover import reading, status, wait_suspended, wait_works
 from managed_database import ManagedDatabase
 from node import eventually
+from rooms import command
 from servers import ORACLE, MariaDB, wait_for_lag
 from store_fixtures import Relay
 from test_cluster_moved_address import audit, pay, wait_stored
@@ -43,7 +44,7 @@ def start(directory, make_node):
             follow(old, new)
             database = ManagedDatabase(old, new, stack.enter_context(Relay(old.port)))
             cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=shards,
-                              store=database.url).start()
+                              store=database.url, env={"DOWNPOUR_STRICT": "0.8"}).start()
             wait_works(cluster.nodes["n1"])
             wait_stored(new, pay(cluster.nodes["n1"], 20))
             wait_for_lag(cluster.nodes.values())
@@ -131,8 +132,16 @@ def test_a_switchover_that_waits_for_a_dead_node_asks_seldom(start):
 
 
 def test_status_names_a_server_that_skips_duplicate_keys(start):
-    database, _, first = start(f"--{REPLICA.lower()}-skip-errors=1062")
+    database, cluster, first = start(f"--{REPLICA.lower()}-skip-errors=1062")
     assert "_skip_errors = 1062, so its replication can apply half" in status(first).stdout
-    # As if the applier had left out the move of the watermarks, and applied the rest.
-    database.old.sql("DELETE FROM watermarks", "dp")
-    eventually(lambda: "most likely because the server has" in status(first).stdout, 90, "a cause")
+    command(first, "RAIN.CREATE", "rain", "AMOUNT", 1000, "COUNT", 100)
+    wait_for_lag(cluster.nodes.values())
+    # As if the applier had left out these rows, and moved the watermarks.
+    database.old.sql("DELETE FROM rains; DELETE FROM pools; DELETE FROM slices", "dp")
+    command(first, "RAIN.GRAB", "rain", 1)
+
+    def names_the_cause():
+        told = status(first).stdout
+        assert "most likely because the server has" in told, told
+        return True
+    eventually(names_the_cause, 30, "the cause")

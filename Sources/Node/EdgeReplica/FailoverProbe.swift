@@ -142,7 +142,10 @@ package struct FailoverProbe: Sendable {
             if failure?.reason == .switchover, failure != readFailure { failedReads = 0 }
             readFailure = failure
             guard let failure else { return (failedReads, readAgainNs) = (0, 0) }
-            readAgainNs = nowNs + Self.pause(from: Self.urgentPauseNs, failedReads, nowNs)
+            let pauseNs = Self.pause(from: Self.urgentPauseNs, failedReads, nowNs)
+            // A read of another server includes a vote, which takes several queries.
+            let isCostly = failure.reason == .switchover || failure.reason == .otherServer
+            readAgainNs = nowNs + (isCostly && failedReads > 2 ? pauseNs * 3 / 2 : pauseNs)
             failedReads += 1
             // The server that comes back may be one that only reads.
             (lastError, needsProbe) = (failure.error, true)

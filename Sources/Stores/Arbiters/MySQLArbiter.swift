@@ -50,6 +50,8 @@ public final class MySQLArbiter: Arbiter, Sendable {
         /// The last server that lacked tables of the store. A reconciler may create and refill them,
         /// but the rows that are in no journal stay lost.
         var partialCopy: ServerPin?
+        /// True if the current call has failed at another server, which is no rollback.
+        var hasMetOtherServer = false
 
         /// Makes the next call check the server afresh.
         mutating func forgetChecks() { (summary, admitted) = (nil, nil) }
@@ -135,10 +137,16 @@ public final class MySQLArbiter: Arbiter, Sendable {
                 return try session.repeatAfterConflicts(body)
             }
         } catch {
-            session.withLock { $0.forgetChecks() }
+            switch error {
+            // These cast no doubt on the server, so polls stay at one query while they last.
+            case StoreError.locked, StoreError.denied, StoreError.full:
+                session.withLock { $0.admitted = nil }
+            default: session.withLock { $0.forgetChecks() }
+            }
             if case StoreError.otherIdentity = error {
                 // Tried again at the next call if it fails.
                 session.withLock { session in
+                    guard !exchange(&session.hasMetOtherServer, with: false) else { return }
                     _ = try? session.repeatAfterConflicts { try $0.revokeIfRolledBack() }
                 }
             }
@@ -213,6 +221,7 @@ extension MySQLArbiter.Session {
     ///
     /// - Returns: false if this process had to report first. The caller then reads again.
     mutating func admit(_ state: ArbiterState) throws -> Bool {
+        hasMetOtherServer = state.found != state.accepted
         try check(state)
         voter?.use(identity: state.identity, generation: state.generation)
         guard !memory.owesReport(at: state.position) else {

@@ -44,23 +44,34 @@ extension ReplicaAgent {
         for member in change.expected.members where !change.next.has(member) && isCurrent(member) {
             pairs[Int(member.node)]?.isDropping = true
         }
-        for learner in change.next.members
-        where !change.expected.has(learner) && alive(Int(learner.node), nowNs) != learner {
+        if let learner = silentLearner(of: change, nowNs) {
             outputs.append(.drop(change.next.shard, learner))
         }
     }
 
-    /// While the arbiter cannot decide, only the node's probes go to it, however many shards wait.
-    /// Leadership transfers do not even wait behind a call that hangs, since their shards may be
-    /// rejecting requests.
-    mutating func returnHopelessProposals(_ nowNs: UInt64, _ outputs: inout [AgentOutput]) {
-        if !arbiterHealth.mayDecide {
-            let queued = proposals
-            returnUnsent(&outputs) { _ in true }
-            for change in queued { noteFailure(of: change, nowNs, &outputs) }
-        } else if arbiterHealth == .overdue {
-            returnUnsent(&outputs) { [me] in $0.expected.primary == me && $0.next.primary != me }
+    /// The learner that a change would admit, if it grants no lease. Its shard then waits for it.
+    private func silentLearner(of change: ConfigurationChange, _ nowNs: UInt64) -> ReplicaID? {
+        guard withdrawsProposals, change.expected.primary == me else { return nil }
+        return change.next.members.first { learner in
+            !change.expected.has(learner)
+                && !(isCurrent(learner)
+                    && pairs[Int(learner.node)]?.lease.holdsLease(nowNs: nowNs) == true)
         }
+    }
+
+    /// While the arbiter cannot decide, only the node's probes go to it, however many shards wait.
+    /// Leadership transfers and the admissions of silent learners do not even wait behind a call
+    /// that may hang, since their shards may be rejecting requests.
+    mutating func returnHopelessProposals(_ nowNs: UInt64, _ outputs: inout [AgentOutput]) {
+        guard arbiterHealth != .proved, !proposals.isEmpty else { return }
+        let hopeless = proposals.filter { change in
+            let isTransfer = change.expected.primary == me && change.next.primary != me
+            return !arbiterHealth.mayDecide || (isTransfer && arbiterHealth == .overdue)
+                || silentLearner(of: change, nowNs) != nil
+        }
+        let shards = Set(hopeless.map(\.next.shard))
+        returnUnsent(&outputs) { shards.contains($0.next.shard) }
+        for change in hopeless { noteFailure(of: change, nowNs, &outputs) }
     }
 
     /// Returns queued proposals to their cores as not committed.
