@@ -432,7 +432,8 @@ struct PartnerTests {
     func deadCandidates() {
         var node = Node(nodes: 60)
         node.sending = []
-        node.answering = [58]
+        // Without its partner 59 it would be a minority, and send heartbeats to all.
+        node.answering = [58, 59]
         node.read([row(0, 4, [0])])
         func isInvited() -> Bool { node.outputs.contains(.invite(0, id(58))) }
         node.run(12)

@@ -112,7 +112,7 @@ struct SickArbiterTests {
 
     /// Mutant, replicas, the first seed that catches it.
     static let modelMutants: [(ReplicationMutant, Int, UInt64)] = [
-        (.unknownWithdrawn, 2, 1), (.runningAttemptsIgnored, 2, 1),
+        (.unknownWithdrawn, 2, 15), (.runningAttemptsIgnored, 2, 1),
         (.resumesWithoutHandshake, 2, 1),
     ]
 
