@@ -133,7 +133,7 @@ struct PartnerTests {
     @Test("a few others are asked while a copy is missing, and others again where those are silent")
     func standIns() {
         var node = Node()
-        node.answering = [1, 5]
+        node.answering = [1, 5, 19]
         node.read([row(0, 2, [0, 1])])
         node.run(2)
         #expect(node.beaconed.allSatisfy { [1, 19].contains($0) })
