@@ -133,7 +133,7 @@ struct PartnerTests {
     @Test("a few others are asked while a copy is missing, and others again where those are silent")
     func standIns() {
         var node = Node()
-        node.answering = [1, 5]
+        node.answering = [1, 5, 19]
         node.read([row(0, 2, [0, 1])])
         node.run(2)
         #expect(node.beaconed.allSatisfy { [1, 19].contains($0) })
@@ -432,7 +432,8 @@ struct PartnerTests {
     func deadCandidates() {
         var node = Node(nodes: 60)
         node.sending = []
-        node.answering = [58]
+        // Without its partner 59 it would be a minority, and send heartbeats to all.
+        node.answering = [58, 59]
         node.read([row(0, 4, [0])])
         func isInvited() -> Bool { node.outputs.contains(.invite(0, id(58))) }
         node.run(12)
