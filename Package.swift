@@ -287,7 +287,8 @@ targets += layer(
             "EdgeBus", uses: "Authentication", "COpenSSL", "EdgeCluster", "EdgeMemory", "EdgeTypes",
             "EdgeWire", "NodeBasics", "NIOCore", "NIOPosix", exclude: ["README.md"]),
         module(
-            "EventRuntime", uses: "EdgeJournal", "EdgeLedger", "EdgeReconciler", "EdgeStores", "EdgeTypes",
+            "EventRuntime", uses: "EdgeJournal", "EdgeLedger", "EdgeReconciler", "EdgeStores",
+            "EdgeTypes",
             "EventDelivery", "EventQueues", "NodeBasics", "Logging", "NIOCore", "NIOPosix"),
         module(
             "Sinks", uses: "EventDelivery", "EventRuntime", "Strictness", "Authentication",
