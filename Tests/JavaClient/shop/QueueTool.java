@@ -3,7 +3,7 @@ package shop;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 
-/** Acts on the example's queue. Arguments: the broker's URI, and `delete` or messages to publish. */
+/** Acts on the example's queue. Arguments: the broker's URI, and `delete` or messages. */
 public final class QueueTool {
     private QueueTool() {}
 

@@ -157,8 +157,8 @@ public final class Books {
     }
 
     /**
-     * Gives back, once, the money of a line that has bought nothing. Returns false unless this order
-     * was charged for it, and if the line is paid: it may be shipped already.
+     * Gives back, once, the money of a line that has bought nothing. Returns false if this order
+     * was not charged for it, or if the line is paid: it may be shipped already.
      */
     public boolean refund(String sale, String reservation, String order, long fen) {
         boolean[] isRefunded = {false};
@@ -173,7 +173,7 @@ public final class Books {
         return isRefunded[0];
     }
 
-    /** Books a refund that an operator has recorded. Its units go back to the sale, not to stock. */
+    /** Books a refund that an operator has recorded. Its units go back to the sale. */
     public void returned(String key, String sale, String reservation, long fen, long units) {
         for (Row buyer : db.query("SELECT user_id FROM orders JOIN order_lines ON order_id = id"
                 + " WHERE sale = ? AND reservation = ? AND charged_at IS NOT NULL AND state <>"

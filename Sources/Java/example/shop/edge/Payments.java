@@ -85,7 +85,7 @@ public final class Payments {
         }
     }
 
-    /** No event will come, so the shop returns the money now. True if the line is paid after all. */
+    /** No event will come, so the money goes back now. True if the line is paid after all. */
     private boolean giveUp(Row line, String reservation) {
         return !books.refund(line.text("sale"), reservation, line.text("order_id"),
                 line.number("goods_fen") + line.number("postage_fen"));

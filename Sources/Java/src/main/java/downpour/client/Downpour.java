@@ -174,8 +174,8 @@ public final class Downpour implements AutoCloseable {
 
     /**
      * First stops the consumers, which finish their current events and give the others back. Then
-     * rejects new calls, and waits for those in progress and their callbacks, but not for calls with
-     * {@code waitMs}. What is left after that long in all fails with the code {@code closed}.
+     * rejects new calls, and waits for those in progress and their callbacks, but not for calls
+     * with {@code waitMs}. What is left after that long fails with the code {@code closed}.
      */
     public void close(Duration patience) {
         long patienceNs = patience.isZero() ? 0 : positive("patience", patience).toNanos();

@@ -23,8 +23,8 @@ public record Event(String id, String type, String subject, String time, Reply d
     }
 
     /**
-     * The data as the class of its type, such as {@link Events.OrderPaid}. A type that is newer than
-     * this client is {@link Events.Unrecognized}.
+     * The data as the class of its type, such as {@link Events.OrderPaid}. A type that is newer
+     * than this client is {@link Events.Unrecognized}.
      */
     public Events.Data typed() {
         return Events.of(type, data);
