@@ -22,7 +22,7 @@ from backups import back_up, succeeds
 from cluster import Cluster, free_ports
 from jdks import EXAMPLE, JDK, compile_shop, run
 from node import ROOT, eventually
-from servers import MariaDB, MissingTool, Server, program
+from servers import MariaDB, MissingTool, Server, program, wait_for_lag
 from test_backup_cluster import destroy, targets
 from test_proxies_tls import certificate
 
@@ -139,7 +139,7 @@ def running(directory, make_node):
         database.sql((EXAMPLE / "schema.sql").read_text(), "shop")
         cluster = Cluster(
             directory, make_node, cores=1, replicas=2, shards=8, store=database.url,
-            env={"DOWNPOUR_STRICT": "0.8", "DOWNPOUR_EXTRA_EVENTS": "rain.claimed",
+            env={"DOWNPOUR_STRICT": "0.8",
                  "DOWNPOUR_RESP_USERS": "shop:the-shops-own-secret:operator"}).start()
         jdbc = f"jdbc:mysql://127.0.0.1:{sql_port}/%s?user=dp&password=secret"
         shop = Shop(directory, command, {
@@ -148,6 +148,10 @@ def running(directory, make_node):
             "SHOP_NODES_PASSWORD": "the-shops-own-secret", "SHOP_STAFF_PASSWORD": "staff-secret",
         }, web_port, database)
         servers += [shop.web.start(), shop.events.start()]
+        # The group gets only the wins that follow its creation.
+        operate(cluster.nodes["n1"], "STOCK.CREATE", "first", "UNITS", 1)
+        operate(cluster.nodes["n1"], "STOCK.CLOSE", "first")
+        eventually(lambda: shop.sql("SELECT 1 FROM seen_events"), PATIENCE, "the first event")
         yield shop, cluster, broker
     finally:
         for server in servers:
@@ -386,6 +390,7 @@ def test_the_shops_tables_agree_with_what_users_were_told(running):
     assert show.manage("sale", id="tea-1", sku="tea", units=STOCK, price=990, seconds=15) \
         == "no: the id is taken"
     store = shop.database
+    wait_for_lag(cluster.nodes.values())
     due = "SELECT * FROM v1_payments WHERE outcome = 'refund_due'"
     eventually(lambda: not store.sql(due, "dp"), PATIENCE, "the refunds")
     assert "BADARG" not in (shop.events.directory / "log").read_text(errors="replace")

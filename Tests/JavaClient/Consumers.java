@@ -30,6 +30,7 @@ public final class Consumers {
             stopsWithItsClient(arguments, edge, orders, false);
             stopsWithItsClient(arguments, edge, orders, true);
             keepsWhatIsNotItsOwn();
+            getsWinsAfterTheirCommit(shop, edge);
             readsFromOlderNodes();
             isRolledBack(shop, edge);
             losesItsGroup(shop, edge);
@@ -44,7 +45,7 @@ public final class Consumers {
         Expect.that(events.stream().allMatch(event -> event.deliveries() == 1), events);
     }
 
-    /** The client closes during the second event. Another gets all the rest, long before the lease. */
+    /** The client closes during the second event. Another gets the rest, before the lease ends. */
     private static void stopsWithItsClient(
             String[] nodes, Downpour other, List<String> orders, boolean isPlain) throws Exception {
         String group = "closing-" + isPlain;
@@ -141,6 +142,18 @@ public final class Consumers {
                 Expect.equal(node.commands.get(2).get(0), isLate ? "EVENTS.READ" : "EVENTS.NACK");
             }
         }
+    }
+
+    /** The node runs without --extra-events. */
+    private static void getsWinsAfterTheirCommit(Downpour shop, Downpour edge) throws Exception {
+        List<Event> wins = new CopyOnWriteArrayList<>();
+        try (GroupConsumer consumer = edge.consumer("wins").types(Events.RainClaimed.TYPE)
+                .afterCommit().start(wins::add)) {
+            shop.call(rainCreate("lunch", 700, 1));
+            shop.call(rainGrab("lunch", "42"));
+            Expect.eventually("the win", () -> !wins.isEmpty() && consumer.isHealthy());
+        }
+        Expect.equal(((Events.RainClaimed) wins.get(0).typed()).fen(), 700L);
     }
 
     private static void readsFromOlderNodes() throws Exception {

@@ -34,7 +34,7 @@ public final class Edge {
 
     /** Relays the events to the queue, books them from there, and sends what a crash has left. */
     public void followEvents(Queue queue) {
-        client.consumer("shop").types(Bookkeeper.TYPES)
+        client.consumer("shop").types(Bookkeeper.TYPES).afterCommit()
                 .retryDelay(Duration.ofSeconds(1), Duration.ofSeconds(10))
                 .start(event -> queue.publish(event.json()));
         queue.subscribe(bookkeeper::book);

@@ -131,14 +131,15 @@ public final class Commands {
      */
     public static EventsReadCall eventsRead(String group) {
         return new EventsReadCall(new String[] {Check.id("EVENTS.READ", "group", group), null, null,
-                null, null, null, null, null, null});
+                null, null, null, null, null, null, null});
     }
 
     /** A call of EVENTS.READ. */
     public static final class EventsReadCall extends Call<List<Delivery>> {
         private static final Signature<List<Delivery>> SIGNATURE = new Signature<>("EVENTS.READ",
                 Retry.SAFE, new String[] {null, "COUNT", "WAIT", "LEASE", "START", "COUNTED",
-                "TYPES", "ATTEMPTS", "SINCE"}, -1, 2, reply -> reply.list(r0 -> Delivery.of(r0)));
+                "TYPES", "ATTEMPTS", "SINCE", "AFTER"}, -1, 2, reply -> reply.list(r0 ->
+                Delivery.of(r0)));
 
         private EventsReadCall(String[] values) {
             super(SIGNATURE, values);
@@ -194,6 +195,14 @@ public final class Commands {
             return new EventsReadCall(with(8, Check.number("EVENTS.READ", "since", since, 0,
                     Long.MAX_VALUE)));
         }
+
+        /** The values of AFTER. */
+        public enum After { COMMIT, STORE }
+
+        /** Sets AFTER. */
+        public EventsReadCall after(EventsReadCall.After after) {
+            return new EventsReadCall(with(9, Check.choice("EVENTS.READ", "after", after)));
+        }
     }
 
     /**
@@ -204,14 +213,14 @@ public final class Commands {
      */
     public static EventsSetCall eventsSet(String group) {
         return new EventsSetCall(new String[] {Check.id("EVENTS.SET", "group", group), null, null,
-                null, null});
+                null, null, null});
     }
 
     /** A call of EVENTS.SET. */
     public static final class EventsSetCall extends Call<Boolean> {
         private static final Signature<Boolean> SIGNATURE = new Signature<>("EVENTS.SET",
-                Retry.SAFE, new String[] {null, "TYPES", "ATTEMPTS", "START", "NARROW"}, -1, -1,
-                reply -> reply.flag());
+                Retry.SAFE, new String[] {null, "TYPES", "ATTEMPTS", "START", "NARROW", "AFTER"},
+                -1, -1, reply -> reply.flag());
 
         private EventsSetCall(String[] values) {
             super(SIGNATURE, values);
@@ -242,6 +251,14 @@ public final class Commands {
         /** Whether TYPES may leave out a type that the group gets now (no). */
         public EventsSetCall narrow(EventsSetCall.Narrow narrow) {
             return new EventsSetCall(with(4, Check.choice("EVENTS.SET", "narrow", narrow)));
+        }
+
+        /** The values of AFTER. */
+        public enum After { COMMIT, STORE }
+
+        /** Sets AFTER. */
+        public EventsSetCall after(EventsSetCall.After after) {
+            return new EventsSetCall(with(5, Check.choice("EVENTS.SET", "after", after)));
         }
     }
 

@@ -10,10 +10,12 @@ import java.util.stream.Stream;
  *
  * @param types null to leave the group's setting as it is
  * @param attempts null to leave the group's setting as it is
+ * @param isAfterCommit false to leave the group's setting as it is
  */
 record ConsumerSettings(
-        String group, List<String> types, Long attempts, boolean startsAtNext, int count,
-        long leaseMs, long firstDelayMs, long longestDelayMs, long longestHandlingMs) {
+        String group, List<String> types, Long attempts, boolean startsAtNext,
+        boolean isAfterCommit, int count, long leaseMs, long firstDelayMs, long longestDelayMs,
+        long longestHandlingMs) {
     /** A consumer that stops waits for its read, so the wait is short. */
     static final long WAIT_MS = 1_000;
 
@@ -33,13 +35,14 @@ record ConsumerSettings(
     }
 
     boolean hasOptions() {
-        return types != null || attempts != null;
+        return types != null || attempts != null || isAfterCommit;
     }
 
     Call<Boolean> set(boolean withTypes) {
         EventsSetCall call = Commands.eventsSet(group);
         call = types != null && withTypes ? call.types(String.join(",", types)) : call;
         call = attempts == null ? call : call.attempts(attempts);
+        call = isAfterCommit ? call.after(EventsSetCall.After.COMMIT) : call;
         return startsAtNext ? call.start(EventsSetCall.Start.NEXT) : call;
     }
 
@@ -56,6 +59,7 @@ record ConsumerSettings(
         EventsReadCall counted = plain.counted(EventsReadCall.Counted.YES);
         EventsReadCall complete = types == null ? counted : counted.types(String.join(",", types));
         complete = attempts == null ? complete : complete.attempts(attempts);
+        complete = isAfterCommit ? complete.after(EventsReadCall.After.COMMIT) : complete;
         complete = sinceMs == null ? complete : complete.since(sinceMs);
         return Lists.from(Stream.of(complete, counted, plain).distinct());
     }

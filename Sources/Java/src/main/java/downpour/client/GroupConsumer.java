@@ -107,7 +107,8 @@ public final class GroupConsumer implements AutoCloseable {
             }
             Log.WARNING.log("group " + settings.group() + " keeps the events that "
                     + "this consumer does not take, for one that does: " + error.detail());
-            return settings.attempts() != null && client.call(settings.set(false), SET_TIMEOUT);
+            return (settings.attempts() != null || settings.isAfterCommit())
+                    && client.call(settings.set(false), SET_TIMEOUT);
         }
     }
 
@@ -207,6 +208,7 @@ public final class GroupConsumer implements AutoCloseable {
         private List<String> types;
         private Long attempts;
         private boolean startsAtNext;
+        private boolean isAfterCommit;
         private int count = 100;
         private long leaseMs = 30_000;
         private long firstDelayMs = 1_000;
@@ -248,6 +250,16 @@ public final class GroupConsumer implements AutoCloseable {
             return this;
         }
 
+        /**
+         * The group gets each event once it is replicated, without waiting for the database, so the
+         * views may not have its row yet. It also gets {@code rain.claimed} without the nodes'
+         * {@code --extra-events} from now on, if {@link #types} names that type in full.
+         */
+        public Builder afterCommit() {
+            isAfterCommit = true;
+            return this;
+        }
+
         /** The most events of one read (100). A slow handler gets fewer. */
         public Builder count(int count) {
             Check.number("a consumer", "count", count, 1, 1_000);
@@ -277,11 +289,11 @@ public final class GroupConsumer implements AutoCloseable {
         /**
          * Starts a consumer. To handle several events at once, start several.
          *
-         * @throws DownpourException if the cluster rejects its types or attempts within 5 s
+         * @throws DownpourException if the cluster rejects the group's options within 5 s
          */
         public GroupConsumer start(Handler handler) {
             ConsumerSettings settings = new ConsumerSettings(group, types, attempts, startsAtNext,
-                    count, leaseMs, firstDelayMs, longestDelayMs, longestHandlingMs);
+                    isAfterCommit, count, leaseMs, firstDelayMs, longestDelayMs, longestHandlingMs);
             GroupConsumer consumer =
                     new GroupConsumer(client, settings, Objects.requireNonNull(handler));
             client.consumers.add(consumer.run);
