@@ -45,6 +45,7 @@ struct WalletProcedureTests {
     static let live = array(.text("host"), .integer(7))
     static let null = CoreAnswer.body(.null)
     static let noRain = failure(.noRain)
+    static let ban = failure(.noPermission)
 
     private func gift(count: UInt64 = 3, deadlineMs: UnixMs = 0) throws -> GiftSend {
         GiftSend(
@@ -81,7 +82,10 @@ struct WalletProcedureTests {
     static let gifts: [Script] = [
         .init("paid", [live, array(.text("sent"))], "room gift.pay", "sent"),
         .init("retry in a closed room", [null, array(.text("repeat"))], "room gift.pay", "repeat"),
-        .init("banned", [failure(.noPermission)], "room", "-noPermission"),
+        .init("banned", [ban, array(.text("closed"))], "room gift.pay", "-noPermission"),
+        .init("banned, no such gift", [ban, failure(.noGift)], "room gift.pay", "-noPermission"),
+        .init("banned after paying", [ban, array(.text("repeat"))], "room gift.pay", "repeat"),
+        .init("banned, look-up lost", [ban, failure(.unknown)], "room gift.pay", "-tryAgain"),
         .init(
             "no shared read", [failure(.tryAgain), live, array(.text("sent"))],
             "room gift.host gift.pay", "sent"),
@@ -108,6 +112,7 @@ struct WalletProcedureTests {
         .init("retry, closing", [info("closing", granted: 0)], "poolInfo", "-exists"),
         .init("retry, closed", [info("closed", granted: 0)], "poolInfo", "-exists"),
         .init("banned", [noRain, failure(.noPermission)], "poolInfo gift.host", "-noPermission"),
+        .init("banned, look-up lost", [failure(.unknown), ban], "poolInfo gift.host", "-tryAgain"),
         .init("ban check lost", [noRain, failure(.unknown)], "poolInfo gift.host", "-tryAgain"),
         .init("too poor", [noRain, live, failure(.insufficient)], create, "-insufficient"),
         .init("other values", [noRain, live, failure(.exists)], create, "-mismatch"),
@@ -234,7 +239,7 @@ struct WalletProcedureTests {
             let number: UInt32
             switch step {
             case .command(let command, _) where command === GiftCommand.host.declared:
-                return Self.live
+                return host == Self.ban ? host : Self.live
             case .command(let command, let given):
                 let (request, payload) = try command.request(given, .unassigned)
                 number = core.send(request, .command(payload))
@@ -247,6 +252,22 @@ struct WalletProcedureTests {
             core.settle()
             return core.answers[number]
         }?.word
+    }
+
+    @Test("a banned viewer pays nothing, and gets the result of a payment from before the ban")
+    func retriesUnderBan() throws {
+        let core = try funded()
+        #expect(try run(gift(), on: core, host: Self.ban) == "-noPermission")
+        #expect(try run(packet(), on: core, host: Self.ban) == "-noPermission")
+        #expect(try core.money("user:1") == [1000, 0])
+        #expect(try run(gift(), on: core) == "sent")
+        #expect(try run(packet(), on: core) == "sent")
+        let paid = try core.money("user:1")
+        #expect(try run(gift(), on: core, host: Self.ban) == "repeat")
+        #expect(try run(packet(), on: core, host: Self.ban) == "sent")
+        #expect(try run(gift(count: 4), on: core, host: Self.ban) == "-noPermission")
+        #expect(try run(packet(fen: 301), on: core, host: Self.ban) == "-noPermission")
+        #expect(try core.money("user:1") == paid)
     }
 
     @Test("an expired copy of a payment pays nothing, and gets the result of one that has")

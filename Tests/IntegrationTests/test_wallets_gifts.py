@@ -202,3 +202,6 @@ def test_a_banned_viewer_cannot_send_gifts_or_red_packets(node, live, name, make
     assert info(node, f"user:{name}") == (100, 0)
     command(node, "ROOM.UNBAN", live, name)
     assert app.rpc("gift.send", room=live, gift="rose", count=1, key="a")["outcome"] == "sent"
+    command(node, "ROOM.BAN", live, name)
+    assert app.rpc("gift.send", room=live, gift="rose", count=1, key="a")["outcome"] == "repeat"
+    assert rpc_error(app, "gift.send", room=live, gift="rose", count=1, key="b") == 403

@@ -13,6 +13,8 @@ public struct GiftSend: Procedure {
         /// That read is not possible, as during an upgrade, so the gift asks alone.
         case findingHost
         case paying
+        /// The viewer is banned, but may have paid before. Without a host, nothing is paid now.
+        case lookingUp(ban: CoreAnswer)
     }
 
     /// The arguments of both steps.
@@ -67,7 +69,8 @@ public struct GiftSend: Procedure {
             wallet: Array(wallet.description.utf8))
     }
 
-    /// A viewer's call. A viewer who is banned from the room is rejected.
+    /// A viewer's call. A viewer who is banned from the room is rejected, unless the call repeats a
+    /// gift that is paid.
     ///
     /// - Parameters:
     ///   - priceFen: the price that the viewer saw; 0 if the call does not say.
@@ -97,6 +100,11 @@ public struct GiftSend: Procedure {
     public mutating func resume(with answer: CoreAnswer) -> ProcedureStep {
         switch (state, answer) {
         case (.paying, _): return .reply(answer)
+        case (.lookingUp(let ban), _): return .reply(Self.outcome(ofLookUp: answer, ban: ban))
+        case (_, .error(.noPermission, _)):
+            state = .lookingUp(ban: answer)
+            given.deadline = nil
+            return .send(WalletCommand.giftPay.declared, value: given.value)
         case (.sharingRead, .error(.tryAgain, _)):
             state = .findingHost
             return .send(GiftCommand.host.declared, value: given.value)
@@ -106,6 +114,15 @@ public struct GiftSend: Procedure {
             state = .paying
             return .send(WalletCommand.giftPay.declared, value: given.value)
         case (.sharingRead, _), (.findingHost, _): return .reply(answer.ofRead)
+        }
+    }
+
+    /// The ban is reported only once it is known that this gift was not paid.
+    private static func outcome(ofLookUp answer: CoreAnswer, ban: CoreAnswer) -> CoreAnswer {
+        switch answer {
+        case .body(.array(let fields)) where fields.first == Value.text("repeat"): return answer
+        case .error(.tryAgain, _), .error(.unknown, _), .error(.throttled, _): return answer.ofRead
+        default: return ban
         }
     }
 

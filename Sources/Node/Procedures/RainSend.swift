@@ -30,6 +30,8 @@ public struct RainSend: Procedure {
         "this red packet is closed and its money goes back; the room may have no place for it")
 
     private var state = State.lookingUp
+    /// The reply to the look for an earlier attempt's rain.
+    private var earlier = CoreAnswer.ok
     private let definition: PoolDefinition
     private let room: RoomID
     private let viewer: RoomUser
@@ -94,14 +96,29 @@ public struct RainSend: Procedure {
                 .error(.throttled, "you may send one red packet a second; wait \(waitMs) ms"))
         }
         state = .checkingBan
+        earlier = answer
         return .send(
             GiftCommand.host.declared, ["room": Array(room.name.utf8), "viewer": viewer.bytes])
     }
 
     private mutating func checkedBan(_ answer: CoreAnswer) -> ProcedureStep {
+        if case .error(.noPermission, _) = answer { return .reply(outcome(underBan: answer)) }
         guard case .body = answer else { return .reply(answer.ofRead) }
         state = .creating
         return ask(.poolCreate, .definition(definition, actor: Self.actor))
+    }
+
+    /// A banned viewer learns of a red packet that is paid, but creates and announces none: the key
+    /// may be that of a red packet in another room.
+    private func outcome(underBan ban: CoreAnswer) -> CoreAnswer {
+        switch earlier {
+        case .body(.map(let fields)):
+            let hasAmount = fields.contains(.init("amount", .integer(definition.amountFen)))
+            let hasCount = fields.contains(.init("count", .integer(definition.units)))
+            return hasAmount && hasCount ? sent : ban
+        case .error(.tryAgain, _), .error(.unknown, _), .error(.throttled, _): return earlier.ofRead
+        default: return ban
+        }
     }
 
     private mutating func created(_ answer: CoreAnswer) -> ProcedureStep {
@@ -120,8 +137,12 @@ public struct RainSend: Procedure {
             return ask(.poolClose, .actor(Self.actor))
         }
         guard answer == .ok else { return .reply(Self.unannounced(answer)) }
+        return .reply(sent)
+    }
+
+    private var sent: CoreAnswer {
         let id = Value.text(definition.name.description)
-        return .reply(.body(.map([.init("outcome", .text("sent")), .init("id", id)])))
+        return .body(.map([.init("outcome", .text("sent")), .init("id", id)]))
     }
 
     /// Once the viewer has paid, an error must not say that nothing was applied.
