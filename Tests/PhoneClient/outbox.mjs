@@ -109,6 +109,33 @@ await runInTurn({
     assert.ok(lookUp.at >= lost.deadline + 2000);
   },
 
+  async "a list that has failed is asked for again, ever less often, until it comes"() {
+    const edge = Object.assign(new Edge(), { features: FEATURES });
+    edge.errorOf = (name) => name === "/v1/nodes" && { code: 502, message: "bad gateway" };
+    const phone = edge.phone();
+    await pass(60_000);
+    assert.ok(phone.node && phone.lists > 4 && phone.lists < 14, String(phone.lists));
+    const calls = [];
+    edge.errorOf = (name, data) => void (name === "rain.grab" && calls.push(data));
+    await pass(65_000);
+    const { lists } = phone;
+    await Promise.all([phone.client.grab("gala"), pass(65_000)]);
+    assert.deepEqual([calls[0].deadline > 0, phone.lists], [true, lists]);
+  },
+
+  async "a payment without a list asks for it once, and is sent either way"() {
+    for (const isMended of [true, false]) {
+      const [edge, calls] = [Object.assign(new Edge(), { features: FEATURES }), []];
+      edge.errorOf = (name) => name === "/v1/nodes" && { code: 502, message: "bad gateway" };
+      edge.onCall = (data) => void calls.push(data);
+      const { client } = edge.phone();
+      await pass(30_000);
+      if (isMended) edge.errorOf = () => undefined;
+      const [{ outcome }] = await Promise.all([client.call("gift.send", { room: "lobby", gift: "rocket" }), pass(500)]);
+      assert.deepEqual([outcome, calls.map(({ deadline }) => deadline > 0)], ["sent", [isMended]]);
+    }
+  },
+
   async "a copy that has expired is sent again with a longer deadline"() {
     const { edge, client } = await inRoom();
     const lives = [];

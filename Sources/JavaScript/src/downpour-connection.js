@@ -48,6 +48,10 @@ export class Connection {
     /** @type {Promise<void> | undefined} */
     this.replacing = undefined;
     this.refreshFailures = 0;
+    /** @type {Promise<void> | undefined} */
+    this.listing = undefined;
+    this.listFailures = 0;
+    this.listAt = 0; // When to ask again while there is no list.
     /** @type {Line | undefined} */
     this.line = undefined;
     /** @type {Line | undefined} A second socket, until it has signed in or the first has spoken. */
@@ -308,6 +312,13 @@ export class Connection {
     }
   }
 
+  // The list of nodes has the server's time, and says whether calls may have deadlines. This never rejects.
+  relist() {
+    return (this.listing = this.listing || this.nodes.list(this.nodes.current, this.token).catch(({ waitMs = 0 }) => {
+      this.listAt = this.clock.steady() + waitMs + backOffMs(this.listFailures++, 2000, 60000);
+    }).then(() => (this.listing = undefined)));
+  }
+
   // The socket may be dead, and the user may have set the clock.
   wake() {
     this.hasSlept = true;
@@ -336,6 +347,7 @@ export class Connection {
     // The probe was sent 2 s ago.
     if (this.waitingTaps && line.probeTicks > 2) this.dialSpare();
     if (now >= this.refreshAt) this.refresh();
+    if (!this.nodes.hasList && now >= this.listAt) this.relist();
   }
 
   /** @param {Line} line A crowd's pings are costly, so a pause is checked only if time matters or it is unusual. */

@@ -53,6 +53,7 @@ export class Nodes {
     this.excused = 0; // The failures that were the phone's own.
     /** @type {string[]} What the cluster can do beyond release 0.7.0. */
     this.features = [];
+    this.hasList = false;
   }
 
   /** @param {string} name Called when the user has signed in at `current`. */
@@ -181,6 +182,7 @@ export class Nodes {
     this.wasUnanswered = await reply.then(() => false, ({ code }) => code === OFFLINE);
     const { nodes, spares = [], route, node, features = [] } = await reply;
     this.features = features;
+    this.hasList = true;
     this.route = route || this.route;
     this.lostZone = "";
     if (this.isBalanced) return;

@@ -63,7 +63,7 @@ export class Taps {
       (tap.isPayment ? tappedAt + (tap.wasSent ? LAST_ATTEMPT_MS : FIRST_ATTEMPT_MS) : Infinity);
     try {
       if (turn) await turn;
-      const result = this.retries.run(method, () => this.attempt(tap, send),
+      const result = this.retries.run(method, () => this.attempt(tap, send, deadline()),
         { ...options, deadline, onFailure: ({ temporary }) => temporary && release(false) });
       const isRefused = await result.then((reply) => !isPaid(reply), ({ temporary }) => !temporary);
       return (isRefused && tap.openUntil && await this.lookUp(method, tap, send)) || await result;
@@ -78,16 +78,22 @@ export class Taps {
     }
   }
 
-  /** @type {(tap: Types.Tap, send: Types.SendTap) => Promise<any>} */
-  async attempt(tap, send) {
-    if (this.connection.status !== "live") throw this.connection.error();
+  /** @type {(tap: Types.Tap, send: Types.SendTap, lastAt: number) => Promise<any>} */
+  async attempt(tap, send, lastAt) {
+    const { connection } = this;
+    // Without the list, a payment would have no deadline.
+    if (tap.isPayment && !tap.wasSent && connection.status === "live" && !connection.nodes.hasList) {
+      await connection.relist();
+      if (this.clock.steady() > lastAt) throw new DownpourError({ message: "it is too late to send the payment" });
+    }
+    if (connection.status !== "live") throw connection.error();
     if (!tap.key) this.chooseKey(tap);
     const wasUnconfirmed = tap.isUnconfirmed;
     tap.wasSent = true;
     this.mark(tap, true);
     try {
       const reply = await (tap.isPayment
-        ? sendCopy(this.connection, tap, () => this.mark(tap, true), (deadline) => send(tap.key, deadline))
+        ? sendCopy(connection, tap, () => this.mark(tap, true), (deadline) => send(tap.key, deadline))
         : send(tap.key));
       this.mark(tap, Boolean(tap.openUntil) && !isPaid(reply));
       return reply;
