@@ -94,19 +94,21 @@ await runInTurn({
   },
 
   async "a red packet's error waits for the unanswered copy to expire, even across a reload"() {
-    const edge = Object.assign(new Edge(), { features: FEATURES });
-    const [first, copies] = [edge.phone(), []];
-    const send = ({ client }) => client.call("rain.send", { room: "lobby", amount: 888, count: 5 });
-    edge.errorOf = (name, data) => name === "rain.send" && copies.push({ ...data, at: Date.now() })
-      && (data.deadline < Date.now() ? EXPIRED : { code: 409, message: "the wallet does not cover it" });
-    await pass(1000);
-    edge.fail("mute");
-    await Promise.all([assert.rejects(send(first), { unconfirmed: true }), pass(100).then(() => first.client.close())]);
-    edge.fail(undefined);
-    await Promise.all([assert.rejects(send(edge.phone({}, first.storage)), { code: 409, unconfirmed: false }), pass(8000)]);
-    const [lost, , lookUp] = copies;
-    assert.deepEqual([copies.length, new Set(copies.map(({ key }) => key)).size, lookUp.deadline], [3, 1, lost.deadline]);
-    assert.ok(lookUp.at >= lost.deadline + 2000);
+    for (const own of [{}, { key: "mine" }]) {
+      const edge = Object.assign(new Edge(), { features: FEATURES });
+      const [first, copies] = [edge.phone(), []];
+      const send = ({ client }) => client.call("rain.send", { room: "lobby", amount: 888, count: 5, ...own });
+      edge.errorOf = (name, data) => name === "rain.send" && copies.push({ ...data, at: Date.now() })
+        && (data.deadline < Date.now() ? EXPIRED : { code: 409, message: "the wallet does not cover it" });
+      await pass(1000);
+      edge.fail("mute");
+      await Promise.all([assert.rejects(send(first), { unconfirmed: true }), pass(100).then(() => first.client.close())]);
+      edge.fail(undefined);
+      await Promise.all([assert.rejects(send(edge.phone({}, first.storage)), { code: 409, unconfirmed: false }), pass(8000)]);
+      const [lost, , lookUp] = copies;
+      assert.deepEqual([copies.length, new Set(copies.map(({ key }) => key)).size, lookUp.deadline], [3, 1, lost.deadline]);
+      assert.ok(lookUp.at >= lost.deadline + 2000);
+    }
   },
 
   async "a list that has failed is asked for again, ever less often, until it comes"() {

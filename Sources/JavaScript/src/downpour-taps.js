@@ -87,7 +87,7 @@ export class Taps {
       if (this.clock.steady() > lastAt) throw new DownpourError({ message: "it is too late to send the payment" });
     }
     if (connection.status !== "live") throw connection.error();
-    if (!tap.key) this.chooseKey(tap);
+    if (!tap.wasSent) this.chooseKey(tap);
     const wasUnconfirmed = tap.isUnconfirmed;
     tap.wasSent = true;
     this.mark(tap, true);
@@ -119,11 +119,12 @@ export class Taps {
     return paid;
   }
 
-  /** @param {Types.Tap} tap Takes over the id of an earlier tap that ended without an outcome. */
+  /** @param {Types.Tap} tap Continues an earlier tap that ended without an outcome, also under the app's own id. */
   chooseKey(tap) {
     const taken = [...this.running].map(({ key }) => key);
-    const earlier = this.unconfirmed.read().find(({ name, key }) => name === tap.name && !taken.includes(key));
-    tap.key = earlier ? earlier.key : newKey();
+    const earlier = this.unconfirmed.read()
+      .find(({ name, key }) => (tap.key ? key === tap.key : name === tap.name && !taken.includes(key)));
+    tap.key = earlier ? earlier.key : tap.key || newKey();
     tap.isUnconfirmed = Boolean(earlier);
     tap.openUntil = earlier && earlier.openUntil;
   }
