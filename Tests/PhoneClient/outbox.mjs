@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { token } from "./phone.mjs";
-import { Edge, pass, runInTurn } from "./simulation.mjs";
+import { Edge, pass, runInTurn, sleep } from "./simulation.mjs";
 
 const FEATURES = ["deadlines", "chatKeys"];
 const EXPIRED = { code: 503, message: "the deadline has passed; nothing was applied, so retry with a later one", temporary: true };
@@ -136,6 +136,19 @@ await runInTurn({
       const [{ outcome }] = await Promise.all([client.call("gift.send", { room: "lobby", gift: "rocket" }), pass(500)]);
       assert.deepEqual([outcome, calls.map(({ deadline }) => deadline > 0)], ["sent", [isMended]]);
     }
+  },
+
+  async "a copy that has expired makes the client read the server's clock again"() {
+    const { edge, client } = await inRoom();
+    const phonesNow = Date.now;
+    sleep(600_000); // The phone's clock is set back by as much, so the client sees no time pass.
+    Date.now = () => phonesNow() - 600_000;
+    edge.errorOf = (name, { deadline } = {}) => deadline < phonesNow() && EXPIRED;
+    let outcome;
+    client.call("gift.send", { room: "lobby", gift: "rocket" }).then((reply) => ({ outcome } = reply), () => {});
+    await pass(3000);
+    Date.now = phonesNow;
+    assert.equal(outcome, "sent");
   },
 
   async "a copy that has expired is sent again with a longer deadline"() {

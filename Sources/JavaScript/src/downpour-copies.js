@@ -15,7 +15,8 @@ export const isExpired = ({ message }) => message.startsWith("the deadline has p
  * @param {() => void} save Persists `copies` before the call leaves, because a reload also loses the reply.
  * @param {(deadline?: number) => Promise<any>} send
  */
-export async function sendCopy({ clock, nodes, status }, copies, save, send) {
+export async function sendCopy(connection, copies, save, send) {
+  const { clock, nodes, status } = connection;
   if (status !== "live" || !nodes.features.includes("deadlines") || !clock.isSet()) return send();
   const { openUntil, doublings = 0 } = copies;
   const now = Math.round(clock.now());
@@ -29,7 +30,10 @@ export async function sendCopy({ clock, nodes, status }, copies, save, send) {
     return reply;
   } catch (error) {
     if (!mayBeApplied(error)) copies.openUntil = openUntil;
-    if (isExpired(error)) copies.doublings = Math.min(doublings + 1, MOST_DOUBLINGS);
+    if (isExpired(error)) {
+      copies.doublings = Math.min(doublings + 1, MOST_DOUBLINGS);
+      connection.relist(); // The phone's idea of the server's time may be behind.
+    }
     throw error;
   }
 }
