@@ -2,6 +2,7 @@
 // It needs Java 8 and only what Android has. It is tested on a JDK against real nodes, but has not run on a device.
 package downpour.mobile;
 
+import android.os.SystemClock;
 import java.io.*;
 import java.net.*;
 import java.util.*;
@@ -49,15 +50,14 @@ public final class DownpourTaps {
     private static final long SILENCE_MS = 2200, CLOCKS_MS = 2000, DEADLINE_MS = 5000, RETRY_MS = 90_000;
     private static final long DETOUR_MS = 30_000, REDIAL_MS = 15_000, KEPT_MS = 900_000, DAY_MS = 86_400_000;
     private final App app;
-    private final List<String> urls;
+    private final List<String> urls, targets = new ArrayList<>(); // The user's node is the first target; `*` is a path.
     private final boolean balanced;
     private final String region;
     // Changes are guarded by `this`. The unfinished calls, by name, and the reported wins are saved.
     private final JSONObject calls, wins, holds = json();
     private final Set<String> running = new HashSet<>();
-    private final List<String> targets = new ArrayList<>(); // The user's own node is first. `*` stands for a path.
     private volatile int turn, socketTurn, misses, errors;
-    private volatile long offsetMs, detourAt, redialAt;
+    private volatile long offsetMs = wallMs() - millis(), detourAt = -DAY_MS, redialAt = -DAY_MS;
     private volatile boolean hasList, hasDeadlines, mustRenew;
 
     /** With `balanced`, only `urls` are used. With a `region`, which may be null, no spare is outside it. */
@@ -118,7 +118,7 @@ public final class DownpourTaps {
             call = save().contains(name) ? calls.optJSONObject(name) : fresh;
             if (call == null || !running.add(name)) throw new Failure(REPEATED_TAP, "the same call is under way");
             if (call == fresh) put(calls, name, put(call, "key", UUID.randomUUID().toString()));
-            set(call, "keptUntil", Math.max(call.optLong("keptUntil"), millis() + KEPT_MS));
+            set(call, "keptUntil", Math.max(call.optLong("keptUntil"), wallMs() + KEPT_MS));
         }
         try {
             if (!hasList) retry("nodes", RETRY_MS, this::listNodes);
@@ -136,13 +136,13 @@ public final class DownpourTaps {
             JSONObject reply = retry(call.optString("method"), RETRY_MS, () -> sendCopy(call));
             long spreadMs = reply.optLong("spreadMs"), leftMs = reply.optLong("drawsAt", now() + 30_000) - now();
             if (is(reply, "entered") || (is(reply, "paused") && call.has("entered"))) {
-                set(call, "entered", true, "keptUntil", millis() + leftMs + DAY_MS);
+                set(call, "entered", true, "keptUntil", wallMs() + leftMs + DAY_MS);
                 // The host may move the draw, and a crowd must not ask all at once.
                 Thread.sleep(Math.max(0, Math.min(leftMs, 30_000)) + 500 + spreadMs + random(2000 + spreadMs));
             } else if (is(reply, "early") && reply.optLong("opensAt") - reply.optLong("now") < 500) {
                 Thread.sleep(100 + random(200));
             } else {
-                if (reply.has("waiting")) set(call, "keptUntil", millis() + DAY_MS);
+                if (reply.has("waiting")) set(call, "keptUntil", wallMs() + DAY_MS);
                 else finish(name, call, !is(reply, "granted", "reserved", "ended"));
                 return report(call, reply);
             }
@@ -154,7 +154,7 @@ public final class DownpourTaps {
         String win = result.optString("order", call.opt("rain") + " " + result.opt("packet") + " " + result.opt("at"));
         synchronized (this) {
             if (is(result, "granted", "reserved") && wins.has(win)) return put(result, "repeated", true);
-            if (is(result, "granted", "reserved")) set(wins, win, json("keptUntil", millis() + 30 * DAY_MS));
+            if (is(result, "granted", "reserved")) set(wins, win, json("keptUntil", wallMs() + 30 * DAY_MS));
         }
         app.onResult(result);
         return result;
@@ -165,7 +165,7 @@ public final class DownpourTaps {
         calls.remove(name);
         if (doubt != null) later(0, () -> findLateWins(doubt));
         if (doubt != null) put(calls, doubt, call);
-        return set(call, "keptUntil", millis() + DAY_MS);
+        return set(call, "keptUntil", wallMs() + DAY_MS);
     }
 
     /** Reads what an unanswered copy has won after the refusal. It never taps again. */
@@ -225,7 +225,7 @@ public final class DownpourTaps {
         } catch (Failure failure) {
             if (!failure.mayBeApplied()) set(call, "openUntil", before);
             if (failure.isExpired()) set(call, "doublings", Math.min(doublings + 1, 4));
-            if (failure.isExpired()) later(0, this::listNodes); // The user may have set the phone's clock.
+            if (failure.isExpired()) later(0, this::listNodes); // The phone's clock may have drifted.
             throw failure;
         }
     }
@@ -313,9 +313,8 @@ public final class DownpourTaps {
         if (!listed.isEmpty()) listed.addAll(1, objects(reply, "spares"));
         List<String> bases = new ArrayList<>();
         for (JSONObject node : listed) {
-            if (node == listed.get(0) || region == null || region.equals(node.opt("region"))) {
-                bases.add(node.optString("url"));
-            }
+            boolean isNear = region == null || region.equals(node.opt("region"));
+            if (isNear || node == listed.get(0)) bases.add(node.optString("url"));
         }
         bases.addAll(urls);
         if (listed.isEmpty()) bases.add(urls.get(0)); // A balancer also leads to a spare.
@@ -361,7 +360,7 @@ public final class DownpourTaps {
             for (Iterator<?> keys = all.keys(); keys.hasNext(); ) names.add((String) keys.next());
             Collections.sort(names, (one, other) -> Long.compare(endOf(all, one), endOf(all, other)));
             for (String name : new ArrayList<>(names)) {
-                boolean isOld = names.size() > 200 || endOf(all, name) < millis();
+                boolean isOld = names.size() > 200 || endOf(all, name) < wallMs();
                 if (isOld && !running.contains(name) && names.remove(name)) all.remove(name);
             }
         }
@@ -375,9 +374,10 @@ public final class DownpourTaps {
     }
 
     private static long endOf(JSONObject all, String name) { return all.optJSONObject(name).optLong("keptUntil"); }
-    private static long millis() { return System.currentTimeMillis(); }
+    private static long wallMs() { return System.currentTimeMillis(); } // For what must outlast a reboot.
+    private static long millis() { return SystemClock.elapsedRealtime(); } // It cannot be set, and counts sleep.
     private static long random(long below) { return (long) (Math.random() * below); }
-    private static boolean isWithin(long ms, long since) { return Math.abs(millis() - since) < ms; }
+    private static boolean isWithin(long ms, long since) { return millis() - since < ms; }
     private static boolean is(JSONObject of, Object... any) { return Arrays.asList(any).contains(of.opt("outcome")); }
     private static JSONObject json(Object... fields) { return put(new JSONObject(), fields); }
     private static JSONObject put(JSONObject object, Object... fields) {

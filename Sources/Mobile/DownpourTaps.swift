@@ -71,9 +71,19 @@ public actor DownpourTaps {
     /// The user's own node is first.
     private var targets: [(base: String, query: String)]
     private var turn = 0, socketTurn = 0, misses = 0, errors = 0
-    private var offsetMs: Int64 = 0, detourAt: Int64 = 0, redialAt: Int64 = 0
+    private var offsetMs: Int64?, detourAt: Int64 = -86_400_000, redialAt: Int64 = -86_400_000
     private var hasList = false, hasDeadlines = false, mustRenew = false
-    private var millis: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
+    /// For what must outlast a reboot. `millis` cannot be set, and counts the phone's sleep.
+    private var wallMs: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
+    private var millis: Int64 {
+        var time = timespec()
+        #if os(Linux)
+            clock_gettime(CLOCK_BOOTTIME, &time)
+        #else
+            clock_gettime(CLOCK_MONOTONIC, &time)
+        #endif
+        return Int64(time.tv_sec) * 1_000 + Int64(time.tv_nsec) / 1_000_000
+    }
 
     /// With `balanced`, only `urls` are used. With a `region`, no spare is outside it.
     public init(urls: [String], balanced: Bool, region: String? = nil, app: any DownpourApp) {
@@ -98,7 +108,7 @@ public actor DownpourTaps {
     }
 
     /// The server's time. Count down to a cue by this.
-    public var now: Int64 { millis + offsetMs }
+    public var now: Int64 { offsetMs.map { millis + $0 } ?? wallMs }
 
     /// Where the app's WebSocket should connect.
     public func socketURL() -> String {
@@ -140,7 +150,7 @@ public actor DownpourTaps {
         }
         defer { running.remove(name) }
         var call = saved.calls[name] ?? fresh
-        call.keptUntil = max(call.keptUntil, millis + 900_000)
+        call.keptUntil = max(call.keptUntil, wallMs + 900_000)
         save(name, call)
         if !hasList { try await retry("nodes") { try await listNodes() } }
         if name.hasPrefix("gift") { return try await pay(name, &call) }
@@ -155,14 +165,14 @@ public actor DownpourTaps {
             let reply = try await retry(call.method) { try await sendCopy(name, &call) }
             let (spreadMs, leftMs) = (reply.spreadMs ?? 0, (reply.drawsAt ?? now + 30_000) - now)
             if reply.has("entered") || (reply.has("paused") && call.hasEntered) {
-                (call.hasEntered, call.keptUntil) = (true, millis + leftMs + dayMs)
+                (call.hasEntered, call.keptUntil) = (true, wallMs + leftMs + dayMs)
                 save(name, call)
                 // The host may move the draw, and a crowd must not ask all at once.
                 try await sleep(max(0, min(leftMs, 30_000)) + 500 + spreadMs, 2_000 + spreadMs)
             } else if reply.has("early"), (reply.opensAt ?? 0) - (reply.now ?? 0) < 500 {
                 try await sleep(100, 200)
             } else if reply.waiting == true {
-                call.keptUntil = millis + dayMs
+                call.keptUntil = wallMs + dayMs
                 save(name, call)
                 return report(reply, of: call)
             } else {
@@ -189,7 +199,7 @@ public actor DownpourTaps {
         saved.calls[name] = nil
         guard mayWinLate, call.openUntil > 0 else { return save() }
         var doubt = call
-        doubt.keptUntil = millis + dayMs
+        doubt.keptUntil = wallMs + dayMs
         save("doubt \(call.key)", doubt)
         Task { try await findLateWins("doubt \(call.key)", call) }
     }
@@ -248,7 +258,7 @@ public actor DownpourTaps {
         } catch let failure as Failure {
             if !failure.mayBeApplied { call.openUntil = before }
             if failure.isExpired { call.doublings = min(call.doublings + 1, 4) }
-            if failure.isExpired { Task { try await listNodes() } }  // The clock may have been set.
+            if failure.isExpired { Task { try await listNodes() } }  // The clock may have drifted.
             throw failure
         }
     }
@@ -273,14 +283,14 @@ public actor DownpourTaps {
         var data = call.data
         (data.key, data.deadline) = (call.key, deadline)
         let (json, sentAt) = (try JSONEncoder().encode(data), millis)
-        let seconds = Double(silenceMs) / 1_000 * (abs(sentAt - redialAt) < 15_000 ? 3 : 1)
+        let seconds = Double(silenceMs) / 1_000 * (sentAt - redialAt < 15_000 ? 3 : 1)
         let replies = AsyncStream<(Int, Data)> { stream in
             app.rpc(call.method, json) { stream.yield(($0, $1)) }
             DispatchQueue.global().asyncAfter(deadline: .now() + seconds) { stream.finish() }
         }
         for await (code, body) in replies { return try decode(code, body, sentAt) }
         try Task.checkCancellation()
-        if abs(millis - redialAt) >= 15_000 {
+        if millis - redialAt >= 15_000 {
             (redialAt, socketTurn) = (millis, socketTurn + 1)
             app.reconnect(to: "ws" + url(socketTurn, "/v1/ws").dropFirst(4))
         }
@@ -290,7 +300,7 @@ public actor DownpourTaps {
     private func http<T: Decodable>(
         _ path: String, _ body: Data? = nil, key: String? = nil, deadline: Int64? = nil
     ) async throws -> T {
-        if abs(millis - detourAt) > 30_000 { turn = 0 }
+        if millis - detourAt > 30_000 { turn = 0 }
         let (used, renews, timeoutMs) = (turn, mustRenew, silenceMs * Int64(1 + min(misses, 3)))
         guard let target = URL(string: url(used, path)), !path.contains("#") else {
             throw Failure(code: 400, message: "\(url(used, path)) is not a URL")
@@ -365,7 +375,7 @@ public actor DownpourTaps {
             throw Failure(code: code == 200 ? 502 : code, message: text, waitMs: waitMs)
         }
         // A timestamp arrives late, so the largest offset is best, unless a round trip disproves it.
-        if let time = body?.now, offsetMs < time - millis || offsetMs > time - sentAt {
+        if let time = body?.now, !(time - millis...time - sentAt).contains(offsetMs ?? .min) {
             offsetMs = time - millis
         }
         return reply
@@ -374,7 +384,7 @@ public actor DownpourTaps {
     private func save(_ name: String? = nil, _ call: Call? = nil) {
         if let name { saved.calls[name] = call }
         let kept = saved.calls.sorted { $0.value.keptUntil > $1.value.keptUntil }.enumerated()
-        for (place, (name, call)) in kept where place >= 200 || call.keptUntil < millis {
+        for (place, (name, call)) in kept where place >= 200 || call.keptUntil < wallMs {
             if !running.contains(name) { saved.calls[name] = nil }
         }
         if let state = try? JSONEncoder().encode(saved) { app.save(state) }

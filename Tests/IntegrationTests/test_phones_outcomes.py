@@ -30,7 +30,7 @@ def drivers(tmp_path_factory):
     folder = tmp_path_factory.mktemp("drivers")
     jdks.run("javac", "--release", "8", "-encoding", "UTF-8", "-Xlint:all,-options,-path",
              "-Werror", "-cp", ANDROID_JSON, "-d", folder, HELPERS / "DownpourTaps.java",
-             DRIVERS / "Driver.java")
+             DRIVERS / "Driver.java", DRIVERS / "SystemClock.java")
     jdks.run("swiftc", "-swift-version", "6", "-warnings-as-errors", "-o", folder / "ios",
              HELPERS / "DownpourTaps.swift", DRIVERS / "Driver.swift")
     java = ["java", *jdks.QUICK, "-Xmx32m", "-cp", f"{ANDROID_JSON}:{folder}", "Driver"]
@@ -77,6 +77,14 @@ def test_three_clients_give_the_same_outcomes_for_one_table_of_faults(
         app, drivers, directory, make_node):
     nodes = list(settled_cluster(directory, make_node).nodes.values())
     play(app, nodes, "faults", APPS=drivers)
+
+
+def test_the_helpers_when_the_clock_is_set_or_the_phone_sleeps(app, drivers, start_node, tmp_path):
+    library = tmp_path / "clocks.so"
+    jdks.run("clang", "-shared", "-fPIC", "-Wall", "-Werror", "-o", library, DRIVERS / "clocks.c")
+    node = start_node(env=SIGNED)
+    eventually(lambda: "features" in node.request("GET", "/v1/nodes").json())
+    play(app, [node, node], "clocks", APPS=drivers, CLOCKS=str(library))
 
 
 @pytest.mark.long

@@ -6,7 +6,7 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { mkdtempSync, renameSync, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Phone, token, until, WebSocket } from "./phone.mjs";
 
@@ -48,14 +48,25 @@ class NativeApp {
     const folder = mkdtempSync("app-");
     writeFileSync(`${folder}/token`, token(user, hasOldToken ? -3600 : 3600));
     writeFileSync(`${folder}/renewed`, token(user));
-    Object.assign(this, { user, command: [...command, url, String(Boolean(balanced)), folder] });
+    Object.assign(this, { user, folder, command: [...command, url, String(Boolean(balanced)), folder] });
+  }
+
+  // Call it before the start too. CLOCKS names the library that is built from MobileHelpers/clocks.c.
+  shiftClocks({ setSeconds = 0, sleptSeconds = 0 }) {
+    this.env = { LD_PRELOAD: process.env.CLOCKS, CLOCK_SHIFTS: `${this.folder}/shifts` };
+    writeFileSync(`${this.folder}/next-shifts`, `${setSeconds} ${sleptSeconds}`);
+    renameSync(`${this.folder}/next-shifts`, this.env.CLOCK_SHIFTS);
+  }
+
+  launch() {
+    const [program, ...rest] = this.command;
+    this.process = spawn(program, rest, { stdio: ["pipe", "pipe", "inherit"], env: { ...process.env, ...this.env } });
+    this.process.stdin.on("error", () => {});
+    createInterface(this.process.stdout).on("line", (line) => this.#receive(...line.split("\t")));
   }
 
   async start() {
-    const [program, ...rest] = this.command;
-    this.process = spawn(program, rest, { stdio: ["pipe", "pipe", "inherit"] });
-    this.process.stdin.on("error", () => {});
-    createInterface(this.process.stdout).on("line", (line) => this.#receive(...line.split("\t")));
+    this.launch();
     this.#connect(await this.#call("start"));
     await until(() => this.socket.isLive);
   }

@@ -1,0 +1,55 @@
+// The native helpers on a phone whose clock is set, or that sleeps.
+
+import assert from "node:assert/strict";
+import { KINDS, makeApp } from "./apps.mjs";
+import { Gate } from "./gate.mjs";
+import { backEnd, run, until } from "./phone.mjs";
+
+const HOUR = 3600;
+let serial = 0;
+
+const told = (call) => call.then(({ outcome }) => outcome, ({ code }) => code);
+const hoursAhead = async (app) => Math.abs(Math.round((await app.now() - Date.now()) / 1000 / HOUR));
+
+const SCENARIOS = {
+  async "a clock that is set back after a temporary failure holds no grab back"(app, gate) {
+    await backEnd(`RAIN.CREATE ${app.user} AMOUNT 500 COUNT 5 LIMIT 5`);
+    await app.start();
+    gate.waitMs = 1;
+    assert.equal(await told(app.grab(app.user)), "granted");
+    app.shiftClocks({ setSeconds: -HOUR });
+    assert.equal(await told(app.grab(app.user)), "granted");
+  },
+
+  async "a clock that is set ahead moves neither the server's time nor a gift's refusal"(app, gate) {
+    await app.start();
+    app.shiftClocks({ setSeconds: HOUR });
+    assert.equal(await hoursAhead(app), 0);
+    gate.fault = "holds";
+    assert.equal(await told(app.sendGift("lobby", "rocket", 100)), "insufficient");
+  },
+
+  async "the server's time goes on while the phone sleeps"(app) {
+    await app.start();
+    app.shiftClocks({ sleptSeconds: HOUR });
+    assert.equal(await hoursAhead(app), 1);
+  },
+};
+
+async function play(kind, scenario) {
+  const gate = new Gate();
+  const app = makeApp(kind, `u${++serial}`, { url: await gate.open(), balanced: true });
+  app.shiftClocks({});
+  try {
+    await scenario(app, gate);
+  } finally {
+    app.stop();
+    gate.close();
+  }
+}
+
+await backEnd("GIFT.SET rocket PRICE 100");
+await backEnd("ROOM.OPEN lobby HOST host");
+await run(Object.fromEntries(KINDS.filter((kind) => kind !== "JavaScript").flatMap((kind) =>
+  Object.entries(SCENARIOS).map(([name, scenario]) => [`${kind}: ${name}`, () => play(kind, scenario)]))), 150_000);
+process.exit();
