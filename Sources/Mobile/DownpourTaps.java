@@ -121,8 +121,9 @@ public final class DownpourTaps {
             set(call, "keptUntil", Math.max(call.optLong("keptUntil"), wallMs() + KEPT_MS));
         }
         try {
-            if (!hasList) retry("nodes", RETRY_MS, this::listNodes);
-            return name.startsWith("gift") ? pay(name, call) : win(name, call);
+            long end = millis() + (name.startsWith("gift") ? 30_000 : RETRY_MS); // Nobody expects to pay much later.
+            if (!hasList) retry("nodes", end - millis(), this::listNodes);
+            return name.startsWith("gift") ? pay(name, call, end) : win(name, call);
         } catch (Failure failure) {
             if (!name.startsWith("gift") && !failure.temporary && failure.code < 500) finish(name, call, true);
             throw failure;
@@ -184,12 +185,10 @@ public final class DownpourTaps {
     }
 
     /** A refusal is final only once every unanswered copy has expired, and none of them has paid. */
-    private JSONObject pay(String name, JSONObject call) throws Failure, InterruptedException {
+    private JSONObject pay(String name, JSONObject call, long end) throws Failure, InterruptedException {
         JSONObject reply = null, paid = null;
         Failure refusal = null;
-        try {
-            reply = retry("gift.send", 30_000, () -> sendCopy(call)); // A user does not expect to pay much later.
-        } catch (Failure failure) {
+        try { reply = retry("gift.send", end - millis(), () -> sendCopy(call)); } catch (Failure failure) {
             if ((refusal = failure).temporary || failure.mayBeApplied()) throw failure;
         }
         long deadline = call.optLong("openUntil");
@@ -232,7 +231,7 @@ public final class DownpourTaps {
 
     /** A wait that a node names also holds back the later calls of that method. */
     private JSONObject retry(String method, long forMs, Step step) throws Failure, InterruptedException {
-        Failure last = new Failure(429, "the node has asked for a wait");
+        Failure last = forMs < 0 ? new Failure(408, "it is too late") : new Failure(429, "the node has asked for a wait");
         for (long tries = 0, end = millis() + forMs, waitMs = 0; ; waitMs = 100L << Math.min(tries++, 4)) {
             synchronized (this) { waitMs += random(waitMs) + Math.max(0, holds.optLong(method) - millis()); }
             if (millis() + waitMs > end) throw last;

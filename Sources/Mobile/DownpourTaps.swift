@@ -152,8 +152,9 @@ public actor DownpourTaps {
         var call = saved.calls[name] ?? fresh
         call.keptUntil = max(call.keptUntil, wallMs + 900_000)
         save(name, call)
-        if !hasList { try await retry("nodes") { try await listNodes() } }
-        if name.hasPrefix("gift") { return try await pay(name, &call) }
+        let end = millis + (name.hasPrefix("gift") ? 30_000 : 90_000)
+        if !hasList { try await retry("nodes", end - millis) { try await listNodes() } }
+        if name.hasPrefix("gift") { return try await pay(name, &call, end - millis) }
         do { return try await win(name, &call) } catch let failure as Failure {
             if !failure.isTemporary, failure.code < 500 { finish(name, call, mayWinLate: true) }
             throw failure
@@ -218,10 +219,10 @@ public actor DownpourTaps {
     }
 
     /// A refusal is final only once every unanswered copy has expired, and none of them has paid.
-    private func pay(_ name: String, _ call: inout Call) async throws -> Result {
+    private func pay(_ name: String, _ call: inout Call, _ forMs: Int64) async throws -> Result {
         var result: Swift.Result<Result, Failure>
         do {  // A user does not expect to pay much later than the tap.
-            let reply = try await retry(call.method, 30_000) { try await sendCopy(name, &call) }
+            let reply = try await retry(call.method, forMs) { try await sendCopy(name, &call) }
             result = .success(reply)
         } catch let failure as Failure where !failure.isTemporary && !failure.mayBeApplied {
             result = .failure(failure)
@@ -268,6 +269,7 @@ public actor DownpourTaps {
         async throws -> T
     {
         var last = Failure(code: 429, message: "the node has asked for a wait")
+        if forMs <= 0 { last = Failure(code: 408, message: "it is too late") }
         var (waitMs, end) = (Int64(0), millis + forMs)
         while case let heldMs = max(0, (holds[method] ?? 0) - millis), millis + heldMs < end {
             try await sleep(heldMs + waitMs, waitMs)

@@ -43,6 +43,7 @@ class NativeApp {
   results = [];
   calls = new Map();
   lastId = 0;
+  rpcs = 0;
 
   constructor(command, user, { url, balanced, hasOldToken }) {
     const folder = mkdtempSync("app-");
@@ -98,6 +99,7 @@ class NativeApp {
     if (type === "result") this.results.push(JSON.parse(first));
     if (type === "reconnect") this.#connect(first);
     if (type !== "rpc") return;
+    this.rpcs++;
     if (!this.socket?.isLive) return this.#write("reply", first, 0, "not connected");
     const id = this.socket.rpcs.push(first) + 9;
     this.socket.send(JSON.stringify({ id, rpc: { method: second, data: JSON.parse(third) } }));

@@ -34,6 +34,16 @@ const SCENARIOS = {
     app.shiftClocks({ sleptSeconds: HOUR });
     assert.equal(await hoursAhead(app), 1);
   },
+
+  async "a gift's 30 s include the wait for the list of nodes"(app, gate) {
+    gate.fault = "offline";
+    app.launch();
+    const gift = told(app.sendGift("lobby", "rocket", 100));
+    await until(() => gate.refusals);
+    app.shiftClocks({ sleptSeconds: 40 });
+    gate.release();
+    assert.deepEqual([[0, 408].includes(await gift), app.rpcs], [true, 0]);
+  },
 };
 
 async function play(kind, scenario) {
