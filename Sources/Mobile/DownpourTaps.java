@@ -231,7 +231,8 @@ public final class DownpourTaps {
 
     /** A wait that a node names also holds back the later calls of that method. */
     private JSONObject retry(String method, long forMs, Step step) throws Failure, InterruptedException {
-        Failure last = forMs < 0 ? new Failure(408, "it is too late") : new Failure(429, "the node has asked for a wait");
+        Failure last = forMs < 0 ? new Failure(408, "it is too late")
+            : new Failure(429, "the node has asked for a wait");
         for (long tries = 0, end = millis() + forMs, waitMs = 0; ; waitMs = 100L << Math.min(tries++, 4)) {
             synchronized (this) { waitMs += random(waitMs) + Math.max(0, holds.optLong(method) - millis()); }
             if (millis() + waitMs > end) throw last;

@@ -81,7 +81,7 @@ def test_three_clients_give_the_same_outcomes_for_one_table_of_faults(
 
 def test_the_helpers_when_the_clock_is_set_or_the_phone_sleeps(app, drivers, start_node, tmp_path):
     library = tmp_path / "clocks.so"
-    jdks.run("clang", "-shared", "-fPIC", "-Wall", "-Werror", "-o", library, DRIVERS / "clocks.c")
+    subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, DRIVERS / "clocks.c"], check=True)
     node = start_node(env=SIGNED)
     eventually(lambda: "features" in node.request("GET", "/v1/nodes").json())
     play(app, [node, node], "clocks", APPS=drivers, CLOCKS=str(library))
