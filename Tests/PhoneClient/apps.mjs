@@ -6,7 +6,7 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { mkdtempSync, renameSync, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Phone, token, until, WebSocket } from "./phone.mjs";
 
@@ -43,19 +43,31 @@ class NativeApp {
   results = [];
   calls = new Map();
   lastId = 0;
+  rpcs = 0;
 
   constructor(command, user, { url, balanced, hasOldToken }) {
     const folder = mkdtempSync("app-");
     writeFileSync(`${folder}/token`, token(user, hasOldToken ? -3600 : 3600));
     writeFileSync(`${folder}/renewed`, token(user));
-    Object.assign(this, { user, command: [...command, url, String(Boolean(balanced)), folder] });
+    Object.assign(this, { user, folder, command: [...command, url, String(Boolean(balanced)), folder] });
+  }
+
+  // Call it before the start too. CLOCKS names the library that is built from MobileHelpers/clocks.c.
+  shiftClocks({ setSeconds = 0, sleptSeconds = 0 }) {
+    this.env = { LD_PRELOAD: process.env.CLOCKS, CLOCK_SHIFTS: `${this.folder}/shifts` };
+    writeFileSync(`${this.folder}/next-shifts`, `${setSeconds} ${sleptSeconds}`);
+    renameSync(`${this.folder}/next-shifts`, this.env.CLOCK_SHIFTS);
+  }
+
+  launch() {
+    const [program, ...rest] = this.command;
+    this.process = spawn(program, rest, { stdio: ["pipe", "pipe", "inherit"], env: { ...process.env, ...this.env } });
+    this.process.stdin.on("error", () => {});
+    createInterface(this.process.stdout).on("line", (line) => this.#receive(...line.split("\t")));
   }
 
   async start() {
-    const [program, ...rest] = this.command;
-    this.process = spawn(program, rest, { stdio: ["pipe", "pipe", "inherit"] });
-    this.process.stdin.on("error", () => {});
-    createInterface(this.process.stdout).on("line", (line) => this.#receive(...line.split("\t")));
+    this.launch();
     this.#connect(await this.#call("start"));
     await until(() => this.socket.isLive);
   }
@@ -87,6 +99,7 @@ class NativeApp {
     if (type === "result") this.results.push(JSON.parse(first));
     if (type === "reconnect") this.#connect(first);
     if (type !== "rpc") return;
+    this.rpcs++;
     if (!this.socket?.isLive) return this.#write("reply", first, 0, "not connected");
     const id = this.socket.rpcs.push(first) + 9;
     this.socket.send(JSON.stringify({ id, rpc: { method: second, data: JSON.parse(third) } }));

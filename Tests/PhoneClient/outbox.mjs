@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { token } from "./phone.mjs";
-import { Edge, pass, runInTurn } from "./simulation.mjs";
+import { Edge, pass, runInTurn, sleep } from "./simulation.mjs";
 
 const FEATURES = ["deadlines", "chatKeys"];
 const EXPIRED = { code: 503, message: "the deadline has passed; nothing was applied, so retry with a later one", temporary: true };
@@ -94,19 +94,61 @@ await runInTurn({
   },
 
   async "a red packet's error waits for the unanswered copy to expire, even across a reload"() {
+    for (const own of [{}, { key: "mine" }]) {
+      const edge = Object.assign(new Edge(), { features: FEATURES });
+      const [first, copies] = [edge.phone(), []];
+      const send = ({ client }) => client.call("rain.send", { room: "lobby", amount: 888, count: 5, ...own });
+      edge.errorOf = (name, data) => name === "rain.send" && copies.push({ ...data, at: Date.now() })
+        && (data.deadline < Date.now() ? EXPIRED : { code: 409, message: "the wallet does not cover it" });
+      await pass(1000);
+      edge.fail("mute");
+      await Promise.all([assert.rejects(send(first), { unconfirmed: true }), pass(100).then(() => first.client.close())]);
+      edge.fail(undefined);
+      await Promise.all([assert.rejects(send(edge.phone({}, first.storage)), { code: 409, unconfirmed: false }), pass(8000)]);
+      const [lost, , lookUp] = copies;
+      assert.deepEqual([copies.length, new Set(copies.map(({ key }) => key)).size, lookUp.deadline], [3, 1, lost.deadline]);
+      assert.ok(lookUp.at >= lost.deadline + 2000);
+    }
+  },
+
+  async "a list that has failed is asked for again, ever less often, until it comes"() {
     const edge = Object.assign(new Edge(), { features: FEATURES });
-    const [first, copies] = [edge.phone(), []];
-    const send = ({ client }) => client.call("rain.send", { room: "lobby", amount: 888, count: 5 });
-    edge.errorOf = (name, data) => name === "rain.send" && copies.push({ ...data, at: Date.now() })
-      && (data.deadline < Date.now() ? EXPIRED : { code: 409, message: "the wallet does not cover it" });
-    await pass(1000);
-    edge.fail("mute");
-    await Promise.all([assert.rejects(send(first), { unconfirmed: true }), pass(100).then(() => first.client.close())]);
-    edge.fail(undefined);
-    await Promise.all([assert.rejects(send(edge.phone({}, first.storage)), { code: 409, unconfirmed: false }), pass(8000)]);
-    const [lost, , lookUp] = copies;
-    assert.deepEqual([copies.length, new Set(copies.map(({ key }) => key)).size, lookUp.deadline], [3, 1, lost.deadline]);
-    assert.ok(lookUp.at >= lost.deadline + 2000);
+    edge.errorOf = (name) => name === "/v1/nodes" && { code: 502, message: "bad gateway" };
+    const phone = edge.phone();
+    await pass(60_000);
+    assert.ok(phone.node && phone.lists > 4 && phone.lists < 14, String(phone.lists));
+    const calls = [];
+    edge.errorOf = (name, data) => void (name === "rain.grab" && calls.push(data));
+    await pass(65_000);
+    const { lists } = phone;
+    await Promise.all([phone.client.grab("gala"), pass(65_000)]);
+    assert.deepEqual([calls[0].deadline > 0, phone.lists], [true, lists]);
+  },
+
+  async "a payment without a list asks for it once, and is sent either way"() {
+    for (const isMended of [true, false]) {
+      const [edge, calls] = [Object.assign(new Edge(), { features: FEATURES }), []];
+      edge.errorOf = (name) => name === "/v1/nodes" && { code: 502, message: "bad gateway" };
+      edge.onCall = (data) => void calls.push(data);
+      const { client } = edge.phone();
+      await pass(30_000);
+      if (isMended) edge.errorOf = () => undefined;
+      const [{ outcome }] = await Promise.all([client.call("gift.send", { room: "lobby", gift: "rocket" }), pass(500)]);
+      assert.deepEqual([outcome, calls.map(({ deadline }) => deadline > 0)], ["sent", [isMended]]);
+    }
+  },
+
+  async "a copy that has expired makes the client read the server's clock again"() {
+    const { edge, client } = await inRoom();
+    const phonesNow = Date.now;
+    sleep(600_000); // The phone's clock is set back by as much, so the client sees no time pass.
+    Date.now = () => phonesNow() - 600_000;
+    edge.errorOf = (name, { deadline } = {}) => deadline < phonesNow() && EXPIRED;
+    let outcome;
+    client.call("gift.send", { room: "lobby", gift: "rocket" }).then((reply) => ({ outcome } = reply), () => {});
+    await pass(3000);
+    Date.now = phonesNow;
+    assert.equal(outcome, "sent");
   },
 
   async "a copy that has expired is sent again with a longer deadline"() {
