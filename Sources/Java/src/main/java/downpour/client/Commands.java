@@ -1019,7 +1019,8 @@ public final class Commands {
     }
 
     /**
-     * PAYMENT.CLOSE: Closes a payment, unless it has been paid. It needs the role pay.
+     * PAYMENT.CLOSE: Closes a payment, or cancels a payout at its provider, unless it has been
+     * paid. It needs the role pay.
      *
      * @param id The id of a trade.
      */
