@@ -8,7 +8,7 @@ from node import downpour
 
 
 def test_status_names_the_level_and_each_difference_until_it_is_gone(directory, make_node):
-    cluster = Cluster(directory, make_node, cores=1, shards=4, env={"DOWNPOUR_STRICT": "0.7"})
+    cluster = Cluster(directory, make_node, cores=1, shards=4, env={"DOWNPOUR_STRICT": "0.8"})
     first, second, odd = cluster.names
     node = cluster.nodes[odd]
     usual = dict(node.env)
@@ -33,7 +33,7 @@ def test_status_names_the_level_and_each_difference_until_it_is_gone(directory, 
 
     text = status()
     assert "strict level: true\n  rules of level 0.4 are off, so: the creator of a draw" in text
-    assert f"DOWNPOUR_STRICT: 0.7 on {first}, {second}; true on {odd}." in text
+    assert f"DOWNPOUR_STRICT: 0.8 on {first}, {second}; true on {odd}." in text
     assert f"DOWNPOUR_EXTRA_EVENTS: none on {first}, {second}; rain.claimed on {odd}." in text
     assert "DOWNPOUR_STRICT is true, and rules of level 0.8 are off" in node.log()
     assert "DOWNPOUR_STRICT" not in cluster.nodes[first].log()
@@ -46,7 +46,7 @@ def test_status_names_the_level_and_each_difference_until_it_is_gone(directory, 
         for name, common, own in [
             ("ROOM_VIEWER_BYTES", "2800", "off"), ("SIDELINE_SLOW_NODES", "true", "false"),
             ("STRICT_CRON", "true", "false"), ("WALLET_RETENTION", "1d", "2d")]]
-    assert 'settings_info{strict="0.7",overrides="strict-cron",extra_events=""} 1' in metrics(odd)
+    assert 'settings_info{strict="0.8",overrides="strict-cron",extra_events=""} 1' in metrics(odd)
     assert len(checksums(odd) - checksums(first)) == 4
 
     # Other spellings of the same values are no difference.
@@ -55,7 +55,7 @@ def test_status_names_the_level_and_each_difference_until_it_is_gone(directory, 
             DOWNPOUR_ROOM_QUEUE_BYTES="256KiB")
     assert checksums(odd) == checksums(first)
     text = status()
-    assert "strict level: 0.7, with all rules" in text and "differ" not in text
+    assert "strict level: 0.8, with all rules" in text and "differ" not in text
 
 
 @pytest.mark.parametrize(("env", "level", "values", "missing"), [

@@ -25,6 +25,7 @@ TITLES = {
     "account": "商户号被渠道拒绝", "waiting": "渠道侧受阻", "no-reply": "渠道无响应",
     "overdue": "超时未完成", "unknown-payment": "退款找不到原支付", "no-wallet": "找不到出资钱包",
     "maybe-recorded": "退款可能已手工入账", "maybe-twice": "退款可能重复入账",
+    "payee": "收款人被渠道拒绝",
     "conflict": "账目与渠道不一致", "bill": "账单有未入账明细", "paused": "提现与退款已暂停"}
 WHY = {"原因": "已核实"}
 
@@ -119,6 +120,17 @@ def test_a_part_of_a_cart_is_assigned_on_its_orders_page_or_written_off(desk):
     for view, amounts in ("users/ann", r"¥155\.00"), ("sales/cup", r"¥155\.00.*¥30\.50"):
         desk.show(view)
         expect(desk.tab.locator("tr", has_text=cup)).to_contain_text(re.compile(amounts))
+
+
+@pytest.mark.long
+def test_a_payees_case_closes_once_the_payee_is_accepted(desk):
+    desk.top_up("ann")
+    desk.provider.payee_errors["odd"] = "NEW_CODE"
+    payout = desk.call("PAYOUT.CREATE wx p 1000 WALLET user:ann ACCOUNT odd")["id"]
+    eventually(lambda: attempt(desk.node, "PAYMENT.CHECK", payout) and facts.cases(desk.node))
+    desk.provider.payee_errors.clear()
+    desk.close("payee", "向渠道查单", {})
+    assert desk.provider.bill()[payout] == -1000
 
 
 @pytest.mark.long
