@@ -333,7 +333,7 @@ def test_everyone_has_the_right_amount(directory, make_node, payments, kills, is
         wechat.lift_quotas()
         alipay.lift_quotas()
         cluster = start_cluster(directory, make_node, env={
-            **facts.settings(wechat, alipay, exclusive_since=facts.FIRST_DAY),
+            **facts.settings(wechat, alipay, exclusive_since=facts.FIRST_DAY, quiet_seconds="3"),
             "DOWNPOUR_WALLET_RETENTION": "20s",
             **({"DOWNPOUR_STRICT": "0.5"} if is_strict else {})})
         shop = Shop(list(cluster.nodes.values()), [wechat, alipay], is_strict)

@@ -90,8 +90,9 @@ class Shop:
 @pytest.mark.long
 def test_the_books_equal_the_bills(directory, make_node):
     with providers.WeChatPay() as wechat, providers.Alipay() as alipay:
+        brief = {each.name: each.settings() | {"quiet_seconds": "3"} for each in (wechat, alipay)}
         cluster = start_cluster(directory, make_node, env={
-            **providers.settings(wechat, alipay), "DOWNPOUR_WALLET_RETENTION": "20s"})
+            **providers.settings(**brief), "DOWNPOUR_WALLET_RETENTION": "20s"})
         shop = Shop(list(cluster.nodes.values()), [wechat, alipay])
         node = shop.nodes[0]
         shop.call(f"STOCK.CREATE tea UNITS {100 * PAYMENTS} PRICE 1999 HOLD 3600 "

@@ -21,6 +21,8 @@ public struct ProviderAccount: Sendable {
     public var payoutsWait = false
     /// The time that the provider may demand between two refunds of one payment.
     public var refundGapMs: Int64 = 0
+    /// Replaces `Cashier.quietMs` for a stand-in, so that a test need not wait as long.
+    public var quietMs: Int64?
     /// For how long a query finds a payout; nil if the provider names no limit.
     public var payoutWindowMs: Int64?
     /// True if the link of an H5 payment stops working before the payment expires.

@@ -149,6 +149,12 @@ package struct ProviderSettings {
             guard text == "on" || text == "off" else { throw ProviderError("bills is on or off") }
             if text == "off" { account.hasBills = false }
         }
+        if let text = try optional("quiet_seconds") {
+            guard let seconds = Int64(text), (1...1_800).contains(seconds),
+                peek("url").flatMap({ OutboundURL($0) })?.isLoopback == true
+            else { throw ProviderError("quiet_seconds is 1 to 1800, and needs a url on loopback") }
+            account.quietMs = 1_000 * seconds
+        }
         accounts[key] = account
         return key
     }

@@ -10,9 +10,14 @@ extension Clerk {
     /// The actors that stand for a token or a node without accounts, and so for no one person.
     private static let unnamed = ["", "admin", "console", "default"]
 
+    /// How long after an attempt it can no longer be on its way to the provider.
+    func quietMs(of held: Outgoing) -> Int64 {
+        cashier.account(of: held.provider).quietMs ?? cashier.quietMs
+    }
+
     /// True if no attempt can still be on its way to the provider.
     func isQuiet(_ held: Outgoing) -> Bool {
-        held.attempts == 0 || cashier.nowMs - held.sentMs >= cashier.quietMs
+        held.attempts == 0 || cashier.nowMs - held.sentMs >= quietMs(of: held)
     }
 
     /// True if a query may miss the payout although the provider has paid it.

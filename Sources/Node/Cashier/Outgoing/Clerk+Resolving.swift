@@ -112,12 +112,12 @@ extension Clerk {
         // A trade from before the gap may have been sent until just before the pause began.
         let forgottenMs = gap.map { held.createdMs <= $0.lostUntilMs ? $0.createdMs : 0 } ?? 0
         let sentMs = max(held.sentMs, forgottenMs)
-        if cashier.nowMs - sentMs >= cashier.quietMs { return nil }
+        if cashier.nowMs - sentMs >= quietMs(of: held) { return nil }
         // One that is sent again and again would never become quiet.
         if held.attempts > 0, held.waiting != nil || isAbsent {
             _ = try wait(held, for: .resolving)
         }
-        let minutes = (sentMs + cashier.quietMs - cashier.nowMs + 59_999) / 60_000
+        let minutes = (sentMs + quietMs(of: held) - cashier.nowMs + 59_999) / 60_000
         throw Rejection(
             .mismatch,
             "\(name) may still be on its way; look at the provider again in \(minutes) minutes")

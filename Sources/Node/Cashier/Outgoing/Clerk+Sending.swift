@@ -67,7 +67,7 @@ extension Clerk {
                 }
             }
             // The clock was set back, so the wait starts again.
-            if held.sentMs > cashier.nowMs + cashier.quietMs { next.sentMs = cashier.nowMs }
+            if held.sentMs > cashier.nowMs + quietMs(of: held) { next.sentMs = cashier.nowMs }
             guard let saved = try put(next, over: held), saved.state == .stuck else {
                 throw rejection
             }
@@ -86,7 +86,7 @@ extension Clerk {
         case .absent:
             let restMs =
                 held.waiting == .resolving
-                ? 2 * cashier.quietMs : held.waiting == .earlierAttempt ? cashier.quietMs : 0
+                ? 2 * quietMs(of: held) : held.waiting == .earlierAttempt ? quietMs(of: held) : 0
             return abs(cashier.nowMs - held.sentMs) < restMs ? held : try sendUnlessPaused(held)
         case .incomplete: return try sendAttempt(held)
         case .pending, .succeeded, .failed: return try take(result, for: held)
