@@ -166,6 +166,20 @@ struct ReplicaAgentTests {
         #expect(outputs == [.decided(change, .notCommitted), .decided(change, .notCommitted)])
     }
 
+    @Test("a proposal stays with the agent while another call runs, so that it can be withdrawn")
+    func behindAnotherCall() {
+        var backup = sharing(own: 1)
+        var outputs: [AgentOutput] = []
+        let change = ConfigurationChange(
+            expected: row(2, id(0), [id(0), id(1)]), next: row(3, id(1), [id(1)]))
+        backup.isArbiterBusy = true
+        backup.propose([change], nowNs: Self.secondNs, into: &outputs)
+        #expect(outputs.isEmpty)
+        backup.isArbiterBusy = false
+        backup.propose([], nowNs: Self.secondNs, into: &outputs)
+        #expect(outputs == [.compareAndSet([change])])
+    }
+
     @Test("a primary gets leases again once all cores have withdrawn since the last grace period")
     func leaseAfterWithdrawal() throws {
         var backup = sharing(own: 1)

@@ -73,6 +73,8 @@ package struct FailoverProbe: Sendable {
 
     package init() {}
 
+    var isBusy: Bool { calls > 0 }
+
     /// Why failover does not work; nil if nothing is known against it.
     package func failure(nowNs: UInt64) -> ArbiterFailure? {
         if let known = readFailure ?? probeFailure { return known }

@@ -24,6 +24,7 @@ extension ReplicaNode {
         let nowNs = nowNs
         agent.arbiterHealth = probe.health(nowNs: nowNs)
         (agent.lastWriteNs, agent.readAgainNs) = (probe.lastWriteNs, probe.readAgainNs)
+        agent.isArbiterBusy = probe.isBusy
         input(&agent, nowNs, &outputs)
         for output in outputs { execute(output) }
     }

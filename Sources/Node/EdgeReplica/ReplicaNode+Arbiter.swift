@@ -75,7 +75,8 @@ extension ReplicaNode {
         probe.ended(FailoverProbe.Result(reply), nowNs: nowNs)
         guard isRunning else { return }
         switch reply {
-        case .probed, .raised: break
+        // Proposals may have waited for this call.
+        case .probed, .raised: run { $0.propose([], nowNs: $1, into: &$2) }
         case .decided(let changes, let outcomes): decided(changes, outcomes)
         case .inserted(let failure): inserted(failure)
         case .polled(let news, let target):

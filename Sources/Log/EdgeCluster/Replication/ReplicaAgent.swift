@@ -191,8 +191,10 @@ public struct ReplicaAgent: Sendable {
     /// move and no temporary copy begins then. Dead primaries are still replaced and dead backups
     /// dropped, a planned node may still get its shard back, and moves in progress finish.
     public var isFrozen = false
-    /// The node sets these three before each input.
+    /// The node sets these four before each input.
     public var arbiterHealth = ArbiterHealth.proved
+    /// True while any call of this node runs. Proposals then stay here, where they can be returned.
+    public var isArbiterBusy = false
     /// From the start to the end of this node's last successful write to the arbiter.
     public var lastWriteNs: ClosedRange<UInt64> = .max ... .max
     /// The earliest time for the next read, which is in the future after a failed one.
@@ -641,6 +643,7 @@ public struct ReplicaAgent: Sendable {
         returnHopelessProposals(nowNs, &outputs)
         guard !isAsking, expectedProposals.isEmpty else { return }
         if !proposals.isEmpty {
+            guard !isArbiterBusy else { return }
             isAsking = true
             let changes = Array(proposals.prefix(Self.batch))
             proposals.removeFirst(changes.count)
