@@ -1,7 +1,9 @@
 """Events leave from the nodes' memory, and `AFTER commit` waits for no database."""
 
 import json
+import sqlite3
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import pytest
 
@@ -128,6 +130,39 @@ def test_a_group_behind_the_ring_gets_the_same_texts_from_the_store(start_node):
         assert json.loads(text)["type"] == "timer.fired"
         with pytest.raises(Failure, match=r"^BADARG.*--extra-events"):
             connection.call("EVENTS.SET late TYPES rain.claimed")
+
+
+def test_no_careless_change_of_a_group_ends_its_wins(start_node):
+    with start_node(env=NEWEST).resp() as connection:
+        connection.call("EVENTS.SET g TYPES rain.claimed AFTER commit")
+        connection.call("RAIN.CREATE rain AMOUNT 100 COUNT 9")
+        for change, word in [("TYPES *", "NARROW"), ("AFTER store", "--extra-events")]:
+            with pytest.raises(Failure, match=f"^BADARG.*{word}"):
+                connection.call(f"EVENTS.SET g {change}")
+        assert page(connection, "g", "TYPES", "order.paid", "AFTER", "store") == {}
+        assert grab(connection, ["ann"]) == users(take(connection, "g", 1))
+
+
+def test_a_sink_keeps_a_type_that_a_running_node_wants(directory, make_node):
+    with Receiver() as shop:
+        hook = shop.env["DOWNPOUR_WEBHOOKS"] + " events=order.paid"
+        cluster = Cluster(directory, make_node, replicas=2, shards=4,
+                          env={"DOWNPOUR_WEBHOOKS": hook + ",timer.fired"})
+        cluster.start().wait_settled()
+        first, _, third = cluster.nodes.values()
+
+        def terms():
+            with closing(sqlite3.connect(directory / "shared.sqlite")) as store:
+                return store.execute("SELECT types, revision FROM sink_terms").fetchone()
+
+        _, before = eventually(terms)
+        assert third.stop() == 0
+        third.env["DOWNPOUR_WEBHOOKS"] = hook
+        third.start()
+        eventually(lambda: terms()[1] > before and terms()[0] == "order.paid,timer.fired")
+        assert third.stop() == 0
+        fire(first, "later")
+        shop.wait_for(["later"])
 
 
 def test_a_waiting_read_ends_with_its_connection(start_node):

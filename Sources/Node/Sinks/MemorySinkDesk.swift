@@ -6,6 +6,8 @@ import EventRuntime
 /// Gets a sink's events from the shards' primaries. The senders tell each other of their seats and
 /// partitions, so neither needs the store.
 actor MemorySinkDesk: SinkDesk {
+    private typealias Settings = (filter: EventFilter, isEarly: Bool)
+
     /// A new sender waits this long for the others to hear of it, and for it to hear of them.
     private static let settlingTime = Duration.milliseconds(600)
     /// How often `downpour outbox` is shown figures that have not changed.
@@ -45,11 +47,12 @@ actor MemorySinkDesk: SinkDesk {
             await service.call { [own] hub, done in done(hub.terms(of: .sink(own.sink))) } ?? nil
         if let terms {
             if terms.filterText == filter.text, terms.isEarly == isEarly { hasRegistered = true }
-            if !hasRegistered {
-                inBackground { try await $0.register(startMs: startMs, nowMs: nowMs) }
+            let wanted: Settings? = hasRegistered ? widened(terms) : (filter, isEarly)
+            if let wanted {
+                inBackground { try await $0.register(wanted, startMs: startMs, nowMs: nowMs) }
             }
         } else {
-            try await register(startMs: startMs, nowMs: nowMs)
+            try await register((filter, isEarly), startMs: startMs, nowMs: nowMs)
         }
         if own.seat != nil { announce() }
         let senders = await senders()
@@ -59,10 +62,19 @@ actor MemorySinkDesk: SinkDesk {
         }
     }
 
-    private func register(startMs: UnixMs, nowMs: UnixMs) async throws {
-        let isDone = try await store.run { [filter, isEarly, startedMs] in
+    /// The terms with what this node wants and they lack, which another node's start or a restore
+    /// can cause; nil if they lack nothing. So a type goes only once no running node wants it.
+    private func widened(_ terms: QueueTerms) -> Settings? {
+        let lacksWins = isEarly && filter.namesWins && !terms.takesWins
+        guard lacksWins || !filter.types.isSubset(of: terms.types) else { return nil }
+        return (filter.union(EventFilter(unchecked: terms.filterText)), isEarly || terms.isEarly)
+    }
+
+    private func register(_ wanted: Settings, startMs: UnixMs, nowMs: UnixMs) async throws {
+        let isDone = try await store.run { [startedMs] in
             try $0.register(
-                filter, isEarly: isEarly, startMs: startMs, winsSinceMs: startedMs, nowMs: nowMs)
+                wanted.filter, isEarly: wanted.isEarly, startMs: startMs, winsSinceMs: startedMs,
+                nowMs: nowMs)
         }
         guard isDone else { throw SinkLedger.Moved() }
         hasRegistered = true

@@ -114,7 +114,7 @@ extension EventGroups {
             return Options(
                 filter: $0.filter.union(filter),
                 attemptLimit: reader.attemptLimit ?? $0.attemptLimit,
-                isEarly: reader.isEarly ?? $0.isEarly)
+                isEarly: $0.isEarly || reader.isEarly == true)
         }
     }
 

@@ -123,6 +123,10 @@ package final class EventGroups {
             let next = Options(
                 filter: filter ?? before.filter, attemptLimit: attempts ?? before.attemptLimit,
                 isEarly: isEarly ?? before.isEarly)
+            // A pattern such as `*` matches wins, but gets none unless the nodes write them.
+            if before.isEarly, before.filter.namesWins, !next.filter.namesWins, !mayNarrow {
+                throw WouldNarrow(type: EventType.rainClaimed.rawValue)
+            }
             for type in before.filter.types(missingFrom: next.filter) {
                 guard mayNarrow else { throw WouldNarrow(type: type) }
                 try queue.engine.queue(

@@ -51,7 +51,8 @@ final class MemoryGroups: GroupBackend {
             filter.map { !$0.types.isSubset(of: terms.types) } == true
                 || (terms.isEarly && !terms.takesWins && filter?.namesWins == true)
         }
-        let isEarly = (isChange == false ? nil : reader.isEarly) ?? terms?.isEarly ?? false
+        // A read never makes a group wait for the store again, which would end its wins.
+        let isEarly = terms?.isEarly == true || (isChange != false && reader.isEarly == true)
         try store.check(filter, of: read.group, isEarly: isEarly)
         guard isChange != false else { return }
         try await change(read.group) {

@@ -52,8 +52,9 @@ package struct EventFilter: Sendable {
         }
         guard !awaited.isEmpty else { return nil }
         let list = Set(awaited).sorted().joined(separator: ",")
+        let other = list == EventType.rainClaimed.rawValue ? ", or set it to AFTER commit" : ""
         return "\(reader) names \(list), which this node does not write; "
-            + "start the nodes with --extra-events \(list)"
+            + "start the nodes with --extra-events \(list)\(other)"
     }
 
     package func union(_ other: EventFilter) -> EventFilter {
