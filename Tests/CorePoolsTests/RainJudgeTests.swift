@@ -94,6 +94,20 @@ struct RainJudgeTests {
         #expect(try judge(["phone": 500]).stake(of: .alter(given(limit: 2))) == .fen(5_900))
     }
 
+    @Test("a rain that has long been open can be resumed for 3 hours, and pauses add up")
+    func shortBreak() throws {
+        try core.pool("RAIN.CREATE r AMOUNT 1500000 COUNT 1500")
+        try core.pool("RAIN.PAUSE r")
+        core.pass(ms: 20 * Self.minute, strideMs: Self.minute)
+        try core.pool("RAIN.RESUME r")
+        try core.pool("RAIN.PAUSE r")
+        for (minutes, expected) in [(150, nil), (170, Self.total)] as [(Int64, RainJudge.Stake?)] {
+            var later = try judge(laterMs: minutes * Self.minute)
+            later.approved.opensMs -= 240 * Self.minute
+            #expect(later.stake(of: .resume) == expected)
+        }
+    }
+
     @Test("a draw is free only after half of its round")
     func earlyDraw() throws {
         try core.pool("RAIN.CREATE r AMOUNT 1500000 COUNT 1 DRAW 600")

@@ -46,19 +46,22 @@ final class PacedTill {
     /// Puts payouts into the line, each from a wallet of its own, and returns their ids.
     ///
     /// - Parameter payee: by default, each has its own.
-    func queuePayouts(_ amounts: [Fen], to payee: String? = nil, at name: String = "wx") throws
-        -> [String]
-    {
+    /// - Parameter shared: one wallet for all of them.
+    func queuePayouts(
+        _ amounts: [Fen], to payee: String? = nil, at name: String = "wx",
+        from shared: String? = nil
+    ) throws -> [String] {
         till.hasTurns = false
         defer { till.hasTurns = true }
         return try amounts.map { fen in
             till.core.pass(ms: 1)
-            let wallet = "user:\(nowMs)"
+            let wallet = shared ?? "user:\(nowMs)"
+            let request = shared == nil ? "p" : "p\(nowMs)"
+            let account = payee ?? "a\(nowMs)"
             _ = try till.core.settled("wallet.transfer external:bank \(wallet) \(fen) t\(nowMs)")
             return try #require(
                 try till.run(
-                    .payout, "\(name) p \(fen) wallet \(wallet) account \(payee ?? "a\(nowMs)")")[
-                        "id"])
+                    .payout, "\(name) \(request) \(fen) wallet \(wallet) account \(account)")["id"])
         }
     }
 

@@ -10,7 +10,7 @@ import Wallets
 
 @Suite("Blame follows evidence")
 struct WalletEvidenceTests {
-    enum Trouble: CaseIterable { case noAuth, newCode, processing, quota }
+    enum Trouble: CaseIterable { case noAuth, newCode, processing, quota, serverError }
 
     private static let dayMs: Int64 = 86_400_000
 
@@ -40,6 +40,7 @@ struct WalletEvidenceTests {
             switch trouble {
             case .noAuth: return answer(.absent, .account)
             case .newCode: return .error(ProviderResult.unlistedError, "NEW_CODE")
+            case .serverError: return .error(.unknown, "500 SYSTEM_ERROR")
             case .quota: return answer(.absent, .funds)
             case .processing:
                 till.remote[payout.id] = ProviderResult(.incomplete)
@@ -108,6 +109,28 @@ struct WalletEvidenceTests {
         paced.intercept = { _ in Self.answer(.failed, .trade) }
         try paced.pass(ms: 10_000)
         #expect(count(.failed) == 40 && till.openCases.isEmpty)
+    }
+
+    @Test("one merchant's wrong accounts stop no other payouts")
+    func oneMerchant() throws {
+        _ = try paced.queuePayouts(Array(repeating: 100, count: 30), from: "merchant:7")
+        _ = try paced.queuePayouts(Array(repeating: 100, count: 5))
+        paced.intercept = { $0.wallet == "merchant:7" ? Self.answer(.failed, .trade) : nil }
+        try paced.pass(ms: 15_000)
+        #expect(count(.failed) == 30 && paced.sent.count == 5 && till.openCases.isEmpty)
+    }
+
+    @Test("a payee who has failed does not use up the probes of a stop")
+    func probes() throws {
+        _ = try paced.queuePayouts([100], to: "odd")
+        _ = try paced.queuePayouts(Array(repeating: 100, count: 9))
+        paced.intercept = { _ in Self.answer(.failed, .trade) }
+        try paced.pass(ms: 15_000) { count(.failed) == 10 }
+        _ = try paced.queuePayouts(Array(repeating: 100, count: 30), to: "odd")
+        _ = try paced.queuePayouts([100])
+        paced.intercept = { $0.account == "odd" ? Self.answer(.failed, .trade) : nil }
+        try paced.pass(ms: 60_000) { !paced.sent.isEmpty }
+        #expect(paced.sent.count == 1)
     }
 
     @Test(

@@ -111,6 +111,16 @@ def test_no_steps_of_one_manager_concentrate_an_approved_rain(node):
     assert ma("rains/s/draw", {"request": "a"}) == OK
 
 
+def test_a_failed_replacement_approves_nothing(node):
+    lin, wei = Person(node, "小林"), Person(node, "wei")
+    assert lin("rains", RAIN | {"id": "x", "amount": 900_000, "opens": "+1m"}) == OK
+    assert lin("rains/x/close") == OK
+    eventually(lambda: lin.get("rains/x")["state"] == "closed")
+    assert isinstance(lin("rains/x/replace", {"amount": 1_500_000, "limit": 1000}), str)
+    assert lin.with_approval(wei, "rains", RAIN | {"id": "x.fix"}) == OK
+    assert [lin.alter("x.fix", limit=1000), lin.alter("x.fix", opens="now")] == ["over-limit"] * 2
+
+
 def test_named_prizes_count_and_only_a_wallets_managers_display_its_rain(node):
     lin, wei, old = (Person(node, name) for name in ("小林", "wei", "old"))
     phones = {"id": "p", "amount": 0, "count": 1_000, "tiers": "1000x0=iPhone 16 Pro"}
@@ -148,6 +158,8 @@ def test_a_manager_ends_her_pause_once_and_never_an_operators(directory, make_no
     plan = lin.get("shows/gala/plan?action=resume")["pools"]
     assert {pool["id"]: pool["effect"] for pool in plan} == {
         "tea": "waits", "wrong": "not-yours", "late": "continues"}
+    assert lin("shows/gala/resume?shift=5h&request=far") == "forbidden"
+    assert paused() == ["tea", "wrong", "late"]
     with ThreadPoolExecutor() as pool:
         replies = pool.map(lambda name: lin(f"shows/gala/resume?shift=10m&request={name}"), "ab")
     assert all(reply["complete"] for reply in replies)

@@ -250,6 +250,9 @@ struct AdminPools: Sendable {
             }
             return .body(.map([.init("outcome", .text("created"))]))
         }
+        if !isDryRun, draft.kind.family == .rain {
+            await BoundApprovals(runner).forgetTerms(ofNew: draft.name)
+        }
         // Creating a pool that exists only compares the two definitions.
         let answer = await runner.ask(request, payload: .definition(definition, actor: input.actor))
         if case .error = answer { return answer }

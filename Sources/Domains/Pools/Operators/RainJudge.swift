@@ -61,7 +61,8 @@ public struct RainJudge: Sendable {
             case .replace:
                 new.problem == nil
                     && (movesOpening(new) || raisesShare(new) || narrowsAudience(new))
-            case .resume: rain.isPaused && new.terms.opensMs <= nowMs && !isOnTime(nowMs)
+            case .resume:
+                rain.isPaused && new.terms.opensMs <= nowMs && !isOnTime(nowMs) && !isShortBreak
             case .draw: isEarlyDraw
             }
         return isBound && !rain.isClosingForGood ? Self.stake(of: new, prizeFen: prizeFen) : nil
@@ -82,6 +83,17 @@ public struct RainJudge: Sendable {
         // Closing is never judged, and a closing time must not make the draft invalid.
         new.terms.closesMs = 0
         return new
+    }
+
+    /// True if the rain was open, and has been paused for at most `lateMs`. Pauses with little time
+    /// between them count as one.
+    private var isShortBreak: Bool {
+        guard var sinceMs = rain.pauses.last?.fromMs else { return false }
+        for pause in rain.pauses.dropLast().reversed() {
+            guard sinceMs - (pause.untilMs ?? sinceMs) < Self.earlyMs else { break }
+            sinceMs = pause.fromMs
+        }
+        return rain.draft.terms.opensMs <= sinceMs && nowMs - sinceMs <= Self.lateMs
     }
 
     private var allowedLimit: UInt32 { max(approved.limit, rain.draft.terms.limit) }

@@ -10,9 +10,15 @@ extension WalletMachine {
             name: given.name("rain"), fen: number("fen"), opensMs: number("opens"),
             limit: number("limit"), timeMs: step.timeMs)
         let known = finance.approved.find(terms.name).map { finance.approved[$0] }
-        if let known, known.fen >= terms.fen {
+        if let known, known.fen >= terms.fen, known.limit != 0 {
             terms = known
         } else {
+            // A successor inherits only the opening, and gets its limit when it is first judged.
+            if let known, known.fen >= terms.fen {
+                terms = ApprovedTerms(
+                    name: terms.name, fen: terms.fen, opensMs: known.opensMs, limit: terms.limit,
+                    timeMs: terms.timeMs)
+            }
             try checkRoom(step)
             guard finance.approved.count < ApprovedTerms.mostRows else {
                 throw WalletError(

@@ -20,10 +20,13 @@ struct FailureRun {
         (probeMs, isProbing) = (nowMs + Self.leastGapMs, true)
     }
 
-    /// A payee who has failed before says nothing new, and does not put the next probe off.
+    /// A payee who has failed before says nothing new, and does not use up a probe.
     mutating func fail(_ payout: Trade, nowMs: Int64) {
-        guard payees.insert(payout), payees.count >= Self.payeeLimit else { return }
-        guard probeMs == nil || isProbing else { return }
+        guard payees.insert(payout) else {
+            if isProbing { (probeMs, isProbing) = (nowMs, false) }
+            return
+        }
+        guard payees.count >= Self.payeeLimit, probeMs == nil || isProbing else { return }
         if isProbing { gapMs = min(2 * gapMs, Self.mostGapMs) }
         (probeMs, isProbing) = (nowMs + gapMs, false)
     }

@@ -39,6 +39,8 @@ struct LanePause {
     private var isNarrow = false
     private var refusals = 0
     private var failed: Set<String> = []
+    /// The payees whose payouts have got no clear reply since the provider last gave one.
+    private var unanswered = PayeeSet()
 
     /// Set during a pause. From this time on, one call may try again.
     var probeMs: Int64? { run.probeMs.map { max($0, faultProbeMs ?? $0) } ?? faultProbeMs }
@@ -53,11 +55,13 @@ struct LanePause {
     var places: Int { probeMs == nil || (isInDoubt && isNarrow) ? shortages.places : 1 }
 
     /// - Parameter mayPause: false for the calls of buyers, which are never held back.
+    /// - Parameter countsPayees: true if only the first silence about each payee counts.
     mutating func record(
-        _ reply: Reply, about trade: Trade, _ policy: BlamePolicy, mayPause: Bool, nowMs: Int64
+        _ reply: Reply, about trade: Trade, _ policy: BlamePolicy, mayPause: Bool,
+        countsPayees: Bool, nowMs: Int64
     ) {
         let wasAtFault = isAccountAtFault
-        if policy != .notUpgraded { count(reply, id: trade.id) }
+        if policy != .notUpgraded { count(reply, about: trade, countsPayees: countsPayees) }
         faultMs = isAccountAtFault ? faultMs ?? nowMs : nil
         guard mayPause else { return }
         let nextMs = nowMs + Self.probeIntervalMs
@@ -82,16 +86,19 @@ struct LanePause {
         (isVague, faultProbeMs) = (true, nowMs + Self.probeIntervalMs)
     }
 
-    private mutating func count(_ reply: Reply, id: String) {
+    private mutating func count(_ reply: Reply, about trade: Trade, countsPayees: Bool) {
+        var isRepeated = false
+        if reply == .silent, countsPayees { isRepeated = !unanswered.insert(trade) }
         switch reply {
-        case .accepted, .rejected, .short: (refusals, failed) = (0, [])
+        case .accepted, .rejected, .short: (refusals, failed, unanswered) = (0, [], PayeeSet())
         case .refused, .ambiguous: refusals += 1
-        case .silent, .unlisted: if failed.count < Self.failureLimit { failed.insert(id) }
+        case .silent, .unlisted:
+            if !isRepeated, failed.count < Self.failureLimit { failed.insert(trade.id) }
         case .throttled: return
         }
         isNarrow = reply != .silent && payees.isNarrow
         isVague =
-            reply == .unlisted || reply == .ambiguous
+            reply == .unlisted || reply == .ambiguous || isRepeated
             || (reply == .refused && (isNarrow || payees.isRepeated))
     }
 }

@@ -1,7 +1,7 @@
 import Wallets
 
-/// Counts different payees. One user who names many accounts is one payee, and so is one account
-/// that many users name.
+/// Counts different payees. One user or merchant who names many accounts is one payee, and so is one
+/// account that many of them name.
 struct PayeeSet {
     private static let mostKeys = 20_000
 
@@ -9,8 +9,9 @@ struct PayeeSet {
     private(set) var count = 0
 
     private static func keys(of payout: Trade) -> [String] {
-        // A platform's or a merchant's wallet pays many people.
-        ["account " + payout.account] + (payout.wallet.hasPrefix("user") ? [payout.wallet] : [])
+        // The platform's own wallets pay many people.
+        let isOneParty = payout.wallet.hasPrefix("user") || payout.wallet.hasPrefix("merchant")
+        return ["account " + payout.account] + (isOneParty ? [payout.wallet] : [])
     }
 
     func contains(_ payout: Trade) -> Bool {

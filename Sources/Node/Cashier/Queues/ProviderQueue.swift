@@ -166,7 +166,9 @@ public struct ProviderQueue<Listener, Waiter> {
             if case .error(_, let text) = answer { return .error(ProviderResult.payeeError, text) }
             return .error(ProviderResult.payeeError, result?.reason ?? "")
         }
-        self[lane].pause.record(reply, about: trade, policy, mayPause: lane.mayPause, nowMs: nowMs)
+        self[lane].pause.record(
+            reply, about: trade, policy, mayPause: lane.mayPause,
+            countsPayees: lane == .payout && rules.parksPayees, nowMs: nowMs)
         if trade.kind == .payout, var failure = result,
             continuesStop(call, trade, failure, rules, nowMs: nowMs)
         {

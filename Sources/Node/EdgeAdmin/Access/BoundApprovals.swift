@@ -74,7 +74,12 @@ struct BoundApprovals {
         judge.approved = try await bind(name, fen: rain.draft.amountFen, to: judge.approved)
         guard let stake = judge.stake(of: change) else {
             let new = judge.result(of: change)
-            let terms = PoolTerms(opensMs: judge.approved.opensMs, limit: new.terms.limit)
+            // A replacement that must fail has not been judged, so it binds nothing.
+            guard new.problem == nil, !rain.isClosing else {
+                return (Verdict(approvesResult: false), rain)
+            }
+            // Another request may be the one that creates the successor, so its own limit binds it.
+            let terms = PoolTerms(opensMs: judge.approved.opensMs, limit: 0)
             return (Verdict(approvesResult: false, inherited: (new.amountFen, terms)), rain)
         }
         // A rain counts once for each person. An earlier attempt may have passed the counts on.
@@ -87,6 +92,15 @@ struct BoundApprovals {
     func approve(_ rain: Text64, after verdict: Verdict) async {
         guard verdict.approvesResult, await isKept() else { return }
         _ = try? await limits.ask(.staffUnbind, ["rain": "\(rain)"])
+    }
+
+    /// Call it before a rain is created. A replacement that has failed may have bound its name.
+    func forgetTerms(ofNew name: Text64) async {
+        guard await isKept() else { return }
+        do { try await AdminPools.require(name, .rainInfo, runner) } catch {
+            guard (error as? AdminProblem)?.status == .notFound else { return }
+            await approve(name, after: Verdict())
+        }
     }
 
     /// Binds the successor of a free replacement before it exists, and so before it can be altered.

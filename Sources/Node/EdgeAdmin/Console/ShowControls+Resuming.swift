@@ -13,6 +13,28 @@ extension ShowControls {
 
     private var isStrict: Bool { runner.shared.settings.rules.has(.showPauses) }
 
+    /// How much longer than the pause a shift of a colleague's pool may be.
+    private static let spareShiftMs: Int64 = 30 * 60_000
+
+    private func isCovered(shiftMs: Int64, by pause: ShowPause?) -> Bool {
+        guard let pause else { return false }
+        return shiftMs <= max(0, nowMs - pause.sinceMs) + Self.spareShiftMs
+    }
+
+    /// Rejects a long shift before the room records it, so that a shorter one can end the pause.
+    private func checkShift(_ order: Order) async throws {
+        guard order.shiftMs > Self.spareShiftMs, let pause = try await show.pause(of: order.room),
+            pause.ending == nil, !isCovered(shiftMs: order.shiftMs, by: pause)
+        else { return }
+        for stop in pause.stops {
+            do { try await authorize(.alter, stop.pool) } catch {
+                guard (error as? AdminProblem)?.status == .forbidden else { continue }
+                throw AdminCaller.current.denial(
+                    of: "shifting \(stop.pool.id) by more than the pause's length and 30 minutes")
+            }
+        }
+    }
+
     /// Finds the pools that the caller may resume and shift.
     func reaching(_ pools: [ShowPlan.Pool], in pause: ShowPause?) async -> [Reach] {
         let tasks = pools.map { pool in Task { await reaching(pool, in: pause) } }
@@ -47,6 +69,7 @@ extension ShowControls {
         {
             throw AdminCaller.current.denial(of: "ending the pause of the operator \(pause.actor)")
         }
+        try await checkShift(asked)
         let own = ShowPause.Ending(shiftMs: asked.shiftMs, requestHash: asked.requestHash ?? 0)
         let pause = try await show.pause(of: asked.room, .end(own))
         var first = asked
@@ -56,7 +79,8 @@ extension ShowControls {
         let order = first
         let (pools, unread) = await show.read(members)
         let reaches = await reaching(pools, in: pause)
-        let entitled = Set(reaches.filter(\.isEntitled).map(\.pool.name))
+        let mayShift = isCovered(shiftMs: order.shiftMs, by: pause)
+        let entitled = Set(reaches.filter { $0.isEntitled && mayShift }.map(\.pool.name))
         let plan = ShowPlan(.resume, reaches.map(\.pool), shiftMs: order.shiftMs, nowMs: nowMs)
         let tasks =
             plan.steps.map { step in

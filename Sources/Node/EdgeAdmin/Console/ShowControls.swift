@@ -57,7 +57,12 @@ struct ShowControls: Sendable {
     private func preview(_ action: ShowPlan.Action, _ order: Order) async throws -> ShowPreview {
         var (pools, unread) = try await show.read(show.members(of: order.room))
         let pause = try await show.pause(of: order.room)
-        if action == .resume { pools = await reaching(pools, in: pause).map(\.pool) }
+        if action == .resume {
+            pools = await reaching(pools, in: pause).map(\.pool)
+            for index in pools.indices {
+                if await isTooLate(pools[index], order) { pools[index].isInReach = false }
+            }
+        }
         let plan = ShowPlan(action, pools, shiftMs: order.shiftMs, nowMs: nowMs)
         let steps = plan.steps.map { step in
             ShowPreview.Pool(
@@ -71,6 +76,18 @@ struct ShowControls: Sendable {
             suggestedShift: plan.suggestedShiftMs / 1_000, pools: steps,
             unread: unread.map { Self.failure($0.member.pool, $0.problem) },
             pause: pause.map(PausedShow.init))
+    }
+
+    /// True if the caller's limit does not cover resuming it. A shift may yet bring one that has not
+    /// opened back to its approved time.
+    private func isTooLate(_ pool: ShowPlan.Pool, _ order: Order) async -> Bool {
+        guard runner.shared.settings.rules.has(.boundApprovals), pool.isInReach, !pool.isClosed,
+            let pausedMs = pool.pausedMs, order.shiftMs == 0 || pool.opensMs <= pausedMs
+        else { return false }
+        do {
+            try await requireFree(.resume, of: pool.name)
+            return false
+        } catch { return (error as? AdminProblem)?.code == "over-limit" }
     }
 
     private static func reply(_ pools: [ShowChange.Pool]) -> ShowChange {
