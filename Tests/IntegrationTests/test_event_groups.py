@@ -181,9 +181,11 @@ def test_readers_at_all_nodes_share_the_events_of_a_group(directory, make_node, 
         for reader in readers:
             reader.result()
         assert sorted(subjects) == names
-        assert read(connection, "again", "COUNT", 1000, "LEASE", 1).keys() == (
-            eventually(lambda: read(connection, "again", "COUNT", 1000)).keys()
-        )
+        # A page comes from one node, so the lapsed events may come in any later page.
+        lapsed, later = read(connection, "again", "COUNT", 1000, "LEASE", 1), {}
+        eventually(lambda: later.update(read(connection, "again", "COUNT", 1000))
+                   or len(later) == len(names))
+        assert lapsed and lapsed.items() <= later.items()
         assert connection.call("EVENTS.DROP", "again") == 1
 
 
