@@ -45,19 +45,40 @@ struct MySQLApplier {
             file: self["Relay_Source_Log_File"], offset: Int64(self["Exec_Source_Log_Pos"]) ?? 0)
     }
 
+    /// True if its source is gone and it has read all that it got. What is left of the relay log is
+    /// then half a transaction, unless parallel workers are still busy.
+    var hasDrained: Bool {
+        self["Replica_IO_Running"] != "Yes"
+            && self["Replica_SQL_Running_State"].firstRange(of: "has read all relay log") != nil
+    }
+
+    /// False if its filters keep it away from the database.
+    private func mayWrite(to database: String) -> Bool {
+        func list(_ name: String) -> [String] { self[name].split(separator: ",").map(String.init) }
+        // A pattern counts as a match from its first wildcard on.
+        func mayMatch(_ table: String) -> Bool {
+            (database + ".").hasPrefix(table.prefix { !"%_\\.".contains($0) })
+                && (table.hasPrefix(database + ".")
+                    || table.prefix { $0 != "." }.contains { "%_".contains($0) })
+        }
+        let (only, tables) = (
+            list("Replicate_Do_DB"), list("Replicate_Do_Table") + list("Replicate_Wild_Do_Table")
+        )
+        guard only.isEmpty || only.contains(database),
+            !list("Replicate_Ignore_DB").contains(database)
+        else { return false }
+        guard tables.isEmpty else { return tables.contains(where: mayMatch) }
+        return !list("Replicate_Wild_Ignore_Table").contains(database + ".%")
+    }
+
     /// True if it runs, and has received changes that it may yet apply to the database.
     ///
     /// - Parameter earlier: the channel a moment ago. If the source is busy with other tables, the
     ///   applier is never at the very end, so it only has to be where the end was then.
     func isBehind(on database: String, since earlier: MySQLApplier?) -> Bool {
-        func databases(_ name: String) -> [String] {
-            self[name].split(separator: ",").map(String.init)
+        guard isRunning, mayWrite(to: database), !received.file.isEmpty, applied < received else {
+            return false
         }
-        let only = databases("Replicate_Do_DB")
-        guard isRunning, only.isEmpty || only.contains(database),
-            !databases("Replicate_Ignore_DB").contains(database), !received.file.isEmpty,
-            applied < received
-        else { return false }
         guard let earlier, self["Seconds_Behind_Source"] == "0" else { return true }
         return applied < earlier.received
     }
@@ -97,20 +118,35 @@ extension MySQLConnection {
     /// - Throws: `.readOnly` while an applier is behind, so that the server counts as a replica.
     func requireIdleAppliers(of database: String) throws(StoreError) {
         var first: [MySQLApplier]?
+        var haveDrained = true
         for look in 1...Self.applierLooks {
             let all = try appliers()
-            let behind = all.first { applier in
+            let late = all.filter { applier in
                 applier.isBehind(on: database, since: first?.first { $0.source == applier.source })
             }
-            guard let behind else { return }
+            guard let behind = late.first else { return }
+            haveDrained = haveDrained && late.allSatisfy(\.hasDrained)
             guard look < Self.applierLooks else {
+                if haveDrained, (try? appliesInParallel()) == false { return }
                 throw .readOnly(
                     "\(place) \(ArbiterFailure.applierWords) what \(behind.source) wrote; writes "
-                        + "wait until it has caught up, or its replication is stopped")
+                        + "wait until it has caught up. If that source is dead and the position "
+                        + "no longer moves, run STOP REPLICA")
             }
             first = first ?? all
             usleep(Self.applierPauseUs)
         }
+    }
+
+    private func appliesInParallel() throws -> Bool {
+        var found = false
+        try query(
+            """
+            SHOW GLOBAL VARIABLES WHERE variable_name IN
+                ('slave_parallel_threads', 'slave_parallel_workers', 'replica_parallel_workers')
+            """
+        ) { row in found = found || row.text(1) != "0" }
+        return found
     }
 
     /// The setting by which the server's replication leaves out rows that collide; nil if none does.
