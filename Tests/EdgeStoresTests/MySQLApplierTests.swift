@@ -21,10 +21,24 @@ struct MySQLApplierTests {
             (["Slave_SQL_Running": "No"], false), (["Master_Log_File": ""], false),
             (["Replicate_Do_DB": "crm,dp"], true), (["Replicate_Do_DB": "crm"], false),
             (["Replicate_Ignore_DB": "dp"], false),
+            (["Replicate_Wild_Do_Table": "team.%,d.%"], false),
+            (["Replicate_Wild_Do_Table": "team.%,d%.%"], true),
+            (["Replicate_Do_Table": "dp.claims"], true),
+            (["Replicate_Wild_Ignore_Table": "dp.%"], false),
             (["Master_Log_File": "log.1000000", "Read_Master_Log_Pos": "4"], true),
         ] as [([String: String], Bool)])
     func behind(changes: [String: String], isBehind: Bool) {
         #expect(applier(changes).isBehind(on: "dp", since: nil) == isBehind)
+    }
+
+    @Test("it has drained only once its source is gone and it has read everything")
+    func drained() {
+        let idle = "Slave has read all relay log; waiting for more updates"
+        func hasDrained(_ receiver: String, _ state: String) -> Bool {
+            applier(["Slave_IO_Running": receiver, "Slave_SQL_Running_State": state]).hasDrained
+        }
+        #expect(hasDrained("Connecting", idle) && !hasDrained("Yes", idle))
+        #expect(!hasDrained("Connecting", "Waiting for table metadata lock"))
     }
 
     @Test("one that keeps up with a busy source is not behind")
