@@ -143,7 +143,7 @@ struct EventQueueTests {
 
     @Test("events of a type that a reader does not take wait for one that does", arguments: kinds)
     func rolledBack(_ kind: RetentionStore.Kind) throws {
-        let claims = EventQueue.openLimit + 10
+        let claims = QueueLimits.open + 10
         let store = try store(kind, shards: 1, events: claims + 1)
         let groups = try EventGroups(store.url)
         _ = try groups.configure("g", filter: nil, attempts: 1, skipsHistory: false, nowMs: 0)
