@@ -479,6 +479,78 @@ def test_buyers_who_paid_in_time_keep_their_goods_through_an_outage_and_a_restor
                PATIENCE, "the rain's totals")
 
 
+def test_a_restore_of_sold_out_sales_sells_no_unit_twice_and_refunds_nobody(running):
+    shop, cluster, _ = running
+    show, node = Show(shop), cluster.nodes["n2"]
+    for user in range(10, 18):
+        show.join(user)
+    for sale, units in {"cups-1": 3, "tea-1": 1}.items():
+        assert show.manage("sale", id=sale, sku=sale.removesuffix("-1"), units=units,
+                           price=PRICES[sale], seconds=3600) == "created"
+
+    # In the backup, all units are held by orders that are cancelled afterwards. User 12 will
+    # order again, and user 13 is in the middle of a checkout that will be rejected.
+    assert show.check_out(10, {"cups-1": 1}).isdigit()
+    assert show.check_out(11, {"tea-1": 1}).isdigit()
+    assert shop.post(show.sessions[12], "/checkout", cart="cart-0", address="x",
+                     items="cups-1:1").isdigit()
+    assert operate(node, "STOCK.RESERVE", "cups-1", 13, 1, "13-cart-1/1",
+                   "NOTE", "13-cart-1")[0] == "reserved"
+    backup = cluster.directory / "backup"
+    back_up(cluster.nodes["n1"], backup)
+    assert show.check_out(13, {"cups-1": 1, "tea-1": 1}) == "no: tea-1 soldout"
+    shop.sql("UPDATE deadlines JOIN order_lines USING (sale, reservation) SET due_at = 0")
+    eventually(lambda: shop.numbers("SELECT state, count(*) FROM deadlines GROUP BY state")
+               == {"done": 4}, PATIENCE, "the cancellations")
+
+    operate(node, "STOCK.REFILL", "cups-1", 1, "more")
+    for user in (12, 14, 15, 16):
+        assert show.check_out(user, {"cups-1": 1}).isdigit()
+        assert show.pay(user) == {"cups-1": "paid"}
+    assert show.check_out(17, {"tea-1": 1}).isdigit()
+
+    def await_refills(count):
+        eventually(lambda: shop.sql(f"SELECT 1 FROM loans WHERE refilled = {count}"),
+                   PATIENCE, "the refill")
+
+    await_refills(1)
+    eventually(lambda: len(shop.sql("SELECT 1 FROM order_lines WHERE state = 'paid'")) == 4,
+               PATIENCE, "the payments")
+    for one in cluster.nodes.values():
+        one.kill()
+    with ThreadPoolExecutor(1) as threads:
+        payment = threads.submit(show.pay, 17)
+        eventually(lambda: shop.sql("SELECT 1 FROM order_lines WHERE order_id = '17-cart-1'"
+                                    " AND is_report_due"), PATIENCE, "the charge")
+        restore(cluster, shop.database, backup)
+        cluster.start().wait_settled()
+        assert payment.result() == {"tea-1": "paid"}
+
+    # Apps repeat their payments before staff have done anything. The refill is lost.
+    node = cluster.nodes["n2"]
+    for user in (12, 14, 15):
+        assert show.pay(user) == {"cups-1": "paid"}
+    assert show.manage("restored") == "not recorded: 16-cart-1 cups-1"
+    operate(node, "STOCK.REFILL", "cups-1", 1, "more")
+    assert show.manage("restored") == "reported"
+    for sale in PRICES:
+        assert shop.post(show.sessions[10], "/checkout", cart="cart-2", address="x",
+                         items=f"{sale}:1") == f"no: {sale} soldout"
+
+    # The shop has booked the refill twice, and staff undo that as the guide says.
+    await_refills(2)
+    shop.sql("UPDATE products SET stock = stock + 1 WHERE sku = 'cups';"
+             "UPDATE loans SET refilled = refilled - 1 WHERE id = 'cups-1'")
+    for sale in PRICES:
+        assert show.manage("close", id=sale) == "closing"
+    eventually(lambda: not shop.sql("SELECT id FROM loans WHERE state = 'open'"), PATIENCE, "ends")
+    assert shop.numbers("SELECT sku, stock FROM products") == {"cups": STOCK - 4, "tea": STOCK - 1}
+    eventually(lambda: shop.numbers("SELECT state, count(*) FROM order_lines GROUP BY state")
+               == {"paid": 5, "ended": 3}, PATIENCE, "the events")
+    wait_for_lag(cluster.nodes.values())
+    assert shop.reconcile() == []
+
+
 def test_the_queue_sends_nothing_to_a_broker_with_a_wrong_certificate(directory):
     java = compile_shop(directory, QUEUE_TOOL)[:-1]
     cert, key = certificate(directory, "broker")

@@ -1,5 +1,6 @@
 package shop;
 
+import java.util.ArrayList;
 import java.util.List;
 import shop.Database.Row;
 
@@ -201,14 +202,20 @@ public final class Books {
                 sale, order);
     }
 
-    /** After a restore, has the payments and cancellations of the running sales sent again. */
-    void repeatReports() {
+    /**
+     * After a restore, has the payments and cancellations of the running sales sent again. Returns
+     * all lines to report, including those that another process goes on to report first.
+     */
+    public List<Row> repeatReports() {
+        List<Row> lines = new ArrayList<>();
         db.transaction(() -> {
             db.update("UPDATE order_lines l JOIN orders o ON o.id = order_id JOIN loans s"
                     + " ON s.id = sale SET is_report_due = 1 WHERE s.state = 'open'"
                     + " AND charged_at IS NOT NULL AND l.state <> 'refunded'");
             db.update("UPDATE deadlines d JOIN loans s ON s.id = sale SET d.state = 'ended'"
                     + " WHERE s.state = 'open' AND d.state = 'done'");
+            lines.addAll(dueReports());
         });
+        return lines;
     }
 }

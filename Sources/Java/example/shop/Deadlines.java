@@ -35,8 +35,14 @@ public final class Deadlines {
         return db.query("SELECT sale, reservation FROM deadlines WHERE state = 'ended'");
     }
 
-    /** Has the reservation cancelled, because its money has gone back. */
-    void end(String sale, String reservation) {
+    /** A sale's reservations that nobody can pay any more, whether cancelled already or not. */
+    public List<Row> ended(String sale) {
+        return db.query("SELECT sale, reservation FROM deadlines WHERE sale = ?"
+                + " AND state IN ('ended', 'done')", sale);
+    }
+
+    /** Has the reservation cancelled, because its cart is rejected or its money has gone back. */
+    public void end(String sale, String reservation) {
         db.update("INSERT INTO deadlines VALUES (?, ?, 0, 'ended')"
                 + " ON DUPLICATE KEY UPDATE state = 'ended'", sale, reservation);
     }

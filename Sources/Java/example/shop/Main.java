@@ -97,11 +97,7 @@ public final class Main {
             return "booked";
         });
         web.route("/staff/close", form -> edge.pools.close(loans.find(form.id("id"))));
-        web.route("/staff/restored", form -> {
-            books.repeatReports();
-            books.dueReports().forEach(edge.payments::report);
-            return "reported";
-        });
+        web.route("/staff/restored", form -> edge.payments.reportAgain());
         web.listen(port);
     }
 

@@ -12,10 +12,12 @@ import shop.*;
 public final class Buyers {
     private final Downpour client;
     private final Books books;
+    private final Deadlines deadlines;
 
-    Buyers(Downpour client, Books books) {
+    Buyers(Downpour client, Books books, Deadlines deadlines) {
         this.client = client;
         this.books = books;
+        this.deadlines = deadlines;
     }
 
     public String grab(String rain, String user, String tap) {
@@ -41,9 +43,12 @@ public final class Buyers {
             return books.addOrder(order, user, address, lines);
         } catch (Rejected rejected) {
             // What an earlier attempt has made into an order stays.
-            lines.stream().filter(line -> line.reservation != null && !books.isOrdered(line))
-                    .forEach(line ->
-                            call(orderCancel(line.reservation).unpaid(OrderCancelCall.Unpaid.NO)));
+            for (Books.Line line : lines) {
+                if (line.reservation != null && !books.isOrdered(line)) {
+                    call(orderCancel(line.reservation).unpaid(OrderCancelCall.Unpaid.NO));
+                    deadlines.end(line.sale, line.reservation);
+                }
+            }
             throw rejected;
         }
     }

@@ -27,7 +27,7 @@ public final class Edge {
         this.books = books;
         this.deadlines = deadlines;
         pools = new Pools(client, db, loans);
-        buyers = new Buyers(client, books);
+        buyers = new Buyers(client, books, deadlines);
         payments = new Payments(client, books, loans, deadlines);
         bookkeeper = new Bookkeeper(client, db, books, loans, deadlines);
     }

@@ -4,11 +4,16 @@ import static downpour.client.Commands.*;
 
 import downpour.client.*;
 import downpour.client.Replies.*;
+import java.util.ArrayList;
+import java.util.List;
 import shop.*;
 import shop.Database.Row;
 
 /** Ends reservations: by the payment that the shop has taken, or by its deadline. */
 public final class Payments {
+    /** UNRECORDED: the line is paid, and may be shipped, but the sale does not count its units. */
+    private enum Result { PAID, REFUNDED, UNRECORDED }
+
     private final Downpour client;
     private final Books books;
     private final Loans loans;
@@ -23,13 +28,30 @@ public final class Payments {
 
     /** Reports a line that the shop has charged. It may be repeated. */
     public String report(Row line) {
-        boolean hasBought = !line.text("state").equals("refunded")
-                && pay(line, line.text("reservation"));
-        books.reported(line.text("sale"), line.text("order_id"));
-        return line.text("sale") + (hasBought ? " paid" : " refunded");
+        return line.text("sale") + (settle(line) == Result.REFUNDED ? " refunded" : " paid");
     }
 
-    private boolean pay(Row line, String reservation) {
+    /** Repeats what a restore has lost, and names the paid lines that their sales do not take. */
+    public String reportAgain() {
+        List<Row> lines = books.repeatReports();
+        deadlines.endOverdue().forEach(this::cancel);
+        List<String> unrecorded = new ArrayList<>();
+        for (Row line : lines) {
+            if (settle(line) == Result.UNRECORDED) {
+                unrecorded.add("not recorded: " + line.text("order_id") + " " + line.text("sale"));
+            }
+        }
+        return unrecorded.isEmpty() ? "reported" : String.join("\n", unrecorded);
+    }
+
+    private Result settle(Row line) {
+        Result result = line.text("state").equals("refunded")
+                ? Result.REFUNDED : pay(line, line.text("reservation"));
+        books.reported(line.text("sale"), line.text("order_id"));
+        return result;
+    }
+
+    private Result pay(Row line, String reservation) {
         long goods = line.number("goods_fen"), charged = goods + line.number("postage_fen");
         try {
             OrderPayReply reply = client.call(
@@ -38,27 +60,28 @@ public final class Payments {
                 case PAID:
                 case LATE:
                 case REPEAT:
-                    return true;
+                    return Result.PAID;
                 case REFUND:
-                    // The event refund.due follows.
-                    return false;
+                    // The event refund.due follows. It takes nothing back from a paid line.
+                    return line.text("state").equals("paid") ? Result.UNRECORDED : Result.REFUNDED;
                 default:
                     throw new IllegalStateException("unknown outcome " + reply.reply());
             }
         } catch (DownpourException error) {
             if (error.code().equals("NOORDER")) {
-                return reserveAgain(line, reservation);
+                return reserveAgain(line, reservation, true);
             } else if (!error.code().equals("MISMATCH")) {
                 throw error;
             }
             // Either this payment is recorded with another amount, or nothing is recorded.
             Order order = client.call(orderInfo(reservation));
-            return line.text("order_id").equals(order.payment()) || giveUp(line, reservation);
+            return line.text("order_id").equals(order.payment())
+                    ? Result.PAID : giveUp(line, reservation);
         }
     }
 
     /** A restore has lost the reservation. The new one has no note, and so gets no deadline. */
-    private boolean reserveAgain(Row line, String lost) {
+    private Result reserveAgain(Row line, String lost, boolean isFirstTry) {
         Reservation reply;
         try {
             reply = client.call(
@@ -68,7 +91,7 @@ public final class Payments {
             if (!error.code().equals("NOSTOCK")) {
                 throw error;
             }
-            return loans.sellWithoutSale(line) || giveUp(line, lost);
+            return loans.sellWithoutSale(line) ? Result.PAID : giveUp(line, lost);
         }
         switch (reply.outcome()) {
             case RESERVED:
@@ -76,6 +99,14 @@ public final class Payments {
             case ENDED:
                 books.replace(line.text("sale"), lost, reply.order());
                 return pay(line, reply.order());
+            case SOLDOUT:
+            case LIMIT:
+                if (!isFirstTry) {
+                    return giveUp(line, lost);
+                }
+                // The restore has also revived the orders that were cancelled after the backup.
+                deadlines.ended(line.text("sale")).forEach(this::cancel);
+                return reserveAgain(line, lost, false);
             case PAUSED:
             case EARLY:
             case LOST:
@@ -85,10 +116,11 @@ public final class Payments {
         }
     }
 
-    /** No event will come, so the money goes back now. True if the line is paid after all. */
-    private boolean giveUp(Row line, String reservation) {
-        return !books.refund(line.text("sale"), reservation, line.text("order_id"),
+    /** No event will come, so the money goes back now, unless the line is paid already. */
+    private Result giveUp(Row line, String reservation) {
+        boolean isRefunded = books.refund(line.text("sale"), reservation, line.text("order_id"),
                 line.number("goods_fen") + line.number("postage_fen"));
+        return isRefunded ? Result.REFUNDED : Result.UNRECORDED;
     }
 
     /** Cancels a reservation whose deadline has ended, so that no payment can follow. */
