@@ -11,9 +11,9 @@ extension Declaration {
         Declaration("EVENTS.READ", .store, [.id("group")], options: [.number("count", 1, 1000),
                 .number("wait", 0, 30000), .number("lease", 1, 3600000), .text("start"),
                 .text("counted"), .text("types"), .number("attempts", 0, 1000000), .number("since",
-                0, .max)]),
+                0, .max), .text("after")]),
         Declaration("EVENTS.SET", .store, [.id("group")], options: [.text("types"),
-                .number("attempts", 0, 1000000), .text("start"), .text("narrow")]),
+                .number("attempts", 0, 1000000), .text("start"), .text("narrow"), .text("after")]),
         Declaration("GIFT.LIST", .read, [], options: [.label("region")]),
         Declaration("GIFT.SEND", .message, [.id("room"), .user("user"), .id("gift"),
                 .number("count", 1, 100000), .request("request")], options:

@@ -1,4 +1,5 @@
 import EdgeTypes
+import EventDelivery
 import Testing
 
 @testable import EdgeStores
@@ -30,7 +31,7 @@ struct EventRetentionTests {
         let groups = try EventGroups(store.url)
         let read = try groups.read("g", count: 10, leaseMs: 1, skipsHistory: false, nowMs: 0)
         #expect(try prune(store) == all)
-        let entries = read.deliveries.prefix(4).compactMap { EventGroups.entry(of: $0.id[...]) }
+        let entries = read.deliveries.prefix(4).map(\.entry)
         #expect(try groups.acknowledge("g", entries: entries) == 4)
         #expect(try prune(store) == all - 4)
         try store.run("INSERT INTO sinks (name, sender) VALUES ('s', '')")

@@ -197,9 +197,9 @@ public final class Commands {
         }
 
         /** The values of AFTER. */
-        public enum After { COMMIT, STORE }
+        public enum After { STORE, COMMIT }
 
-        /** Sets AFTER. */
+        /** The group's AFTER, if this read creates it or adds a type. */
         public EventsReadCall after(EventsReadCall.After after) {
             return new EventsReadCall(with(9, Check.choice("EVENTS.READ", "after", after)));
         }
@@ -254,9 +254,9 @@ public final class Commands {
         }
 
         /** The values of AFTER. */
-        public enum After { COMMIT, STORE }
+        public enum After { STORE, COMMIT }
 
-        /** Sets AFTER. */
+        /** When it gets an event: once that is stored, as at first, or once it is committed. */
         public EventsSetCall after(EventsSetCall.After after) {
             return new EventsSetCall(with(5, Check.choice("EVENTS.SET", "after", after)));
         }
