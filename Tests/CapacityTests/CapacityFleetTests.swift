@@ -184,7 +184,7 @@ struct CapacityFleetTests {
         func seconds(_ after: String) throws -> Double {
             let scenario = try scenario(
                 "store: {rows: 10}", "consumers: {events: 1M, after: \(after)}")
-            let settlement = scenario.run(seed: 1, calibration: calibration).settlement
+            let settlement = run(scenario).settlement
             return try #require(settlement.consumersSeconds)
         }
         #expect(try seconds("store") > 100 && seconds("commit") < 1)
