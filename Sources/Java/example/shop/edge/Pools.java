@@ -33,7 +33,7 @@ public final class Pools {
                             .closes("+" + loan.number("seconds") + "s")
                             .request(loan.text("request"))
                     : stockCreate(id, loan.number("units")).price(loan.number("fen")).limit(5)
-                            .hold(loan.number("seconds") + SPARE_SECONDS)
+                            .hold((loan.number("seconds") + SPARE_SECONDS) + "s")
                             .request(loan.text("request")));
         } catch (DownpourException | IllegalArgumentException error) {
             // After any other error the pool may exist, so the loan stays out.
