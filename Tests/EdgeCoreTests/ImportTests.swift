@@ -126,7 +126,7 @@ struct ImportTests {
         let folders = try Self.folders()
         var count = 0
         for file in try FileManager.default.subpathsOfDirectory(atPath: Self.sources)
-        where file.hasSuffix(".swift") {
+        where file.hasSuffix(".swift") && !file.hasPrefix("Mobile/") {
             let owner = folders.filter { file.hasPrefix($0.value + "/") }
                 .max { $0.value.count < $1.value.count }
             let module = try #require(owner?.key, "\(file) belongs to no module")

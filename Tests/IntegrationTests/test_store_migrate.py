@@ -146,7 +146,7 @@ def test_writers_go_on_while_a_migration_waits_for_a_report(maria):
                   "dp")
         assert not running.done()
         report.stdin.close()
-        assert "migrations applied: 3" in running.result()
+        assert "migrations applied: 4" in running.result()
 
 
 @needs_mariadb

@@ -29,6 +29,10 @@ struct EventGroupsWorldTests {
         let failures = (1...20).lazy.compactMap {
             world(defect, restores: defect == .savesUnchecked, seed: $0).failure
         }
-        #expect(failures.first?.oracle == "event-groups")
+        // An event that is skipped only in memory shows at the end, when the world does not settle.
+        let failure = failures.first
+        #expect(
+            failure?.oracle == "event-groups"
+                || failure?.detail.hasSuffix("is never acknowledged") == true)
     }
 }

@@ -99,6 +99,13 @@ actor MemorySinkDesk: SinkDesk {
     func assign(_ seen: SinkRow, to sender: String?, nowMs: UnixMs) async -> Bool {
         // A silent sender's seat ends by itself.
         guard sender == own.node else { return true }
+        if seen.seat == 0 {
+            // `downpour outbox drop` must see a sender, but a store that hangs must not stop one.
+            await show(own.health, isSending: true, nowMs: nowMs)
+            for _ in 0..<50 where background != nil {
+                try? await Task.sleep(for: .milliseconds(10))
+            }
+        }
         if own.seat == nil { (seatedAt, own.partitions) = (.now, []) }
         own.seat = seen.seat
         announce()

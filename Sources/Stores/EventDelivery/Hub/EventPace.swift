@@ -10,6 +10,10 @@ enum EventPace {
     static let watcherMs: Int64 = 6_000
     /// How long a read waits for a silent node before it goes on with the others.
     static let peerPatienceMs: Int64 = 1_000
+    /// How long a short page waits for the events of other nodes.
+    static let fillingMs: Int64 = 200
+    /// How long a node holds back the first pages of a queue, until it has loaded all its shards.
+    static let openingMs: Int64 = 1_000
     /// How long a page that is late can still be used.
     static let pullMs: Int64 = 10_000
     /// How long an acknowledgement waits for its shard to have a primary.

@@ -18,6 +18,10 @@ package final class EventRead {
     fileprivate var pullsUntilMs: Int64 = 0
     /// True once it has found that there are no events yet.
     fileprivate var hasWaited = false
+    /// Its page so far, the nodes that have given to it, and how long it waits for the others.
+    fileprivate var events: [DeliveredEvent] = []
+    fileprivate var givers: Set<Int> = []
+    fileprivate var fillsUntilMs = Int64.max
     /// Nil once it has ended.
     fileprivate var then: ((Outcome) -> Void)?
 
@@ -29,7 +33,9 @@ package final class EventRead {
         self.then = then
     }
 
-    fileprivate func end(_ outcome: Outcome) { then.take()?(outcome) }
+    fileprivate func end(_ outcome: Outcome) {
+        then.take()?(events.isEmpty ? outcome : .events(events))
+    }
 }
 
 /// A node's readers. They never poll: each node says when it has events, and a read then pulls a page.
@@ -179,20 +185,23 @@ final class EventReaders {
 
     private func advance(_ read: EventRead, _ watch: Watch, _ terms: QueueTerms) {
         let nowMs = nowMs
+        guard nowMs < read.fillsUntilMs else { return read.end(.events([])) }
         guard read.pullsUntilMs <= nowMs else { return }
+        let sources = watch.sources.filter { !read.givers.contains($0.key) }
         let hasPatience = nowMs < read.deadlineMs + EventPace.storePatienceMs
-        let ready = watch.sources.filter { $0.value.supply == .ready && !$0.value.isPulled }.keys
+        let ready = sources.filter { $0.value.supply == .ready && !$0.value.isPulled }.keys
             .sorted()
         if hasPatience, let node = ready.first(where: { $0 >= watch.nextNode }) ?? ready.first {
             guard let page = read.page else { return read.end(.events([])) }
             return pull(page, for: read, from: node, watch, terms)
         }
-        let mayHaveEvents = watch.sources.values.contains { source in
+        let mayHaveEvents = sources.values.contains { source in
             let isRecent = nowMs - source.sinceMs < EventPace.peerPatienceMs
             return source.supply == .loading
                 || (isRecent && (source.supply == nil || source.isPulled))
         }
         if !mayHaveEvents { read.hasWaited = true }
+        guard read.events.isEmpty else { return mayHaveEvents ? () : read.end(.events([])) }
         guard nowMs >= read.deadlineMs, read.page == nil || !(mayHaveEvents && hasPatience) else {
             return
         }
@@ -209,13 +218,25 @@ final class EventReaders {
         watch.sources[node] = Source(supply: .ready, sinceMs: nowMs, isPulled: true)
         (watch.nextNode, read.pullsUntilMs) = (node + 1, nowMs + EventPace.peerPatienceMs)
         let request = EventMessage.Body.pull(
-            watch.interest, count: page.count, leaseMs: page.leaseMs)
+            watch.interest, count: page.count - read.events.count, leaseMs: page.leaseMs)
         post.ask(request, terms, of: node, withinMs: EventPace.pullMs) { [unowned self] reply in
             guard case .page(let events, let supply)? = reply else { return }
             note(supply, of: node, in: watch)
             read.pullsUntilMs = 0
             guard !events.isEmpty else { return }
-            if read.then == nil { giveBack(events, terms) } else { read.end(.events(events)) }
+            // A page that is late may no longer fit.
+            guard read.then != nil, read.events.count + events.count <= page.count else {
+                return giveBack(events, terms)
+            }
+            read.events += events
+            read.givers.insert(node)
+            // Unless the reader is in a hurry, or a last attempt may have to come alone, the other
+            // nodes fill the page.
+            let bytes = read.events.reduce(0) { $0 + $1.json.utf8.count }
+            guard !terms.isEarly, terms.attemptLimit == nil, read.events.count < page.count,
+                bytes < QueueLimits.pageBytes / 4
+            else { return read.end(.events([])) }
+            read.fillsUntilMs = min(read.fillsUntilMs, nowMs + EventPace.fillingMs)
         }
     }
 

@@ -45,12 +45,8 @@ extension EventDispatcher {
         if has(queue.available) || has(queue.behind),
             queue.room(for: interest, deadLimit: settings.deadLimit) > 0
         {
+            if has(queue.available) { return awaitsFullPage(queue) ? .loading : .ready }
             supply = awaiting(queue.fetching)
-            // A group that waits for the store anyway gets a full page, with the older events too.
-            let fillsPage =
-                !queue.terms.isEarly && has(queue.behind) && queue.buffered.isEmpty
-                && supply == .loading
-            if has(queue.available), !fillsPage { return .ready }
         }
         if queue.terms.name.isSink {
             return max(supply, has(queue.opened) ? .retrying : .empty)
@@ -66,6 +62,18 @@ extension EventDispatcher {
         let isLoading = !queue.unloaded.isEmpty && !queue.syncing.isStuck(nowMs: nowMs)
         if isLoading || has(queue.unusable) { supply = max(supply, awaiting(queue.syncing)) }
         return supply
+    }
+
+    /// A group that waits for the store anyway gets its older events in the same page, and when it is
+    /// new here, those of all shards.
+    private func awaitsFullPage(_ queue: QueueState) -> Bool {
+        guard !queue.terms.isEarly, !queue.terms.name.isSink, !queue.fetching.isStuck(nowMs: nowMs)
+        else { return false }
+        guard nowMs < queue.addedMs + EventPace.openingMs else {
+            return !queue.behind.isEmpty && queue.buffered.isEmpty
+        }
+        return !(queue.behind.isEmpty && queue.unusable.isEmpty)
+            && queue.bufferedCount < EventFetch.count
     }
 
     /// An event that a cursor has not passed.

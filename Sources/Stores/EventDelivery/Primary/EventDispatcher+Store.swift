@@ -117,9 +117,7 @@ extension EventDispatcher {
             !queue.behind.isEmpty || !queue.wantedTexts.isEmpty
         else { return }
         let watched = queue.watchers.reduce(Partitions()) { $0.union($1.interest.partitions) }
-        let buffered = queue.buffered.all.reduce(0) {
-            $0 + (queue.cursor($1).fetched?.events.count ?? 0)
-        }
+        let buffered = queue.bufferedCount
         var ranges: [EntryRange] = []
         for shard in queue.behind.all(from: queue.nextFetchedShard)
         where watched.has(shard) && buffered < 2 * EventFetch.count {

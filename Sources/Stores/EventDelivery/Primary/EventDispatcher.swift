@@ -64,7 +64,7 @@ final class EventDispatcher {
     /// Adds a queue, or changes it.
     func adopt(_ terms: QueueTerms) {
         if byName[terms.name]?.terms.incarnation != terms.incarnation { remove(terms.name) }
-        let queue = byName[terms.name] ?? QueueState(terms)
+        let queue = byName[terms.name] ?? QueueState(terms, nowMs: nowMs)
         if byName.updateValue(queue, forKey: terms.name) == nil { queues.append(queue) }
         let before = exchange(&queue.terms, with: terms)
         let unwritten = EventTypes(EventType.extras.filter { !settings.written.admits($0) })

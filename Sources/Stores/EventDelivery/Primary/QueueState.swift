@@ -33,6 +33,7 @@ final class QueueState {
     /// The types that it takes from the ring: those of its terms that this node's store would get too,
     /// and wins if it takes them.
     var ringTypes: EventTypes = []
+    let addedMs: Int64
     var isDropped = false
     private(set) var cursors: [ShardID: QueueCursor] = [:]
     var watchers: [Watcher] = []
@@ -66,13 +67,21 @@ final class QueueState {
     /// True while the dispatcher has to look at the queue's watchers and jobs.
     var needsTurn = false
 
-    init(_ terms: QueueTerms) { self.terms = terms }
+    init(_ terms: QueueTerms, nowMs: Int64) {
+        self.terms = terms
+        addedMs = nowMs
+    }
 
     func cursor(_ shard: ShardID) -> QueueCursor {
         if let cursor = cursors[shard] { return cursor }
         let cursor = QueueCursor(shard)
         cursors[shard] = cursor
         return cursor
+    }
+
+    /// The events that were read from the store, and not delivered yet.
+    var bufferedCount: Int {
+        buffered.all.reduce(0) { $0 + (cursor($1).fetched?.events.count ?? 0) }
     }
 
     var deadCount: Int { cursors.values.reduce(0) { $0 + ($1.isLoaded ? $1.deadCount : 0) } }
