@@ -66,10 +66,15 @@ enum AdminSinks {
     ) async throws -> Done {
         let id = try context.parameters.require("id")
         let sink = try context.parameters.require("sink").removingPercentEncoding ?? ""
-        guard try await withCatalog(runner, { try body($0, id, sink) }) == true else {
-            throw AdminProblem(
-                status: .notFound, code: "not-found",
-                detail: "\(id) is neither a retry nor a dead letter of \(sink)")
+        let end = ContinuousClock.now + .seconds(3)
+        while try await withCatalog(runner, { try body($0, id, sink) }) != true {
+            // An event that has just failed gets its row a moment later.
+            guard ContinuousClock.now < end, await runner.isDeliveredFromMemory(sink) else {
+                throw AdminProblem(
+                    status: .notFound, code: "not-found",
+                    detail: "\(id) is neither a retry nor a dead letter of \(sink)")
+            }
+            try await Task.sleep(for: .milliseconds(200))
         }
         await runner.announceEventChange(of: sink)
         return Done()

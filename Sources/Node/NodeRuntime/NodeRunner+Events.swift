@@ -47,6 +47,14 @@ extension NodeRunner {
         await sinks.start { spoken() >= ProtocolVersion.eventPartitions }
     }
 
+    /// True if a group or a sink has this name, and the nodes save its progress lazily.
+    package func isDeliveredFromMemory(_ name: String) async -> Bool {
+        let isKnown: Bool? = await eventService?.call { hub, done in
+            done(hub.terms(of: .group(name)) != nil || hub.terms(of: .sink(name)) != nil)
+        }
+        return isKnown == true
+    }
+
     /// Tells the primaries that an operator has changed a queue's rows in the store, or that an erasure
     /// has changed texts there. They would otherwise notice within seconds.
     package func announceEventChange(of name: String? = nil) async {
