@@ -60,7 +60,7 @@ def test_the_store_shows_its_new_schema_only_with_the_new_protocol(directory, st
     assert node.stop() == 0
     del node.options[-2:]
     node.start()
-    eventually(lambda: shown() == 19)
+    eventually(lambda: shown() == 20)
     assert versions(node, directory / "after") == (2, 19)
 
 
