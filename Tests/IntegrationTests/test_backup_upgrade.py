@@ -58,10 +58,15 @@ def test_the_store_shows_its_new_schema_only_with_the_new_protocol(directory, st
     eventually(lambda: shown() == 18)
     assert versions(node, directory / "last") == (2, 18)
     assert node.stop() == 0
+    node.options[-1] = 24
+    node.start()
+    eventually(lambda: shown() == 19)
+    assert versions(node, directory / "released") == (2, 19)
+    assert node.stop() == 0
     del node.options[-2:]
     node.start()
     eventually(lambda: shown() == 20)
-    assert versions(node, directory / "after") == (2, 19)
+    assert versions(node, directory / "after") == (2, 20)
 
 
 @pytest.mark.long

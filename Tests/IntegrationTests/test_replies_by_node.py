@@ -32,7 +32,7 @@ ABOUT_ONE_NODE = {
         postBackupIdResume""",
     "its part of a route that is compared": """postNodeBalance postNodeCommitted postNodeHoldings
         postNodeStop""",
-    "its way to the providers": "getProvidersProbe",
+    "its way to the providers": "getProvidersProbe postProvidersRetry",
     "one of its connections": """AUTH HELLO RESET QUIT SELECT CLIENT PING ECHO MULTI EXEC DISCARD
         WATCH UNWATCH READONLY READWRITE""",
     "its executable, as Redis clients ask about it": "COMMAND CONFIG ROLE CLUSTER",

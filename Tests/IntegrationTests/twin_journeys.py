@@ -303,6 +303,7 @@ def shows(ask: Asker) -> None:
     for verb in "Pause", "Resume":
         ask("getShowsIdPlan", id="live~", action=verb.lower(), ignoring=("suggestedShift",))
         ask(f"postShowsId{verb}", id="live~")
+        ask("getShowsIdPause", id="live~")
         ask("getShows", **today())
     ask.error("postShowsIdPause", id="none~")
     path = ask("getStore")["sqlite"]
@@ -334,6 +335,9 @@ def staff(ask: Asker) -> None:
         ask(f"postApprovalsId{verdict}", id=approval["id"], reason="seen")
     ask("postSessionEnd", headers=fay)
     ask("getActions", until=has("actions"))
+    ask("postPrizesSet", prize="cup~", fen=900)
+    ask("getPrizes", until=has("prizes"))
+    ask("getDaysDay", day=time.strftime("%Y-%m-%d", time.gmtime(time.time() - 2 * 86_400)))
 
 
 def cluster(ask: Asker) -> None:
