@@ -526,7 +526,7 @@ targets += layer(
         test(
             "SimulatorTests", uses: "Strictness", "Simulator", "EdgeMachine", "EdgeReconciler",
             "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
-            "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "TestRun"),
+            "EdgeCluster", "EdgeReplica", "EdgeMemory", "EdgeTypes", "Rooms", "TestRun"),
     ],
     others: [
         module(
