@@ -1,6 +1,7 @@
 """Events leave from the nodes' memory, and `AFTER commit` waits for no database."""
 
 import json
+import socket
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -170,10 +171,11 @@ def test_a_waiting_read_ends_with_its_connection(start_node):
     with node.resp() as connection:
         connection.call("EVENTS.SET g AFTER commit")
         for number in range(5):
-            with node.resp() as gone:
-                gone.send(encode("PING"))
+            # The node sees the same as from a client that closes, but this one can see the read end.
+            with node.resp(timeout=20) as gone:
                 gone.send(encode("EVENTS.READ", "g", "WAIT", 30_000, "LEASE", 3_600_000))
-                assert gone.read() == "PONG"
+                gone.socket.shutdown(socket.SHUT_WR)
+                assert gone.read() == []
             fire(node, f"t{number}")
             [(_, text)] = insist(connection, "EVENTS.READ", "g", "WAIT", 20_000, "COUNTED", "yes")
             event = json.loads(text)
