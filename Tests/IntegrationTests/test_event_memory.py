@@ -171,7 +171,7 @@ def test_a_waiting_read_ends_with_its_connection(start_node):
     with node.resp() as connection:
         connection.call("EVENTS.SET g AFTER commit")
         for number in range(5):
-            # The node sees the same as from a client that closes, but this one can see the read end.
+            # The node sees what it sees of a client that closes, but this one gets the reply.
             with node.resp(timeout=20) as gone:
                 gone.send(encode("EVENTS.READ", "g", "WAIT", 30_000, "LEASE", 3_600_000))
                 gone.socket.shutdown(socket.SHUT_WR)
