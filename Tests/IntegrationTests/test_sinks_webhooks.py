@@ -111,13 +111,19 @@ def test_an_event_keeps_its_attempts_among_thousands_of_retries(start_node, rece
     fire(node, "first")
     receiver.wait_for(["first"])
     assert node.stop() == 0
+    node.env = {"DOWNPOUR_WEBHOOKS": f"other {receiver.url} {receiver.secret} events=order.paid"}
+    fire(node.start(), *(f"old{number}" for number in range(6_000)))
     with closing(sqlite3.connect(node.data / "store.sqlite")) as store, store:
-        store.executemany(
+        eventually(lambda: store.execute("SELECT count(*) FROM outbox").fetchone() == (6_001,))
+        assert node.stop() == 0
+        store.execute(
             "INSERT INTO sink_retries (name, entry_id, type, subject, happened_at, body, attempts,"
             " rejections, reason, due_at, failed_at)"
-            " VALUES (?, ?, 'x', ?, 1, ?, 5, 5, '500', 0, 1)",
-            [(SHOP, (1 << 40) + number, f"old{number}", json.dumps({"subject": f"old{number}"}))
-             for number in range(6_000)])
+            " SELECT ?, entry_id, type, subject, 1, json_object('subject', subject), 5, 5, '500',"
+            " 0, 1 FROM outbox WHERE subject <> 'first'", [SHOP])
+        store.execute(
+            "REPLACE INTO sink_positions SELECT ?, shard, sequence FROM watermarks", [SHOP])
+    node.env = receiver.env
     failed = set()
 
     def reply(event):
