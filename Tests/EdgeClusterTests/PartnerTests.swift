@@ -291,7 +291,7 @@ struct PartnerTests {
         #expect(node.outputs.contains(.lost(id(2))))
     }
 
-    @Test("a node on the smaller side waits, although it hears half of its partners")
+    @Test("a node on the smaller side waits, although half of its partners reply")
     func smallerSide() {
         var node = seventh(partners: [1, 2])
         node.answering = [1]

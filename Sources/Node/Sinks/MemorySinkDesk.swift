@@ -8,7 +8,7 @@ import EventRuntime
 actor MemorySinkDesk: SinkDesk {
     private typealias Settings = (filter: EventFilter, isEarly: Bool)
 
-    /// A new sender waits this long for the others to hear of it, and for it to hear of them.
+    /// A new sender waits this long, so that it and the others receive each other's announcements.
     private static let settlingTime = Duration.milliseconds(600)
     /// How often `downpour outbox` is shown figures that have not changed.
     private static let showingTime = Duration.seconds(10)

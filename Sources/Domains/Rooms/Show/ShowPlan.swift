@@ -23,7 +23,7 @@ public struct ShowPlan: Sendable {
         public var leftMs: UnixMs?
         /// The pools that it has replaced, if they were read.
         public var predecessors: [PoolName] = []
-        /// False if whoever resumes the show may not resume or shift it.
+        /// False if the person who resumes the show may not resume or shift it.
         public var isInReach = true
 
         public init(_ name: PoolName) { self.name = name }

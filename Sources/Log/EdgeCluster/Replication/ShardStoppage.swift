@@ -65,7 +65,7 @@ extension ShardStoppage.Reason {
             )
         case .noLease:
             (
-                "their primary hears \(names), but gets no lease from there",
+                "their primary receives heartbeats from \(names), but no lease",
                 "see whether \(names) waits for the arbiter; otherwise check the network to it"
             )
         case .diskFailed:

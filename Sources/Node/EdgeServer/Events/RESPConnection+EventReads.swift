@@ -3,7 +3,7 @@ import EdgeMachine
 import EdgeTypes
 import NIOCore
 
-/// Ends the `EVENTS.READ` of a client that hangs up, so that it leases no event to nobody.
+/// Ends the `EVENTS.READ` of a client that hangs up, so that the read leases no more events.
 extension RESPConnection {
     /// Runs a read that has a `WAIT`. Call it before the command is counted as sent.
     func readEvents(from feed: EventFeed, _ arguments: CommandArguments) {
