@@ -69,7 +69,10 @@ def tile(tab, label):
 
 
 def go(tab, view):
-    tab.get_by_role("navigation").get_by_role("link", name=view).click()
+    """Returns once the former view is gone."""
+    link = tab.get_by_role("navigation").get_by_role("link", name=view)
+    link.click()
+    expect(link).to_have_attribute("aria-current", "page")
 
 
 def fill(tab, fields):

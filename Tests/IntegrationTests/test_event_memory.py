@@ -91,7 +91,9 @@ def test_a_cluster_delivers_while_its_store_is_locked_and_a_node_dies(directory,
         early = take(reader, "early", 50)
         assert users(early) == sorted(buyers + winners)
         eventually(lambda: standing(third, "early")["lagMs"] == 0)
-        eventually(lambda: standing(third, "stored")["lagMs"] > 500)
+        # A failover may repeat what was acknowledged in the last two seconds.
+        lag_ms = standing(third, "stored")["lagMs"]
+        eventually(lambda: standing(third, "stored")["lagMs"] > lag_ms + 2000)
         assert standing(third, "early")["after"] == "commit"
         assert page(reader, "stored") == {}
 
