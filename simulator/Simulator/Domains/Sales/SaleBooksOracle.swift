@@ -217,16 +217,19 @@ final class SaleBooksOracle: Oracle {
         }
         guard sold == shown("sold") else { return fail("events have sold \(sold)") }
         // Before an upgrade, refills, resolutions and totals may have no events.
-        guard !world.scenario.isUpgraded else { return }
-        guard books.refilled[sku] ?? 0 == sale.refilled else {
+        let isUpgraded = world.scenario.isUpgraded
+        guard isUpgraded || books.refilled[sku] ?? 0 == sale.refilled else {
             return fail("\(sale.refilled) units were refilled, and events say otherwise")
         }
+        if isUpgraded, books.totals[sku] == nil { return }
         // A refund may come after the totals.
         guard let totals = books.totals[sku], totals.count == 1,
             (sold...sold + restocked).contains(totals[0][0])
         else { return fail("\(sold) are sold, but stock.closed says \(books.totals[sku] ?? [])") }
         let returned = books.returned[sku] ?? 0
-        if returned != units - sold || shown("quarantined") != 0 {
+        // Only restocked units are ever resolved here.
+        let unseen = isUpgraded ? restocked : 0
+        if !(returned...returned + unseen).contains(units - sold) || shown("quarantined") != 0 {
             fail("\(units - sold) units are unsold, and events return \(returned)")
         }
     }
