@@ -104,7 +104,8 @@ package struct NodeForgetting {
         let before = try await preview()
         guard !before.isDone else { return before }
         try requireSilent(before.heard, "other nodes hear")
-        let (id, nodes) = (UInt64.random(in: 1 ... .max), gone.sorted())
+        // The ids of the nodes' own roll calls fit in 32 bits.
+        let (id, nodes) = (UInt64.random(in: 1 << 32 ... .max), gone.sorted())
         _ = try await replicas.withArbiter { try $0.record(.call(nodes, id: id)) }
         try await Task.sleep(for: Self.rollCall)
         let after = try await preview()
@@ -118,7 +119,7 @@ package struct NodeForgetting {
         let boots = after.plan.lastBoots
         let facts = try await replicas.withArbiter { try $0.record(.forget(boots, call: id)) }
         guard boots.allSatisfy({ facts.forgotten[$0.key] ?? 0 >= $0.value }) else {
-            let replied = gone.filter { facts.called[$0] == nil }
+            let replied = gone.filter { facts.called[$0] ?? 0 <= UInt32.max }
             try requireSilent(names(replied), "the arbiter hears")
             throw Rejection.conflict("another `node forget` of these nodes is under way")
         }
