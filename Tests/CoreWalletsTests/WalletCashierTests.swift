@@ -109,6 +109,14 @@ final class Till {
             steps: steps)
     }
 
+    /// The trade's state after `PAYMENT.RESOLVE id failed`, or the error.
+    func fail(_ id: String, by person: String) throws -> String? {
+        let named = ["id": id, "outcome": "failed", "actor": person].mapValues { Array($0.utf8) }
+        let given = try CommandArguments(TradeCommand.resolve.declared.spec, named: named)
+        let reply = try run(cashier.run(.resolve, given))
+        return reply["error"] ?? reply["state"]
+    }
+
     func answer(_ number: UInt32) throws -> CoreAnswer {
         core.settle()
         return try #require(core.answers[number])
@@ -322,6 +330,14 @@ struct WalletCashierTests {
         #expect(try till.run(.info, id)["state"] == "stuck")
         #expect(try till.core.money("user:1") == [700, 300])
         #expect(till.core.node.domainCounters.map(\.stuck).reduce(0, +) == 1)
+        if outcome == "failed" {
+            for person in ["admin", "fay", "fay", "admin"] {
+                #expect(try till.fail(id, by: person) == "mismatch")
+                try till.run(.check, id)
+            }
+            #expect(try till.core.money("user:1") == [700, 300])
+            #expect(try till.fail(id, by: "wei") == "failed")
+        }
         for word in [outcome.uppercased(), outcome] {
             #expect(try till.run(.resolve, "\(id) \(word)")["state"] == outcome)
         }

@@ -151,11 +151,32 @@ struct WalletEvidenceTests {
         #expect(try till.core.money("user:1") == [arrives ? 700 : 1_000, 0])
     }
 
-    private func resolve(_ id: String, by person: String) throws -> String? {
-        let named = ["id": id, "outcome": "failed", "actor": person].mapValues { Array($0.utf8) }
-        let given = try CommandArguments(TradeCommand.resolve.declared.spec, named: named)
-        let reply = try till.run(till.cashier.run(.resolve, given))
-        return reply["error"] ?? reply["state"]
+    private func stuckPayout() throws -> String {
+        try till.topUp()
+        till.rejected = [.start, .query]
+        let id = try #require(try till.payout()["id"])
+        try till.wait(seconds: 60)
+        #expect(try till.run(.info, id)["state"] == "stuck")
+        return id
+    }
+
+    @Test("below level 0.8, one person fails a payout whose queries fail")
+    func stuckAtLowerLevel() throws {
+        till.rules.set(.unprovenFailures, isOn: false)
+        #expect(try till.fail(stuckPayout(), by: "admin") == "failed")
+    }
+
+    @Test("what the first person has found does not count after a further attempt")
+    func staleFinding() throws {
+        let id = try stuckPayout()
+        #expect(try till.fail(id, by: "fay") == "mismatch")
+        till.rejected = [.start]
+        try till.run(.check, id)
+        till.rejected = [.start, .query]
+        try till.wait(seconds: 60)
+        #expect(try till.fail(id, by: "wei") == "mismatch")
+        #expect(try till.core.money("user:1") == [700, 300])
+        #expect(try till.fail(id, by: "fay") == "failed")
     }
 
     @Test("beyond the provider's window, a payout is not sent again, and two named people fail it")
@@ -167,11 +188,11 @@ struct WalletEvidenceTests {
         (till.rejected, till.aheadMs) = ([], 31 * Self.dayMs)
         #expect(try till.run(.check, id)["reason"] == TradeWait.tooOld.message)
         for person in ["admin", "fay", "fay", "admin"] {
-            #expect(try resolve(id, by: person) == "mismatch")
+            #expect(try till.fail(id, by: person) == "mismatch")
             try till.run(.check, id)
         }
         #expect(try till.sentFen == 0 && till.core.money("user:1") == [700, 300])
-        #expect(try resolve(id, by: "wei") == "failed")
+        #expect(try till.fail(id, by: "wei") == "failed")
         #expect(try till.core.money("user:1") == [1_000, 0])
     }
 

@@ -6,6 +6,7 @@ public enum StrictRule: Int, CaseIterable, Sendable {
     case redirections, poolRegions, groupLayouts, lateRounds, refundDebts, payoutHolds
     case claimKeys, loadConsent
     case boundApprovals, failingPayouts, showPauses, checkedPoolFiles, billTiming
+    case unprovenFailures
     case openRedPackets, viewerBytes, slowNodes, switchovers, unfundedPayouts, spacedRefunds
     case ownSource, closedPools, pastOpenings, unwrittenEvents, directCommands
     case endedReservations, outageGrace, closingWithdrawals, usedPools, silentMembers
@@ -248,6 +249,16 @@ public enum StrictRule: Int, CaseIterable, Sendable {
                 """,
                 risk: "a restricted merchant account fails every payout, without a case",
                 chinese: "商户号被限制时，提现会全部失败，且不产生待办事项")
+        case .unprovenFailures:
+            Entry(
+                .node, .fifth,
+                """
+                Two named people must resolve a [stuck refund or \
+                payout](../guides/Payments.md#stuck-refunds-and-payouts) as failed, if the provider \
+                does not reply about it.
+                """,
+                risk: "one person can return a stuck payout's money although it was paid",
+                chinese: "一个人就能退回卡住的提现，即使这笔钱已经付出")
         case .showPauses:
             Entry(
                 .node, .fifth,

@@ -46,7 +46,9 @@ struct DomainCall {
     }
 
     /// A command of a domain or of the pools.
-    init(_ words: [String], _ world: World) {
+    ///
+    /// - Parameter person: the member of staff who sends a domain's command.
+    init(_ words: [String], by person: String? = nil, _ world: World) {
         text = words.joined(separator: " ")
         name = .command(words[0].lowercased())
         guard let command = Self.commands.first(where: { $0.spec.name == words[0] }) else {
@@ -55,7 +57,9 @@ struct DomainCall {
             return
         }
         let given = words.dropFirst().map { Array($0.utf8) }
-        guard let arguments = try? CommandArguments(command.spec, words: given),
+        var parsed = try? CommandArguments(command.spec, words: given)
+        if let person { parsed?.attribute(to: Array(person.utf8)) }
+        guard let arguments = parsed,
             let (request, payload) = try? command.request(arguments, .unassigned)
         else { preconditionFailure("a workload wrote an invalid command: \(words)") }
         work =

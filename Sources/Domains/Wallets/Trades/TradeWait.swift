@@ -27,7 +27,7 @@ public enum TradeWait: Equatable, Sendable {
     case payee
     /// It is older than the trades that the provider's queries find, so only the bills can tell.
     case tooOld
-    /// The same, and its `actor` has found no payment on the bills. A second person must agree.
+    /// No query can tell, and its `actor` has found that it was not paid. A second person must agree.
     case secondPerson
     /// A cause that is only shown to an operator.
     case other(String)
@@ -63,7 +63,7 @@ public enum TradeWait: Equatable, Sendable {
         case .unanswered: "the provider gives no reply to the last query"
         case .payee: "the provider does not go on with this payee's payouts"
         case .tooOld: "it is too old for the provider's queries; look for it on the bills"
-        case .secondPerson: "one person has found it on no bill; a second must resolve it as failed"
+        case .secondPerson: "one person has found it unpaid; a second must resolve it as failed"
         case .other(let text): text
         }
     }

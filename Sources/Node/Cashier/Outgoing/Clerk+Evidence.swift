@@ -1,11 +1,12 @@
 import EdgeTypes
+import Strictness
 import Wallets
 
 /// When "the provider has no such trade" proves that no money was sent.
 ///
 /// Held money returns to its wallet in only two ways. Either the provider reports the trade itself as
 /// failed. Or the trade `isQuiet`, and a later query, which is not `isBeyondWindow`, finds nothing.
-/// Without a query's word, people decide.
+/// Without a query's word, two named people decide.
 extension Clerk {
     /// The actors that stand for a token or a node without accounts, and so for no one person.
     private static let unnamed = ["", "admin", "console", "default"]
@@ -30,21 +31,29 @@ extension Clerk {
         return cashier.nowMs - sinceMs >= windowMs
     }
 
-    /// Throws unless another named person has already found this payout on no bill.
-    func requireSecondPerson(_ actor: String, toFail held: Outgoing) throws {
+    /// Throws unless a query proves that a quiet trade was not paid, or another named person has
+    /// already found that.
+    func requireEvidence(toFail held: Outgoing, isAbsent: Bool, by actor: String) throws {
+        let isTooOld = isBeyondWindow(held)
+        guard isTooOld || (!isAbsent && cashier.rules.has(.unprovenFailures)) else { return }
         let isNamed = !Self.unnamed.contains(actor)
         if isNamed, held.waiting == .secondPerson, held.actor != actor { return }
         if isNamed {
             try change(held) {
-                guard $0.isOpen, $0.waiting != .secondPerson else { return }
+                guard $0.isOpen, $0.attempts == held.attempts, $0.waiting != .secondPerson
+                else { return }
                 ($0.waiting, $0.actor) = (.secondPerson, actor)
             }
         }
+        let doubt =
+            isTooOld
+            ? "payout \(held.id) is too old for the provider's queries, and may have been paid; look "
+                + "for it on the account's bills from \(BillDay(atMs: held.createdMs)) on"
+            : "the provider does not reply about \(held.id), which may have been paid; look for it in "
+                + "the provider's console"
         throw Rejection(
             .mismatch,
-            "payout \(held.id) is too old for the provider's queries, and may have been paid; look "
-                + "for it on the account's bills from \(BillDay(atMs: held.createdMs)) on. If it is "
-                + "there, resolve it as succeeded; if not, two named people must each resolve it "
-                + "as failed")
+            doubt + ". If it is there, resolve it as succeeded; if not, two named people must each "
+                + "resolve it as failed")
     }
 }

@@ -33,14 +33,9 @@ extension Clerk {
         }
         if !held.isOpen || !held.reason.isEmpty || !held.transaction.isEmpty {
             try send(held)
-        } else if let result = try providersOutcome(of: held, wanted: outcome) {
+        } else if let result = try providersOutcome(of: held, wanted: outcome, by: actor) {
             _ = try take(result, for: held)
         } else {
-            if outcome == .failed, isBeyondWindow(held),
-                try held.attempts > 0 || gap(before: held) != nil
-            {
-                try requireSecondPerson(actor, toFail: held)
-            }
             var next = held
             next.actor = actor
             if outcome == .failed {
@@ -79,7 +74,8 @@ extension Clerk {
     }
 
     /// Nil if the operator may decide.
-    private func providersOutcome(of held: Outgoing, wanted: Trade.State) throws -> ProviderResult?
+    private func providersOutcome(of held: Outgoing, wanted: Trade.State, by actor: String) throws
+        -> ProviderResult?
     {
         let (name, gap) = ("\(held.kind) \(held.id)", try gap(before: held))
         let neverSent = Rejection(.mismatch, "\(name) was never sent, so it can only fail")
@@ -112,7 +108,10 @@ extension Clerk {
         // A trade from before the gap may have been sent until just before the pause began.
         let forgottenMs = gap.map { held.createdMs <= $0.lostUntilMs ? $0.createdMs : 0 } ?? 0
         let sentMs = max(held.sentMs, forgottenMs)
-        if cashier.nowMs - sentMs >= quietMs(of: held) { return nil }
+        if cashier.nowMs - sentMs >= quietMs(of: held) {
+            if wanted == .failed { try requireEvidence(toFail: held, isAbsent: isAbsent, by: actor) }
+            return nil
+        }
         // One that is sent again and again would never become quiet.
         if held.attempts > 0, held.waiting != nil || isAbsent {
             _ = try wait(held, for: .resolving)

@@ -122,7 +122,7 @@ extension Clerk {
         (next.state, next.attempts, next.sentMs) = (.pending, held.attempts + 1, cashier.nowMs)
         let over: [TradeWait?] = [
             .paused, .stopped, .resolving, .payment, .frozen, .earlierAttempt, .unanswered,
-            .payee,
+            .payee, .secondPerson,
         ]
         if over.contains(next.waiting) || held.trade.isInLine { next.waiting = nil }
         do {

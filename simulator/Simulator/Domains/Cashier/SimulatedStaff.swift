@@ -101,12 +101,19 @@ final class SimulatedStaff {
             if trade["state"] != .text("stuck") || !provider.isMute(id) { provider.block(id) }
             let state = provider.lookUp(id)
             guard state != .pending else { return }
-            let words = ["payment.resolve", id, state == .succeeded ? "succeeded" : "failed"]
-            driver.send(DomainCall(words, driver.world), watcher: nil) { [unowned self] result in
-                // After a restore, only the provider's own reply can make a payout fail.
-                if case .error(_, let text)? = result, text.hasSuffix("try again once it does") {
-                    provider.mend(id)
-                }
+            record(id, as: state == .succeeded ? "succeeded" : "failed", by: ["fay", "wei"])
+        }
+    }
+
+    private func record(_ id: String, as outcome: String, by people: ArraySlice<String>) {
+        guard let person = people.first else { return }
+        let call = DomainCall(["payment.resolve", id, outcome], by: person, driver.world)
+        driver.send(call, watcher: nil) { [unowned self] result in
+            guard case .error(_, let text)? = result else { return }
+            // After a restore, only the provider's own reply can make a payout fail.
+            if text.hasSuffix("try again once it does") { provider.mend(id) }
+            if text.hasSuffix("must each resolve it as failed") {
+                record(id, as: outcome, by: people.dropFirst())
             }
         }
     }

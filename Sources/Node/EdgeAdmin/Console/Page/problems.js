@@ -34,6 +34,7 @@ const translateDetail = translator([
   ["the roles of {} ({}) do not allow using the money of {};", "{0}（{1=}）不能使用钱包 {2} 的资金，请让管理员把它加入该账号。"],
   ["the roles of {} ({}) do not allow ending the pause of the operator {}", "整场暂停由管理员 {2} 发起，只有管理员能恢复。"],
   ["this is too far from its approved time", "与审批时的开始时间相差太多，请单独修改或恢复这个活动。"],
+  ["the provider does not reply about {}, which may have been paid; look for it in the provider's console", "渠道查询没有回应，这笔钱可能已经付出。请到渠道的商户后台核实：查到就确认成功；查不到则需两人分别确认失败。"],
   ["payout {} is too old for the provider's queries, and may have been paid; look for it on the account's bills from {} on", "时间太久，渠道已查不到这笔提现，但它可能已经付出。请核对 {1} 起的资金账单：查到就确认成功；查不到则需两人分别确认失败。"],
   ["the provider does not have payout {};", "渠道没有这笔提现，请直接人工确认为失败。"],
   ["the roles of {} ({}) do not allow {}", "{0} 的角色是{1=}，不能执行“{2:}”。"],

@@ -34,7 +34,7 @@ const translate = translator([
   ["the provider does not go on with this payee's", "渠道暂不受理这位收款人的提现，系统会自动重试"],
   ["it is too old for the provider's queries", "时间太久，渠道已查不到这笔提现"],
   ["look for it on the bills", "请到账单中核实"],
-  ["one person has found it on no bill", "已有一人核实账单上没有这笔提现"],
+  ["one person has found it unpaid", "已有一人核实这笔钱没有付出"],
   ["a second must resolve it as failed", "还需另一人确认失败"],
   ["the provider rejects this account's {}s: {}", "渠道拒绝该商户号的{0=}：{1}"],
   ["the provider rejects the merchant's account", "渠道拒绝该商户号，系统会自动重试"],
