@@ -166,6 +166,10 @@ class Kafka:
     def accept_produce_requests(self):
         self.library.rd_kafka_mock_clear_request_errors(self.cluster, ctypes.c_int16(0))
 
+    def set_topic_error(self, code):
+        """What the brokers' metadata says about the topic; 0 for no error."""
+        self.library.rd_kafka_mock_topic_set_error(self.cluster, self.TOPIC.encode(), code)
+
     def fail_requests(self, api_key, *codes):
         self.library.rd_kafka_mock_push_request_errors_array(
             self.cluster, ctypes.c_int16(api_key), ctypes.c_size_t(len(codes)),

@@ -5,6 +5,7 @@ import json
 import socketserver
 import struct
 import threading
+import time
 
 import pytest
 
@@ -16,7 +17,7 @@ from test_replicas import insist
 
 QUICK = ("--event-backoff", "20ms:200ms", "--segment-bytes", 1 << 20)
 STEPS = ["order.reserved", "order.paid", "order.refunded"]
-INVALID_RECORD, NOT_ENOUGH_REPLICAS, TOPIC_AUTHORIZATION_FAILED = 87, 19, 29
+INVALID_RECORD, NOT_ENOUGH_REPLICAS, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC = 87, 19, 29, 3
 MESSAGE_TOO_LARGE, CLUSTER_AUTHORIZATION_FAILED = 10, 31
 INIT_PRODUCER_ID = 22
 
@@ -175,6 +176,22 @@ def test_a_backlog_of_many_pages_arrives_once_and_in_order(start_node, kafka):
     claims = [record.event for record in kafka.wait_for(9000, 60)
               if record.event["type"] == "rain.claimed"]
     assert [int(event["data"]["user"]) for event in claims] == list(range(1, 9001))
+
+
+def test_a_topic_that_is_deleted_under_an_idle_producer_is_an_outage(start_node, kafka):
+    node = start_node("--kafka-brokers", kafka.brokers, *QUICK, "--sink-timeout", "2s",
+                      env={"DOWNPOUR_KAFKA_PROPERTIES": "topic.metadata.refresh.interval.ms=50"})
+    fire(node, "before")
+    kafka.wait_for(1)
+    kafka.set_topic_error(UNKNOWN_TOPIC)
+    # Nothing shows when the producer has learnt of it. If it has not, the event fails later.
+    time.sleep(1)
+    kafka.fail_produce_requests(*[UNKNOWN_TOPIC] * 1000)
+    fire(node, "after")
+    assert kafka.TOPIC in eventually(lambda: breaker(node, "kafka")["error"])
+    kafka.accept_produce_requests()
+    kafka.set_topic_error(0)
+    assert {record.key for record in kafka.wait_for(2)} == {"before", "after"}
 
 
 @pytest.mark.long

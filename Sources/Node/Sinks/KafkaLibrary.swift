@@ -24,6 +24,9 @@ struct KafkaLibrary: @unchecked Sendable {
     let new: @convention(c) (Int32, Handle, Buffer, Int) -> Handle?
     let destroy: @convention(c) (Handle) -> Void
     let produce: @convention(c) (Handle, UnsafeRawPointer, Int) -> Handle?
+    let headersNew: @convention(c) (Int) -> Handle
+    let headerAdd: @convention(c) (Handle, Text, Int, Text, Int) -> Int32
+    let headersDestroy: @convention(c) (Handle) -> Void
     let purge: @convention(c) (Handle, Int32) -> Int32
     let fatalError: @convention(c) (Handle, Buffer, Int) -> Int32
     let errorCode: @convention(c) (Handle) -> Int32
@@ -52,6 +55,9 @@ struct KafkaLibrary: @unchecked Sendable {
         new = try Self.function("new", library)
         destroy = try Self.function("destroy", library)
         produce = try Self.function("produceva", library)
+        headersNew = try Self.function("headers_new", library)
+        headerAdd = try Self.function("header_add", library)
+        headersDestroy = try Self.function("headers_destroy", library)
         purge = try Self.function("purge", library)
         fatalError = try Self.function("fatal_error", library)
         errorCode = try Self.function("error_code", library)

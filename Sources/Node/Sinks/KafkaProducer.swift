@@ -68,7 +68,11 @@ final class KafkaProducer {
 
     /// Queues a message. Unless this fails, `poll` reports its result under `tag`.
     func produce(key: String, value: String, tag: Int) -> Code {
-        let texts = [topic, key, value, "content-type", Self.contentType]
+        // Given a single header instead of a list, librdkafka 2.0 frees it twice if the topic has an
+        // error. A list belongs to the library only once the message is queued.
+        let headers = library.headersNew(1)
+        _ = library.headerAdd(headers, "content-type", -1, Self.contentType, -1)
+        let texts = [topic, key, value]
         var bytes: [UInt8] = []
         var offsets: [Int] = []
         for text in texts {
@@ -81,17 +85,18 @@ final class KafkaProducer {
         return bytes.withUnsafeBytes { (buffer: UnsafeRawBufferPointer) -> Code in
             let base = Int(bitPattern: buffer.baseAddress)
             let at: [Int] = offsets.map { base + $0 }
-            let (topicTag, valueTag, keyTag, opaqueTag, flagsTag, headerTag) = (1, 4, 5, 6, 7, 9)
+            let (topicTag, valueTag, keyTag, opaqueTag, flagsTag, headersTag) = (1, 4, 5, 6, 7, 10)
             let copyFlag = 0x2
             let fields: [[Int]] = [
                 [topicTag, at[0]], [keyTag, at[1], key.utf8.count],
                 [valueTag, at[2], value.utf8.count], [opaqueTag, tag], [flagsTag, copyFlag],
-                [headerTag, at[3], at[4], Self.contentType.utf8.count],
+                [headersTag, Int(bitPattern: headers)],
             ]
             var words: [Int] = []
             for field in fields { words += field + [Int](repeating: 0, count: 9 - field.count) }
             guard let error = library.produce(handle, words, fields.count) else { return 0 }
             defer { library.errorDestroy(error) }
+            library.headersDestroy(headers)
             return library.errorCode(error)
         }
     }
