@@ -275,6 +275,7 @@ public struct RoomCore: ~Copyable {
         counters.subscriptions = hub.subscriptionCount
         counters.gathered = relays.gatheredCount
         counters.rooms = homes.rooms.count
+        counters.chatKeys = homes.chatKeys.count
         counters.reviewWaiting = (homes.review?.count ?? 0) + (directory.review?.count ?? 0)
         counters.barredSenders = directory.barred.count
         return counters

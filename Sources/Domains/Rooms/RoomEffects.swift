@@ -104,6 +104,7 @@ public struct RoomCounters: Sendable {
     public var subscriptions = 0
     /// Rooms whose home is here.
     public var rooms = 0
+    public var chatKeys = 0
     /// Publications that were written to viewers.
     public var deliveries: UInt64 = 0
     /// The frames of all messages to viewers. The shell counts them, since it compresses them.

@@ -25,6 +25,9 @@ extension MetricsText {
         gauge("downpour_room_connections", "Open WebSocket connections.", \.connections)
         gauge("downpour_rooms", "Rooms whose home is this node.", \.rooms)
         gauge(
+            "downpour_room_chat_keys", "Keys of recent chat that this node's rooms remember.",
+            \.chatKeys)
+        gauge(
             "downpour_room_subscriptions", "Subscriptions of this node's viewers.", \.subscriptions)
         counter(
             "downpour_room_deliveries_total", "Publications written to viewers.", \.core.deliveries)

@@ -18,6 +18,8 @@ struct ChatKeys {
         Hash64.keyed(room.requestKey(request), salt: user.key)
     }
 
+    var count: Int { newer.count + older.count }
+
     subscript(name: UInt64) -> State? { newer[name] ?? older[name] }
 
     /// - Parameter state: nil forgets a message that was not delivered, so that a retry can be.
