@@ -15,7 +15,7 @@ struct PoolCapacityTests {
             $0.archiveAfterMs = 600_000
             $0.smallRains = SmallRainSettings(
                 protocolAtStart: ProtocolVersion.newest, openRedPackets: 1)
-            $0.smallRains?.unpacked = unpacked
+            $0.smallRains.unpacked = unpacked
         }
         for user in 1...3 {
             _ = try core.settled("wallet.transfer external:bank user:\(user) 1000 t\(user)")

@@ -36,6 +36,7 @@ final class DomainCore {
         self.configuration = configuration
         node = EdgeNode(configuration)
         nextLayout = ownLayout
+        node.setBans()
     }
 
     private var ownLayout: ClusterLayout {
@@ -116,6 +117,7 @@ final class DomainCore {
         var effects = EffectBuffer(capacity: 4)
         for shard in mayHaveLost { fresh.mayHaveLost(shard) }
         fresh.finishRecovery(cleanStop: false, now: now, into: &effects)
+        fresh.setBans()
         node = fresh
         nextLayout = ownLayout
         take(effects)

@@ -96,7 +96,7 @@ final class TestNode {
     let shards: Int
     let archiveAfterMs: Int64
     let archiveOrdersAfterMs: Int64
-    let smallRains: SmallRainSettings?
+    let smallRains: SmallRainSettings
     /// How far the store has each shard: the cores are told with their next step.
     var stored: [ShardID: UInt64] = [:]
     var nodes = SlotArray<EdgeNode>(capacity: 4)
@@ -146,7 +146,7 @@ final class TestNode {
 
     init(
         cores: Int = 1, shards: Int = 8, archiveAfterMs: Int64 = .max,
-        archiveOrdersAfterMs: Int64 = .max, smallRains: SmallRainSettings? = nil,
+        archiveOrdersAfterMs: Int64 = .max, smallRains: SmallRainSettings = .init(),
         livePools: Int = Limits.pools, rules: Rules = .newest
     ) {
         self.smallRains = smallRains
@@ -165,6 +165,7 @@ final class TestNode {
             configuration.livePools = livePools
             configuration.rules = rules
             nodes.append(EdgeNode(configuration))
+            nodes[core].setBans()
         }
     }
 
@@ -172,7 +173,7 @@ final class TestNode {
     convenience init(
         replaying entries: some Sequence<Entry>, cores: Int = 1, shards: Int = 8, nowMs: UnixMs,
         cleanStop: Bool = true, archiveAfterMs: Int64 = .max, archiveOrdersAfterMs: Int64 = .max,
-        smallRains: SmallRainSettings? = nil
+        smallRains: SmallRainSettings = .init()
     ) throws {
         self.init(
             cores: cores, shards: shards, archiveAfterMs: archiveAfterMs,

@@ -46,6 +46,7 @@ struct ChatKeyTests {
         #expect(cluster.reply(to: "more", key: "l", on: 1).contains("slow mode"))
         #expect(cluster.reply(to: "mine", key: "k", on: 2).isResult)
         #expect(cluster.chat(3) == ["hi", "mine"])
+        #expect((0..<4).reduce(0) { $0 + cluster.counters($1).chatKeys } == 2)
     }
 
     @Test("a key is remembered for 15 s, and forgotten after twice that")

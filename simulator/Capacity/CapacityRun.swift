@@ -128,6 +128,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
             // The model's users always name their region, as a pool with `REGIONS all` requires.
             configuration.rules.set(.poolRegions, isOn: false)
             nodes.append(EdgeNode(configuration))
+            nodes[index].setBans()
             servers.append(NodeServer(cpu: index % cpus))
             deadlinesMs.append(.max)
             linkArrivalsNs.append(0)

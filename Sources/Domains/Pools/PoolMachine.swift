@@ -84,7 +84,6 @@ public struct PoolMachine: ~Copyable {
     package init(_ settings: PoolSettings, _ log: borrowing ShardLog) {
         let count = log.shards.count
         configuration = settings
-        bans = settings.awaitsBans ? nil : AccessList()
         placement = log.placement
         messenger = PoolMessenger(settings, log.placement)
         outages = Outages(shards: count, isOn: settings.rules.has(.outageGrace))

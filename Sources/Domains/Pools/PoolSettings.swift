@@ -10,12 +10,11 @@ package struct PoolSettings: Sendable {
     package var node = 0
     package var archiveAfterMs = Int64.max
     package var archiveOrdersAfterMs = Int64.max
-    package var smallRains: SmallRainSettings?
+    package var smallRains = SmallRainSettings()
     package var livePools = Limits.pools
     package var touchedOrders = Limits.touchedOrders
-    package var orderSalt: UInt64?
+    package var orderSalt: UInt64 = 0
     package var groupSecret = Bits256.zero
-    package var awaitsBans = false
     package var rules = Rules.newest
     package var takesLayoutAtAnySize = false
     package var warn: @Sendable (String) -> Void = { _ in }
@@ -42,7 +41,7 @@ public struct SmallRainSettings: Sendable {
     /// The most open rains from one user's wallet on a core; nil for no limit.
     public var openRedPackets: Int?
 
-    public init(protocolAtStart: UInt16, openRedPackets: Int? = nil) {
+    public init(protocolAtStart: UInt16 = ProtocolVersion.newest, openRedPackets: Int? = nil) {
         self.protocolAtStart = protocolAtStart
         self.openRedPackets = openRedPackets
     }

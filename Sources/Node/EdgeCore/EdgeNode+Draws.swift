@@ -7,8 +7,8 @@ import Pools
 
 /// Connects the pools' draws and groups with the machines of other domains.
 extension EdgeNode {
-    /// Tells the core who is banned. A draw passes these users over.
-    public mutating func setBans(_ list: AccessList) { pools.bans = list.onlyBans }
+    /// Tells the core who is banned. A draw passes these users over, and waits for the first call.
+    public mutating func setBans(_ list: AccessList = AccessList()) { pools.bans = list.onlyBans }
 
     /// Has the pools take what `PoolRelay` has passed to them, and commits what they decide.
     mutating func passWorkToPools(into effects: inout EffectBuffer) {

@@ -24,19 +24,15 @@ public struct NodeConfiguration: Sendable {
     public var archiveAfterMs = Int64.max
     /// Likewise how long after the last thing that happened to its orders a closed SKU's slice does.
     public var archiveOrdersAfterMs = Int64.max
-    /// nil: every core knows every pool, and no rain retires. A shell that sets it completes the
-    /// replies that hold a `RetiredQuestion` or a `PoolListing`.
-    public var smallRains: SmallRainSettings?
+    public var smallRains = SmallRainSettings()
     /// Most pools that the core knows and that are not closed.
     public var livePools = Limits.pools
     /// Archived orders of a shard with late payments and refunds that are told apart.
     public var touchedOrders = Limits.touchedOrders
-    /// Random bits from which a shard's first order number is drawn; nil: orders count from 0.
-    public var orderSalt: UInt64?
+    /// Random bits from which a shard's first order number is drawn.
+    public var orderSalt: UInt64 = 0
     /// Random bits from which a new group's key for text users is drawn.
     public var groupSecret = Bits256.zero
-    /// True if draws wait for the first call of `EdgeNode.setBans`.
-    public var awaitsBans = false
     /// The rules of the pools. The other machines get theirs through `domains`.
     public var rules = Rules.newest
     /// True if small pools take the layout too, as those of a simulation must.
@@ -81,7 +77,7 @@ public struct NodeConfiguration: Sendable {
         settings.warn = warn
         settings.touchedOrders = touchedOrders
         settings.orderSalt = orderSalt
-        (settings.groupSecret, settings.awaitsBans) = (groupSecret, awaitsBans)
+        settings.groupSecret = groupSecret
         settings.rules = rules
         settings.zoneOffsetSeconds = { [timeZones] in timeZones.offsetSeconds(in: $0, atMs: $1) }
         settings.compactedRecords = compactedRecords

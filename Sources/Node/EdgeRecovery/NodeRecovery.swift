@@ -58,8 +58,8 @@ public final class NodeRecovery {
     public init(
         shards: Int, cores count: Int, node: Int = 0, nodes: Int = 1, owners: [UInt16] = [],
         replica: ReplicaID? = nil, hasStore: Bool = true, archiveAfterMs: Int64 = .max,
-        archiveOrdersAfterMs: Int64 = .max, smallRains: SmallRainSettings? = nil,
-        touchedOrders: Int = Limits.touchedOrders, orderSalt: UInt64? = nil,
+        archiveOrdersAfterMs: Int64 = .max, smallRains: SmallRainSettings = .init(),
+        touchedOrders: Int = Limits.touchedOrders, orderSalt: UInt64 = 0,
         compactedRecords: Int = Limits.compactedRecords, recentBytes: Int = 4 << 20,
         configure: (inout NodeConfiguration) -> Void = { _ in }
     ) {

@@ -43,7 +43,10 @@ struct Life: ~Copyable {
         var bytes: [UInt8]
     }
 
-    init(_ node: consuming EdgeNode = EdgeNode(Life.configuration)) { self.node = node }
+    init(_ node: consuming EdgeNode = EdgeNode(Life.configuration)) {
+        self.node = node
+        self.node.setBans()
+    }
 
     /// Lets something happen that a client may cause.
     mutating func act(_ input: inout FuzzInput) {

@@ -103,6 +103,7 @@ final class SimulatedCore {
         faulty = node.configuration.poolWrapper as? FaultyCore
         self.node = node
         self.writer = writer
+        self.node.setBans()
     }
 
     var isOverBacklog: Bool { pending.count + writer.backlogBytes > Self.mostBacklogBytes }

@@ -104,7 +104,7 @@ extension PoolMachine {
                 pools[pool].definition, slices[slot].control, slices[slot].slice, into: &sink)
             // Copy a small rain now: it may be packed or retired before an incremental copy reaches
             // it.
-            if configuration.smallRains != nil, pools[pool].definition.isSmallRain {
+            if pools[pool].definition.isSmallRain {
                 slices[slot].writeWhole(into: &sink)
                 continue
             }

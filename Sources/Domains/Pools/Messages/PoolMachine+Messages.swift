@@ -144,7 +144,7 @@ extension PoolMachine {
             }
             place(slot, pool, slice, local, log)
         } else {
-            if configuration.smallRains != nil, definition.isSmallRain { small.push(key) }
+            if definition.isSmallRain { small.push(key) }
             let opened = RainSlice(
                 definition: definition, pool: key, slice: slice, shard: header.shard,
                 poolIndex: pool, localShard: local, control: control,

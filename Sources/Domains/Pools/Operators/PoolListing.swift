@@ -141,7 +141,7 @@ extension PoolMachine {
     /// True if this core may not know every pool. A node assumes the oldest protocol until it has
     /// the versions of all peers, but those may already keep pools on their home shards.
     func listsByShard(_ family: PoolFamily, _ log: borrowing ShardLog) -> Bool {
-        let isUnknown = configuration.smallRains != nil && log.spoken == ProtocolVersion.oldest
+        let isUnknown = log.spoken == ProtocolVersion.oldest
         return family == .rain
             ? small.isOn || isUnknown : small.includesSales || (isUnknown && small.hasIncludedSales)
     }

@@ -95,7 +95,7 @@ extension PoolMachine {
     private func redPacketProblem(sender: UInt64) -> String? {
         guard sender != 0 else { return nil }
         let own = pools.live.count(of: sender) + small.packed.live.count(of: sender)
-        if let most = configuration.smallRains?.openRedPackets, own >= most {
+        if let most = configuration.smallRains.openRedPackets, own >= most {
             return "this wallet has too many open red packets (\(own) on one event loop); "
                 + "wait until some are sold out or closed"
         }

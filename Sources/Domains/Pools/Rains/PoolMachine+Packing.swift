@@ -21,11 +21,11 @@ struct SmallRains: ~Copyable {
     var packed: PackedRains
     var scratch = ByteSink(capacity: 1)
 
-    init(_ settings: SmallRainSettings?, shards: Int) {
-        isOn = (settings?.protocolAtStart ?? 0) >= ProtocolVersion.retiredPools
-        includesSales = (settings?.protocolAtStart ?? 0) >= ProtocolVersion.lifecycle
+    init(_ settings: SmallRainSettings, shards: Int) {
+        isOn = settings.protocolAtStart >= ProtocolVersion.retiredPools
+        includesSales = settings.protocolAtStart >= ProtocolVersion.lifecycle
         hasIncludedSales = includesSales
-        mostUnpacked = settings?.unpacked ?? 0
+        mostUnpacked = settings.unpacked
         packed = PackedRains(shards: shards)
     }
 

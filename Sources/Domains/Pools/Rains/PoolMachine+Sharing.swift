@@ -31,7 +31,7 @@ extension PoolMachine {
     /// Follows a change of the cluster's protocol, in either direction.
     package mutating func noteProtocol(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         recordDoubts(&log, into: &effects)
-        let isOn = configuration.smallRains != nil && log.spoken >= ProtocolVersion.retiredPools
+        let isOn = log.spoken >= ProtocolVersion.retiredPools
         let includesSales = isOn && log.spoken >= ProtocolVersion.lifecycle
         guard isOn != small.isOn || includesSales != small.includesSales else { return }
         let sharesRains = small.isOn && !isOn
@@ -59,10 +59,8 @@ extension PoolMachine {
     mutating func noteRefusal(_ pool: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
         -> Bool
     {
-        guard staysHome(pools[pool].definition),
-            let most = configuration.smallRains?.hotRefusals
-        else { return true }
-        guard pools[pool].refusals >= most else {
+        guard staysHome(pools[pool].definition) else { return true }
+        guard pools[pool].refusals >= configuration.smallRains.hotRefusals else {
             pools[pool].refusals += 1
             return false
         }

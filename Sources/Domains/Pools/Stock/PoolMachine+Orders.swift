@@ -77,9 +77,8 @@ extension PoolMachine {
     /// The id of a shard's first order; nil if orders count from 0. Replicas learn it from the
     /// entry.
     func firstOrder(_ local: Int, nowMs: UnixMs, _ log: borrowing ShardLog) -> OrderID? {
-        guard let salt = configuration.orderSalt, log.spoken >= ProtocolVersion.randomOrderNumbers
-        else { return nil }
-        let ofShard = Hash64.keyed(UInt64(log.shards[local].id), salt: salt)
+        guard log.spoken >= ProtocolVersion.randomOrderNumbers else { return nil }
+        let ofShard = Hash64.keyed(UInt64(log.shards[local].id), salt: configuration.orderSalt)
         let random = Hash64.keyed(UInt64(bitPattern: nowMs), salt: ofShard)
         return books[local].firstOrder(random: random)
     }

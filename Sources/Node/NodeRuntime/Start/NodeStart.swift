@@ -103,7 +103,6 @@ final class NodeStart: RecoveryHost {
             orderSalt: PoolSeed.random().words.0,
             configure: { [log] in
                 ($0.timeZones, $0.groupSecret) = (SystemTimeZones(), PoolSeed.random())
-                $0.awaitsBans = true
                 $0.rules = options.rules
                 $0.warn = { log?.warning("\($0)") }
                 $0.domains = Domain.all(
