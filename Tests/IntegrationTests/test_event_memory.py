@@ -1,5 +1,6 @@
 """Events leave from the nodes' memory, and `AFTER commit` waits for no database."""
 
+import http.client
 import json
 import socket
 import sqlite3
@@ -182,6 +183,22 @@ def test_a_waiting_read_ends_with_its_connection(start_node):
             [(_, text)] = insist(connection, "EVENTS.READ", "g", "WAIT", 20_000, "COUNTED", "yes")
             event = json.loads(text)
             assert (event["subject"], event["deliveries"]) == (f"t{number}", 1)
+
+
+def test_a_waiting_read_over_http_ends_with_its_connection(start_node):
+    node = start_node(env=NEWEST)
+    node.call("EVENTS.SET g AFTER commit")
+    body = json.dumps({"wait": 30_000, "lease": 3_600_000}).encode()
+    with socket.create_connection(("127.0.0.1", node.port("admin")), timeout=20) as gone:
+        gone.sendall(b"POST /v1/events/g/read HTTP/1.1\r\nHost: localhost\r\n"
+                     b"Content-Type: application/json\r\n"
+                     b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
+        gone.shutdown(socket.SHUT_WR)
+        reply = http.client.HTTPResponse(gone)
+        reply.begin()
+        assert (reply.status, json.load(reply)) == (200, {"events": []})
+    fire(node, "timer")
+    assert len(take(node.resp(), "g", 1)) == 1
 
 
 def test_a_clean_restart_keeps_acknowledgements_and_leases(start_node):

@@ -9,7 +9,12 @@ import NIOHTTPTypesHTTP1
 
 /// Sets up a connection of the admin listener: Hummingbird's HTTP/1.1, behind `AdminConnection`.
 struct AdminChannel: HTTPChannelHandler {
-    typealias Value = NIOAsyncChannel<HTTPRequestPart, HTTPResponsePart>
+    struct Value: ServerChildChannelValue {
+        let http: NIOAsyncChannel<HTTPRequestPart, HTTPResponsePart>
+        let departure: ClientDeparture
+
+        var channel: any Channel { http.channel }
+    }
 
     let responder: HTTPChannelHandler.Responder
     let shared: ServerShared
@@ -33,16 +38,20 @@ struct AdminChannel: HTTPChannelHandler {
             let pipeline = channel.pipeline.syncOperations
             try pipeline.addHandler(HTTPResponseEncoder())
             try pipeline.addHandler(ByteToMessageHandler(decoder))
-            try pipeline.addHandler(AdminConnection(shared, decoder))
+            let connection = AdminConnection(shared, decoder)
+            try pipeline.addHandler(connection)
             try pipeline.addHandler(HTTP1ToHTTPServerCodec(secure: false))
             try pipeline.addHandler(HTTPConnectionStateHandler(logger: logger))
-            return try Value(
+            let http = try NIOAsyncChannel<HTTPRequestPart, HTTPResponsePart>(
                 wrappingChannelSynchronously: channel,
                 configuration: .init(isOutboundHalfClosureEnabled: true))
+            return Value(http: http, departure: connection.departure)
         }
     }
 
     func handle(value: Value, logger: Logger) async {
-        await handleHTTP(asyncChannel: value, logger: logger)
+        await ClientDeparture.$current.withValue(value.departure) {
+            await handleHTTP(asyncChannel: value.http, logger: logger)
+        }
     }
 }

@@ -39,6 +39,12 @@ enum AdminCommands {
                 if AdminCaller.current.account != nil {
                     try await lookUp(command.spec, arguments, runner)
                 }
+                if command.inListener == .events, arguments.waitMs > 0,
+                    let feed = runner.shared.settings.events
+                {
+                    return await ClientDeparture.cancelling { await feed.read(arguments) }
+                        .named(as: command.spec.reply)
+                }
                 if command.spec.name == "rain.draw" {
                     return try await draw(command, arguments, runner)
                 }

@@ -27,6 +27,7 @@ final class AdminConnection: ChannelDuplexHandler {
         case firstRequest, nextRequest, head, body, handler, reader, close
     }
 
+    let departure = ClientDeparture()
     private let shared: ServerShared
     private let decoder: RequestDecoder
     private var isCounted = false
@@ -68,10 +69,16 @@ final class AdminConnection: ChannelDuplexHandler {
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
+        departure.note()
         timer?.cancel()
         timer = nil
         if isCounted { shared.adminConnections.wrappingSubtract(1, ordering: .relaxed) }
         isCounted = false
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if case .inputClosed? = event as? ChannelEvent { departure.note() }
+        context.fireUserInboundEventTriggered(event)
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {

@@ -49,7 +49,9 @@ public final class EventFeed: Sendable {
 
     private var backend: any GroupBackend { service.isInMemory ? inMemory : inSQL }
 
-    /// Cancelling the task ends a read's wait.
+    /// `EVENTS.READ`. Cancelling the task ends its wait.
+    package func read(_ given: CommandArguments) async -> CoreAnswer { await run(.read, given) }
+
     func run(_ command: EventCommand, _ given: CommandArguments) async -> CoreAnswer {
         let running = commandCount.add(1, ordering: .relaxed).newValue
         defer { commandCount.subtract(1, ordering: .relaxed) }

@@ -8,7 +8,7 @@ extension RESPConnection {
     /// Runs a read that has a `WAIT`. Call it before the command is counted as sent.
     func readEvents(from feed: EventFeed, _ arguments: CommandArguments) {
         let ticket = ticket
-        let task = Task { await feed.run(.read, arguments) }
+        let task = Task { await feed.read(arguments) }
         eventReads.append((ticket.position, task))
         loop.eventLoop.makeFutureWithTask { await task.value }.assumeIsolated().whenSuccess {
             [self] reply in
