@@ -222,7 +222,8 @@ struct WalletFactsTests {
         try till.run(.decide, "\(pause) dismiss live")
         try till.wait(seconds: 60)
         _ = try till.onlyCase(.noReply, fen: 9)
-        #expect(try ["fay", "wei"].map { try till.fail(payout, by: $0) } == ["mismatch", "failed"])
+        #expect(
+            try ["fay", "wei"].map { try till.fail(payout, by: $0) } == ["mismatch", "failed"])
     }
 
     @Test("after a restore, the payment of an ended order is a case and is not refunded")

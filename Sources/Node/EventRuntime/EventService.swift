@@ -34,6 +34,8 @@ package final class EventService: EventHost, @unchecked Sendable {
 
     /// How often the hub is given all of the reconciler's watermarks, besides those of each batch.
     private static let upkeepMs: Int64 = 500
+    /// News does not wake the hub if its timer is due within this time.
+    private static let newsMs: Int64 = 3
 
     private let settings: EventHub.Settings
     private let time: NodeTime
@@ -45,9 +47,14 @@ package final class EventService: EventHost, @unchecked Sendable {
     private let isOpen = Mutex(true)
     private let wantsMarks = Atomic(false)
     private let figures = Mutex((ringBytes: 0, evictedCount: UInt64(0)))
+    private let knownTerms = Mutex([QueueName: QueueTerms]())
+    /// The news that the hub takes before its next action, and whether such an action is due soon.
+    private let inbox = Mutex((news: [LogNews](), isTakenSoon: false))
 
     private var node = Node()
-    private lazy var hub = EventHub(settings, host: self)
+    private lazy var hub = EventHub(
+        settings, host: self,
+        onTerms: { [unowned self] name, terms in knownTerms.withLock { $0[name] = terms } })
     private var timer: (task: Scheduled<Void>, atMs: Int64)?
     /// True once the hub may use the store by itself.
     private var isStarted = false
@@ -67,6 +74,9 @@ package final class EventService: EventHost, @unchecked Sendable {
     package var isInMemory: Bool { wiring.withLock { $0.isInMemory }() }
     package var ringLimitBytes: Int { settings.ringBytes }
     package var ringFigures: (ringBytes: Int, evictedCount: UInt64) { figures.withLock { $0 } }
+
+    /// As `EventHub.terms`, without a call of the hub.
+    package func terms(of name: QueueName) -> QueueTerms? { knownTerms.withLock { $0[name] } }
 
     package func attach(_ node: Node) {
         wiring.withLock { $0 = node }
@@ -150,7 +160,13 @@ package final class EventService: EventHost, @unchecked Sendable {
         var isCancelled = false
     }
 
-    package func take(_ news: LogNews) { post { $0.take(news) } }
+    package func take(_ news: LogNews) {
+        let isTakenSoon = inbox.withLock {
+            $0.news.append(news)
+            return exchange(&$0.isTakenSoon, with: true)
+        }
+        if !isTakenSoon { post { _ in } }
+    }
 
     package func noteStored(_ ranges: [ShardRange]) {
         guard wantsMarks.load(ordering: .relaxed), !ranges.isEmpty else { return }
@@ -169,8 +185,19 @@ package final class EventService: EventHost, @unchecked Sendable {
     // MARK: The timer
 
     private func run(_ action: (EventHub) -> Void) {
+        for news in inbox.withLock({ exchange(&$0.news, with: []) }) { hub.take(news) }
         action(hub)
         wantsMarks.store(hub.hasQueues, ordering: .relaxed)
+        setTimer()
+        let isDueSoon = timer?.atMs ?? .max <= nowMs + Self.newsMs
+        let needsRun = inbox.withLock {
+            $0.isTakenSoon = isDueSoon || !$0.news.isEmpty
+            return !isDueSoon && !$0.news.isEmpty
+        }
+        if needsRun { post { _ in } }
+    }
+
+    private func setTimer() {
         guard let dueMs = deadlineMs, dueMs < timer?.atMs ?? .max, isOpen.withLock({ $0 }) else {
             return
         }

@@ -43,9 +43,7 @@ actor MemorySinkDesk: SinkDesk {
     // MARK: Seats
 
     func seats(startMs: UnixMs, nowMs: UnixMs) async throws -> [SinkRow] {
-        let terms =
-            await service.call { [own] hub, done in done(hub.terms(of: .sink(own.sink))) } ?? nil
-        if let terms {
+        if let terms = service.terms(of: .sink(own.sink)) {
             if terms.filterText == filter.text, terms.isEarly == isEarly { hasRegistered = true }
             let wanted: Settings? = hasRegistered ? widened(terms) : (filter, isEarly)
             if let wanted {

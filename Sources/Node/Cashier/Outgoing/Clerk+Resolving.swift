@@ -109,7 +109,9 @@ extension Clerk {
         let forgottenMs = gap.map { held.createdMs <= $0.lostUntilMs ? $0.createdMs : 0 } ?? 0
         let sentMs = max(held.sentMs, forgottenMs)
         if cashier.nowMs - sentMs >= quietMs(of: held) {
-            if wanted == .failed { try requireEvidence(toFail: held, isAbsent: isAbsent, by: actor) }
+            if wanted == .failed {
+                try requireEvidence(toFail: held, isAbsent: isAbsent, by: actor)
+            }
             return nil
         }
         // One that is sent again and again would never become quiet.

@@ -99,8 +99,8 @@ final class MemoryGroups: GroupBackend {
 
     /// Nil if the store has no such group either.
     private func terms(of group: String) async throws -> QueueTerms? {
+        if let terms = service.terms(of: .group(group)) { return terms }
         let found: (terms: QueueTerms?, isSure: Bool)? = await service.call { hub, done in
-            if let terms = hub.terms(of: .group(group)) { return done((terms, true)) }
             hub.refresh { done((hub.terms(of: .group(group)), $0)) }
         }
         guard let found, found.terms != nil || found.isSure else {

@@ -8,10 +8,9 @@ extension RESPConnection {
     /// Runs a read that has a `WAIT`. Call it before the command is counted as sent.
     func readEvents(from feed: EventFeed, _ arguments: CommandArguments) {
         let ticket = ticket
-        let task = Task { await feed.read(arguments) }
-        eventReads.append((ticket.position, task))
-        loop.eventLoop.makeFutureWithTask { await task.value }.assumeIsolated().whenSuccess {
-            [self] reply in
+        let result = loop.eventLoop.makePromise(of: CoreAnswer.self)
+        eventReads.append((ticket.position, Task { result.succeed(await feed.read(arguments)) }))
+        result.futureResult.assumeIsolated().whenSuccess { [self] reply in
             eventReads.removeAll { $0.position == ticket.position }
             // The read may also have run out of time.
             guard context != nil, ticket.position &- nextOut < outstanding else {

@@ -35,7 +35,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     private(set) lazy var actor = userName.bytes
     /// The requests that may still wait for a lock, oldest first.
     var lockWaits: [(position: UInt32, wait: LockWait)] = []
-    var eventReads: [(position: UInt32, task: Task<CoreAnswer, Never>)] = []
+    var eventReads: [(position: UInt32, task: Task<Void, Never>)] = []
     var clientName = Text64()
     var library = (name: "", version: "")
     let openedMs: Int64

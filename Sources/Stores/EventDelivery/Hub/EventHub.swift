@@ -34,9 +34,12 @@ package final class EventHub {
     /// The other nodes' senders of sinks, in the order in which they were last heard.
     private var senders: [(sender: SinkSender, atMs: Int64)] = []
 
-    /// - Parameter observer: sees each message that the hub sends, also to itself.
+    /// - Parameters:
+    ///   - observer: sees each message that the hub sends, also to itself.
+    ///   - onTerms: is given each queue's new terms, or nil when the queue is removed.
     package init(
-        _ settings: Settings, host: any EventHost, observer: ((EventMessage) -> Void)? = nil
+        _ settings: Settings, host: any EventHost, observer: ((EventMessage) -> Void)? = nil,
+        onTerms: @escaping (QueueName, QueueTerms?) -> Void = { _, _ in }
     ) {
         post = EventPost(host, own: settings.node)
         dispatcher = EventDispatcher(post, settings)
@@ -48,6 +51,7 @@ package final class EventHub {
             dispatcher.takeTurns()
             post.run(ifIdle: readers.takeTurns)
         }
+        dispatcher.onTerms = onTerms
         dispatcher.onOtherTerms = { [unowned book] in book.readSoon() }
     }
 
@@ -63,11 +67,12 @@ package final class EventHub {
     /// When `tick` is due; nil if the hub has nothing to do. It may change with any call.
     package var deadlineMs: Int64? {
         guard hasQueues || post.hasCalls || !book.isKnown else { return nil }
-        return min(tickedMs + EventPace.tickMs, readers.deadlineMs)
+        return min(tickedMs + EventPace.tickMs, readers.deadlineMs, dispatcher.gatheredMs)
     }
 
     package func tick() {
         post.run { [self] in
+            dispatcher.endGathering()
             readers.tick()
             guard post.host.nowMs - tickedMs >= EventPace.tickMs else { return }
             tickedMs = post.host.nowMs

@@ -12,6 +12,9 @@ enum EventPace {
     static let peerPatienceMs: Int64 = 1_000
     /// How long a short page waits for the events of other nodes.
     static let fillingMs: Int64 = 200
+    /// How long new events gather after a page that took all there were. A page costs as much as
+    /// dozens of its events.
+    static let gatherMs: Int64 = 3
     /// How long a node holds back the first pages of a queue, until it has loaded all its shards.
     static let openingMs: Int64 = 1_000
     /// How long a page that is late can still be used.

@@ -86,7 +86,7 @@ extension EventDispatcher {
     private func deliverFresh(
         of queue: QueueState, for interest: ReaderInterest, into page: inout Page
     ) {
-        guard page.hasRoom, !queue.available.isEmpty else { return }
+        guard page.hasRoom, !queue.available.isEmpty, queue.gathersUntilMs == nil else { return }
         let (others, nowMs) = (queue.otherTypes(interest), nowMs)
         var room = min(queue.room(for: interest, deadLimit: settings.deadLimit), Self.asideCount)
         for shard in queue.available.all(from: queue.nextShard) where page.hasRoom && room > 0 {
@@ -110,6 +110,20 @@ extension EventDispatcher {
             cursor.pass(to: passed)
             queue.nextShard = shard + 1
             didChange(cursor, in: queue, saveWithinMs: EventPace.saveMs)
+        }
+        if queue.terms.isEarly, queue.available.isEmpty, queue.behind.isEmpty {
+            queue.gathersUntilMs = nowMs + EventPace.gatherMs
+        }
+    }
+
+    /// When the first queue's events have gathered.
+    var gatheredMs: Int64 { queues.reduce(.max) { min($0, $1.gathersUntilMs ?? .max) } }
+
+    func endGathering() {
+        let nowMs = nowMs
+        for queue in queues where queue.gathersUntilMs ?? .max <= nowMs {
+            queue.gathersUntilMs = nil
+            needsTurn(queue)
         }
     }
 

@@ -45,7 +45,9 @@ extension EventDispatcher {
         if has(queue.available) || has(queue.behind),
             queue.room(for: interest, deadLimit: settings.deadLimit) > 0
         {
-            if has(queue.available) { return awaitsFullPage(queue) ? .loading : .ready }
+            if has(queue.available) {
+                return queue.gathersUntilMs != nil || awaitsFullPage(queue) ? .loading : .ready
+            }
             supply = awaiting(queue.fetching)
         }
         if queue.terms.name.isSink {

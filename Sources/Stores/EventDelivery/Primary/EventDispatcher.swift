@@ -46,6 +46,8 @@ final class EventDispatcher {
     var isMeasuring = false
     /// Is called when the store has other terms than a queue.
     var onOtherTerms: () -> Void = {}
+    /// Is given each queue's new terms, or nil when the queue is removed.
+    var onTerms: (QueueName, QueueTerms?) -> Void = { _, _ in }
 
     init(_ post: EventPost, _ settings: EventHub.Settings) {
         self.post = post
@@ -67,6 +69,7 @@ final class EventDispatcher {
         let queue = byName[terms.name] ?? QueueState(terms, nowMs: nowMs)
         if byName.updateValue(queue, forKey: terms.name) == nil { queues.append(queue) }
         let before = exchange(&queue.terms, with: terms)
+        onTerms(terms.name, terms)
         let unwritten = EventTypes(EventType.extras.filter { !settings.written.admits($0) })
         queue.ringTypes = terms.types.subtracting(unwritten).union(terms.takesWins ? .wins : [])
         let lost = before.types.subtracting(terms.types)
@@ -87,6 +90,7 @@ final class EventDispatcher {
     func remove(_ name: QueueName) {
         guard let queue = byName.removeValue(forKey: name) else { return }
         queue.isDropped = true
+        onTerms(name, nil)
         queues.removeAll { $0 === queue }
     }
 
@@ -228,6 +232,7 @@ final class EventDispatcher {
             guard !queue.isDropped else { continue }
             syncWithStore(queue)
             fetch(for: queue)
+            guard queue.gathersUntilMs == nil else { continue }
             for (place, watcher) in queue.watchers.enumerated() where watcher.told != .ready {
                 let supply = supply(of: queue, for: watcher.interest)
                 guard supply != watcher.told else { continue }

@@ -59,6 +59,8 @@ final class QueueState {
     var fetching = Job()
     /// When the next save is due; nil if nothing waits for one.
     var saveAtMs: Int64?
+    /// Set while new events gather for the next page.
+    var gathersUntilMs: Int64?
     var passedOverMs = Int64.min / 2
     /// Shards take turns, and so do failed events and new ones.
     var nextShard: ShardID = 0

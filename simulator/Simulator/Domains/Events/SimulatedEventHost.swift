@@ -18,9 +18,9 @@ final class SimulatedEventHost: EventHost {
     private var timerMs: Int64?
     private var wentBack: UInt64 = 0
     let ringBytes: Int
-    private(set) lazy var hub = EventHub(settings, host: self) { [unowned self] in
-        world.eventGroups?.oracle.sent($0, by: node)
-    }
+    private(set) lazy var hub = EventHub(
+        settings, host: self,
+        observer: { [unowned self] in world.eventGroups?.oracle.sent($0, by: node) })
 
     init(_ node: SimulatedNode) {
         self.node = node
