@@ -1,4 +1,5 @@
 import EdgeTypes
+import Pools
 import Testing
 
 @testable import CoreTestSupport
@@ -153,9 +154,24 @@ struct OperatorNodeTests {
         #expect(info.integer("remaining") == 100 && info.integer("slices") == 16)
     }
 
-    @Test("a listing pages through names in byte order, of one family, in one state")
-    func listing() {
-        let node = TestNode(cores: 2)
+    /// The reply to a listing, which asks every shard if the core does not know all pools.
+    private func list(_ ask: Ask, _ node: TestNode) throws -> [Value] {
+        let answer = node.send(ask)
+        guard let listing = PoolListing(answer.body) else { return answer.rows }
+        let parts = try (0..<ShardID(node.shards)).map {
+            let (request, payload) = listing.request($0, share: listing.count, ask.request.ticket)
+            return try #require(PoolListing.Part(node.send(Ask(request, payload)).body))
+        }
+        guard case .array(let rows)? = listing.page(parts) else { return [] }
+        return rows
+    }
+
+    @Test(
+        "a listing pages through names in byte order, of one family, in one state",
+        arguments: [ProtocolVersion.oldestReleased, ProtocolVersion.newest])
+    func listing(spoken: UInt16) throws {
+        let node = TestNode(cores: 2, smallRains: SmallRainSettings(protocolAtStart: spoken))
+        node.spoken = spoken
         let names: [Text64] = ["0", "-", "A", "a", "a1", "a.b", "b", "rain:1", "rain:2", "z"]
         for name in names.reversed() { node.send(.rain(name, fen: 10, count: 1)) }
         node.send(.stock("shoes", units: 1))
@@ -165,7 +181,7 @@ struct OperatorNodeTests {
                 var found: [Value] = []
                 var cursor: Text64 = ""
                 for _ in 0..<20 {
-                    let rows = node.send(.list(after: cursor, count: count)).rows
+                    let rows = try list(.list(after: cursor, count: count), node)
                     guard rows.count == 2, case .text(let next) = rows[0],
                         case .array(let page) = rows[1]
                     else { break }
@@ -183,10 +199,10 @@ struct OperatorNodeTests {
         node.send(.on(.poolClose, "b"))
         for core in 0..<2 {
             node.entryCore = core
-            #expect(node.send(.list(state: .paused)).rows[1] == .array([.text("a")]))
-            #expect(node.send(.list(state: .closed)).rows[1] == .array([.text("b")]))
-            #expect(node.send(.list(.stock)).rows[1] == .array([.text("shoes")]))
-            #expect(node.send(.list(state: .scheduled)).rows == [.text("0"), .array([])])
+            #expect(try list(.list(state: .paused), node)[1] == .array([.text("a")]))
+            #expect(try list(.list(state: .closed), node)[1] == .array([.text("b")]))
+            #expect(try list(.list(.stock), node)[1] == .array([.text("shoes")]))
+            #expect(try list(.list(state: .scheduled), node) == [.text("0"), .array([])])
         }
     }
 

@@ -3,6 +3,7 @@ import EdgeCore
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import EdgeWire
 import Strictness
 import Testing
 
@@ -35,7 +36,7 @@ struct RegionNodeTests {
         cluster.names[Int(cluster.ofNode[Int(owner(of: shard))])]
     }
 
-    /// What a creation comes to: the definition that all nodes are told, or the error.
+    /// What a creation comes to: the definition in the journal, or the error.
     private static func create(
         _ ask: Ask, on node: inout EdgeNode, spoken: UInt16 = ProtocolVersion.newest
     ) -> (made: PoolDefinition?, failure: ErrorCode?) {
@@ -47,8 +48,10 @@ struct RegionNodeTests {
         var effects = EffectBuffer()
         node.step(batch, now: Instant(wallMs: 1_000, monotonicNs: 1_000), into: &effects)
         let failure = effects.replies.isEmpty ? nil : effects.replies[0].error
-        for frame in effects.frames {
-            if case .announce(let definition, _, _) = frame.frame { return (definition, failure) }
+        var offset = 0
+        while let frame = try? JournalFrame.parse(effects.journal.bytes, at: offset) {
+            offset += frame.length
+            if case .poolCreated(let made, _)? = try? frame.entry() { return (made, failure) }
         }
         return (nil, failure)
     }

@@ -218,13 +218,13 @@ struct ArchiveNodeTests {
         "a snapshot that is being copied when its claims leave is broken, and the next one is whole"
     )
     func snapshotBreaks() throws {
-        let node = Self.closed(slices: 1)
+        let node = Self.closed(slices: 2)
         let shard = Placement(shards: 16, cores: 1).shard(of: Self.key, slice: 0)
         var snapshot = node.nodes[0].beginSnapshot(of: shard)
         let isDone = node.nodes[0].continueSnapshot(&snapshot, bytes: 64)
         #expect(!isDone)
         Self.archive(node)
-        #expect(try Self.archived(node) == 1)
+        #expect(try Self.archived(node) == 2)
         while !node.nodes[0].continueSnapshot(&snapshot, bytes: 64) {}
         let isBroken = snapshot.isBroken
         #expect(isBroken)

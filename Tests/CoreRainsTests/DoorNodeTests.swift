@@ -88,6 +88,13 @@ struct DoorNodeTests {
             #expect(order.result == (user <= 20 ? .reserved : .soldOut))
             if user <= 20 { orders[user] = order }
         }
+        // Other cores learn of such a pool only once it has turned 128 users away.
+        #expect(Self.refusals(node) == 0)
+        for user in 1_000..<1_200 as Range<UserID> {
+            node.entryCore = Int(user % 2)
+            #expect(node.send(.grab(name, user)).result == .soldOut)
+            #expect(node.send(.reserve(name, user)).result == .soldOut)
+        }
         #expect(Self.refusals(node) > 20)
         for user in 1...20 as ClosedRange<UserID> {
             node.entryCore = Int(user / 2 % 2)

@@ -13,6 +13,10 @@ final class DoorsOracle: Oracle {
         switch entry {
         case .claim(let claim): look(world, node, claim.user, claim.pool, claim.slice)
         case .orderReserved(let order, _): look(world, node, order.user, order.pool, order.slice)
+        case .sliceResolved(let pool, let slice, .release, _, _)
+        where world.histories[node].live.definitions[pool]?.kind != .stock:
+            // Anyone may win the released packets in the very next step.
+            look(world, node, .max, pool, slice)
         case .orderPaid, .orderCancelled, .orderExpired, .orderRefunded, .paymentRefused,
             .orderWithdrawn, .orderExtended, .orderNumbersSkipped, .poolCreated, .poolControlled,
             .poolFunded, .stockWithdrawn,
@@ -37,7 +41,7 @@ final class DoorsOracle: Oracle {
             where door.cores[core].node.refusesAtDoor(user, pool, slice: slice, now: door.now) {
                 world.fail(
                     name,
-                    "user \(user) wins in slice \(slice) of pool \(pool.rawValue), and core \(core) "
+                    "user \(user) can win in slice \(slice) of pool \(pool.rawValue), and core \(core) "
                         + "of node \(place) refuses him")
             }
         }
