@@ -50,6 +50,7 @@ package final class EventHub {
         post.whenIdle = { [unowned self] in
             dispatcher.takeTurns()
             post.run(ifIdle: readers.takeTurns)
+            post.run(ifIdle: dispatcher.tellPeers)
         }
         dispatcher.onTerms = onTerms
         dispatcher.onOtherTerms = { [unowned book] in book.readSoon() }

@@ -35,6 +35,7 @@ final class EventDispatcher {
     private(set) var queues: [QueueState] = []
     private var byName: [QueueName: QueueState] = [:]
     private var turns: [QueueState] = []
+    private var untold: [QueueState] = []
     private var capture: Capture?
     private(set) var maker = EventMaker(nil)
     /// The cores whose taps have not reported yet.
@@ -225,20 +226,34 @@ final class EventDispatcher {
         if !exchange(&queue.needsTurn, with: true) { turns.append(queue) }
     }
 
-    /// Starts the calls of the store that are due, and tells the watchers what has changed.
+    /// Starts the calls of the store that are due, and tells this node's readers what has changed.
     func takeTurns() {
         for queue in exchange(&turns, with: []) {
             queue.needsTurn = false
             guard !queue.isDropped else { continue }
             syncWithStore(queue)
             fetch(for: queue)
-            guard queue.gathersUntilMs == nil else { continue }
-            for (place, watcher) in queue.watchers.enumerated() where watcher.told != .ready {
-                let supply = supply(of: queue, for: watcher.interest)
-                guard supply != watcher.told else { continue }
-                queue.watchers[place].told = supply
-                post.tell(.supply(watcher.interest, supply), queue.terms, to: watcher.node)
-            }
+            tellWatchers(of: queue) { $0 == post.own }
+            if !exchange(&queue.hasNewsForPeers, with: true) { untold.append(queue) }
+        }
+    }
+
+    /// Call it once this node's readers have taken what they can. Those pages cross no network.
+    func tellPeers() {
+        for queue in exchange(&untold, with: []) {
+            queue.hasNewsForPeers = false
+            if !queue.isDropped { tellWatchers(of: queue) { $0 != post.own } }
+        }
+    }
+
+    private func tellWatchers(of queue: QueueState, on isNode: (Int) -> Bool) {
+        guard queue.gathersUntilMs == nil else { return }
+        for (place, watcher) in queue.watchers.enumerated()
+        where watcher.told != .ready && isNode(watcher.node) {
+            let supply = supply(of: queue, for: watcher.interest)
+            guard supply != watcher.told else { continue }
+            queue.watchers[place].told = supply
+            post.tell(.supply(watcher.interest, supply), queue.terms, to: watcher.node)
         }
     }
 

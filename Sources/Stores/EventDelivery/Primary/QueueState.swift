@@ -68,6 +68,7 @@ final class QueueState {
     var failedGoFirst = false
     /// True while the dispatcher has to look at the queue's watchers and jobs.
     var needsTurn = false
+    var hasNewsForPeers = false
 
     init(_ terms: QueueTerms, nowMs: Int64) {
         self.terms = terms
