@@ -13,8 +13,12 @@ final class DoorsOracle: Oracle {
         switch entry {
         case .claim(let claim): look(world, node, claim.user, claim.pool, claim.slice)
         case .orderReserved(let order, _): look(world, node, order.user, order.pool, order.slice)
-        case .sliceResolved(let pool, let slice, .release, _, _)
-        where world.histories[node].live.definitions[pool]?.kind != .stock:
+        case .sliceResolved(let pool, let slice, .release, _, _):
+            let live = world.histories[node].live
+            guard live.definitions[pool]?.kind != .stock,
+                let totals = live.slice(pool, slice)?.totals,
+                totals.held + totals.quarantined > 0
+            else { return }
             // Anyone may win the released packets in the very next step.
             look(world, node, .max, pool, slice)
         case .orderPaid, .orderCancelled, .orderExpired, .orderRefunded, .paymentRefused,
