@@ -187,7 +187,7 @@ def test_a_waiting_read_ends_with_its_connection(start_node):
 
 def test_a_waiting_read_over_http_ends_with_its_connection(start_node):
     node = start_node(env=NEWEST)
-    node.call("EVENTS.SET g AFTER commit")
+    node.resp().call("EVENTS.SET g AFTER commit")
     body = json.dumps({"wait": 30_000, "lease": 3_600_000}).encode()
     with socket.create_connection(("127.0.0.1", node.port("admin")), timeout=20) as gone:
         gone.sendall(b"POST /v1/events/g/read HTTP/1.1\r\nHost: localhost\r\n"
