@@ -123,7 +123,8 @@ def test_a_switchover_that_waits_for_a_dead_node_asks_seldom(start):
     def statements():
         return int(database.new.sql("SHOW GLOBAL STATUS LIKE 'Questions'")[0][1])
     began, before = time.monotonic(), statements()
-    time.sleep(15)
+    # The statements come in bursts, several seconds apart.
+    time.sleep(60)
     rate = (statements() - before) / (time.monotonic() - began) / 2
     print(f"{rate:.1f} statements a second")
     assert rate <= 20
