@@ -147,7 +147,7 @@ package struct FailoverProbe: Sendable {
             let pauseNs = Self.pause(from: Self.urgentPauseNs, failedReads, nowNs)
             // A read of another server includes a vote, which takes several queries.
             let isCostly = failure.reason == .switchover || failure.reason == .otherServer
-            readAgainNs = nowNs + (isCostly && failedReads > 2 ? pauseNs * 3 / 2 : pauseNs)
+            readAgainNs = nowNs + (isCostly && failedReads > 2 ? 2 * pauseNs : pauseNs)
             failedReads += 1
             // The server that comes back may be one that only reads.
             (lastError, needsProbe) = (failure.error, true)

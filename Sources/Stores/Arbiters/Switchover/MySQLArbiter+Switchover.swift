@@ -92,18 +92,25 @@ extension MySQLArbiter.Session {
             var seen = try candidate(held, votes, voter)
             seen.ages = ages
             seen.store = try compareStore(at: state, with: voter.noteStore())
-            switch rule.step(at: seen, own: own) {
-            case .needsOperator(let obstacle): return obstacle.error(at: state.place)
-            case .wait(let nodes):
+            func waiting(for nodes: [UInt16]) -> StoreError {
                 let names = nodes.map { held.content.record.nodes[Int($0)].name }
                 return .arbiter(
                     .switchover,
                     "the database has switched to \(state.place), and these nodes have not agreed "
                         + "to that yet: \(names.joined(separator: ", "))")
+            }
+            switch rule.step(at: seen, own: own) {
+            case .needsOperator(let obstacle): return obstacle.error(at: state.place)
+            case .wait(let nodes): return waiting(for: nodes)
             case .vote(let vote):
                 var write = MySQLArbiterWrite(after: state, raisesRevision: false)
                 SwitchoverRows.put(vote, of: own, &write)
                 try write.send(on: engine)
+                // An offer that was only renewed is no reason to read everything again.
+                seen.ages[own] = 0
+                if votes[own] == vote, case .wait(let nodes) = rule.step(at: seen, own: own) {
+                    return waiting(for: nodes)
+                }
             case .renounce(let promise):
                 forgetChecks()
                 try voter.renounce(for: promise)
