@@ -117,6 +117,26 @@ struct DoorNodeTests {
         }
     }
 
+    @Test("no door rejects for a rain whose quarantined packets an operator may release")
+    func quarantined() throws {
+        let before = TestNode(cores: Self.cores, shards: 16)
+        before.send(.rain("a", fen: 100_000, count: 300, slices: 8, durability: .memory))
+        for user in 1...40 as ClosedRange<UserID> { before.send(.grab("a", user)) }
+        let node = try TestNode(
+            replaying: before.journal, cores: Self.cores, shards: 16, nowMs: before.nowMs,
+            cleanStop: false)
+        func wins(_ users: Range<UserID>) -> Int {
+            users.count {
+                node.entryCore = Int($0 % 2)
+                return node.send(.grab("a", $0)).result == .granted
+            }
+        }
+        let rest = wins(1_000..<2_000)
+        #expect(rest < 260 && Self.refusals(node) == 0)
+        #expect(node.send(.resolve("a", .release, "x")).isOK)
+        #expect(wins(2_000..<3_000) == 260 - rest && Self.refusals(node) > 0)
+    }
+
     @Test("a refusal at the door reads as one of the slice, and waits for nothing")
     func sameAnswer() {
         let (node, _) = Self.soldOutRain()

@@ -2,14 +2,14 @@
 # the crowd is still at the doors.
 kind: faults
 name: doors-quarantine
-nodes: 2
+nodes: 3
 cluster: true
 cores: 2
 shards: 8
-users: 300
+users: 400
 pools: 1
 opens: 1s
-crowd: 6s
+crowd: 5s
 patience: 120s
 snapshots: 2500ms
-faults: {from: 1s, until: 2s, most: 2, only: [crash]}
+faults: {from: 700ms, until: 1200ms, most: 1, only: [crash]}
