@@ -109,7 +109,9 @@ class DockerGuest:
         """
         self.make_disk()
         processor = ["-smp", str(processors)]
-        if os.access("/dev/kvm", os.W_OK):
+        # Some hosts offer a KVM without the processor's support, on which Debian's kernel hangs.
+        flags = set(Path("/proc/cpuinfo").read_text().split())
+        if os.access("/dev/kvm", os.W_OK) and flags & {"vmx", "svm"}:
             processor += ["-accel", "kvm", "-cpu", "host"]
         elif processors == 1:
             processor += ["-icount", "shift=0"]
