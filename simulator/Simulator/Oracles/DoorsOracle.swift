@@ -15,12 +15,11 @@ final class DoorsOracle: Oracle {
         case .orderReserved(let order, _): look(world, node, order.user, order.pool, order.slice)
         case .sliceResolved(let pool, let slice, .release, _, _):
             let live = world.histories[node].live
-            guard live.definitions[pool]?.kind != .stock,
-                let totals = live.slice(pool, slice)?.totals,
-                totals.held + totals.quarantined > 0
+            guard let rain = live.definitions[pool], rain.kind != .stock,
+                let totals = live.slice(pool, slice)?.totals, totals.held + totals.quarantined > 0
             else { return }
-            // Anyone may win the released packets in the very next step.
-            look(world, node, .max, pool, slice)
+            // Anyone may win the released packets, in any slice.
+            for slice in 0..<rain.slices { look(world, node, .max, pool, slice) }
         case .orderPaid, .orderCancelled, .orderExpired, .orderRefunded, .paymentRefused,
             .orderWithdrawn, .orderExtended, .orderNumbersSkipped, .poolCreated, .poolControlled,
             .poolFunded, .stockWithdrawn,
