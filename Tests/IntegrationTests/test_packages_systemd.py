@@ -23,6 +23,7 @@ pytestmark = [pytest.mark.long, pytest.mark.load, needs_root]
 ADMIN = "--admin 10.0.0.11:7603"
 STATUS = f"downpour cluster status {ADMIN}"
 SHOP = "downpour-market"
+EXEMPTION = "/etc/needrestart/conf.d/downpour.conf"
 users = itertools.count(100)
 
 
@@ -222,9 +223,9 @@ def prepare_shop(site, node):
                example + "".join(f"{name}={value}\n" for name, value in settings.items()))
 
 
-def test_an_upgrade_from_the_package_of_0_6_0_restarts_no_node_and_has_a_way_back(deb, tmp_path):
+def test_an_upgrade_from_the_package_of_0_7_0_restarts_no_node_and_has_a_way_back(deb, tmp_path):
     old = quick_packages.released_deb(tmp_path)
-    with prepared_site(3, [old, deb], [released("0.6.0"), BINARY]) as site:
+    with prepared_site(3, [old, deb], [released("0.7.0"), BINARY]) as site:
         for step in STEPS[:GRAB]:
             output_of(site, step.command)
         first, wins = site.nodes[0], itertools.count(1)
@@ -240,14 +241,16 @@ def test_an_upgrade_from_the_package_of_0_6_0_restarts_no_node_and_has_a_way_bac
             win(site)
             assert_claims(site, next(wins))
 
-        # The old package has no exemption, which shows that needrestart is at work here.
+        # Without the exemption a node is restarted, which shows that needrestart is at work here.
         process = process_of(first)
+        first.output(f"mv {EXEMPTION} /root/exemption")
         install(first, old)
         eventually(lambda: process_of(first) != process, what="a restart by needrestart")
+        first.output(f"mv /root/exemption {EXEMPTION}")
         healthy(site, 3)
 
         output_of(site, f"downpour backup /root/before {ADMIN}")
-        output_of(site, "echo DOWNPOUR_PROTOCOL=23 >>live/secrets.env && live/install nodes")
+        output_of(site, "echo DOWNPOUR_PROTOCOL=24 >>live/secrets.env && live/install nodes")
         install(site.operator, deb)
         for node in site.nodes:
             process = process_of(node)
@@ -257,7 +260,7 @@ def test_an_upgrade_from_the_package_of_0_6_0_restarts_no_node_and_has_a_way_bac
             assert process_of(node) == process, printed
             restart_and_win(node)
             node.output(f"cmp /proc/{process_of(node)}/exe /usr/bin/downpour")
-        assert protocols() == (23, 23)
+        assert protocols() == (24, 24)
 
         for package in (old, deb):
             install(first, package)
