@@ -189,6 +189,11 @@ extension PoolMachine {
             apply(.orderPaid(entry), local, &log, into: &effects)
             answer(request, entry.late ? .late : .paid, &log, into: &effects)
             sealIfDone(local, request.order, &log, into: &effects)
+        case .refuse where mayBeLate && books[local].hasUncountedUnits(for: request.order):
+            fail(request, .tryAgain, &log, into: &effects)
+            if let slot = books[local].slot(of: request.order) {
+                returnWithheld(local, slot, &log, into: &effects)
+            }
         case .refuse(let entry):
             apply(.paymentRefused(entry), local, &log, into: &effects)
             answer(request, .refund, &log, into: &effects)

@@ -90,6 +90,16 @@ extension StockBook {
         return units <= min(slices[slot].limit, Limits.perUser)
     }
 
+    /// True if the order could be paid late, but its slice withholds units that the treasury has not
+    /// counted yet. They may be more than the pending withdrawal needs.
+    func hasUncountedUnits(for order: OrderID) -> Bool {
+        guard let number = position(order), orders[number].state == .expired, permitsLate(number)
+        else { return false }
+        let slot = Int(orders[number].slot)
+        return slices[slot].withholds
+            && (slices[slot].held > 0 || slices[slot].returnTaken < slices[slot].returnNumber)
+    }
+
     /// Applies a payment that buys its order.
     ///
     /// - Returns: false if the entry is inconsistent with the book, which is then unchanged.
