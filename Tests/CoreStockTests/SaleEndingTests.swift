@@ -94,6 +94,19 @@ struct SaleEndingTests {
         #expect(expired(core) == 2)
     }
 
+    @Test("an extension does not shorten the grace", arguments: [(1, 29), (60, 49)])
+    func extendedInGrace(addedSeconds: Int, openSeconds: Int64) throws {
+        try core.pool("STOCK.CREATE s UNITS 9 HOLD 10")
+        let order = try reserve(1)
+        try core.restart(fromSnapshots: false, downMs: 20_000)
+        core.pass(ms: 1_000)
+        try core.pool("ORDER.EXTEND \(order) \(addedSeconds) more")
+        core.pass(ms: openSeconds * 1_000 - 1_500)
+        #expect(expired(core) == 0)
+        core.pass(ms: 2_000)
+        #expect(expired(core) == 1)
+    }
+
     @Test("below the level, an outage postpones nothing", arguments: Outage.allCases)
     func withoutGrace(_ outage: Outage) throws {
         let core = DomainCore { $0.rules.set(.outageGrace, isOn: false) }

@@ -12,7 +12,7 @@ final class HoldsOracle: Oracle {
     /// processor's step.
     static let graceNs: UInt64 = 500_000_000
 
-    private static let outageGraceNs: UInt64 = 30_000_000_000
+    private static let outageGraceMs: Int64 = 30_000
 
     private struct Request: Hashable {
         var pool: Int
@@ -25,6 +25,8 @@ final class HoldsOracle: Oracle {
     private let operators: OperatorLog
     /// The shards whose time was set back. It is never iterated.
     private var setBack: Set<ShardID> = []
+    /// When an order fell due, if it was extended only afterwards. It is never iterated.
+    private var fellDueMs: [OrderID: UnixMs] = [:]
 
     init(_ operators: OperatorLog) { self.operators = operators }
 
@@ -68,6 +70,13 @@ final class HoldsOracle: Oracle {
             return
         case .orderExtended(let extended) where extended.requestHash == 0:
             return shortened(world, history, header, extended)
+        case .orderExtended(let extended):
+            if let dueMs = history.live.orders[extended.order]?.expiresMs,
+                dueMs <= world.nodes[node].now.wallMs, fellDueMs[extended.order] == nil
+            {
+                fellDueMs[extended.order] = dueMs
+            }
+            return
         case .orderExpired(let order): id = order
         case .orderCancelled(let order, _): id = order
         case .orderPaid(let paid) where !paid.late: id = paid.order
@@ -98,17 +107,20 @@ final class HoldsOracle: Oracle {
             let backNs = max(
                 ranNs(world, node), history.servesSinceNs(header.shard),
                 world.unservedNs[header.shard] ?? 0)
-            // A node counts the grace by its wall clock, which faults may have moved either way.
             let hasWrongClock = world.plan.faults.contains { Self.clockFaults.contains($0.kind) }
-            if backNs + Self.graceNs >= shownNs || (hasWrongClock && backNs > order.reservedNs) {
-                if hasWrongClock { return }
-                dueNs = max(dueNs, backNs + Self.outageGraceNs + Self.graceNs)
-            }
             let downUntilNs = max(history.resumedNs(node), history.servesSinceNs(header.shard))
             if case .orderExpired = entry, !hasWrongClock, shownNs + 2 * Self.graceNs < downUntilNs,
-                wallMs < order.expiresMs + Int64(Self.outageGraceNs / 1_000_000)
+                wallMs < order.expiresMs + Self.outageGraceMs
             {
                 world.fail(name, "order \(id.text) fell due in an outage, and got no grace")
+            }
+            // A node counts the grace by its wall clock, which faults may have moved either way.
+            let clock = world.nodes[node].clock
+            let backMs = clock.wallMs(from: backNs, to: backNs + Self.graceNs).upperBound
+            if backMs >= fellDueMs[id] ?? order.expiresMs {
+                guard let endNs = clock.hasShown(backMs + Self.outageGraceMs, until: world.nowNs)
+                else { return }
+                dueNs = max(dueNs, endNs + UInt64(jumpsMs) * 1_000_000)
             }
         }
         if world.nowNs > dueNs + Self.graceNs {

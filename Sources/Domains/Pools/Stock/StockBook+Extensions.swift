@@ -68,17 +68,19 @@ extension StockBook {
             extensions[entry.order.number, default: []].append(
                 HoldExtension(requestHash: entry.requestHash, addedMs: addedMs))
         }
-        moveHold(position, toMs: entry.expiresMs)
+        // An extension must not cut short the grace after an outage.
+        let earliestMs = isExtension ? holds.deadlineMs(of: UInt32(position)) : .min
+        moveHold(position, toMs: entry.expiresMs, earliestMs: earliestMs)
         return true
     }
 
-    /// Reschedules the expiry of an open order.
-    mutating func moveHold(_ position: Int, toMs expiresMs: UnixMs) {
+    /// Reschedules the expiry of an open order. It stays open at least until `earliestMs`.
+    mutating func moveHold(_ position: Int, toMs expiresMs: UnixMs, earliestMs: UnixMs = .min) {
         let wasOpen = holds.remove(UInt32(position))
         precondition(wasOpen)
         orders[position].expiresMs = expiresMs
         if holds.isEmpty { holds.start(atMs: timeMs) }
-        holds.insert(UInt32(position), deadlineMs: expiresMs)
+        holds.insert(UInt32(position), deadlineMs: max(expiresMs, earliestMs))
     }
 
     /// Appends the extensions to a snapshot, by ascending order number. O(n log n).
