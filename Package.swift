@@ -536,7 +536,7 @@ targets += layer(
         // A node inside the test's process, and a client that calls routes without a socket.
         module(
             "RouteTestSupport", uses: "DownpourClient", "NodeRuntime", "Hummingbird", "Logging",
-            "NIOCore", "NIOEmbedded", settings: application),
+            "NIOCore", "NIOEmbedded", "Strictness", settings: application),
         test("ChildNodesTests", uses: "ChildNodes"),
         test("TopologyFileTests", uses: "TopologyFiles", "StrictYAML", "EdgeCluster", "EdgeTypes"),
         test(
@@ -556,7 +556,7 @@ targets += layer(
             "NIOCore", "NIOEmbedded", "NIOPosix"),
         test(
             "EdgeAdminTests", uses: "EdgeAdmin", "DownpourClient", "RouteTestSupport",
-            "Authentication", "NodeRuntime", settings: application),
+            "Authentication", "NodeRuntime", "Strictness", settings: application),
         test("DownpourClientTests", uses: "DownpourClient", "NIOCore", "NIOPosix", "NIOSSL"),
         test(
             "MarketTests", uses: "Market", "DownpourClient", "RouteTestSupport", "Strictness",
