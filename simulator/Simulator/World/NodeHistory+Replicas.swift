@@ -48,6 +48,12 @@ extension NodeHistory {
         return offset
     }
 
+    /// Notes that a primary serves again at its own epoch, as it does after withdrawing a hand-over.
+    func resumes(_ node: Int, _ shard: ShardID, epoch: UInt32) {
+        let lead = leads[Int(shard)]
+        if lead.node == node, lead.epoch == epoch { leads[Int(shard)].sinceNs = nowNs }
+    }
+
     /// A node begins to serve a shard.
     func serves(
         _ node: Int, _ shard: ShardID, epoch: UInt32, last: UInt64, isNew: Bool, isSealed: Bool

@@ -43,8 +43,12 @@ extension Scenario {
     }
 
     /// The requests that a core may have passed on. The usual limit is tiny, so that runs reach it;
-    /// a local show has the server's, because its oracle accepts no `TRYAGAIN`.
-    var mostForwards: Int { regionalNames == .local ? 65_536 : SimulatedCore.mostForwards }
+    /// a local show has the server's, because its oracle accepts no `TRYAGAIN`. A lookup of an
+    /// archived pool asks all its slices at once, so the limit must cover a slice on each shard.
+    var mostForwards: Int {
+        if regionalNames == .local { return 65_536 }
+        return max(SimulatedCore.mostForwards, has(.peak) ? shards : 0)
+    }
 
     /// Why the scenario cannot have regional names; nil if it can.
     public var regionalNamesProblem: String? {

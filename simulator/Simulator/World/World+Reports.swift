@@ -1,4 +1,5 @@
 import EdgeCore
+import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
@@ -10,6 +11,9 @@ extension World {
             func take(_ part: Slice<UnsafeRawBufferPointer>) {
                 shortLogs.submitted(node, core, UnsafeRawBufferPointer(rebasing: part))
                 histories[0].submitReplicated(node, UnsafeRawBufferPointer(rebasing: part))
+            }
+            for case .serves(let shard, let epoch, _, true, _) in node.cores[core].effects.replicas {
+                histories[0].resumes(node.index, shard, epoch: epoch)
             }
             let early = histories[0].bytesAtKnownEpochs(node.index, bytes)
             take(bytes[..<early])

@@ -50,7 +50,7 @@ extension WalletWorkload {
             ["RAIN.CREATE", name, "FROM", funder] + terms, request,
             finalErrors: [.insufficient, .exists]
         ) { [unowned self] reply in
-            if reply != .null { grabAndClose(name) }
+            if reply != .null, createdRains.insert(name).inserted { grabAndClose(name) }
         }
     }
 

@@ -37,6 +37,8 @@ final class WalletWorkload: DomainWorkload {
     var staff: [String: Fen] = [:]
     /// The wallets whose debts are being repaid.
     var repaying: Set<String> = []
+    /// After a loss, a second funder may create a rain again. Each user's grab must stay one request.
+    var createdRains: Set<String> = []
     var redPacketRates = UserBuckets(RainSend.rate, users: 16)
     /// Nil in a run without the cashier.
     private var finance: SimulatedStaff?
