@@ -30,6 +30,7 @@ package struct FailoverProbe: Sendable {
             case .decided(_, let outcomes):
                 let hasFailed = outcomes.contains { $0 == .unknown || $0 == .notCommitted }
                 self = hasFailed ? .changeFailed : .other
+            case .recorded(_, nil): self = .changeFailed
             case .recorded, .registered, .raised: self = .other
             }
         }
