@@ -65,9 +65,12 @@ final class SickArbiterOracle {
 
     func grantsLease(_ node: SimulatedNode, to peer: ReplicaID) {
         for core in node.cores {
-            guard let shard = core.node.shards(where: { $0.isTakingOver(from: peer) }).first,
-                replica(node.replicaID, shard)?.configuration?.has(node.replicaID) == true
-            else { continue }
+            // The node may hear before its core that a third one has taken the shard over.
+            let open = core.node.shards { $0.isTakingOver(from: peer) }.first { shard in
+                [peer, node.replicaID].contains(world.arbiter.rows[Int(shard)]?.primary)
+                    && replica(node.replicaID, shard)?.configuration?.has(node.replicaID) == true
+            }
+            guard let shard = open else { continue }
             world.fail(
                 Self.safetyName,
                 "node \(node.index) grants node \(peer.node) a lease while it takes over shard \(shard)"

@@ -17,6 +17,16 @@ final class TotalsOracle: Oracle {
     /// The pools whose latest closing came while every process spoke such a protocol.
     private var owing: Set<PoolKey> = []
 
+    /// A home repeats a query that a hand-over has dropped, well within this time.
+    private static let gatheringNs: UInt64 = 3_000_000_000
+    /// When a pool closed whose totals have not followed yet.
+    private var closedNs: [PoolKey: UInt64] = [:]
+
+    /// True while the run must go on, because some totals may still come.
+    func isGathering(_ world: World) -> Bool {
+        closedNs.contains { owing.contains($0.key) && world.nowNs < $0.value + Self.gatheringNs }
+    }
+
     /// By rain. It is never iterated.
     private var toldPackets: [PoolKey: Set<Int64>] = [:]
 
@@ -27,7 +37,13 @@ final class TotalsOracle: Oracle {
     }
 
     func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
+        if case .record(let record) = entry, record.domain == PoolRecord.domain,
+            case .settled(let totals)? = PoolRecord(record)
+        {
+            closedNs[.of(totals.family, totals.name)] = nil
+        }
         guard case .poolClosed(let pool) = entry else { return }
+        closedNs[pool] = world.nowNs
         if world.nodes.allSatisfy({ $0.isDown || $0.spoken >= ProtocolVersion.ownBooks }) {
             owing.insert(pool)
         } else {

@@ -51,6 +51,9 @@ extension World {
             guard clients.isIdle, misplaced == nil, presentNodes.allSatisfy(isSettled) else {
                 return
             }
+            if oracles.contains(where: { ($0 as? TotalsOracle)?.isGathering(self) == true }) {
+                return
+            }
             guard domains?.workloads.allSatisfy({ $0.audit() }) ?? true else { return }
             if scenario.isArchiving { return enter(.archiving) }
             finish()
