@@ -12,7 +12,8 @@ extension World {
                 shortLogs.submitted(node, core, UnsafeRawBufferPointer(rebasing: part))
                 histories[0].submitReplicated(node, UnsafeRawBufferPointer(rebasing: part))
             }
-            for case .serves(let shard, let epoch, _, true, _) in node.cores[core].effects.replicas {
+            for case .serves(let shard, let epoch, _, true, _) in node.cores[core].effects.replicas
+            {
                 histories[0].resumes(node.index, shard, epoch: epoch)
             }
             let early = histories[0].bytesAtKnownEpochs(node.index, bytes)
