@@ -105,7 +105,8 @@ public struct EdgeNode: ~Copyable {
             if log.hasWallets, domains.hasChecks {
                 domains.serveChecks(&log, into: &effects) { pools.isArchived($0, stored: $1) }
             }
-            guard domains.hasClearedRequests else { break }
+            // The pools' timers retry waiting requests, which may then need the wallets.
+            guard domains.hasClearedRequests || !log.clearances.isEmpty else { break }
             exchange(into: &effects)
         }
         if log.isReplicated { replicate(batch, now: now, into: &effects) }
