@@ -153,16 +153,18 @@ struct RainNodeTests {
         #expect(!node.send(.grab("a", 1)).waits)
     }
 
-    @Test("a journal that ends between funding and leases strands nothing", arguments: 1...12)
-    func tornCreation(entries: Int) throws {
+    @Test(
+        "a journal that ends between funding and leases strands nothing", arguments: 1...12,
+        [UInt32(1), 3])
+    func tornCreation(entries: Int, slices: UInt32) throws {
         let node = TestNode(shards: 8)
-        node.send(.rain("a", fen: 9_000, count: 9, slices: 3))
-        node.send(.stock("s", units: 8, limit: 9, slices: 3))
+        node.send(.rain("a", fen: 9_000, count: 9, slices: slices))
+        node.send(.stock("s", units: 8, limit: 9, slices: slices))
         node.send(.refill("s", 5, "f1"))
         let torn = try TestNode(replaying: node.journal.prefix(entries), nowMs: node.nowMs)
         // Whoever did not hear that it happened asks again.
-        torn.send(.rain("a", fen: 9_000, count: 9, slices: 3))
-        torn.send(.stock("s", units: 8, limit: 9, slices: 3))
+        torn.send(.rain("a", fen: 9_000, count: 9, slices: slices))
+        torn.send(.stock("s", units: 8, limit: 9, slices: slices))
         torn.send(.refill("s", 5, "f1"))
         #expect(torn.send(.info("a")).integer("remaining") == 9)
         #expect(torn.send(.info("s", .stock)).integer("available") == 13)
