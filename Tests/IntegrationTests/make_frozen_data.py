@@ -1,0 +1,292 @@
+"""Makes the archives in frozen_data/, or those that are named.
+
+    DOWNPOUR_BINARY=PATH/TO/downpour python3 Tests/IntegrationTests/make_frozen_data.py [NAME...]
+
+The executable is release 0.8.0 (dfc04c38), which is the last one that writes all these states: with
+`--protocol`, and with its strict rules off. Never replace an archive that has been committed.
+
+Each state is made twice. That of the prefix `snap` is in snapshots, and that of `tail` only in the
+journals of nodes that were killed. `recorded.json` has what the release replied about them.
+"""
+
+import io
+import json
+import sqlite3
+import sys
+import tarfile
+import tempfile
+import time
+from contextlib import ExitStack, closing
+from pathlib import Path
+from typing import Any
+
+import providers
+from coordination import insist
+from frozen import FIXTURES, FOLDER, SHOP, SINK, Fixture, Site
+from make_released_data import anonymous
+from market import TOKEN_KEY, Market
+from market_shopping import DEPOSIT, check_out, shopper, wait_for
+from node import Node, eventually
+from servers import wait_for_lag
+from sinks import Receiver, breaker, fire
+
+Record = dict[str, Any]
+DAY_SECONDS = 24 * 3600
+HOUR_MS = 3_600_000
+# It has passed when the archive is opened.
+BRIEF_MS = 60_000
+USERS = range(1, 13)
+
+
+def create(site: Site, record: Record, line: str) -> None:
+    assert site.call(line) == "OK", line
+    record["creations"].append(line)
+
+
+def make_pools(site: Site, record: Record, prefix: str) -> None:
+    """Hashed slices, and the definitions of this protocol."""
+    protocol = site.fixture.protocol
+    users = [*USERS, *(["用户"] if protocol >= 12 else [])]
+    rains = {"hashed": "SLICES 4", "luck": "KIND luck MIN 2 LIMIT 2", "closed": "SLICES 2"}
+    if protocol >= 16:
+        site.call(f"WALLET.TRANSFER external:bank merchant:{prefix} 3000 {prefix}")
+        eventually(lambda: site.call(f"WALLET.INFO merchant:{prefix}")["balance"] == 3000)
+        rains["funded"] = f"SLICES 4 FROM merchant:{prefix}"
+    if protocol >= 20:
+        rains["prizes"] = "TIERS 2x500=cup EXCLUDE risk"
+        site.call(f"GROUP.SET {prefix} WINS 1 SLICES 3")
+        rains |= dict.fromkeys(("grouped", "sibling"), f"GROUP {prefix}")
+    for kind, options in rains.items():
+        rain = f"{prefix}-{kind}"
+        create(site, record, f"RAIN.CREATE {rain} AMOUNT 3000 COUNT 30 {options}")
+        if kind != "sibling":
+            record["wins"][rain] = [
+                [user, *site.call("RAIN.GRAB", rain, user, "tap")[1:3]] for user in users
+            ]
+    site.call(f"RAIN.CLOSE {prefix}-closed")
+    sku = f"{prefix}-sale"
+    create(site, record, f"STOCK.CREATE {sku} UNITS 20 PRICE 500 HOLD {DAY_SECONDS} SLICES 4")
+    orders = [site.call("STOCK.RESERVE", sku, user, 1, "tap")[1] for user in USERS]
+    for order in orders[:4]:
+        assert site.call("ORDER.PAY", order, f"p-{order}") == ["paid"]
+    record["orders"][sku] = orders
+
+
+def make_draws(site: Site, record: Record, prefix: str) -> None:
+    """Draws in their first round. At protocol 20 they are those of 0.3.0."""
+    for kind, seed in (("draw", ""), ("seeded", f"SEED {'5e' * 32}")):
+        pool, draw = f"{prefix}-{kind}", f"DRAW {DAY_SECONDS} {seed}"
+        site.call(f"RAIN.CREATE {pool} AMOUNT 500 COUNT 5 {draw}")
+        site.call(f"STOCK.CREATE {pool} UNITS 5 PRICE 500 {draw}")
+        for user in USERS:
+            assert site.call("RAIN.GRAB", pool, user)[0] == "entered"
+            assert site.call("STOCK.RESERVE", pool, user, 1, "tap")[0] == "entered"
+        record["draws"].append(pool)
+
+
+def make_regional_pools(site: Site, record: Record, prefix: str) -> None:
+    """Pools that take requests with and without a region."""
+    site.call(f"GROUP.SET {prefix}-near WINS 9 REGIONS here=1,east=1")
+    for kind, options in (("shares", "REGIONS here=1,east=2"), ("near", f"GROUP {prefix}-near")):
+        rain = f"{prefix}-{kind}"
+        site.call(f"RAIN.CREATE {rain} AMOUNT 9000 COUNT 90 {options}")
+        wins = record["regional"][rain] = []
+        for user in USERS:
+            region = ("", "REGION here", "REGION east")[user % 3]
+            outcome, fen, packet, _ = site.call(f"RAIN.GRAB {rain} {user} {region}")
+            assert outcome == "granted"
+            wins.append([user, region, fen, packet])
+
+
+def make_failed_refunds(
+    site: Site, record: Record, prefix: str, wechat: providers.WeChatPay
+) -> None:
+    """Orders of ¥100 whose whole refund has `failed`, by what will become of their cases."""
+
+    def cases() -> set[str]:
+        return {case["id"] for case in site.call("PAYMENT.CASES")[1]}
+
+    for fate in ("booked", "retried", "dismissed", "was-dismissed"):
+        buyer = f"{prefix}-{fate}"
+        site.call(f"STOCK.CREATE {buyer} UNITS 1 PRICE 10000 SLICES 1")
+        order = site.call(f"STOCK.RESERVE {buyer} {buyer} 1 r")[1]
+        site.call(f"ORDER.PRICE {order} TO merchant:{buyer}")
+        paid = wechat.pay(site.call(f"PAYMENT.CREATE wx {buyer} 10000 ORDER {order}")["id"])
+        assert site.call(f"PAYMENT.CHECK {paid.id}")["state"] == "paid"
+        wechat.close_payer(paid)
+        known = cases()
+        site.call(f"REFUND.CREATE {order} r")
+        [case] = eventually(lambda known=known: cases() - known)
+        refund = site.call(f"REFUND.CREATE {order} r")
+        assert refund["state"] == "failed"
+        if fate == "was-dismissed":
+            site.call(f"PAYMENT.DECIDE {case} dismiss why")
+        record["refunds"].append(
+            {"fate": fate, "buyer": buyer, "order": order, "case": case, "refund": refund["id"]}
+            | {"payment": paid.id, "transaction": paid.transaction}
+        )
+
+
+def make_deliveries(site: Site, receivers: list[Receiver]) -> list[Record]:
+    """For each store, the events of the group `g` and of the sink in each of their states."""
+    statuses = [{} for _ in receivers]
+    for receiver, given in zip(receivers, statuses, strict=True):
+        receiver.reply = lambda event, given=given: given.setdefault(
+            event["subject"], {1: 422, 3: 500}.get(len(given), 204)
+        )
+    for nodes in site.stores:
+        insist(nodes, "EVENTS.SET g TYPES timer.fired ATTEMPTS 2")
+    count = 20 * len(site.stores)
+    fire(site.nodes[0], *(f"early-{number}" for number in range(count)))
+    eventually(lambda: sum(map(len, statuses)) == count)
+    stores = []
+    for nodes, given in zip(site.stores, statuses, strict=True):
+        eventually(
+            lambda nodes=nodes: any(
+                (found := breaker(node, SINK))["deadLetters"] == 1 and found["retrying"] == 1
+                for node in nodes
+            )
+        )
+        stores.append({"sink": dict(given), "group": make_group(nodes[0])})
+    # The sink saves its position a moment later.
+    time.sleep(2)
+    for receiver in receivers:
+        receiver.reply = lambda _: 503
+    fire(site.nodes[0], *(f"late-{number}" for number in range(count)))
+    return stores
+
+
+def make_group(node: Node) -> Record:
+    def take(count: int, lease_ms: int) -> dict[str, Record]:
+        line = f"EVENTS.READ g COUNT {count} WAIT 9000 LEASE {lease_ms}"
+        return {key: json.loads(text) for key, text in eventually(lambda: insist([node], line))}
+
+    [(dead, event)] = take(1, HOUR_MS).items()
+    insist([node], f"EVENTS.NACK g {dead} DELAY 0")
+    taken = {}
+    while dead not in taken:
+        taken |= take(1, HOUR_MS)
+    insist([node], f"EVENTS.NACK g {dead} REASON unreadable")
+    while len(taken) < 6:
+        taken |= take(1, HOUR_MS)
+    states = {"dead": dead, "source": event["source"]}
+    others = [key for key in taken if key != dead]
+    states |= dict(zip(("leased", "lapsed", "delayed", "due"), others, strict=False))
+    states["done"] = others[4:]
+    for line in (
+        f"EVENTS.EXTEND g {states['lapsed']} LEASE {BRIEF_MS}",
+        f"EVENTS.NACK g {states['delayed']} DELAY {HOUR_MS}",
+        f"EVENTS.NACK g {states['due']} DELAY {BRIEF_MS}",
+        f"EVENTS.ACK g {' '.join(states['done'])}",
+    ):
+        assert insist([node], line) >= 1, line
+    return states
+
+
+def make_states(site: Site) -> Record:
+    fixture = site.fixture
+    record = {"creations": [], "wins": {}, "orders": {}, "draws": [], "regional": {}, "refunds": []}
+    with ExitStack() as stack:
+        wechat = stack.enter_context(providers.WeChatPay())
+        receivers = [stack.enter_context(Receiver()) for _ in site.stores]
+        site.connect(wechat, receivers)
+        site.set({"DOWNPOUR_EVENT_BACKOFF": "20s:30s"})
+        for prefix in ("snap", "tail"):
+            site.start()
+            site.await_protocol(fixture.protocol)
+            make_pools(site, record, prefix)
+            if fixture.protocol >= 20:
+                make_draws(site, record, prefix)
+            if fixture.protocol >= 20 and fixture.shape in ("node", "cluster"):
+                make_failed_refunds(site, record, prefix, wechat)
+            if fixture.shape == "regions":
+                make_regional_pools(site, record, prefix)
+            if prefix == "snap":
+                site.stop()
+        # Timers, which make the events, came with protocol 14.
+        record["deliveries"] = make_deliveries(site, receivers) if fixture.protocol >= 14 else []
+        wait_for_lag(site.nodes)
+        with ExitStack() as locks:
+            # The write lock keeps the last wins out of the store. An arbiter could not bear it.
+            for node in site.nodes if fixture.shape in ("node", "own-files") else []:
+                store = sqlite3.connect(node.data / "store.sqlite", 30, isolation_level=None)
+                locks.enter_context(closing(store)).execute("BEGIN IMMEDIATE")
+            for rain in ("snap-hashed", "tail-hashed", "snap-funded", "tail-funded"):
+                if rain in record["wins"]:
+                    record["wins"][rain].append([99, *site.call("RAIN.GRAB", rain, 99, "tap")[1:3]])
+            site.kill()
+    return record
+
+
+def make_shop(site: Site) -> Record:
+    """Orders that 0.2.0 has paid with a hold, or has begun to.
+
+    0.8.0 begins no such payment. So the row is changed as 0.2.0 did when a buyer asked to pay, and
+    0.8.0 takes the steps that follow, which are those of 0.2.0.
+    """
+
+    def begin_paying(order: int) -> None:
+        market.sql(
+            "UPDATE market_orders SET state = 'paying', may_have_hold = 1 WHERE id = ?", order
+        )
+        market.sql(
+            "INSERT INTO market_jobs (kind, job_key, due_ms, attempts) VALUES ('order', ?, ?, 0)",
+            str(order),
+            market.now(),
+        )
+
+    site.set({"DOWNPOUR_TOKEN_KEY": TOKEN_KEY})
+    site.start()
+    market = Market(site.directory, site.nodes[0])
+    try:
+        seller = market.start().user(seller=True)
+        buyer = shopper(market, *(market.publish(seller) for _ in range(3)), fen=3 * DEPOSIT)
+        completed, cancelled, paying = (order["id"] for order in check_out(buyer))
+        for order in completed, cancelled:
+            begin_paying(order)
+            wait_for(buyer, {"id": order}, "paid")
+        assert site.call(f"WALLET.INFO user:{buyer.id}")["held"] == 2 * DEPOSIT
+        assert market.stop() == 0
+    finally:
+        market.kill()
+    begin_paying(paying)
+    site.kill()
+    orders = {"completed": completed, "cancelled": cancelled, "paying": paying}
+    return {"buyer": buyer.email, "seller": seller.email, "orders": orders}
+
+
+def make(fixture: Fixture) -> None:
+    def make_node(*options: object, name: str = "node", **rest: Any) -> Node:
+        return Node(directory / name, *options, "--protocol", fixture.protocol, **rest)
+
+    with tempfile.TemporaryDirectory(prefix="dp-", dir="/var/tmp") as folder:
+        directory = Path(folder)
+        site = Site(fixture, directory, make_node)
+        site.set({"DOWNPOUR_STRICT": "false"})
+        try:
+            record = make_shop(site) if fixture == SHOP else make_states(site)
+        except BaseException:
+            print(*(node.log_tail() for node in site.nodes), sep="\n", file=sys.stderr)
+            raise
+        finally:
+            for node in site.nodes:
+                node.kill()
+        text = json.dumps(record | {"madeMs": int(time.time() * 1000)}).encode()
+        FOLDER.mkdir(exist_ok=True)
+        for path in directory.rglob("*.sqlite"):
+            # The write-ahead log would be most of the archive.
+            with closing(sqlite3.connect(path)) as store:
+                store.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+        with tarfile.open(fixture.archive, "w:xz") as archive:
+            for path in [*(node.data for node in site.nodes), *directory.glob("*.sqlite*")]:
+                archive.add(path, path.relative_to(directory), filter=anonymous)
+            member = tarfile.TarInfo("recorded.json")
+            member.size = len(text)
+            archive.addfile(member, io.BytesIO(text))
+    print(f"{fixture.archive.name}: {fixture.archive.stat().st_size} bytes", flush=True)
+
+
+if __name__ == "__main__":
+    for one in [*FIXTURES, SHOP]:
+        if one.name in sys.argv[1:] or not sys.argv[1:]:
+            make(one)
