@@ -3279,7 +3279,7 @@ components:
         revision: {type: string, description: Send it with a step.}
         steps:
           type: object
-          description: The steps that `buyer`, `seller` and `operator` can take now under the strict rules. Limits of amount, count and time still apply.
+          description: The steps that `buyer`, `seller` and `operator` can take now. Limits of amount, count and time still apply.
           additionalProperties:
             type: array
             items: {type: string, enum: [pay, cancel, complete, change-address, ship, refund, request, withdraw, object, accept, accept-return, send-back, decide]}

@@ -239,9 +239,15 @@ struct AfterSaleTests {
     func tracking() async throws {
         try await TestShop.with { shop in
             let orders = try await shop.paidTea(for: [shop.buyer, shop.buyer, shop.secondBuyer()])
-            let madeUp = TestShop.parcel.replacing("SF1380042917365", with: "1")
-            for (order, parcel) in zip(orders, [madeUp, TestShop.parcel, TestShop.parcel]) {
+            let other = TestShop.parcel.replacing("365", with: "389")
+            for (order, parcel) in zip(orders, [other, TestShop.parcel, TestShop.parcel]) {
                 try await shop.seller.api.call("PUT \(order)/shipment", parcel)
+            }
+            // Releases up to 0.8.0 could store any text.
+            _ = try await shop.market.platform.database.write {
+                try $0.execute(
+                    "UPDATE market_order_details SET tracking = '1' WHERE tracking = 'SF1380042917389'"
+                )
             }
             try await shop.seller.api.call("PUT \(orders[0])/shipment", #"{"state":"delivered"}"#)
             try await shop.skip(toDay: 30)
@@ -288,7 +294,7 @@ struct AfterSaleTests {
 
     @Test("a ban stops the seller's completions and tells the buyers, and its end gives them time")
     func ban() async throws {
-        try await TestShop.with(["STRICT_ORDERS": "true"]) { shop in
+        try await TestShop.with { shop in
             let orders = try await shop.paidTea(2)
             let (shipped, unshipped) = (orders[0], orders[1])
             let madeUp = TestShop.parcel.replacing("SF1380042917365", with: "1")
@@ -329,9 +335,12 @@ struct AfterSaleTests {
                 try db.execute("UPDATE market_disputes SET due_stage = NULL, stage_due_ms = NULL")
             }
             try await shop.skip(toDay: 40)
-            let clocks = OrderClocks(platform: shop.market.platform)
-            #expect(try await clocks.adopt() > 0)
-            #expect(try await clocks.adopt() == 0)
+            let platform = shop.market.platform
+            let stored = StoredOrders(
+                platform: platform,
+                checkouts: Checkouts(platform: platform, rules: try OrderRules(platform)))
+            #expect(try await stored.adopt() > 0)
+            #expect(try await stored.adopt() == 0)
             for type in ["order.shipment_due", "order.reply_due"] {
                 #expect(try await shop.notices(type, to: shop.seller) == 1)
             }

@@ -63,7 +63,7 @@ struct BuyerProtectionTests {
             let unpaid = try await shop.order(shop.market.publish(by: shop.seller))
             let account = "/v1/accounts/\(shop.buyer.id)"
             try await shop.staff.call("PUT \(account)/ban", #"{"reason":"刷单"}"#)
-            try await shop.staff.call("PUT \(account)/roles", #"{"roles":["operator"]}"#)
+            try await shop.market.appoint(shop.buyer.id)
             let session = try await shop.market.guest.call(
                 "POST /v1/sessions", #"{"email":"ann@example.com","password":"correct horse"}"#)
             let api = shop.market.guest.with(token: try #require(session["accessToken"]?.text))
@@ -103,7 +103,7 @@ struct BuyerProtectionTests {
 
     @Test("a buyer and a seller together gain nothing from a coupon")
     func coupon() async throws {
-        try await TestShop.with(["COUPON_CAP": "true"]) { shop in
+        try await TestShop.with { shop in
             try await shop.market.platform.edge.call(
                 .walletTransfer(
                     from: "external:bank", to: Deposits.couponWallet, fen: Coupons.amountFen))

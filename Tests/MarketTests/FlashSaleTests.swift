@@ -117,8 +117,7 @@ struct FlashSaleTests {
     func blocking() async throws {
         try await TestShop.with { shop in
             let tea = try TestShop.id(
-                await shop.seller.api.call(
-                    "POST /v1/products", #"{"title":"茶","price":1,"stock":20}"#))
+                await shop.product(#"{"title":"茶","price":1,"stock":20}"#))
             let sale = try await shop.startSale(#"{"product":\#(tea),"units":20,"limit":20}"#)
             try await waitUntil("the edge denies the seller") {
                 try await shop.reserve(sale, as: shop.seller.id).outcome == .denied
@@ -171,7 +170,7 @@ struct FlashSaleTests {
             #expect(preview == [startsMs])
             let week = try LocalTime(shop.market.platform.settings).week(atMs: startsMs)
             let running = try await shop.market.platform.database.write { db in
-                try Offers.swap(to: week, needsConsent: true, nowMs: startsMs, in: db)
+                try Offers.swap(to: week, nowMs: startsMs, in: db)
                 return try Offers.all(week: week.id, in: db).map(\.id)
             }
             #expect(running == [offers[0]])

@@ -65,7 +65,7 @@ struct FurtherRefundTests {
 
     @Test("a seller's acceptance does not repeat a part that staff have refunded")
     func acceptedAfterStaff() async throws {
-        try await TestShop.with(["ORDER_STEPS": "true"]) { shop in
+        try await TestShop.with { shop in
             let edge = shop.market.platform.edge
             let order = try await shop.paidTea(1, shipped: true)[0]
             try await shop.buyer.api.call("PUT \(order)/dispute", Self.part)

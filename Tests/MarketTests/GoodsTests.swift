@@ -12,8 +12,7 @@ struct GoodsTests {
     /// The sale of a dress, of which a buyer may have three: two each of S, M and L at 9,000, 10,000
     /// and 12,000 fen. Shipping is 800 fen, and free from 20,000.
     private func dress(_ shop: TestShop, at path: String = "/v1/sales") async throws -> JSON {
-        let product = try await shop.seller.api.call(
-            "POST /v1/products",
+        let product = try await shop.product(
             """
             {"title":"连衣群","shipping":800,"freeShippingFrom":20000,"variants":[
               {"name":"S","price":10000,"stock":5},{"name":"M","price":10000,"stock":5},
@@ -130,8 +129,7 @@ struct GoodsTests {
             let edge = shop.market.platform.edge
             let small = try await dress(shop)
             #expect(try await edge.call(.groupInfo(sku(small, 1)))?.slices == 1)
-            let product = try await shop.seller.api.call(
-                "POST /v1/products",
+            let product = try await shop.product(
                 """
                 {"title":"Socks","variants":[
                   {"name":"S","price":100,"stock":20000},{"name":"M","price":100,"stock":1}]}
@@ -247,8 +245,9 @@ struct GoodsTests {
             let sale = try await dress(shop)
             let edit = "PUT /v1/products/\(try #require(sale["product"]?.integer))"
             let won = try await reserve(sale, 2, shop)
-            // A client of an earlier release sends neither variants nor shipping.
-            let kept = try await shop.seller.api.call(edit, #"{"title":"连衣裙","price":10000}"#)
+            // This edit has neither variants nor shipping.
+            let kept = try await shop.approve(
+                shop.seller.api.call(edit, #"{"title":"连衣裙","price":10000}"#))
             #expect(kept["variants"]?.elements.count == 3)
             #expect(kept["shipping"]?.integer == 800)
             func body(_ price: Int) -> String {
@@ -258,7 +257,7 @@ struct GoodsTests {
                   {"name":"XL","price":13000,"stock":1}]}
                 """
             }
-            try await shop.seller.api.call(edit, body(12_000))
+            try await shop.approve(shop.seller.api.call(edit, body(12_000)))
             #expect(try await stock(shop) == [9, 3, 3, 1])
             #expect(try await claim(won, shop)["variant"]?.text == "M")
             #expect(try await claim(reserve(sale, 1, shop), shop)["title"]?.text == "连衣裙")
@@ -305,8 +304,8 @@ struct GoodsTests {
         try await TestShop.with { shop in
             let sale = try await dress(shop)
             let other = try await shop.market.user("tess", as: .seller).api
-            let tea = try await other.call(
-                "POST /v1/products", #"{"title":"龙井","price":5000,"stock":5,"shipping":600}"#)
+            let tea = try await shop.product(
+                #"{"title":"龙井","price":5000,"stock":5,"shipping":600}"#, of: other)
             let teaSale = try TestShop.id(
                 await other.call("POST /v1/sales", #"{"product":\#(TestShop.id(tea)),"units":5}"#))
             let started = try await other.call("POST /v1/sales/\(teaSale)/start", "{}")

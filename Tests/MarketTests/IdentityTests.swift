@@ -23,6 +23,10 @@ struct IdentityTests {
             }
         }
 
+        func unverified(_ name: String) async throws -> TestMarket.User {
+            try await market.user(name, isVerified: false)
+        }
+
         func skip(minutes: Int64) throws {
             try market.setClock(toMs: market.platform.clock.nowMs + minutes * 60_000)
         }
@@ -163,7 +167,7 @@ struct IdentityTests {
                 #expect(try await shop.enter(second, Self.phone).problem == "wrong-code")
             }
 
-            let ann = try await shop.market.user("ann").api
+            let ann = try await shop.unverified("ann").api
             let first = try await ann.call("POST /v1/me/verification")["code"]
             let second = try await ann.call("POST /v1/me/verification")["code"]
             #expect(try await shop.verify(first).status == 204)
@@ -172,19 +176,19 @@ struct IdentityTests {
     }
 
     @Test(
-        "an identity admits one account to shows at the newest level",
-        arguments: [("0.4", false), ("true", true)])
-    func oneShare(level: String, admitsSecond: Bool) async throws {
-        try await Shop.with(["STRICT": level]) { shop in
+        "an identity admits one account to shows, unless they are open to all",
+        arguments: [false, true])
+    func oneShare(admitsSecond: Bool) async throws {
+        try await Shop.with(["VERIFIED_SHOWS": "\(!admitsSecond)"]) { shop in
             let password = #""password":"correct horse""#
             let link = #"{"code":"wang",\#(password)}"#
-            let (bo, cy) = try await (shop.market.user("bo").api, shop.market.user("cy").api)
+            let (bo, cy) = try await (shop.unverified("bo").api, shop.unverified("cy").api)
             #expect(try await shop.admits(bo.call("PUT /v1/me/wechat", link)))
             try await bo.call("POST /v1/me/wechat/removal", "{\(password)}")
             #expect(try await shop.admits(cy.call("PUT /v1/me/wechat", link)) == admitsSecond)
 
             for (name, isAdmitted) in [("ann+1", true), ("ann+2", admitsSecond)] {
-                let ann = try await shop.market.user(name).api
+                let ann = try await shop.unverified(name).api
                 _ = try await shop.verify(ann.call("POST /v1/me/verification")["code"])
                 let isMarked = try await ann.call("GET /v1/me")["duplicate"] == .bool(true)
                 #expect(isMarked != isAdmitted)
@@ -230,7 +234,7 @@ struct IdentityTests {
     @Test("a token alone links nothing, and a link takes nothing from another account")
     func linking() async throws {
         try await Shop.with { shop in
-            let ann = try await shop.market.user("ann")
+            let ann = try await shop.unverified("ann")
             let bo = try await shop.signIn(weChat: "bo")
             let password = #""password":"correct horse""#
             #expect(try await ann.api.send("PUT /v1/me/wechat", #"{"code":"eve"}"#).status == 400)

@@ -1,4 +1,3 @@
-import Strictness
 import Testing
 
 @testable import Market
@@ -19,23 +18,26 @@ struct MarketSettingsTests {
         #expect(Settings(environment: [name: value]).placeholders == (isFound ? [name] : []))
     }
 
-    @Test("the market's strict level overrides the shared one")
-    func levels() throws {
-        func rules(_ shared: String, own: String = "") throws -> Set<StrictRule> {
-            let rules = try Rules(
-                Settings(environment: [
-                    "DOWNPOUR_STRICT": shared, "DOWNPOUR_MARKET_STRICT": own,
-                ]))
-            return Set(StrictRule.all(in: .shop).filter(rules.has))
+    @Test("a variable that no service reads is found")
+    func unknown() {
+        let names = ["CARS", "EDGE_PASSWORD_FILE", "PORT_7700_TCP", "SERVICE_HOST", "CARZ"]
+        let environment = Dictionary(uniqueKeysWithValues: names.map { (Settings.prefix + $0, "") })
+        #expect(Settings(environment: environment).unknown == ["DOWNPOUR_MARKET_CARZ"])
+    }
+
+    @Test("each choice is safe unless it is turned off", arguments: [true, false])
+    func choices(isDefault: Bool) async throws {
+        let off = [
+            "VERIFIED_EMAIL": "false", "VERIFIED_SHOWS": "false", "REVIEW_GOODS": "false",
+            "OPERATOR_LIMITS": "false", "COUPON_CAP": "false", "UNPAID_PER_DAY": "0",
+        ]
+        try await TestMarket.with(isDefault ? [:] : off) { market in
+            let (platform, rules) = (market.platform, try OrderRules(market.platform))
+            let found = [
+                platform.needsVerifiedEmail, platform.showTag != nil, platform.reviewsGoods,
+                platform.operatorLimits.dailyFen != nil, rules.capsCoupons, rules.unpaidPerDay > 0,
+            ]
+            #expect(found == Array(repeating: isDefault, count: off.count))
         }
-        let all = Set(StrictRule.all(in: .shop))
-        #expect(try rules("0.7") == all)
-        #expect(try rules("0.6") == rules("0.5"))
-        #expect(try rules("0.5").subtracting(rules("0.4")) == [.giftShares])
-        #expect(try rules("false", own: "0.7") == all)
-        #expect(
-            try rules("0.4", own: "true").intersection([.oneShare, .couponCap]) == [.couponCap])
-        #expect(try rules("").isEmpty)
-        #expect(throws: SettingError.self) { try rules("0.9") }
     }
 }

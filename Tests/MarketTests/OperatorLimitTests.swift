@@ -1,6 +1,5 @@
 import Foundation
 import RouteTestSupport
-import Strictness
 import Testing
 
 @testable import Market
@@ -16,7 +15,7 @@ struct OperatorLimitTests {
     )
         async throws
     {
-        try await TestShop.with(["OPERATOR_LIMITS": "true", "OPERATOR_DAILY_FEN": "\(fen)"]) {
+        try await TestShop.with(["OPERATOR_DAILY_FEN": "\(fen)"]) {
             try await body($0, $0.market.user("otto", as: .operator).api)
         }
     }
@@ -61,7 +60,7 @@ struct OperatorLimitTests {
 
     @Test("a larger share of a gift needs an approval of that share, which works once")
     func giftShares() async throws {
-        try await TestShop.with(["OPERATOR_LIMITS": "true", "GIFT_SHARES": "true"]) { shop in
+        try await TestShop.with { shop in
             func set(_ gift: String, _ share: Int) async throws -> Int {
                 let body = #"{"name":"n","price":100,"share":\#(share)}"#
                 return try await shop.staff.send("PUT /v1/gifts/\(gift)", body).status
@@ -165,19 +164,17 @@ struct OperatorLimitTests {
         }
     }
 
-    @Test("the strict setting brings the limit, and without it actions are only logged")
+    @Test("there is a limit by default, and without one actions are only logged")
     func settings() async throws {
         func dailyFen(_ given: [String: String]) throws -> Int64? {
-            let settings = Settings(environment: given)
-            return try OperatorLimits(
-                settings, rules: Rules(settings), clock: MarketClock(offsetFile: nil)
-            ).dailyFen
+            try OperatorLimits(Settings(environment: given), clock: MarketClock(offsetFile: nil))
+                .dailyFen
         }
-        #expect(try [dailyFen(["DOWNPOUR_STRICT": "true"]), dailyFen([:])] == [1_000_000, nil])
-        #expect(throws: SettingError.self) {
-            try dailyFen(["DOWNPOUR_MARKET_OPERATOR_DAILY_FEN": "5"])
-        }
-        try await TestShop.with { shop in
+        var off = ["DOWNPOUR_MARKET_OPERATOR_LIMITS": "false"]
+        #expect(try [dailyFen([:]), dailyFen(off)] == [1_000_000, nil])
+        off["DOWNPOUR_MARKET_OPERATOR_DAILY_FEN"] = "5"
+        #expect(throws: SettingError.self) { try dailyFen(off) }
+        try await TestShop.with(["OPERATOR_LIMITS": "false"]) { shop in
             for _ in 0..<2 { try await shop.staff.call("POST \(shop.paidOrder())/cancellation") }
             let own = try await shop.staff.call("GET /v1/me/operator-limit")
             #expect(own["used"]?.integer == 2 * Self.deposit && own["limit"] == nil)

@@ -19,14 +19,13 @@ struct OrderStepTests {
         "after any two steps, in either order, the buyer ends with the goods or the money",
         arguments: Self.starts.prefix(isLongRun ? .max : 2))
     func pairs(start: [OrderWalk.Move]) async throws {
-        try await TestShop.with(["ORDER_STEPS": "true"]) { shop in
+        try await TestShop.with { shop in
             let (edge, fen) = (shop.market.platform.edge, OrderWalk.fen)
             let till = "merchant:\(shop.seller.id)"
             // Refunds after completion then do not depend on how soon earnings arrive.
             try await edge.call(.walletTransfer(from: "external:bank", to: till, fen: 10 * fen))
             try await shop.expect(till, toHave: 10 * fen)
-            let tea = try await shop.seller.api.call(
-                "POST /v1/products", #"{"title":"茶","price":\#(fen),"stock":200}"#)
+            let tea = try await shop.product(#"{"title":"茶","price":\#(fen),"stock":200}"#)
             let sale = try await shop.startSale(
                 #"{"product":\#(TestShop.id(tea)),"units":200,"limit":200}"#)
             let addresses = try await [
@@ -74,7 +73,7 @@ struct OrderStepTests {
         }
     }
 
-    @Test("a seller answers a request before shipping, also without the strict rules")
+    @Test("a seller answers a request before shipping")
     func answerFirst() async throws {
         try await TestShop.with { shop in
             let order = try await shop.paidTea(1)[0]
@@ -91,15 +90,16 @@ struct OrderStepTests {
     }
 
     @Test(
-        "goods can be shipped after an early confirmation, which only the strict rule rejects",
+        "a buyer cannot confirm unshipped goods, which can be shipped after an operator has",
         arguments: [false, true])
-    func earlyConfirmation(isStrict: Bool) async throws {
-        try await TestShop.with(["ORDER_STEPS": "\(isStrict)"]) { shop in
+    func earlyConfirmation(isCompleted: Bool) async throws {
+        try await TestShop.with { shop in
             let order = try await shop.paidTea(1)[0]
             let offered = try await shop.buyer.api.call("GET \(order)")["steps"]?["buyer"]
             #expect(offered?.elements.map(\.text) == ["change-address", "request"])
             let early = try await shop.buyer.api.send("POST \(order)/completion")
-            #expect(early.problem == (isStrict ? "not-shipped" : nil))
+            #expect(early.problem == "not-shipped")
+            if isCompleted { try await shop.staff.call("POST \(order)/completion") }
             for _ in 0..<2 {
                 try await shop.seller.api.call("PUT \(order)/shipment", TestShop.parcel)
             }

@@ -5,10 +5,12 @@ import Testing
 @testable import Market
 
 @Suite struct ProductReviewTests {
-    private static let held = ["REVIEW_GOODS": "true"]
-
     private static func titled(_ title: String) -> String {
         #"{"title":"\#(title)","price":10000}"#
+    }
+
+    private static func submitTea(_ shop: TestShop) async throws -> Int64 {
+        try TestShop.id(await shop.seller.api.call("POST /v1/products", TestShop.teaDraft))
     }
 
     private static func queue(_ shop: TestShop, _ query: String = "") async throws -> [JSON] {
@@ -19,10 +21,10 @@ import Testing
         try await shop.count("market_sales WHERE state = 'started'")
     }
 
-    @Test("under the rule, a product is hidden and cannot be sold until another operator approves")
+    @Test("a product is hidden and cannot be sold until another operator approves")
     func heldBack() async throws {
-        try await TestShop.with(Self.held) { shop in
-            let tea = try await shop.tea()
+        try await TestShop.with { shop in
+            let tea = try await Self.submitTea(shop)
             let (path, sale) = ("/v1/products/\(tea)", #"{"product":\#(tea),"units":1}"#)
             #expect(try await shop.market.guest.send("GET \(path)").status == 404)
             #expect(try await shop.market.guest.send("GET \(path)/comments").status == 404)
@@ -32,8 +34,7 @@ import Testing
 
             let approval = "POST \(path)/approval"
             #expect(try await shop.seller.api.send(approval, #"{"revision":1}"#).status == 403)
-            try await shop.staff.call(
-                "PUT /v1/accounts/\(shop.seller.id)/roles", #"{"roles":["seller","operator"]}"#)
+            try await shop.market.appoint(shop.seller.id)
             #expect(
                 try await shop.seller.api.send(approval, #"{"revision":1}"#).problem
                     == "own-listing")
@@ -46,15 +47,14 @@ import Testing
         }
     }
 
-    @Test("under the rule, an edit waits for its review while the sale goes on")
+    @Test("an edit waits for its review while the sale goes on")
     func heldEdit() async throws {
-        try await TestShop.with(Self.held) { shop in
+        try await TestShop.with { shop in
             let tea = try await shop.tea()
             let path = "/v1/products/\(tea)"
             func shown() async throws -> String? {
                 try await shop.market.guest.call("GET \(path)")["title"]?.text
             }
-            try await shop.staff.call("POST \(path)/approval", #"{"revision":1}"#)
             let sale = try await shop.startSale(#"{"product":\#(tea),"units":2}"#)
             let edited = try await shop.seller.api.call(
                 "PUT \(path)", #"{"title":"包治百病","price":10000,"stock":9}"#)
@@ -76,9 +76,9 @@ import Testing
         }
     }
 
-    @Test("under the rule, a new variant waits, and the others' stock and sales do not")
+    @Test("a new variant waits, and the others' stock and sales do not")
     func heldVariant() async throws {
-        try await TestShop.with(Self.held) { shop in
+        try await TestShop.with { shop in
             func dress(_ variants: String) -> String { #"{"title":"裙","variants":[\#(variants)]}"# }
             let id = try TestShop.id(
                 await shop.seller.api.call(
@@ -101,10 +101,10 @@ import Testing
         }
     }
 
-    @Test("without the rule, each new text is queued, and a seller cannot undo a rejection")
+    @Test("without REVIEW_GOODS, each new text is queued, and a seller cannot undo a rejection")
     func afterwards() async throws {
-        try await TestShop.with { shop in
-            let tea = try await shop.tea()
+        try await TestShop.with(["REVIEW_GOODS": "false"]) { shop in
+            let tea = try await Self.submitTea(shop)
             let path = "/v1/products/\(tea)"
             _ = try await shop.startSale(#"{"product":\#(tea),"units":2}"#)
             try await shop.staff.call("POST \(path)/approval", #"{"revision":1}"#)

@@ -68,6 +68,8 @@ import Testing
             let (host, path) = (stage.host.api, "\(stage.path)/pin")
             let tea = try TestShop.id(
                 await host.call("POST /v1/products", #"{"title":"龙井","price":100,"stock":5}"#))
+            try await stage.reviewer.api.call(
+                "POST /v1/products/\(tea)/approval", #"{"revision":1}"#)
             let terms = #"{"product":\#(tea),"units":1}"#
             let sale = try TestShop.id(await host.call("POST \(stage.path)/sales", terms))
             let outside = try TestShop.id(await host.call("POST /v1/sales", terms))
@@ -105,7 +107,7 @@ import Testing
     @Test("only operators set gifts, and the starting set keeps their prices")
     func gifts() async throws {
         try await TestShop.with { shop in
-            func rose(_ name: String) -> String { #"{"name":"\#(name)","price":1,"share":7000}"# }
+            func rose(_ name: String) -> String { #"{"name":"\#(name)","price":1,"share":3000}"# }
             #expect(try await shop.seller.api.send("PUT /v1/gifts/rose", rose("a")).status == 403)
             #expect(try await shop.seller.api.send("POST /v1/starter-gifts").status == 403)
             let long = rose(String(repeating: "花", count: 22))
@@ -116,7 +118,7 @@ import Testing
             #expect(try await shop.staff.send("POST /v1/starter-gifts").status == 204)
             let gifts = try await shop.market.platform.edge.call(.giftList())
             #expect(gifts.map(\.name) == ["小花", "Tea", "Lantern", "Rocket"])
-            #expect(gifts.first?.shareBasisPoints == 7_000)
+            #expect(gifts.first?.shareBasisPoints == 3_000)
         }
     }
 

@@ -70,29 +70,39 @@ struct TestMarket: Sendable {
             toFile: #require(platform.clock.offsetFile), atomically: true, encoding: .utf8)
     }
 
-    func user(_ name: String, as role: Account.Role = .buyer) async throws -> User {
-        let session = try await guest.call(
+    func user(_ name: String, as role: Account.Role = .buyer, isVerified: Bool = true) async throws
+        -> User
+    {
+        var session = try await guest.call(
             "POST /v1/accounts",
             """
             {"email":"\(name)@example.com","password":"correct horse","name":"\(name)",
              "seller":\(role == .seller)}
             """)
         let id = try #require(session["account"]?["id"]?.integer)
-        if role == .operator {
-            _ = try await platform.database.write {
-                try $0.execute("UPDATE market_accounts SET is_operator = 1 WHERE id = \(id)")
-            }
+        if role == .operator { try await appoint(id) }
+        if isVerified {
+            try await platform.database.write { try Account.update(id, "is_verified = 1", in: $0) }
+            // Only a new token says that the account is verified.
+            let token = try #require(session["refreshToken"]?.text)
+            session = try await guest.call(
+                "POST /v1/sessions/refresh", #"{"refreshToken":"\#(token)"}"#)
         }
         return User(
             id: id, api: guest.with(token: try #require(session["accessToken"]?.text)),
             refreshToken: try #require(session["refreshToken"]?.text))
     }
 
+    /// Makes an operator as the command line does, which needs no approval.
+    func appoint(_ id: Int64) async throws {
+        try await platform.database.write { try Account.update(id, "is_operator = 1", in: $0) }
+    }
+
     /// Submits the car, has a new operator approve it, and returns its id.
     func publish(by seller: User) async throws -> Int64 {
         let id = try #require(await seller.api.call("POST /v1/listings", Self.car)["id"]?.integer)
         try await user("reviewer\(id)", as: .operator).api.call(
-            "POST /v1/listings/\(id)/approval", #"{"version":1,"tags":["a","b","c"]}"#)
+            "POST /v1/listings/\(id)/approval", #"{"version":1,"tags":["轿车","豪华","自动挡"]}"#)
         return id
     }
 

@@ -8,6 +8,7 @@ import Testing
 /// A market with a seller, a buyer who has `funds`, an operator, and a clock that can skip days.
 struct TestShop {
     static let funds = 2 * TestMarket.deposit
+    static let teaDraft = #"{"title":"龙井","price":10000,"stock":5}"#
 
     let market: TestMarket
     let seller: TestMarket.User
@@ -74,8 +75,20 @@ struct TestShop {
 
     /// A product with five units at 10,000 fen.
     func tea() async throws -> Int64 {
-        try Self.id(
-            await seller.api.call("POST /v1/products", #"{"title":"龙井","price":10000,"stock":5}"#))
+        try Self.id(await product(Self.teaDraft))
+    }
+
+    /// A product that the operator has approved, by default the seller's.
+    func product(_ draft: String, of owner: RouteClient? = nil) async throws -> JSON {
+        try await approve((owner ?? seller.api).call("POST /v1/products", draft))
+    }
+
+    /// Approves what its seller's reply shows of a product.
+    @discardableResult
+    func approve(_ product: JSON) async throws -> JSON {
+        let revision = try #require(product["review"]?["revision"]?.integer)
+        return try await staff.call(
+            "POST /v1/products/\(Self.id(product))/approval", #"{"revision":\#(revision)}"#)
     }
 
     func startSale(_ body: String) async throws -> JSON {

@@ -118,7 +118,7 @@ struct Account: Sendable, Encodable {
                 .forbidden, "duplicate-account",
                 "another account has used this mailbox, number or WeChat in the last 48 hours")
         }
-        guard !isVerified, platform.enforces(.verifiedEmail) || (forShow && platform.showTag != nil)
+        guard !isVerified, platform.needsVerifiedEmail || (forShow && platform.showTag != nil)
         else { return }
         throw Problem(.forbidden, "unverified", "verify your e-mail address first")
     }

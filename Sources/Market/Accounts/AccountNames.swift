@@ -8,24 +8,21 @@ struct AccountNames: Sendable {
     ]
 
     private let words: BannedWords
-    private let isStrict: Bool
 
     init(_ platform: Platform) throws {
         words = try BannedWords(platform.settings)
-        isStrict = platform.enforces(.strictAccounts)
     }
 
     func read(_ field: Field) throws -> String {
         let name = try field.text(1...60)
-        let masked = words.masking(name)
         let letters = name.precomposedStringWithCompatibilityMapping.lowercased().unicodeScalars
             .filter(\.properties.isAlphabetic)
-        if isStrict,
-            masked != name || Self.reserved.contains(where: { String(letters).contains($0) })
+        if words.masking(name) != name
+            || Self.reserved.contains(where: { String(letters).contains($0) })
         {
             throw Problem.conflict(
                 "name-not-allowed", "name has a banned or reserved word", field: field.name)
         }
-        return masked
+        return name
     }
 }

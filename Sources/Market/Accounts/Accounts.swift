@@ -220,10 +220,9 @@ struct Accounts: Sendable {
 
     private func becomeSeller(_ call: Call) async throws -> Response {
         let id = try await call.user().id
-        let allowed: SQL = platform.enforces(.strictAccounts) ? "lost_seller = 0" : "1 = 1"
         let account = try await platform.database.write { db in
             try db.execute(
-                "UPDATE market_accounts SET is_seller = 1 WHERE id = \(id) AND \(allowed)")
+                "UPDATE market_accounts SET is_seller = 1 WHERE id = \(id) AND lost_seller = 0")
             return try Account.locked(id, in: db)
         }
         guard account.roles.contains(.seller) else {

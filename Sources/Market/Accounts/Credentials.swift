@@ -7,7 +7,7 @@ struct Credentials: Sendable {
     private var platform: Platform { accounts.platform }
 
     func register(in registry: inout Registry) {
-        if platform.enforces(.verifiedEmail), !accounts.hasMail, !accounts.isDemo {
+        if platform.needsVerifiedEmail, !accounts.hasMail, !accounts.isDemo {
             platform.log.warning(
                 "\(Settings.prefix)SMTP_URL is not set, so only operators can verify an address")
         }

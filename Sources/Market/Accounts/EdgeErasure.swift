@@ -17,16 +17,12 @@ struct EdgeErasure: Sendable {
 
     private let platform: Platform
     private let admin: (url: String, token: String)?
-    private let route: Proxies.NodeRoute
-    private let curl: Curl
+    /// A proxy could read the token.
+    private let curl = Curl("the edge's admin API", connections: 1, usesProxy: false)
 
     init(_ platform: Platform) throws {
         self.platform = platform
-        let url = try platform.settings.text("EDGE_ADMIN_URL")
-        let isStrict = platform.enforces(.directErasures)
-        route = url.map { Proxies().route(toNode: $0, isStrict: isStrict) } ?? .direct
-        curl = Curl("the edge's admin API", connections: 1, usesProxy: route != .direct)
-        guard let url else {
+        guard let url = try platform.settings.text("EDGE_ADMIN_URL") else {
             admin = nil
             return
         }
@@ -47,11 +43,6 @@ struct EdgeErasure: Sendable {
         guard let admin else {
             return platform.log.warning(
                 "\(Settings.prefix)EDGE_ADMIN_URL is not set, so deleted accounts' messages stay on the edge until it is"
-            )
-        }
-        if case .proxy(let variable) = route {
-            platform.log.warning(
-                "calls to \(Settings.prefix)EDGE_ADMIN_URL go through the proxy in \(variable), which can read the token unless they use TLS; add the node to no_proxy, or raise the strict level"
             )
         }
         registry.onJob(Self.job, pace: Self.pace) {

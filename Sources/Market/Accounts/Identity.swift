@@ -36,12 +36,7 @@ struct Identity: Sendable {
 
     /// - Throws: status 409 if another account has it. Accounts are never merged.
     func attach(to id: Int64, in db: any Connection) throws {
-        // A copy of an earlier release deletes an account without clearing these columns.
-        try db.execute(
-            """
-            UPDATE market_accounts SET \(kind.column) = NULL
-            WHERE \(kind.column) = \(value) AND standing = \(Account.State.deleted)
-            """)
+        try detachFromDeletedAccounts(in: db)
         do { try Account.update(id, "\(kind.column) = \(value)", in: db) } catch is DuplicateKey {
             throw taken
         }

@@ -23,7 +23,7 @@ struct IdentityClaims: Sendable {
     func renew(for id: Int64, in db: any Connection) throws -> Account {
         let account = try Account.locked(id, in: db)
         var isDuplicate = false
-        if platform.enforces(.oneShare), platform.enforces(.verifiedShows), account.isVerified {
+        if platform.showTag != nil, account.isVerified {
             var identities = account.identities.values.sorted()
             if account.isEmailVerified { identities.append(Account.canonical(account.email)) }
             isDuplicate = try identities.filter { try claim($0, for: id, in: db) }.isEmpty

@@ -57,7 +57,6 @@ struct Serve: AsyncParsableCommand {
                     "\(name) has a placeholder; replace it with a real value")
             }
             try await Services.register(in: &registry)
-            registry.platform.warnOfMissingRules()
             try await MarketServer(registry).run(on: http) {
                 [log = registry.platform.log] address in
                 log.info("listening on http://\(address)")

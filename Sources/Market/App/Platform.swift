@@ -2,7 +2,6 @@ import DownpourClient
 import Foundation
 import Logging
 import NIOSSL
-import Strictness
 import Supervision
 
 /// What every service uses: the settings, the database, the edge, the clock and the log.
@@ -25,7 +24,12 @@ final class Platform: Sendable {
     let isBehindProxy: Bool
     /// After this time, a job or an event that a dead copy had taken goes to another copy.
     let leaseMs: Int64
-    let rules: Rules
+    /// If true, only a verified account can buy, sell and withdraw.
+    let needsVerifiedEmail: Bool
+    /// The tag that the edge requires of those who grab or reserve in a show; nil if all may.
+    let showTag: String?
+    /// If true, buyers see a product and its edits only after a review.
+    let reviewsGoods: Bool
 
     /// Opens the database and brings its schema up to date. The edge need not be running yet.
     init(_ settings: Settings, edgeTimeout: Duration = .seconds(5)) async throws {
@@ -39,8 +43,10 @@ final class Platform: Sendable {
         logsRequests = try settings.flag("REQUEST_LOG")
         isBehindProxy = try settings.flag("BEHIND_PROXY")
         leaseMs = try settings.integer("LEASE_SECONDS", default: 30, in: 1...3_600) * 1_000
-        rules = try Rules(settings)
-        operatorLimits = try OperatorLimits(settings, rules: rules, clock: clock)
+        needsVerifiedEmail = try settings.flag("VERIFIED_EMAIL", default: true)
+        showTag = try settings.flag("VERIFIED_SHOWS", default: true) ? Account.verifiedTag : nil
+        reviewsGoods = try settings.flag("REVIEW_GOODS", default: true)
+        operatorLimits = try OperatorLimits(settings, clock: clock)
         edge = try Self.edge(settings, timeout: edgeTimeout)
         database = try await Self.database(settings)
         census = Census(database, clock)
@@ -49,13 +55,11 @@ final class Platform: Sendable {
         }
     }
 
-    func enforces(_ rule: StrictRule) -> Bool { rules.has(rule) }
-
-    /// The tag that the edge requires of those who grab or reserve in a show.
-    var showTag: String? { enforces(.verifiedShows) ? Account.verifiedTag : nil }
-
     static func database(_ settings: Settings) async throws -> any Database {
-        try settings.checkNames()
+        for variable in settings.unknown {
+            SystemLog.logger(label: "market").warning(
+                "\(variable) is not a setting and is ignored; check its spelling in the manual")
+        }
         let url = try settings.text("DATABASE_URL") ?? ""
         let replicas = try settings.text("READ_URLS")?.split(whereSeparator: \.isWhitespace) ?? []
         let database: any Database

@@ -1,5 +1,4 @@
 import Foundation
-import Strictness
 
 /// The environment variables `DOWNPOUR_MARKET_…`. Each service reads its own when it starts.
 ///
@@ -7,8 +6,9 @@ import Strictness
 struct Settings: Sendable {
     static let prefix = "DOWNPOUR_MARKET_"
 
-    private static let names = Set(StrictRule.all(in: .shop).compactMap(\.entry.setting)).union([
-        "METRICS_TOKEN", "PUBLIC_URL", "REQUEST_LOG", "STRICT",
+    private static let names: Set = [
+        "METRICS_TOKEN", "PUBLIC_URL", "REQUEST_LOG",
+        "COUPON_CAP", "OPERATOR_LIMITS", "REVIEW_GOODS", "VERIFIED_EMAIL", "VERIFIED_SHOWS",
         "AD_CLICK_RATE", "BANNED_WORDS", "BANNED_WORDS_ACTION", "BEHIND_PROXY", "CACHE_MIB",
         "CARS", "STARTER_GIFTS",
         "CACHE_URL", "CLOCK_OFFSET_PATH", "COMMENTS_URL", "COMMENT_RATE", "COMMISSION_RATE",
@@ -25,20 +25,18 @@ struct Settings: Sendable {
         "WECHAT_APP_ID", "WECHAT_PAY_PROVIDER", "WECHAT_SECRET", "WECHAT_URL",
         "DEFAULT_RETENTION", "PHOTOS_URL", "SEARCH_INDEX_SETTINGS", "WALLET_REGION", "MAX_PHOTOS",
         "EDGE_ADMIN_TOKEN", "EDGE_ADMIN_URL",
-    ])
+    ]
 
     var environment = ProcessInfo.processInfo.environment
 
-    /// Rejects a variable that no service reads, because it is probably misspelt.
-    func checkNames() throws(SettingError) {
-        for variable in environment.keys.sorted() where variable.hasPrefix(Self.prefix) {
+    /// The variables that no service reads. They are probably misspelt.
+    var unknown: [String] {
+        environment.keys.sorted().filter { variable in
+            guard variable.hasPrefix(Self.prefix) else { return false }
             let name = String(variable.dropFirst(Self.prefix.count))
             // Kubernetes sets these for a service that is called downpour-market.
-            if name.hasPrefix("PORT") || name.hasPrefix("SERVICE_") { continue }
-            guard Self.names.contains(name.hasSuffix("_FILE") ? String(name.dropLast(5)) : name)
-            else {
-                throw SettingError(name, "is not a setting; check its spelling in the manual")
-            }
+            if name.hasPrefix("PORT") || name.hasPrefix("SERVICE_") { return false }
+            return !Self.names.contains(name.hasSuffix("_FILE") ? String(name.dropLast(5)) : name)
         }
     }
 
@@ -61,8 +59,12 @@ struct Settings: Sendable {
     }
 
     func flag(_ name: String, default fallback: Bool = false) throws(SettingError) -> Bool {
-        guard let text = try text(name) else { return fallback }
-        return try Self.flag(text, of: Self.prefix + name)
+        switch try text(name)?.lowercased() {
+        case nil: return fallback
+        case "false", "0", "no", "off": return false
+        case "true", "1", "yes", "on": return true
+        case let text?: throw SettingError(name, "is \(text); use true or false")
+        }
     }
 
     /// False in a shop whose pages and mails do not mention cars. The API has them either way.
@@ -77,14 +79,6 @@ struct Settings: Sendable {
         let shared = ["DOWNPOUR_TOKEN_KEY", EdgeErasure.tokenVariable]
         return (shared + Self.names.map { Self.prefix + $0 }).sorted().filter {
             (try? variable($0))?.lowercased().contains(marks) ?? false
-        }
-    }
-
-    private static func flag(_ text: String?, of variable: String) throws(SettingError) -> Bool {
-        switch text?.lowercased() {
-        case nil, "", "false", "0", "no", "off": return false
-        case "true", "1", "yes", "on": return true
-        case let text?: throw SettingError(variable: variable, "is \(text); use true or false")
         }
     }
 

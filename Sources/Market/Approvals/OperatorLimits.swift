@@ -1,5 +1,4 @@
 import Hummingbird
-import Strictness
 
 /// Logs what operators do with money, and stops what exceeds their daily limit unless a second
 /// operator has approved it.
@@ -12,8 +11,8 @@ struct OperatorLimits: Sendable {
     let dailyFen: Int64?
     private let clock: MarketClock
 
-    init(_ settings: Settings, rules: Rules, clock: MarketClock) throws {
-        let isOn = rules.has(.operatorLimits)
+    init(_ settings: Settings, clock: MarketClock) throws {
+        let isOn = try settings.flag("OPERATOR_LIMITS", default: true)
         guard try isOn || settings.text(Self.setting) == nil else {
             throw SettingError(
                 Self.setting, "needs \(Settings.prefix)OPERATOR_LIMITS=true")

@@ -37,8 +37,8 @@ struct EventConsumer: Sendable {
         }
     }
 
-    /// Undoes a mistaken `EVENTS.SET`, which would make the market miss events. An edge that is older
-    /// or is being upgraded rejects the command, and has no such settings.
+    /// Undoes a mistaken `EVENTS.SET`, which would make the market miss events. The edge need not
+    /// be running yet.
     func resetGroup() async {
         _ = try? await platform.edge.call(
             .eventsSet(group, types: ["*"], attempts: 0), timeout: .seconds(3))

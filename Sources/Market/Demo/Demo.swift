@@ -2,7 +2,6 @@ import ArgumentParser
 import ChildNodes
 import Foundation
 import NIOCore
-import Strictness
 
 /// `downpour market demo`.
 struct Demo: AsyncParsableCommand {
@@ -75,7 +74,6 @@ struct Demo: AsyncParsableCommand {
                 // A visitor can then try a withdrawal.
                 Settings.prefix + "SETTLEMENT_DAYS": "0",
                 Settings.prefix + "CARS": String(!noCars),
-                Settings.prefix + "STRICT": StrictLevel.newest.rawValue,
                 // Its one operator has no one to approve the refund of a car's deposit.
                 Settings.prefix + "OPERATOR_DAILY_FEN": "100000000",
             ]))

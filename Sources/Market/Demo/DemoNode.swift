@@ -1,6 +1,5 @@
 import ChildNodes
 import Foundation
-import Strictness
 
 /// The demo's node: a process that ends with this one, however this one ends.
 struct DemoNode: Sendable {
@@ -36,7 +35,6 @@ struct DemoNode: Sendable {
                 "DOWNPOUR_RESP_USERS": "default:\(secrets.edgePassword):operator",
                 "DOWNPOUR_ADMIN_TOKEN": secrets.adminToken,
                 EdgeErasure.tokenVariable: DemoSecrets.eraseToken,
-                "DOWNPOUR_STRICT": StrictLevel.newest.rawValue,
                 "DOWNPOUR_PAYMENT_PROVIDERS":
                     #"{"demo":{"format":"demo","url":"http://\#(authority(publicHost))"}}"#,
             ],

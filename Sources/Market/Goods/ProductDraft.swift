@@ -1,6 +1,6 @@
 /// What a seller sends to publish or edit a product.
 ///
-/// Clients of earlier releases know neither variants nor shipping, so an edit without them keeps them.
+/// An edit without variants or shipping keeps them.
 struct ProductDraft: Sendable {
     struct Choice: Codable, Equatable, Sendable {
         /// Nil for a new variant.
@@ -89,7 +89,7 @@ struct ProductDraft: Sendable {
         guard variants.isEmpty || stock == nil else {
             throw Problem.invalid("stock", "must be left out, because each variant has its own")
         }
-        // A copy of an earlier release finds no units in a product with variants, and sells none.
+        // A product with variants has no units of its own.
         let stock = variants.isEmpty ? stock ?? (old.variants.isEmpty ? nil : 0) : 0
         let units = try stock.map { try $0 + Item(old).unitsInSales(in: db) } ?? old.units
         let shipping = shipping ?? old.shippingTerms

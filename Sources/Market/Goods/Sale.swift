@@ -96,8 +96,7 @@ struct Sale: Encodable, Sendable {
 
     var shippingTerms: ShippingTerms { ShippingTerms(fee: shipping, freeFrom: freeShippingFrom) }
 
-    /// The kind of its jobs. Copies of earlier releases know no groups, and must not take those of
-    /// a sale of variants.
+    /// The kind of its jobs. Those of a sale of variants also drop its group at the end.
     var job: String { variant == nil ? "sale" : "variant-sale" }
 
     var name: String { variant.map { "variant \($0) of sale \(lead)" } ?? "sale \(lead)" }

@@ -50,7 +50,7 @@ struct SaleFlow: Sendable {
                     sale.sku, units: Int(sale.units), priceFen: sale.deposit, hold: hold,
                     options: options))
         } catch {
-            // A copy with another time to pay, or of an earlier release, may have created it first.
+            // A copy with another time to pay may have created it first.
             guard error.code == .exists else { throw error }
         }
     }
@@ -66,16 +66,14 @@ struct SaleFlow: Sendable {
         }
     }
 
-    /// Ends the sales whose time is over, or whose listing was edited, withdrawn or sold. A copy of an
-    /// earlier release ends only one row of a sale of variants, and this ends the others.
+    /// Ends the sales whose time is over, or whose listing was edited, withdrawn or sold.
     private func endOutdated() async throws -> Bool {
         let ids = try await platform.database.readLatest { db in
             try db.rows(
                 """
                 SELECT s.id AS id FROM market_sales s LEFT JOIN market_listings l ON l.id = s.listing_id
-                LEFT JOIN market_sales f ON f.id = s.lead_id
                 WHERE s.state IN ('ready', 'started') AND (s.closes_ms <= \(platform.clock.nowMs)
-                  OR l.state <> 'published' OR l.version <> s.item_version OR f.state = 'ended') LIMIT 100
+                  OR l.state <> 'published' OR l.version <> s.item_version) LIMIT 100
                 """
             ).map { $0.integer("id") }
         }

@@ -1,5 +1,4 @@
 import DownpourClient
-import Logging
 
 /// The group on the edge that holds a buyer's limit over all variants of a sale.
 enum SaleGroup {
@@ -14,16 +13,9 @@ enum SaleGroup {
         let isNew = try await platform.edge.call(.groupInfo(name)) == nil
         if rows.reduce(0, { $0 + $1.units }) >= largeUnits {
             guard isNew else { return }
-            do {
-                // An edge that is being upgraded replies TRYAGAIN, and the sale must not wait for it.
-                return try await platform.edge.call(
-                    .groupSet(name, limits, layout: true), timeout: .seconds(2))
-            } catch {
-                platform.log.warning("creating the group \(name) without a layout: \(error)")
-            }
+            return try await platform.edge.call(.groupSet(name, limits, layout: true))
         }
         // One slice sells in order of arrival, to the last unit.
         try await platform.edge.call(.groupSet(name, limits, slices: isNew ? 1 : nil))
     }
-
 }

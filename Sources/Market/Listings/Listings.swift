@@ -41,13 +41,10 @@ struct Listings: Sendable {
     static let maxPendingPerSeller = 100
 
     let platform: Platform
-    /// Names must be in the lists, and operators may not approve their own listings.
-    let isStrict: Bool
     private let depositRate: Int64
 
     init(_ platform: Platform) throws {
         self.platform = platform
-        isStrict = platform.enforces(.strictListings)
         depositRate = try platform.settings.integer("DEPOSIT_RATE", default: 500, in: 1...10_000)
     }
 
@@ -118,7 +115,7 @@ struct Listings: Sendable {
 
     private func submission(_ call: Call, _ lexicon: Lexicon) async throws -> Submission {
         var submission = try await Submission(call)
-        if isStrict { try submission.useNames(of: lexicon) }
+        try submission.useNames(of: lexicon)
         return submission
     }
 

@@ -35,9 +35,7 @@ struct Reviews: Sendable {
         let version = try body["version"].id()
         let tags = try tags(body["tags"])
         return try await listings.change(call) { listing, db in
-            if listings.isStrict {
-                try Self.checkIndependent(user, of: listing.seller, "listing \(listing.id)")
-            }
+            try Self.checkIndependent(user, of: listing.seller, "listing \(listing.id)")
             try Self.checkPending(listing, version)
             try Notice(
                 "listing.approved", zh: "你的车源「\(listing.title)」已通过审核，现已上架。",
@@ -49,9 +47,7 @@ struct Reviews: Sendable {
     }
 
     private func tags(_ field: Field) throws -> [String] {
-        let given = try field.tags(3...3)
-        guard listings.isStrict else { return given }
-        let tags = try given.map { try lists.lexicon.name(.tags, $0, field: "tags") }
+        let tags = try field.tags(3...3).map { try lists.lexicon.name(.tags, $0, field: "tags") }
         guard tags == tags.distinct else {
             throw Problem.invalid("tags", "has two names of one tag")
         }

@@ -73,11 +73,9 @@ struct TestDrives: Sendable {
             throw Problem.invalid(
                 "startsAt", "must be a full hour in the next \(Self.horizonDays) days")
         }
-        if platform.enforces(.strictListings) {
-            try await call.limit(
-                "test-drive", by: "\(platform.databaseID) \(buyer.id)", to: Self.maxBookingsPerDay,
-                per: .seconds(86_400))
-        }
+        try await call.limit(
+            "test-drive", by: "\(platform.databaseID) \(buyer.id)", to: Self.maxBookingsPerDay,
+            per: .seconds(86_400))
         let drive = try await platform.database.write { db in
             let listing = try Listing.findPublic(id, in: db)
             guard listing.state == .published else {

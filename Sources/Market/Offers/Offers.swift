@@ -1,7 +1,7 @@
 /// The stored weekly offers: those of the present week, and the queue for the coming one.
 ///
-/// The seller's consent makes an offer a `Sale` that opens with its week. An offer without it only
-/// changes the price in the cart, or is dropped if the settings require consent.
+/// The seller's consent makes an offer a `Sale` that opens with its week. An offer without it is
+/// dropped.
 enum Offers {
     static let migration = Migration(
         12,
@@ -130,17 +130,13 @@ enum Offers {
 
     /// Replaces the running offers by those that were queued before the week began. Does nothing
     /// if this week or a later one has had its swap.
-    static func swap(
-        to week: LocalTime.Week, needsConsent: Bool, nowMs: Int64, in db: any Connection
-    ) throws {
+    static func swap(to week: LocalTime.Week, nowMs: Int64, in db: any Connection) throws {
         try migration.lockTables(in: db)
         guard try latestWeek(in: db) < week.id else { return }
         let due: SQL = "week = \(queued) AND queued_ms < \(week.startsMs)"
         try removeAll(where: "week <> \(queued)", in: db)
-        if needsConsent {
-            let sale: SQL = "SELECT 1 FROM market_sales WHERE offer_id = market_offers.id"
-            try removeAll(where: "\(due) AND NOT EXISTS (\(sale))", in: db)
-        }
+        let sale: SQL = "SELECT 1 FROM market_sales WHERE offer_id = market_offers.id"
+        try removeAll(where: "\(due) AND NOT EXISTS (\(sale))", in: db)
         try db.execute("UPDATE market_offers SET week = \(week.id) WHERE \(due)")
         let running = try all(week: week.id, in: db)
         for offer in running { try Listing.changed(offer.listing.id, in: db) }
@@ -166,7 +162,7 @@ enum Offers {
                 listing: offer.listing, price: offer.price, nowMs: week.startsMs - 1, in: db)
             try accept(queued, platform, in: db)
         }
-        try swap(to: week, needsConsent: true, nowMs: nowMs, in: db)
+        try swap(to: week, nowMs: nowMs, in: db)
     }
 
     private static func latestWeek(in db: any Connection) throws -> Int64 {

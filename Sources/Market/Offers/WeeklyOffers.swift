@@ -44,8 +44,7 @@ struct WeeklyOffers: Sendable {
                 // This late firing may also stand for the Monday that this clock has not reached.
                 try Jobs.add(Self.timer, key: String(week.endsMs), dueMs: week.endsMs, in: db)
             } else {
-                try Offers.swap(
-                    to: week, needsConsent: platform.enforces(.offerConsent), nowMs: nowMs, in: db)
+                try Offers.swap(to: week, nowMs: nowMs, in: db)
             }
         }
     }

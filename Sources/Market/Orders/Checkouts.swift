@@ -8,7 +8,7 @@ import Hummingbird
 struct Checkouts: Sendable {
     enum State: String, SQLValueConvertible {
         case pending, done, failed
-        /// Copies of earlier releases cannot reserve goods, and leave this state and its job alone.
+        /// The events of its reservations make no orders meanwhile.
         case pendingGoods = "pending-goods"
     }
 
@@ -45,9 +45,7 @@ struct Checkouts: Sendable {
 
     func register(in registry: inout Registry) {
         registry.routes.post("/v1/checkouts", checkOut)
-        for job in ["checkout", "goods-checkout"] {
-            registry.onJob(job) { try await finish(Int64($0) ?? 0) }
-        }
+        registry.onJob("checkout") { try await finish(Int64($0) ?? 0) }
         CheckoutPayments(platform: platform).register(in: &registry)
         registry.loop("forgetting old checkouts", every: .seconds(600)) {
             let cutoffMs = platform.clock.nowMs - Self.memoryMs
@@ -134,8 +132,7 @@ struct Checkouts: Sendable {
             INSERT INTO market_checkouts (buyer_id, key_digest, lines_digest, coupon_id, state, created_ms)
             VALUES (\(buyer), \(key.digest), \(key.linesDigest), \(coupon), \(state), \(nowMs))
             """)
-        let job = state == .pendingGoods ? "goods-checkout" : "checkout"
-        try Jobs.add(job, key: String(id), dueMs: nowMs + platform.leaseMs, in: db)
+        try Jobs.add("checkout", key: String(id), dueMs: nowMs + platform.leaseMs, in: db)
         return id
     }
 
@@ -223,7 +220,7 @@ struct Checkouts: Sendable {
         return (id, price * item.quantity, max(price - listing.deposit, 0) * item.quantity)
     }
 
-    private func finish(_ id: Int64) async throws {
+    func finish(_ id: Int64) async throws {
         let orders = try await platform.database.readLatest {
             try Order.all(
                 where: "checkout_id = \(id) AND state = 'reserving' ORDER BY listing_id, id", in: $0
@@ -323,7 +320,7 @@ struct Checkouts: Sendable {
             return outcome
         }
         for (order, reservation) in zip(orders, reservations) {
-            // A copy of an earlier release makes an order for any reservation of a sale.
+            // The buyer may have claimed the reservation meanwhile, which has made its order.
             let adopted = try db.execute(
                 "UPDATE market_orders SET checkout_id = \(id) WHERE edge_order = \(reservation.order)"
             )

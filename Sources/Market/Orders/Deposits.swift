@@ -1,7 +1,7 @@
 import DownpourClient
 
-/// The market's wallets, and money that it moves with holds: discounts, sellers' debts, and the
-/// deposits of orders that an earlier release has begun. Any number of copies may repeat each of these steps.
+/// The market's wallets, and money that it moves with holds: discounts and sellers' debts. Any
+/// number of copies may repeat each of these steps.
 struct Deposits: Sendable {
     enum Capture { case captured, returned, forgotten }
 
@@ -9,11 +9,9 @@ struct Deposits: Sendable {
     static let couponWallet = "platform:coupons"
     /// The edge's maximum. It is part of a hold's request, so it must not differ between copies.
     static let lifetimeMs = 90 * MarketClock.dayMs
-    private static let lifetime = Duration.milliseconds(lifetimeMs)
-    /// The greatest amount that the edge accepts.
-    private static let unaffordableFen: Int64 = 100_000_000_000_000_000
+    static let lifetime = Duration.milliseconds(lifetimeMs)
     static let frozen = DownpourError.Code(rawValue: "FROZEN")
-    private static let noHold = DownpourError.Code(rawValue: "NOHOLD")
+    static let noHold = DownpourError.Code(rawValue: "NOHOLD")
 
     let platform: Platform
 
@@ -23,42 +21,9 @@ struct Deposits: Sendable {
 
     static func wallet(ofSeller id: Int64) -> String { "merchant:\(id)" }
 
-    /// Returns the order's one hold, or nil if there is none and the buyer cannot pay it.
-    func hold(_ order: Order) async throws -> String? {
-        do { return try await platform.edge.call(holding(order.deposit, for: order)).id } catch {
-            guard Self.rejectsNewDebit(error) else { throw error }
-            platform.log.warning(
-                "the edge rejected a deposit",
-                metadata: ["order": "\(order.id)", "error": "\(error)"])
-            return nil
-        }
-    }
-
-    /// Returns a hold that a copy made and did not record. It never makes one.
-    func findHold(_ order: Order) async throws -> String? {
-        // With another amount, the request is a mismatch if its id is known, and else insufficient.
-        do {
-            return try await platform.edge.call(holding(Self.unaffordableFen, for: order)).id
-        } catch {
-            if Self.rejectsNewDebit(error) { return nil }
-            guard error.code == .mismatch else { throw error }
-        }
-        return try await hold(order)
-    }
-
     /// The wallet is frozen, or the amount is above `--largest-transfer`. A retry gets neither.
     static func rejectsNewDebit(_ error: DownpourError) -> Bool {
         error.code == frozen || error.code == .badArgument
-    }
-
-    /// Gives the money back, and returns false if the hold was captured first.
-    @discardableResult
-    func void(_ hold: String) async throws -> Bool {
-        do { return try await platform.edge.call(.walletVoid(hold)) != .captured } catch
-            where error.code == Self.noHold
-        {
-            return true
-        }
     }
 
     /// Pays a hold to its payee, less a commission.
@@ -105,11 +70,5 @@ struct Deposits: Sendable {
         guard try await capture(hold) == .returned else { return }
         try await platform.database.write { try $0.execute(recording(nil)) }
         throw Unavailable(payer, "hold \(hold) was voided, and another will be made")
-    }
-
-    private func holding(_ fen: Int64, for order: Order) -> Command<Hold> {
-        .walletHold(
-            from: order.buyerWallet, to: Self.wallet(ofSeller: order.seller),
-            fen: fen, ttl: Self.lifetime, request: order.request("deposit"))
     }
 }

@@ -69,7 +69,6 @@ struct Dispute: Encodable, Sendable {
         closedBy = Decider(rawValue: row.text("closed_by"))
         decidedBy = row.optionalInteger("decided_by")
         openedAt = row.integer("disputed_ms")
-        // The stage is derived, so it is also right after a change by an earlier release.
         let stage: Stage =
             if kind == .dispute {
                 .operator

@@ -63,8 +63,7 @@ struct Order: Encodable, Sendable {
     let hasCase: Bool
 
     private(set) var steps: [String: [OrderStep]] = [:]
-    /// A digest of what a person looks at before a step. It is derived from the row, so it also
-    /// follows the changes that a copy of an earlier release makes.
+    /// A digest of what a person looks at before a step.
     private(set) var revision = ""
     /// The revision in the seller's first sheet. Empty once an upload was rejected as outdated.
     let exportedRevision: String?
@@ -81,7 +80,7 @@ struct Order: Encodable, Sendable {
     let edgeOrder: String
     /// True once the buyer has begun to pay through the market, which checks that they may.
     let mayBePaid: Bool
-    /// The deposit's hold, once it is known to exist. Only earlier releases begin to pay with one.
+    /// The deposit's hold, once it is known to exist. Only release 0.2.0 began to pay with one.
     let hold: String?
     /// True once a payment was attempted, so that a hold may exist although `hold` is nil.
     let mayHaveHold: Bool
@@ -137,6 +136,7 @@ struct Order: Encodable, Sendable {
         hasCase = (state == .paid || state == .completed) && row.flag("has_case")
         exportedRevision = row.optionalText("exported_revision")
         mayBePaid = row.flag("may_be_paid")
+        // Releases up to 0.8.0 wrote a mark into this column of an order in escrow.
         hold = paidBy == nil ? row.optionalText("hold_id") : nil
         mayHaveHold = row.flag("may_have_hold")
         discountHold = row.optionalText("discount_hold_id")

@@ -18,12 +18,9 @@ struct OrderActor: Sendable {
 
     /// Throws unless a row of the table allows the step, and the order is as the actor saw it.
     /// The caller has locked the order.
-    func admit(_ step: OrderStep, of order: Order, on platform: Platform) throws(Problem) {
+    func admit(_ step: OrderStep, of order: Order) throws(Problem) {
         let unmet = try rows(of: step).filter { $0.phases.contains { $0 == order.phase } }.map {
-            row in
-            row.conditions.first {
-                !$0.holds(for: order) && $0.rule.map(platform.enforces) != false
-            }
+            $0.conditions.first { !$0.holds(for: order) }
         }
         guard let first = unmet.first else { throw Orders.conflict(order, step.participle) }
         if let first, !unmet.contains(nil) { throw first.problem(for: order) }
@@ -36,14 +33,12 @@ struct OrderActor: Sendable {
 }
 
 extension OrderActor {
-    /// With the strict rule, an operator who buys or sells has only that party's rights.
-    init(_ user: Account, of order: Order, revision: String? = nil, on platform: Platform) {
+    /// An operator who buys or sells has only that party's rights.
+    init(_ user: Account, of order: Order, revision: String? = nil) {
         var roles: [OrderStep.Role] = []
         if user.id == order.buyer { roles.append(.buyer) }
         if user.id == order.seller { roles.append(.seller) }
-        if user.isOperator, roles.isEmpty || !platform.enforces(.strictAccounts) {
-            roles.append(.operator)
-        }
+        if user.isOperator, roles.isEmpty { roles.append(.operator) }
         self.init(roles: roles, revision: revision)
     }
 }

@@ -2,7 +2,6 @@
 ///
 /// The row has the end of each wait, and in `wake_ms` the time of the order's next job.
 struct OrderClocks: Sendable {
-    /// Not `order-deadline`: a copy of an earlier release would take that job, and end the order.
     private static let job = "order-clock"
     private static let sellerJob = "seller-standing"
     private static let batch = 100
@@ -14,18 +13,13 @@ struct OrderClocks: Sendable {
     private var nowMs: Int64 { platform.clock.nowMs }
 
     func register(in registry: inout Registry) {
-        for job in [Self.job, "order-deadline"] {
-            registry.onJob(job) { try await wake(Int64($0) ?? 0) }
-        }
+        registry.onJob(Self.job) { try await wake(Int64($0) ?? 0) }
         for change in [AccountHooks.Change.banned, .unbanned] {
             registry.onAccount(change) { try Jobs.add(Self.sellerJob, key: "\($0) 0", in: $1) }
         }
         registry.onJob(Self.sellerJob) { key in
             let numbers = key.split(separator: " ").compactMap { Int64($0) }
             try await update(ordersOf: numbers[0], after: numbers[1])
-        }
-        registry.loop("starting the clocks of earlier orders", every: .seconds(300)) {
-            try await adopt() >= Self.batch
         }
     }
 
@@ -96,7 +90,7 @@ struct OrderClocks: Sendable {
         return true
     }
 
-    private func schedule(_ order: Order, in db: any Connection) throws {
+    func schedule(_ order: Order, in db: any Connection) throws {
         guard let dueMs = order.hasCase ? nowMs + Self.casePollMs : order.deadline?.at else {
             return
         }
@@ -122,7 +116,7 @@ struct OrderClocks: Sendable {
                 try schedule(order, in: db)
                 return false
             }
-            try OrderActor.clock.admit(deadline.outcome.step, of: order, on: platform)
+            try OrderActor.clock.admit(deadline.outcome.step, of: order)
             switch deadline.outcome {
             case .complete: try flow.begin(.completing, order, in: db)
             case .cancel: try flow.beginCancelling(order, in: db)
@@ -152,27 +146,5 @@ struct OrderClocks: Sendable {
             guard let last = ids.last else { return }
             try Jobs.add(Self.sellerJob, key: "\(seller) \(last)", in: db)
         }
-    }
-
-    /// Starts the clocks of the orders and disputes that an earlier release has written, before or
-    /// during an upgrade. Returns how many it has found.
-    func adopt() async throws -> Int {
-        let ids = try await platform.database.readLatest { db in
-            try db.rows(
-                "SELECT id FROM market_orders WHERE state = 'paid' AND wake_ms IS NULL LIMIT \(Self.batch)"
-            )
-                + db.rows(
-                    """
-                    SELECT id FROM market_disputes JOIN market_orders ON id = dispute_order
-                    WHERE dispute_state = 'open' AND state IN ('paid', 'completed')
-                      AND (wake_ms IS NULL OR due_stage IS NULL
-                        OR (dispute_kind = 'dispute' AND due_stage <> 'operator'))
-                    LIMIT \(Self.batch)
-                    """)
-        }.map { $0.integer("id") }
-        for id in ids {
-            try await platform.database.write { try schedule(lock(id, in: $0), in: $0) }
-        }
-        return ids.count
     }
 }

@@ -1,5 +1,3 @@
-import Strictness
-
 /// What a row of the table of steps requires of an order.
 enum OrderCondition: Sendable {
     /// No case of the edge's cashier holds the order's money.
@@ -9,17 +7,8 @@ enum OrderCondition: Sendable {
     case requestSettled
     /// No request waits for the seller, whose silence would refund goods that leave now.
     case answered
-    /// The same for a change of the parcel, whose first number may have been made up.
-    case answeredAboutParcel
     case moneyLeft, parcelOwed, goodsShipped, sellerActive, sellerCannotShip
     case returnOffered, returnAccepted, notSentBack
-
-    /// The rule without which the API lets a step pass anyway.
-    var rule: StrictRule? {
-        if self == .sellerActive { return .strictOrders }
-        return [.goodsShipped, .answeredAboutParcel, .notSentBack].contains(self)
-            ? .orderSteps : nil
-    }
 
     func holds(for order: Order) -> Bool {
         let dispute = order.dispute
@@ -28,7 +17,7 @@ enum OrderCondition: Sendable {
         case .request: order.isDisputed
         case .noRequest: !order.isDisputed
         case .requestSettled: !order.isDisputed && dispute?.state != .refunding
-        case .answered, .answeredAboutParcel: dispute?.waitingFor != .seller
+        case .answered: dispute?.waitingFor != .seller
         case .moneyLeft: order.refundable > 0 && dispute?.state != .refunding
         case .parcelOwed: order.product != nil && order.shipment?.carrier == nil
         case .goodsShipped: !order.isWaitingForShipment
@@ -53,7 +42,7 @@ enum OrderCondition: Sendable {
             .conflict("disputed", "\(name) has an open dispute; withdraw or decide it first")
         case .requestSettled:
             .conflict("disputed", "\(name) has an open dispute; accept it or reply to it")
-        case .answered, .answeredAboutParcel:
+        case .answered:
             .conflict(
                 "refund-requested",
                 "the buyer of \(name) asks for a refund; accept it, or reply if the parcel has left"

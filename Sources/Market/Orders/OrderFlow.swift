@@ -6,8 +6,6 @@ import DownpourClient
 /// and the edge's events then all call `advance`, perhaps at once in several copies. That is safe
 /// because each step on the edge can be repeated, and each change of state names the state before.
 struct OrderFlow: Sendable {
-    /// By then, a request for a hold that was under way when its order ended has been served.
-    private static let strayHoldMs: Int64 = 60_000
     private static let maxSteps = 16
     private static let refreshBatch = 50
 
@@ -21,10 +19,6 @@ struct OrderFlow: Sendable {
         registry.onJob("order") { key in
             guard try await advance(Int64(key) ?? 0).state == .completing else { return }
             throw Unavailable("order \(key)", "a case holds its money; close it in the console")
-        }
-        // Only copies of earlier releases add this job.
-        registry.onJob("order-notice") { key in
-            try await platform.database.write { try notify(.paid, of: Int64(key) ?? 0, in: $0) }
         }
         registry.onJob("order-discount") { try await deposits.payDiscount(load(Int64($0) ?? 0)) }
         clocks.register(in: &registry)
@@ -116,11 +110,7 @@ struct OrderFlow: Sendable {
                 }
             case .cancelling: try await cancel(order)
             case .cancelled, .expired:
-                if order.mayHaveHold, order.hold == nil,
-                    let hold = try await deposits.findHold(order)
-                {
-                    try await deposits.void(hold)
-                }
+                try await voidStrayHold(of: order)
                 return order
             case .paid: guard try await followPaid(order) else { return order }
             case .completed: return step == 0 ? try await followCompleted(order) : order
@@ -326,12 +316,7 @@ struct OrderFlow: Sendable {
     /// - Parameter payer: nil for a hold.
     func recordPaid(_ order: Order, by payer: String?, in db: any Connection) throws {
         guard try order.move(to: .paid, nowMs: nowMs, in: db) else { return }
-        if let payer {
-            // A copy of an earlier release fails on this hold's id, and so leaves the order to others.
-            try db.execute(
-                "UPDATE market_orders SET paid_by = \(payer), hold_id = 'in escrow' WHERE id = \(order.id)"
-            )
-        }
+        try db.execute("UPDATE market_orders SET paid_by = \(payer) WHERE id = \(order.id)")
         try Shipment.create(for: order.id, nowMs: nowMs, in: db)
         try Coupons.markUsed(by: order.id, in: db)
         try notify(.paid, of: order.id, in: db)
@@ -399,8 +384,6 @@ struct OrderFlow: Sendable {
             try notify(.refunded, of: order.id, in: db)
         }
         if latest.mayBePaid { try OrderMoney.follow(order.id, in: db) }
-        if latest.mayHaveHold, latest.hold == nil {
-            try Jobs.add("order", key: String(order.id), dueMs: nowMs + Self.strayHoldMs, in: db)
-        }
+        try followStrayHold(of: latest, in: db)
     }
 }

@@ -7,8 +7,6 @@ import DownpourClient
 /// not on its way.
 struct OrderMoney: Sendable {
     private static let job = "order-money"
-    /// By then, the cashier has queried and ended the payments of an order that has expired.
-    private static let lateMs: Int64 = 600_000
 
     let platform: Platform
     private var escrow: Escrow { Escrow(platform: platform) }
@@ -16,13 +14,6 @@ struct OrderMoney: Sendable {
 
     static func follow(_ id: Int64, in db: any Connection) throws {
         try Jobs.add(job, key: String(id), in: db)
-    }
-
-    /// Looks at an order once more when no payment can arrive any longer. During an upgrade, a copy
-    /// of an earlier release may take its events, and cancel it without a refund.
-    static func followAfterExpiry(_ order: Order, nowMs: Int64, in db: any Connection) throws {
-        let dueMs = max(order.expiresAt ?? 0, nowMs) + lateMs
-        try Jobs.add(job, key: String(order.id), dueMs: dueMs, in: db)
     }
 
     func register(in registry: inout Registry) {

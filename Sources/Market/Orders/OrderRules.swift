@@ -16,9 +16,8 @@ struct OrderRules: Sendable {
         commission = Commission(
             basisPoints: try settings.integer(
                 "COMMISSION_RATE", default: 1_000, in: Commission.range))
-        capsCoupons = platform.enforces(.couponCap)
-        unpaidPerDay = try settings.integer(
-            "UNPAID_PER_DAY", default: platform.enforces(.unpaidOrders) ? 5 : 0, in: 0...1_000)
+        capsCoupons = try settings.flag("COUPON_CAP", default: true)
+        unpaidPerDay = try settings.integer("UNPAID_PER_DAY", default: 5, in: 0...1_000)
     }
 
     /// The orders of one buyer that count towards the limits.

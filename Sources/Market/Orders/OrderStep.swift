@@ -53,7 +53,7 @@ enum OrderStep: String, Encodable, CaseIterable, Sendable {
         .changeAddress: [Row(.buyer, in: [.toShip], if: [.parcelOwed])],
         .ship: [
             Row(.seller, .operator, in: [.toShip], if: [.noCase, .answered]),
-            Row(.seller, .operator, in: [.shipped], if: [.answeredAboutParcel]),
+            Row(.seller, .operator, in: [.shipped], if: [.answered]),
             Row(.seller, .operator, in: [.completed], if: [.parcelOwed, .answered, .moneyLeft]),
         ],
         .refund: [Row(.seller, in: refundable, if: [.noCase, .requestSettled])],
@@ -71,7 +71,7 @@ enum OrderStep: String, Encodable, CaseIterable, Sendable {
 
     var rows: [Row] { Self.table[self] ?? [] }
 
-    /// The steps that each person can take now under the strict rules, by the name of their role.
+    /// The steps that each person can take now, by the name of their role.
     static func offered(for order: Order) -> [String: [OrderStep]] {
         var steps: [String: [OrderStep]] = [:]
         guard let phase = order.phase else { return steps }

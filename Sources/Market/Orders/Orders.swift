@@ -67,6 +67,7 @@ struct Orders: Sendable {
         let checkouts = Checkouts(platform: platform, rules: rules)
         checkouts.register(in: &registry)
         flow.register(in: &registry)
+        StoredOrders(platform: platform, checkouts: checkouts).register(in: &registry)
         OrderMoney(platform: platform).register(in: &registry)
         OrderEvents(platform: platform, checkouts: checkouts, admissions: admissions).register(
             in: &registry)
@@ -139,19 +140,12 @@ struct Orders: Sendable {
         throws
     {
         try user.expectActive()
-        try OrderActor(user, of: order, on: platform).admit(.pay, of: order, on: platform)
+        try OrderActor(user, of: order).admit(.pay, of: order)
         let item = try Item.find(order.itemID, in: db)
-        guard try item.isPublished || isPayableInReview(order, in: db) else { throw item.notOnSale }
+        guard item.isPublished else { throw item.notOnSale }
         if let address { try Addresses.copy(address, to: order, in: db) }
         guard !order.mayBePaid else { return }
         try db.execute("UPDATE market_orders SET may_be_paid = 1 WHERE id = \(order.id)")
-        try OrderMoney.followAfterExpiry(order, nowMs: platform.clock.nowMs, in: db)
-    }
-
-    /// Without the strict rule, an edit that waits for review does not stop a car's open orders.
-    private func isPayableInReview(_ order: Order, in db: any Connection) throws -> Bool {
-        guard !platform.enforces(.strictListings), let id = order.listing else { return false }
-        return try Listing.find(id, in: db)?.state == .pending
     }
 
     private func complete(_ call: Call) async throws -> Response {
@@ -216,7 +210,7 @@ struct Orders: Sendable {
     ) async throws -> Order {
         let (seen, user) = try await visibleOrder(call)
         let revision = try call.query("revision").optional?.text(1...64)
-        let actor = OrderActor(user, of: seen, revision: revision, on: platform)
+        let actor = OrderActor(user, of: seen, revision: revision)
         try actor.rows(of: step)
         // This finishes an earlier step, and notices an expiry, a refund or a case on the edge whose
         // event is still to come.
@@ -224,7 +218,7 @@ struct Orders: Sendable {
         try await platform.database.write { db in
             let order = try flow.clocks.lock(seen.id, in: db)
             if try !isRepeat(order, db) {
-                try actor.admit(step, of: order, on: platform)
+                try actor.admit(step, of: order)
                 try decision(order, user, db)
             }
             if order.shipment != nil { try flow.clocks.update(order.id, in: db) }

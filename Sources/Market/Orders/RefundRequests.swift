@@ -30,8 +30,7 @@ struct RefundRequests: Sendable {
             order.state == .completed
             ? try !isCovered(fen, of: order, sellerFen: sellerFen, in: db)
             : order.held != nil && fen < mostFen
-        let checksRefunds = decider == .clock || platform.enforces(.orderSteps)
-        guard try needsOperator || (checksRefunds && mayBeMet(order, in: db)) else {
+        guard try needsOperator || mayBeMet(order, in: db) else {
             try refund(fen, of: order, by: decider, keeping: keptFen, in: db)
             return try flow.notify(.disputeAccepted, of: order.id, in: db)
         }

@@ -37,9 +37,7 @@ struct Shipping: Sendable {
             var parcel: Parcel?
             if hasTracking || (order.product != nil && order.shipment?.tracking == nil) {
                 let tracking = try Self.parcel(in: body)
-                if order.product != nil, platform.enforces(.strictOrders) {
-                    try TrackingNumber.expectPlausible(tracking.1)
-                }
+                if order.product != nil { try TrackingNumber.expectPlausible(tracking.1) }
                 parcel = tracking
             }
             try record(next, parcel, of: order, in: db)

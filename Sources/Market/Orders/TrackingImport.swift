@@ -162,14 +162,14 @@ struct TrackingImport: Sendable {
         if hasMoved, !isCurrent { return "" }
         guard entry.label.contains(nil) else { return nil }
         // A carrier's file has only the numbers.
-        return order.exportedRevision ?? (hasMoved && platform.enforces(.orderSteps) ? "" : nil)
+        return order.exportedRevision ?? (hasMoved ? "" : nil)
     }
 
     private func problem(with entry: Entry, _ order: Order, in db: any Connection) throws
         -> Problem?
     {
         let seller = OrderActor(roles: [.seller], revision: revision(seenIn: entry, of: order))
-        do throws(Problem) { try seller.admit(.ship, of: order, on: platform) } catch {
+        do throws(Problem) { try seller.admit(.ship, of: order) } catch {
             guard error.code == "changed" else { return error }
             try order.set("exported_revision = ''", in: db)
             guard order.addressChanges > 0 else { return error }

@@ -28,9 +28,9 @@ struct ProductReview: Encodable, Sendable {
         }
     }
 
-    /// Holds a new product back, if the rule says so.
+    /// Holds a new product back, if goods are reviewed.
     static func submit(_ product: Int64, _ platform: Platform, in db: any Connection) throws {
-        guard platform.enforces(.reviewGoods) else { return }
+        guard platform.reviewsGoods else { return }
         try db.execute("UPDATE market_products SET state = 'pending' WHERE id = \(product)")
     }
 
@@ -42,7 +42,7 @@ struct ProductReview: Encodable, Sendable {
         let review = try ProductReview(of: old.id, in: db)
         let edit = try ProductEdit(draft, of: old, after: review.edit)
         let isChanged = edit != ProductEdit(old)
-        let isHeld = isChanged && old.state == .published && platform.enforces(.reviewGoods)
+        let isHeld = isChanged && old.state == .published && platform.reviewsGoods
         if isHeld {
             try Photos.keep(edit.photos.filter { !old.photos.contains($0) }, of: old.seller, in: db)
             try ProductDraft(draft, without: edit, of: old).apply(to: old, in: db)

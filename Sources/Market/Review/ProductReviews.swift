@@ -57,7 +57,7 @@ struct ProductReviews: Sendable {
         let revision = try await call.body("revision")["revision"].id()
         return try await change(call) { product, db in
             let review = try Self.pending(product, revision, in: db)
-            if platform.enforces(.reviewGoods) {
+            if platform.reviewsGoods {
                 try Reviews.checkIndependent(user, of: product.seller, "product \(product.id)")
             }
             if let edit = review.edit {

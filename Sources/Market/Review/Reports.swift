@@ -91,7 +91,7 @@ struct Reports: Sendable {
             guard let product = try Product.find(id, locking: true, in: db) else {
                 throw Problem.notFound("product \(id)")
             }
-            if platform.enforces(.reviewGoods) {
+            if platform.reviewsGoods {
                 try Reviews.checkIndependent(user, of: product.seller, "product \(id)")
             }
             // The reports stay when a seller withdraws the product, so that operators still see them.

@@ -6,9 +6,6 @@ protocol Indexable: Sendable {
 }
 
 /// The items of one index.
-///
-/// Cars have an index of their own, because copies of earlier releases share it during an upgrade,
-/// and take each of its entries for a listing.
 protocol Corpus: Sendable {
     var outbox: SearchOutbox { get }
 

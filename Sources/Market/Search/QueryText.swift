@@ -2,8 +2,7 @@ import Foundation
 
 /// What the text of a search means.
 ///
-/// Other spellings are added to the query, not to the index. So a new alias works at once, and
-/// copies of different releases can share an index.
+/// Other spellings are added to the query, not to the index. So a new alias works at once.
 struct QueryText {
     private typealias Scalars = [Unicode.Scalar]
 

@@ -85,7 +85,7 @@ struct SearchOutbox: Sendable {
     }
 
     /// Makes every index that follows this outbox read all entries again.
-    func requestRebuild(in db: any Connection) throws {
+    private func requestRebuild(in db: any Connection) throws {
         let log = try lock(in: db)
         try db.execute("UPDATE \(tables)_state SET build = \(log.position) WHERE one = 1")
     }

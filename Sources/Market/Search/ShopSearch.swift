@@ -2,10 +2,6 @@ import Hummingbird
 
 /// Finds products, hosts and shows. The engine gives their ids, and the database their current state.
 struct ShopSearch: Sendable {
-    /// The times after the upgrade at which the index is rebuilt, because copies of an earlier
-    /// release may have been running until then, and they do not write to its outbox.
-    private static let catchUpsMs = [600_000, MarketClock.hourMs, MarketClock.dayMs]
-
     let indexer: Indexer
     private let platform: Platform
 
@@ -36,22 +32,6 @@ struct ShopSearch: Sendable {
         registry.loop("updating the shop's search index", every: .milliseconds(500)) {
             try await indexer.step()
         }
-        registry.loop("indexing the changes of an earlier release", every: .seconds(60)) {
-            try await catchUp(nowMs: MarketClock.systemMs)
-            return false
-        }
-    }
-
-    func catchUp(nowMs: Int64) async throws {
-        let isDue = try await platform.database.readLatest { db in
-            let upgradeMs = try db.integer(
-                "SELECT applied_ms FROM market_migrations WHERE number = \(Migration.finding.number)"
-            )
-            let builtMs = try SearchOutbox.shop.build(in: db) / 1_000
-            return Self.catchUpsMs.contains { builtMs < upgradeMs + $0 && upgradeMs + $0 <= nowMs }
-        }
-        guard isDue else { return }
-        try await platform.database.write { try SearchOutbox.shop.requestRebuild(in: $0) }
     }
 
     /// - Parameter read: gets those of the ids that may be shown, from the primary database.

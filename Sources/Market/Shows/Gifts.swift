@@ -57,8 +57,7 @@ struct Gifts: Sendable {
     /// Adds the starters that the catalogue lacks, and changes no other gift.
     func addStarters() async throws {
         let known = try await shares()
-        let most = platform.enforces(.giftShares) ? known.values.min() : nil
-        let share = most.map { min($0, Self.defaultShare) }
+        let share = known.values.min().map { min($0, Self.defaultShare) }
         for gift in Self.starters where known[gift.id] == nil {
             try await platform.edge.call(
                 .giftSet(gift.id, priceFen: gift.fen, name: gift.name, shareBasisPoints: share))
@@ -75,11 +74,6 @@ struct Gifts: Sendable {
     private func admit(_ item: Item, by user: Account) async throws {
         let known = try await shares()
         guard item.share > known[item.id] ?? known.values.min() ?? Self.defaultShare else { return }
-        guard platform.enforces(.giftShares) else {
-            return platform.log.warning(
-                "one operator raises a gift's share; strict level 0.5 requires an approval",
-                metadata: ["operator": "\(user.id)", "gift": "\(item.id)"])
-        }
         try await platform.database.write {
             try platform.operatorLimits.admit(share: item.share, by: user, in: $0)
         }

@@ -32,8 +32,7 @@ struct ShowRooms: Sendable {
                     walletRegion: show.hostRegion))
             // Viewers read the show again, since its stream may have changed.
             try await platform.edge.call(.roomPublish(show.room, json: #"{"type":"show"}"#))
-            // Nodes of an earlier release do not announce arrivals, and the show works without.
-            _ = try? await platform.edge.call(.roomSet(show.room, entries: Self.entryRate))
+            try await platform.edge.call(.roomSet(show.room, entries: Self.entryRate))
         }
         // It is read again, because the job that closes the room may have overtaken this one.
         if let show = try await find(id), show.state == .ended {

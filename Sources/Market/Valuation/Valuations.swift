@@ -8,14 +8,12 @@ struct Valuations: Sendable {
     private let service: PriceService?
     /// For a model whose retention rate is not in the price list.
     private let defaultRetention: Int64
-    private let ignoresSellers: Bool
 
     init(_ platform: Platform, lists: Lists, cache: any Cache) throws {
         let settings = platform.settings
         prices = PriceList(platform: platform, lists: lists)
         service = try settings.text("PRICE_URL").map { try PriceService($0, cache: cache) }
         defaultRetention = try settings.integer("DEFAULT_RETENTION", default: 1_500, in: 0...10_000)
-        ignoresSellers = platform.enforces(.strictListings)
     }
 
     func register(in registry: inout Registry) {
@@ -23,9 +21,10 @@ struct Valuations: Sendable {
         prices.register(in: &registry)
     }
 
-    /// Nil if the car's new price is not known.
+    /// Nil if the car's new price is not known. The figures that its seller claims do not count.
     func valuation(of listing: Listing) async throws -> Valuation? {
-        try await figures(of: listing).map {
+        let car = CarModel(brand: listing.brand, series: listing.series, model: listing.model)
+        return try await figures(of: car).map {
             Valuation(
                 newPrice: $0.newPrice, km: listing.km, months: listing.months,
                 inspection: listing.inspection, retention: $0.retention)
@@ -63,16 +62,6 @@ struct Valuations: Sendable {
             throw Problem(.unprocessableContent, "unknown-model", detail, field: "model")
         }
         return (known.newPrice, retention ?? known.retention)
-    }
-
-    /// Without the strict rule, the platform supplies only the figures that the seller left out.
-    private func figures(of listing: Listing) async throws -> Figures? {
-        let car = CarModel(brand: listing.brand, series: listing.series, model: listing.model)
-        if ignoresSellers { return try await figures(of: car) }
-        let entry = try await prices.entry(for: car)
-        let retention = listing.retention > 0 ? listing.retention : entry?.retention ?? 0
-        if let newPrice = listing.newPrice ?? entry?.newPrice { return (newPrice, retention) }
-        return try await service?.price(of: car).map { ($0, retention) }
     }
 
     private func figures(of car: CarModel) async throws -> Figures? {

@@ -1,9 +1,11 @@
 import DownpourClient
 
-/// Finishes the orders that an earlier release has begun to pay with a hold in the buyer's wallet.
+/// Finishes the orders that release 0.2.0 has begun to pay with a hold in the buyer's wallet.
 extension OrderFlow {
     /// The edge remembers an ended hold for at least this long; its default is 24 hours.
     private static let edgeMemoryMs: Int64 = 600_000
+    /// By then, a request for a hold that was under way when its order ended has been served.
+    private static let strayHoldMs: Int64 = 60_000
 
     func holdDeposit(_ order: Order) async throws {
         let hold = try await deposits.hold(order)
@@ -21,6 +23,19 @@ extension OrderFlow {
             return false
         }
         if isStray, let hold { try await deposits.void(hold) }
+    }
+
+    /// Returns a hold that was made for an ended order, and never recorded.
+    func voidStrayHold(of order: Order) async throws {
+        guard order.mayHaveHold, order.hold == nil, let hold = try await deposits.findHold(order)
+        else { return }
+        try await deposits.void(hold)
+    }
+
+    /// Looks for such a hold once more, some time after the order's end.
+    func followStrayHold(of order: Order, in db: any Connection) throws {
+        guard order.mayHaveHold, order.hold == nil else { return }
+        try Jobs.add("order", key: String(order.id), dueMs: nowMs + Self.strayHoldMs, in: db)
     }
 
     /// The edge gives the same verdict on a payment each time, so all copies take the same branch.
