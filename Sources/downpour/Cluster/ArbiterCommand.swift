@@ -5,7 +5,6 @@ import CLIShared
 import EdgeReconciler
 import EdgeStores
 import Foundation
-import Strictness
 
 /// The server that decides who holds which shard.
 struct ArbiterCommand: AsyncParsableCommand {
@@ -173,14 +172,7 @@ struct ArbiterCommand: AsyncParsableCommand {
 
     /// True if the nodes accept switchovers, so that only they know which server is the current one.
     static func asksPeers() throws -> Bool {
-        guard let text = try Secret.read("ACCEPT_SWITCHOVER") else {
-            guard let level = StrictLevel(try Secret.read("STRICT") ?? "false") else {
-                Console.note(
-                    "downpour cluster arbiter: DOWNPOUR_STRICT must be \(StrictLevel.choices)")
-                throw Exit.configuration
-            }
-            return Rules(level: level).has(.switchovers)
-        }
+        guard let text = try Secret.read("ACCEPT_SWITCHOVER") else { return true }
         do { return try Parse.flag(text) } catch {
             Console.note(
                 "downpour cluster arbiter: DOWNPOUR_ACCEPT_SWITCHOVER is \(text); expected true or false"

@@ -2,7 +2,6 @@ import ArgumentParser
 import CLIShared
 import EdgeAdmin
 import Foundation
-import Strictness
 
 /// What a node knows of its cluster.
 package struct ClusterCommand: AsyncParsableCommand {
@@ -35,8 +34,8 @@ struct ClusterStatus: AsyncParsableCommand {
             reach the store until an operator acts, while only some nodes reach it, while they \
             go to another server than its address leads to, and while \
             wallets await `loss repair`; an outage of the store or of a sink does not change it. A \
-            single node gives 1, and so does a cluster that is prepared to stop. From strict level \
-            0.8 on, so does a running node that this command cannot ask.
+            single node gives 1, and so do a cluster that is prepared to stop, and a running \
+            node that this command cannot ask.
             """)
 
     @OptionGroup var options: AdminOptions
@@ -66,7 +65,7 @@ struct ClusterStatus: AsyncParsableCommand {
             document["unasked"] = unasked.map(\.name)
             document["stopped"] = ([answer.object] + (document["nodes"] as? [[String: Any]] ?? []))
                 .flatMap { $0["stopped"] as? [Any] ?? [] }
-            document["settingFindings"] = SharedSettings(nodes).differences
+            document["settingFindings"] = NodeStatus.settingLines(nodes)
             document["storeFindings"] = NodeStatus.blockageLines(nodes) + ProofFindings.lines(nodes)
             try Console.say(json: document)
         } else {
@@ -84,7 +83,7 @@ struct ClusterStatus: AsyncParsableCommand {
             ),
             nodes.allSatisfy({ $0.writeError(among: nodes) == nil }),
             NodeStatus.repairLine(nodes) == nil, ProofFindings.lines(nodes).isEmpty,
-            unasked.isEmpty || !nodes.contains(where: { $0.follows(.silentMembers) }),
+            unasked.isEmpty,
             !failover.values.contains(where: \.isSuspended)
         else { throw Exit.failed }
     }
@@ -118,7 +117,7 @@ struct ClusterStatus: AsyncParsableCommand {
     }
 
     private static func showBreakers(_ nodes: [NodeStatus], of memberCount: Int) {
-        for line in SharedSettings(nodes).lines { Console.say(line) }
+        for line in NodeStatus.settingLines(nodes) { Console.say(line) }
         // All nodes have the same database.
         if let warning = nodes.compactMap({ $0.storeWarning ?? nil }).first {
             Console.say("warning: \(warning)")
@@ -144,8 +143,7 @@ struct ClusterStatus: AsyncParsableCommand {
         "clock", "consumerGroups", "failover", "providerRejections", "storeBlocked", "storeWarning",
         "viewers", "viewersHopping", "quarantined", "payouts", "outdatedPools", "outdatedGroups",
         "shardsUnrepaired", "hasWallets", "storeProof", "warnings",
-        "unfit", "stopped", "diskReplacedMs", "strict", "missingRules", "extraEvents",
-        "sharedSettings",
+        "unfit", "stopped", "diskReplacedMs", "sharedSettings",
     ]
 
     /// What `--json` adds to a member.
@@ -274,8 +272,6 @@ struct ClusterStatus: AsyncParsableCommand {
                     + " or cannot commit: their requests get TRYAGAIN")
         }
         for line in cluster.stopped.flatMap(\.lines) { Console.say(line) }
-        // An earlier release does not explain its shards.
-        if cluster.stopped.isEmpty, let advice = cluster.stranded.advice { Console.say(advice) }
         let hindered = reports.flatMap { $0.stopped ?? [] }
         if !hindered.isEmpty {
             let count = Set(hindered.flatMap(\.shards)).count

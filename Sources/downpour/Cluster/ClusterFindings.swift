@@ -1,6 +1,6 @@
 import EdgeAdmin
+import EdgeTypes
 import Foundation
-import Strictness
 
 // What the command line makes of the parts of a status.
 
@@ -21,12 +21,13 @@ extension ClusterReply {
         ].filter { !$0.1.isEmpty }.map { "\($0): \($1.map(\.name).joined(separator: ", "))" }
     }
 
-    /// A line for each node that is below the protocol's floor.
+    /// A line for each node that is below the protocol's floor, or too old for this release.
     var outdatedLines: [String] {
-        nodes.compactMap { node in
-            guard let version = node.protocol, version < protocolFloor else { return nil }
-            return "\(node.name) is rejected: it speaks protocol \(version), and the cluster has "
-                + "finished its upgrade to \(protocolFloor)\n"
+        let needed = max(protocolFloor, Int(ProtocolVersion.oldestPeer))
+        return nodes.compactMap { node in
+            guard let version = node.protocol, version < needed else { return nil }
+            return "\(node.name) is rejected: it speaks protocol \(version), and the cluster "
+                + "needs \(needed)\n"
                 + "  remedy: start it with the other nodes' release, and without --protocol"
         }
     }
@@ -72,11 +73,6 @@ extension FailoverStatus {
 extension NodeStatus {
     var hasShortLogs: Bool { shardsWaiting + shardsPossiblyLost > 0 }
     var blockage: Blockage? { storeBlocked ?? nil }
-
-    /// False also for a node of a release that lacks the rule's level.
-    func follows(_ rule: StrictRule) -> Bool {
-        strict.flatMap { StrictLevel($0) }.map { $0 >= rule.entry.level } ?? false
-    }
 
     /// Nil unless the cluster has wallets, and a loss that was not repaired.
     static func repairLine(_ nodes: [NodeStatus]) -> String? {

@@ -6,11 +6,10 @@ import EdgeWire
 import Foundation
 import Pools
 import Rooms
-import Strictness
 import Wallets
 
 /// Writes the entries of Commands.md from the `CommandSpec`s and their examples, the table of
-/// WebSocket.md from the `MethodSpec`s, the tables of StrictRules.md, or Store.md's table of events.
+/// WebSocket.md from the `MethodSpec`s, or Store.md's table of events.
 package struct ManualCommands: ParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "manual-commands", abstract: "Print the manual's entries for RESP commands.",
@@ -20,8 +19,6 @@ package struct ManualCommands: ParsableCommand {
     var update: String?
     @Flag(help: "Take the table of viewers' methods instead.")
     var methods = false
-    @Flag(help: "Take the tables of strict rules instead.")
-    var rules = false
     @Flag(help: "Take the tables of postings and events instead.")
     var events = false
 
@@ -40,13 +37,11 @@ package struct ManualCommands: ParsableCommand {
     package func run() throws {
         let examples = try readExamples()
         let blocks =
-            rules
-            ? StrictRule.Part.allCases.map(Self.ruleBlock)
-            : methods
-                ? [Self.methodBlock]
-                : events
-                    ? [Self.postingBlock, Self.eventBlock]
-                    : Self.sections.map { Self.block($0, examples) }
+            methods
+            ? [Self.methodBlock]
+            : events
+                ? [Self.postingBlock, Self.eventBlock]
+                : Self.sections.map { Self.block($0, examples) }
         guard let update else { return Console.say(blocks.joined(separator: "\n\n")) }
         var page = try String(contentsOfFile: update, encoding: .utf8)
         for block in blocks {
@@ -72,7 +67,7 @@ package struct ManualCommands: ParsableCommand {
     }
 
     private func readExamples() throws -> CommandExamples? {
-        guard let update, !rules, !methods, !events else { return nil }
+        guard let update, !methods, !events else { return nil }
         let file = URL(fileURLWithPath: update).deletingLastPathComponent()
             .appending(path: CommandExamples.fileName)
         return CommandExamples(try String(contentsOf: file, encoding: .utf8))
@@ -173,18 +168,6 @@ package struct ManualCommands: ParsableCommand {
             let names = fields.map { "`\($0.name)`" + ($0.isRequired ? "" : "?") }
             return names.isEmpty ? nil : "\(kind): " + names.joined(separator: ", ")
         }.joined(separator: "; ")
-    }
-
-    private static func ruleBlock(_ part: StrictRule.Part) -> String {
-        let head = [
-            start([part.rawValue]), "", "| level | rule | without it | own setting |",
-            "|---|---|---|---|",
-        ]
-        let rows = StrictRule.all(in: part).map(\.entry).map { rule in
-            let setting = rule.setting.map { part == .node ? "`--\($0)`" : "`\($0)`" }
-            return row(["`\(rule.level.rawValue)`", rule.text, rule.risk, setting ?? ""])
-        }
-        return (head + rows + ["", end]).joined(separator: "\n")
     }
 
     private static func row(_ cells: [String]) -> String {

@@ -5,7 +5,6 @@ import EdgeAdmin
 import EdgeServer
 import Foundation
 import Glibc
-import Strictness
 
 /// The demo's nodes: this same executable, as processes of their own, one cluster where there are
 /// several.
@@ -53,7 +52,6 @@ final class DemoCluster: Sendable {
         plan.settings["DOWNPOUR_REDIS_URL"] = redis
         plan.settings["DOWNPOUR_TOKEN_KEY"] = tokens.key
         plan.settings["DOWNPOUR_CORS_ORIGINS"] = page?.origins
-        plan.settings["DOWNPOUR_STRICT"] = StrictLevel.newest.rawValue
         if let page {
             // On a wildcard address, the URL of the page to pay on is relative to the node.
             let url =

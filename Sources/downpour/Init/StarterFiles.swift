@@ -2,7 +2,6 @@ import EdgeCluster
 import EdgeServer
 import Foundation
 import Pages
-import Strictness
 
 /// The texts of the files that `downpour init` writes.
 enum StarterFiles {
@@ -111,7 +110,6 @@ enum StarterFiles {
         values["DOWNPOUR_RESP_USER"] = account
         values["DOWNPOUR_RESP_USERS"] =
             "app:\(randomHex(bytes: 16)):app,pay:\(randomHex(bytes: 16)):pay,\(account):operator"
-        values["DOWNPOUR_STRICT"] = StrictLevel.newest.rawValue
         let example = String(decoding: EmbeddedFile.example("secrets.env.example"), as: UTF8.self)
         let lines = example.components(separatedBy: "\n").map { line -> String in
             let name = String(line.drop { $0 == "#" }.prefix { $0 != "=" })

@@ -3,7 +3,7 @@ import CLIShared
 import Glibc
 
 extension LoadCommand {
-    /// The nodes' replies to `INFO consumers`, which are empty before release 0.5.
+    /// The nodes' replies to `INFO consumers`.
     private struct Consumers {
         /// The largest value of each key.
         private var values: [Substring: Int] = [:]
@@ -21,15 +21,14 @@ extension LoadCommand {
         /// Negative if no node can read the store.
         var groups: Int { values["consumer_groups"] ?? 0 }
         var sinks: Int { values["event_sinks"] ?? 0 }
-        var needConsent: Bool { values["load_needs_consent"] == 1 }
     }
 
-    /// Warns if other services would take the run's events for real ones. At the nodes' strict level
-    /// 0.5, it ends the command unless that has `--feed-consumers`.
+    /// Ends the command if other services would take the run's events for real ones. With
+    /// `--feed-consumers`, it only warns.
     func checkConsumers(_ control: LoadDriver, nodes: Int) throws {
         var found = Consumers(asking: control, nodes: nodes)
         // A new cluster may still be creating its tables.
-        for _ in 0..<10 where found.groups < 0 && found.needConsent && !feedConsumers {
+        for _ in 0..<10 where found.groups < 0 && !feedConsumers {
             sleep(1)
             found = Consumers(asking: control, nodes: nodes)
         }
@@ -38,7 +37,7 @@ extension LoadCommand {
         let risk =
             "the cluster's consumers get this run's orders, payments and wins as real events "
             + "(consumer groups: \(groups); sinks, with Redis: \(found.sinks))"
-        guard feedConsumers || !found.needConsent else {
+        guard feedConsumers else {
             Console.note("downpour load: \(risk). Use a test cluster, or add --feed-consumers")
             throw Exit.refused
         }

@@ -56,7 +56,7 @@ struct DrawCheck {
     private(set) var standing: EntrantStanding?
     private let seed: Bits256
     private var outcomes: [Round: Outcomes] = [:]
-    private let quotas: DrawQuotas?
+    private let quotas: DrawQuotas
     /// Nil if no loser ranks before a winner of the same round and slice, and `compare` found nothing.
     private(set) var problem: String?
 
@@ -142,7 +142,7 @@ struct DrawCheck {
         }
         guard keepsEveryEntry else { return }
         let erased = held.filter { Erasure.isPseudonym($0.key.idBytes) }.values.reduce(0, +)
-        problem = problem ?? quotas?.problem(outcomes, undrawn: undrawn, erased: erased)
+        problem = problem ?? quotas.problem(outcomes, undrawn: undrawn, erased: erased)
     }
 
     var summary: String {
@@ -152,7 +152,7 @@ struct DrawCheck {
     /// What rests on the store's word alone: the entries that were passed over or were in no lot,
     /// and the entrants whom a lot counted although the store has no entry of theirs.
     private var unchecked: (ruledOut: Int64, unlisted: Int64) {
-        let eligible = keepsEveryEntry ? quotas?.eligible : nil
+        let eligible = keepsEveryEntry ? quotas.eligible : nil
         var (ruledOut, unlisted): (Int64, Int64) = (0, 0)
         for round in Set(outcomes.keys).union((eligible ?? [:]).keys) {
             let found = outcomes[round] ?? Outcomes()
@@ -167,10 +167,10 @@ struct DrawCheck {
     var notes: [String] {
         var lines: [String] = []
         if !isSalted { lines.append("the draw has no salt, so its creator could know the result") }
-        if keepsEveryEntry, quotas?.hasAllLots != true {
+        if keepsEveryEntry, !quotas.hasAllLots {
             lines.append(
                 "the lots among slices are not checked, because release 0.4.0 did not publish them")
-        } else if let count = quotas?.check.lots.count, count > 0, problem == nil {
+        } else if case let count = quotas.check.lots.count, count > 0, problem == nil {
             lines.append(
                 "the \(count) lots that shared the units among slices follow from seed and salt")
         }
@@ -197,7 +197,7 @@ struct DrawCheck {
     var fields: [String: Any] {
         var fields: [String: Any] = [
             "entries": entries, "winners": winners, "undrawn": undrawn, "salted": isSalted,
-            "lots": quotas?.check.lots.count ?? 0,
+            "lots": quotas.check.lots.count,
         ]
         let (ruledOut, unlisted) = unchecked
         fields["ruledOut"] = ruledOut

@@ -16,13 +16,10 @@ struct DrawQuotas {
     /// Nil for a sale, whose units may be added, withdrawn and won again.
     private let packets: Int64?
 
-    /// Reads the shares of a pool. Nil if the node's release does not publish them.
-    init?(_ pool: DrawnPool, _ info: Answer<RawReply>, seed: Bits256, _ client: AdminClient)
+    /// Reads the shares of a pool.
+    init(_ pool: DrawnPool, _ info: Answer<RawReply>, seed: Bits256, _ client: AdminClient)
         async throws
     {
-        guard try await client.send(pool.shares.with("count", 1)).status != 404 else {
-            return nil
-        }
         var rows: [LotCheck.Share?] = []
         try await client.forEachRow(of: pool.shares, "shares") { rows.append(Self.share($0)) }
         shares = rows.compactMap { $0 }

@@ -34,10 +34,11 @@ struct EntrantStanding {
     }
 
     /// Says how many units a slice had to give, since its first place wins nothing without one.
-    private func lot(of round: DrawCheck.Round, _ quotas: DrawQuotas?) -> String {
-        guard let shares = quotas?.shares(of: round), let first = shares.first else { return "" }
+    private func lot(of round: DrawCheck.Round, _ quotas: DrawQuotas) -> String {
+        let shares = quotas.shares(of: round)
+        guard let first = shares.first else { return "" }
         let later = shares.dropFirst().reduce(0) { $0 + $1.units }
-        let all = first.lot.flatMap { quotas?.check.lots[$0] }
+        let all = first.lot.flatMap { quotas.check.lots[$0] }
         let units = all.map { " of the \($0.map(\.units).reduce(0, +))" } ?? ""
         let entrants = all.map { " of the \($0.map(\.eligible).reduce(0, +))" } ?? ""
         return
@@ -47,7 +48,7 @@ struct EntrantStanding {
             + (later > 0 ? ", and \(later) more later" : "")
     }
 
-    func lines(_ quotas: DrawQuotas?) -> [String] {
+    func lines(_ quotas: DrawQuotas) -> [String] {
         let name = "user \(user.description.debugDescription)"
         guard !own.isEmpty else { return ["\(name) has no stored entry"] }
         return own.map { entry in
@@ -61,7 +62,7 @@ struct EntrantStanding {
     }
 
     /// A rank is a string, because many readers of JSON round a number of 64 bits.
-    func documents(_ quotas: DrawQuotas?) -> [[String: Any]] {
+    func documents(_ quotas: DrawQuotas) -> [[String: Any]] {
         own.map { entry in
             var document: [String: Any] = [
                 "round": entry.round.number, "slice": entry.round.slice, "outcome": entry.outcome,
@@ -70,7 +71,8 @@ struct EntrantStanding {
                 document["rank"] = String(place.rank)
                 (document["place"], document["among"]) = (place.number, place.among)
             }
-            if let shares = quotas?.shares(of: entry.round), !shares.isEmpty {
+            let shares = quotas.shares(of: entry.round)
+            if !shares.isEmpty {
                 document["sliceUnits"] = shares.map(\.units).reduce(0, +)
             }
             return document

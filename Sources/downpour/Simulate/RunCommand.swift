@@ -104,7 +104,6 @@ struct SimulateRun: ParsableCommand {
                         .init(
                             "probes",
                             .array(world.probes.map(\.rawValue).sorted().map { .text($0) })),
-                        .init("strict", .text("\(world.rules)")),
                         .init("move", world.moveValue),
                         .init(
                             "failure", world.failure.map { .text($0.description) } ?? .null),
@@ -117,7 +116,6 @@ struct SimulateRun: ParsableCommand {
             "digest \(String(world.digest, radix: 16)), \(world.events) events, "
                 + "\(world.plan.faults.count) faults, \(Int(virtual)) s simulated in "
                 + "\(Int(seconds * 1_000)) ms (\(speed) times as fast as real time)")
-        Console.say("strict level \(world.rules)")
         if let text = world.moveText { Console.say(text) }
     }
 }

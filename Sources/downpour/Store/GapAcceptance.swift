@@ -29,12 +29,6 @@ struct GapAcceptance {
         (self.store, self.shards, self.isQuiet) = (store, shards, isQuiet)
     }
 
-    static func checkProtocol(of cluster: ClusterReply) throws {
-        guard cluster.protocol < StoreGap.protocolVersion else { return }
-        Console.note("downpour store: --accept-gaps needs this release on all nodes")
-        throw Exit.refused
-    }
-
     /// Each shard goes on from the snapshot on its primary's disk. That is usually the copy that the
     /// node got when the shard moved to it, so the entries since then still reach the store.
     mutating func accept(

@@ -34,8 +34,6 @@ struct OutboxSources: ParsableArguments {
         }
         do {
             if let url { try inStore(QueueCatalog(url)) }
-        } catch StoreError.olderSchema(let found, _, _) where (1..<14).contains(found) {
-            // The nodes of that schema have no sinks.
         } catch let error as StoreError {
             Console.note("downpour outbox: \(error)")
             failure = error.exit

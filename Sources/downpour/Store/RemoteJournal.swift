@@ -18,7 +18,7 @@ final class RemoteJournal {
     private(set) var committed: [ShardID: UInt64] = [:]
     /// Up to where the node's snapshots hold each shard.
     private(set) var snapshots = ShardSequences()
-    /// The node's time when the last copy began; nil for a release that does not tell it.
+    /// The node's time when the last copy began; nil before the first.
     private(set) var nowMs: UnixMs?
     private var snapshotFiles: [JournalListing.File] = []
     private let client: AdminClient
@@ -82,7 +82,7 @@ final class RemoteJournal {
             throw Exit.unreachable
         }
         snapshotFiles = listing.snapshotFiles
-        nowMs = listing.now == 0 ? nil : listing.now
+        nowMs = listing.now
         func isValid(_ pair: [UInt64]) -> Bool { pair.count == 2 && pair[0] < Limits.shards }
         for pair in listing.committed where isValid(pair) { committed[ShardID(pair[0])] = pair[1] }
         for pair in listing.snapshots where isValid(pair) { snapshots[ShardID(pair[0])] = pair[1] }

@@ -16,10 +16,6 @@ extension StoreCommand {
 
         @OptionGroup var location: StoreLocation
         @Flag(help: "Print the SQL for an administrator, and change nothing.") var print = false
-        @Flag(
-            help: "Remove the new tables and columns, once all nodes run the earlier release again."
-        )
-        var undo = false
         @Option(help: "Seconds to keep trying while a table is in use.")
         var patience = 600
         @Option(
@@ -37,7 +33,6 @@ extension StoreCommand {
 
         func run() throws {
             try location.withStore("store migrate") { store in
-                guard !undo else { return try remove(from: store) }
                 let current = "the store has schema \(StoreMigration.version)"
                 guard !print else {
                     let script = try StoreMigration.script(for: store, lockWaitSeconds: lockWait)
@@ -50,13 +45,6 @@ extension StoreCommand {
                 }
                 Console.say("\(current); migrations applied: \(count)")
             }
-        }
-
-        private func remove(from store: StoreURL) throws {
-            let script = try StoreMigration.undo(store, lockWaitSeconds: lockWait, isDryRun: print)
-            let columns = "tables and columns of the unfinished upgrade"
-            guard !script.isEmpty else { return Console.note("the store has no \(columns)") }
-            Console.say(print ? script : "removed the \(columns)")
         }
     }
 }

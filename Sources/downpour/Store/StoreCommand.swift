@@ -58,10 +58,9 @@ package struct StoreCommand: AsyncParsableCommand {
                 Console.note("downpour store: name the database with --store or DOWNPOUR_STORE_URL")
                 throw Exit.configuration
             }
-            let ownEvents = try Self.ownExtraEvents()
             let cluster = try await options.client.cluster()
             let members = try members(of: cluster)
-            let events = try await Self.extraEvents(of: members, fallback: ownEvents)
+            let events = try await Self.extraEvents(of: members)
             let installation = try await Self.installation(of: members)
             let journals = try members.map { try RemoteJournal($0) }
             defer { withExtendedLifetime(journals) {} }
@@ -85,7 +84,6 @@ package struct StoreCommand: AsyncParsableCommand {
                 var status = try Self.feed(store, source, committed, events, installation)
                 var gaps = GapAcceptance(store, shards: committed.count, isQuiet: options.json)
                 if acceptGaps, !status.incompleteShards.isEmpty {
-                    try GapAcceptance.checkProtocol(of: cluster)
                     try gaps.accept(status.incompleteShards, journals, source, committed)
                     let earlier = status.appliedEntries
                     status = try Self.feed(store, source, committed, events, installation)
@@ -175,22 +173,12 @@ package struct StoreCommand: AsyncParsableCommand {
         }
 
         /// The extra events that any of the nodes makes.
-        ///
-        /// - Parameter fallback: stands in for a node of a release that does not report them.
-        private static func extraEvents(of members: [String], fallback: ExtraEvents) async throws
-            -> ExtraEvents
-        {
+        private static func extraEvents(of members: [String]) async throws -> ExtraEvents {
             var events = ExtraEvents()
             for member in members {
                 let status = try await AdminClient(base: member).require(AdminAPI.status).read()
-                guard let names = status.extraEvents else {
-                    Console.note(
-                        "downpour store: \(member) is too old to report its --extra-events, so "
-                            + "this command's DOWNPOUR_EXTRA_EVENTS stands in for them")
-                    events.formUnion(fallback)
-                    continue
-                }
-                for name in names {
+                let list = status.sharedSettings.first { $0.variable == "DOWNPOUR_EXTRA_EVENTS" }
+                for name in (list?.value ?? "").split(separator: ",") where name != "none" {
                     guard let known = ExtraEvents.byName.first(where: { $0.name == name }) else {
                         Console.note(
                             "downpour store: \(member) makes \(name) events, which this executable "
@@ -215,17 +203,6 @@ package struct StoreCommand: AsyncParsableCommand {
                 found.append(Installation(id: id, isInSource: isInSource, drawnMs: own.drawnMs))
             }
             return found.compactMap { $0 }.min { $0.drawnMs < $1.drawnMs }
-        }
-
-        private static func ownExtraEvents() throws -> ExtraEvents {
-            do {
-                return try NodeSettings(
-                    flags: [:], environment: ProcessInfo.processInfo.environment, file: nil
-                ).options(only: "extra-events").extraEvents
-            } catch let error as SettingError {
-                Console.note("downpour store: \(error)")
-                throw Exit.configuration
-            }
         }
 
         /// - Returns: how far each shard is committed.
@@ -264,7 +241,6 @@ package struct StoreCommand: AsyncParsableCommand {
                 openStore: {
                     let opened = try store.open(extraEvents: events)
                     if let installation { _ = try opened.offer(installation, isAgreed: true) }
-                    opened.keysWins = { false }
                     return opened
                 },
                 publish: { $0(&status) })

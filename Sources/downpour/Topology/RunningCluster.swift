@@ -28,7 +28,7 @@ struct RunningCluster {
     private let away: Set<String>
     /// Nodes that should have shards and are not there.
     let missing: [String]
-    /// Empty unless they were requested, and if the node is of an older release.
+    /// Empty unless they were requested.
     let pools: [TopologyReply.Pool]
     let groupLayouts: [TopologyReply.GroupLayout]
     /// The database's limits. Nil unless pools were requested, and for SQLite.

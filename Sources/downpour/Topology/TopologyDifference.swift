@@ -5,7 +5,7 @@ import TopologyFiles
 
 /// What a topology file would change, in the file's own terms.
 struct TopologyDifference {
-    /// Nil if the node's release keeps no applied file.
+    /// Nil if the node keeps no applied file, or one of a later release.
     private(set) var changes: [String]?
     private(set) var followUps: [String] = []
     let removals: [String]
@@ -59,10 +59,10 @@ struct TopologyDifference {
 }
 
 extension TopologyDocument {
-    /// Nil if the node has none: it runs an earlier release, or without an arbiter.
+    /// Nil if the node has none, because it runs without an arbiter.
     init?(_ client: AdminClient) async throws {
         let reply = try await client.send(AdminAPI.topologyDocument)
-        guard ![404, 405].contains(reply.status) else { return nil }
+        guard reply.status != 404 else { return nil }
         self = try client.checked(reply).read()
     }
 }

@@ -36,8 +36,6 @@ extension TopologyExport {
             upstream("downpour", first + keepalive(idle), requests),
             upstream("downpour_next", next + keepalive(idle / 4), requests),
             upstream("downpour_viewers", first, viewers),
-            ["# Only the nginx.conf of earlier releases uses this one."]
-                + upstream("downpour_viewers_next", next, viewers),
             upstream("downpour_probe", first + keepalive(idle / 4), "max_fails=0 max_conns=1024"),
             upstream("downpour_ready", [], "max_fails=0"),
         ] + ofLoops

@@ -18,7 +18,7 @@ extension TopologyCommand {
         func run() async throws {
             guard let document = try await TopologyDocument(options.client) else {
                 Console.note(
-                    "downpour topology: this node keeps no applied topology: it has no arbiter, or runs an earlier release"
+                    "downpour topology: this node keeps no applied topology: it has no arbiter"
                 )
                 throw Exit.failed
             }

@@ -57,13 +57,10 @@ struct ClockReading: Sendable {
         var lines: [String] = []
         if let problem = fields.problem { lines.append(text(of: problem, fields)) }
         guard fields.shardsAhead > 0 else { return lines }
-        let remedy: String =
-            fields.canSetShardsBack
-            ? "if its clock is right, run `downpour clock accept`"
-            : "they cannot go back before every node runs this release, without --protocol"
         lines.append(
             "\(fields.shardsAhead) shards of \(fields.node) are up to "
-                + "\(Self.length(fields.shardsAheadMs)) in the future; \(remedy)")
+                + "\(Self.length(fields.shardsAheadMs)) in the future; "
+                + "if its clock is right, run `downpour clock accept`")
         return lines
     }
 

@@ -16,7 +16,7 @@ struct ClockSurvey {
 
     /// Sorted by name.
     var nodes: [Node]
-    /// The members that did not reply, or whose release has no such route.
+    /// The members that did not reply.
     var silent: [String]
     private let tokenHint: String?
 

@@ -121,7 +121,7 @@ struct PaymentProbeCommand: AsyncParsableCommand {
         let names = Set(replies.flatMap { $0.reply?.providers.map(\.name) ?? [] }).sorted()
         return replies.flatMap { node, reply -> [Finding] in
             guard let reply else {
-                let problem = "not checked: its admin API does not reply, or it needs an upgrade"
+                let problem = "not checked: its admin API does not reply"
                 return [Finding(node: node, problems: [problem])]
             }
             guard !names.isEmpty else {

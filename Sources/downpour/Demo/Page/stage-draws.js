@@ -28,8 +28,8 @@ function remember(stage, id, change) {
 }
 
 /**
- * The current round and its end, which a sealed or paused round lacks. Nodes of earlier releases
- * announce neither, and keep to the plan.
+ * The current round and its end, which a sealed or paused round lacks. Until a round is
+ * announced, the plan counts.
  * @type {(stage: Stage, pool: Pool) => {round: number, drawsAt?: number}}
  */
 export function scheduleOf(stage, { opensAt, draw, rounds, round, drawsAt }) {

@@ -27,7 +27,7 @@ export const totalOf = (wins) => ({
 });
 
 /**
- * Who pays a win. Nodes of earlier releases do not say whether a rain has a wallet.
+ * Who pays a win. An announcement may not say whether a rain has a wallet.
  * @type {(total: Prize, wallet?: boolean) => string}
  */
 export function describePayout({ amount, prize }, wallet) {

@@ -27,7 +27,7 @@ package struct AccountCommand: ParsableCommand {
     @Option(
         help: """
             The amount that the person may move in 24 hours without an approval, such as ¥5000, or \
-            none. The default is ¥10000 with DOWNPOUR_STRICT, and otherwise none.
+            none. The default is ¥10000.
             """)
     var limit: String?
 

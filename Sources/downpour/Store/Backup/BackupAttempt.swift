@@ -88,11 +88,6 @@ struct BackupAttempt {
             try peer.decode(BackupSource.self, await peer.call(endpoint, order))
         }
         for (peer, source) in zip(peers.present, sources) {
-            if withoutStore, let store = source.store, store.isLeftOut == nil {
-                throw BackupFailure(
-                    "\(peer.label) runs a release without --without-store; upgrade all nodes first",
-                    Exit.configuration)
-            }
             let isNamed = peer.name.map { $0 == source.node } ?? (source.cluster == nil)
             guard isNamed, source.cluster == sources[0].cluster,
                 !source.hasArbiter || source.store?.identity == sources[0].store?.identity
@@ -128,9 +123,7 @@ struct BackupAttempt {
                 continue
             }
             places[store.identity] = stores.count
-            // Until an upgrade is complete, the release before it has to be able to restore.
-            let isCompressed = compresses && store.schema > DeferredSchema.earlier
-            let file = "store-\(stores.count + 1).rows" + (isCompressed ? ZstdFile.suffix : "")
+            let file = "store-\(stores.count + 1).rows" + (compresses ? ZstdFile.suffix : "")
             stores.append(
                 BackupManifest.Store(
                     file: file, engine: store.engine,

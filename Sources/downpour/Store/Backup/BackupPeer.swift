@@ -28,10 +28,6 @@ struct BackupPeer: Sendable {
         let detail = "\(label): \(problem?["detail"] as? String ?? "status \(status)")"
         switch status {
         case 401, 403: throw BackupFailure(detail, Exit.refused)
-        case 404:
-            throw BackupFailure(
-                "\(label) runs a release without backups; upgrade all nodes first",
-                Exit.configuration)
         case 409, 410: throw BackupFailure(detail, Exit.tryLater)
         case 503: throw BackupFailure(detail, Exit.tryLater, isTransient: true)
         default: throw BackupFailure(detail, Exit.unreachable)

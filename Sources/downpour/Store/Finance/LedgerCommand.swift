@@ -122,9 +122,6 @@ package struct LedgerCommand: ParsableCommand {
                 throw ValidationError("--interval must be from 1s to 31d")
             }
             try location.withStore("ledger close") { store in
-                guard try DeferredSchema.isPublished(in: store) else {
-                    throw StoreError.behind("the books are closed only once all nodes are upgraded")
-                }
                 if again { try BookCloser.reopen(store, afterMs: 0) }
                 var closer = BookCloser(intervalMs: intervalMs, node: "#command")
                 closer.retryMs = 0

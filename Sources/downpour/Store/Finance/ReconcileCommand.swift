@@ -10,7 +10,6 @@ import JSON
 import Procedures
 import Providers
 import StoreQueries
-import Strictness
 import Wallets
 
 /// Compares a provider's daily bill with the store's books.
@@ -27,8 +26,8 @@ package struct ReconcileCommand: AsyncParsableCommand {
             it. What it cannot book becomes a case. Use it only for an account that no other \
             system shares. The exit code is then 1 only if a case remains.
 
-            Exit code 0: no difference, or with DOWNPOUR_STRICT=0.8 none but by time; 1: there is one; 65: the bill is damaged; any other code: \
-            the store could not be read.
+            Exit code 0: no difference, or none but by time; 1: there is one; 65: the bill is \
+            damaged; any other code: the store could not be read.
             """)
 
     @Argument(help: "The provider's name, as in /v1/payments/NAME.") var provider: String
@@ -61,9 +60,7 @@ package struct ReconcileCommand: AsyncParsableCommand {
             if book {
                 return try await send(facts + ProviderFact.fees(of: bill, provider: provider))
             }
-            let level = (try? Secret.read("STRICT")).flatMap { StrictLevel($0) } ?? .off
-            let excused = Rules(level: level).has(.billTiming) ? result.timingDifferences : 0
-            guard result.differences > excused else { return }
+            guard result.differences > result.timingDifferences else { return }
             if result.matched.count == 0 {
                 Console.note(
                     "downpour reconcile: no line matches; is it the bill of '\(provider)'?")
