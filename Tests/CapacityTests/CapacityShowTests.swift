@@ -124,6 +124,7 @@ struct CapacityShowTests {
     @Test("viewers get chat once a beat, and no more than the room's budget of bytes")
     func beat() throws {
         var scenario = try crowd(.chat, perSecond: 500)
+        scenario.viewerBytes = nil
         let free = run(scenario, costs: ["push": 1_000])
         let beats = 4_000 / RoomBeat(viewers: 20_000, nodes: 6, callsPerSecond: 500).ms
         #expect(abs(free.cpu.loopsSeconds / 0.02 - Double(beats)) < 1.5)

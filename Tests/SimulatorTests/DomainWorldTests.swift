@@ -83,7 +83,7 @@ struct DomainWorldTests {
             (.owedRefundDropped, "neither paid nor waived"),
         ])
     func findsRefund(mutant: Mutant, detail: String) {
-        // The seed decides the strict level, and whether the provider rejects a refund.
+        // The seed decides whether the provider rejects a refund.
         let isFound = (1...UInt64(24)).contains {
             run(["wallets"], faulty: nil, seed: $0, cashier: mutant)?.detail
                 .contains(detail) == true

@@ -36,19 +36,15 @@ struct WrongClockTests {
     }
 
     @Test(
-        "an id that an old release forgot early excuses one more effect, and nothing else does",
+        "a second effect is allowed only after the retention",
         arguments: [
-            (effects: 2, forgottenMs: [], atMs: 10, isAllowed: false),
-            (2, [1_000], 10, true), (2, [999], 10, false), (2, [1_000], 4, false),
-            (3, [5_000], 10, false), (3, [5_000, 5_000], 10, true),
-        ] as [(effects: Int, forgottenMs: [UnixMs], atMs: Int64, isAllowed: Bool)])
-    func earlyForgetting(effects: Int, forgottenMs: [UnixMs], atMs: Int64, isAllowed: Bool) {
-        let request = WalletRequest(forgettable: "gift", of: "user:1", first: ["sent"]) { _ in
-            (0..<effects).map { UnixMs($0) * 100 }
-        }
+            ([0], true), ([0, 999], false), ([0, 1_000], true), ([0, 1_000, 1_100], false),
+        ]
+            as [([UnixMs], Bool)])
+    func secondEffect(timesMs: [UnixMs], isAllowed: Bool) {
+        let request = WalletRequest(forgettable: "gift", first: ["sent"]) { _ in timesMs }
         request.trueMs = { 5 }
-        request.earlyForgettings = { forgottenMs.map { .init(shard: 0, timeMs: $0, atMs: atMs) } }
-        for _ in 0..<effects {
+        for _ in timesMs {
             request.delivered()
             request.replied(.value(.array([.text("sent")])))
         }

@@ -4,7 +4,6 @@ import EdgeMemory
 import EdgeTypes
 import Histogram
 import Simulator
-import Strictness
 
 /// One replication: every user of a scenario against its nodes, in one thread and one queue.
 ///
@@ -123,10 +122,8 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
         linkArrivalsNs = PlainList(capacity: scenario.loops)
         let cpus = scenario.cpus ?? scenario.loops
         for index in 0..<scenario.loops {
-            var configuration = NodeConfiguration(
+            let configuration = NodeConfiguration(
                 shards: scenario.shards, cores: scenario.loops, core: index)
-            // The model's users always name their region, as a pool with `REGIONS all` requires.
-            configuration.rules.set(.poolRegions, isOn: false)
             nodes.append(EdgeNode(configuration))
             nodes[index].setBans()
             servers.append(NodeServer(cpu: index % cpus))

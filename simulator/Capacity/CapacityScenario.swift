@@ -1,5 +1,6 @@
 public import EdgeCluster
 public import EdgeTypes
+import Rooms
 public import Simulator
 
 /// A crowd, a cluster and the SLO that the cluster should keep.
@@ -33,8 +34,8 @@ public struct CapacityScenario: Sendable, Hashable {
     public var maxWaitNs: UInt64 = 2_000_000_000
     /// The nodes' `--max-connections`. The SLO includes it only if the scenario names it.
     public var maxConnections: Int?
-    /// The nodes' `--room-viewer-bytes`.
-    public var viewerBytes: Int?
+    /// The nodes' `--room-viewer-bytes`; nil for no limit.
+    public var viewerBytes: Int? = RoomSettings().viewerBytesPerSecond
     public var entry = Entry.random
     /// Where users and nodes are. One zone: all in one place.
     public var zones: [Zone] = [Zone(users: 1, nodes: 1)]

@@ -115,7 +115,10 @@ public struct CapacityFile: Sendable {
         }
         if let value = map.optional("max-wait") { scenario.maxWaitNs = try value.durationNs() }
         scenario.maxConnections = try map.optional("max-connections")?.count(in: 1...100_000_000)
-        scenario.viewerBytes = try map.optional("room-viewer-bytes")?.count(in: 512...(1 << 30))
+        if let value = map.optional("room-viewer-bytes") {
+            scenario.viewerBytes =
+                try value.text() == "off" ? nil : value.count(in: 512...(1 << 30))
+        }
         if let value = map.optional("cores") { scenario.cores = try value.count(in: 1...64) }
         if let value = map.optional("cpus") { scenario.cpus = try value.count(in: 1...65_536) }
         if let value = map.optional("replicas") { scenario.replicas = try value.count(in: 1...3) }

@@ -2,7 +2,6 @@ import EdgeTypes
 import Foundation
 public import Simulator
 public import StrictYAML
-import Strictness
 
 /// Scenarios in which faults are looked for, as files.
 ///
@@ -28,8 +27,7 @@ import Strictness
 ///     lasting-fault: 30s # one node is dead, cut off, full or stalled for so long; needs replicas
 ///     slow-node: 25s # a node has a slow disk, or keeps pausing, for so long; needs replicas
 ///     retire: true      # most rains are small, and are packed after every step
-///     upgrade: 11       # nodes begin with this protocol (true: the oldest); a restart upgrades
-///     strict: 0.5       # the nodes' strict level; absent: mostly the newest, by the seed
+///     upgrade: true     # nodes begin with the previous protocol; a restart upgrades
 ///     rooms: {count: 3, viewers: 24} # live rooms beside the pools; needs a cluster
 ///     domains: [locks, timers, rates] # their clients run beside the pools; needs a cluster
 ///     clocks: {store-witness: true} # one machine's clock is wrong by hours and years
@@ -126,8 +124,6 @@ public enum FaultScenarioFile {
                 throw replicas.error("replicas above 1 need cluster: true")
             }
         }
-        // Nodes always check their logs. Files of earlier releases may have the key.
-        _ = try map.optional("check-logs")?.bool()
         scenario.mostCores = try map.required("cores").count(in: 1...8)
         let shards = try map.required("shards")
         scenario.shards = try shards.count(in: 8...1_024)
@@ -192,21 +188,7 @@ public enum FaultScenarioFile {
             scenario.recentBytes = try recent.count(in: 1_000...(4 << 20))
         }
         if let retire = map.optional("retire") { scenario.retiresRains = try retire.bool() }
-        if let upgrade = map.optional("upgrade") {
-            if try Int(upgrade.text()) != nil {
-                let known = Int(ProtocolVersion.oldest)...Int(ProtocolVersion.newest)
-                scenario.upgradesFrom = UInt16(try upgrade.count(in: known))
-                scenario.isUpgraded = true
-            } else {
-                scenario.isUpgraded = try upgrade.bool()
-            }
-        }
-        if let strict = map.optional("strict") {
-            guard let level = StrictLevel(try strict.text()) else {
-                throw strict.unexpected("must be \(StrictLevel.choices)")
-            }
-            scenario.strict = level
-        }
+        if let upgrade = map.optional("upgrade") { scenario.isUpgraded = try upgrade.bool() }
         if let rooms = map.optional("rooms") {
             scenario.rooms = try rooms.map { map throws(StrictYAMLError) in
                 RoomWorkload(

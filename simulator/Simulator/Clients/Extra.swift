@@ -17,8 +17,6 @@ public enum Extra: String, Sendable, Codable, CaseIterable {
     case layouts
     /// With `layouts`: the topology has `peak-cores`, so groups and lasting pools take the peak layout.
     case peak
-    /// It changes nothing, since the strict level decides this. Files of earlier releases have it.
-    case regionRules = "region-rules"
     /// Crowds of phones and back ends look at each pool, and pools have up to 48 slices.
     case looks
     /// A team with its own books runs some sales: see `SaleBooksWorkload`. It needs `cluster` and

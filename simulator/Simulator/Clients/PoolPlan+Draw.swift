@@ -1,5 +1,4 @@
 import EdgeTypes
-import Strictness
 
 /// Plans drawn from a seed, and the commands that make them.
 extension PoolPlan {
@@ -19,8 +18,6 @@ extension PoolPlan {
             limit: below(3, 3) == 0 ? 1 : UInt32(1 + below(4, 4)),
             holdMs: 1_000 * Int64(1 + below(8, 5)), durability: .journal, usesRequests: true)
         if scenario.has(.looks) { plan.units = max(48, plan.units) }
-        let rules = ScenarioRules(scenario, random)
-        plan.hasRegionRule = rules.allHave(.poolRegions)
         plan.usesRequests = kind == .stock || plan.limit > 1 || below(2, 13) == 0
         if kind != .stock {
             plan.drawAmounts(below)
@@ -38,7 +35,6 @@ extension PoolPlan {
         if scenario.has(.looks), below(4, 140) > 0 {
             plan.slices = UInt32(33 + below(16, 141))
         }
-        if !rules.allowsRegions { plan.regions = [] }
         // The cluster's regions, or others' names: never both in one pool.
         if scenario.regions > 0, plan.regions.count > scenario.regions {
             for region in plan.regions.indices {

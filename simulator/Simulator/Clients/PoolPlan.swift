@@ -18,8 +18,6 @@ public struct PoolPlan: Sendable {
     /// 0: as many as suit the node.
     public var slices: UInt32 = 0
     public var regions: [RegionShare] = []
-    /// True if the pool requires `regions`, or ignores regions if it has none.
-    var hasRegionRule = false
     public var durability: Durability
     /// Offsets to the scenario's opening; nil: open from the beginning, no end.
     public var opensAfterNs: UInt64?
@@ -75,14 +73,14 @@ public struct PoolPlan: Sendable {
         let draw = random.below(100, .regions, entity)
         if draw < 3 { return "elsewhere" }
         if regions.isEmpty { return draw < 10 ? "r0" : nil }
-        guard draw < (hasRegionRule ? 90 : 55) else { return nil }
+        guard draw < 90 else { return nil }
         return regions[Int(random.below(UInt64(regions.count), .regions, entity, 1))]
             .name.description
     }
 
     /// Whether a user names a region that the pool does not have, or none where it requires one.
     func isForeign(_ user: Int, _ random: RandomSource) -> Bool {
-        if hasRegionRule, !regions.isEmpty, region(of: user, random) == nil { return true }
+        if !regions.isEmpty, region(of: user, random) == nil { return true }
         guard regions.count > 1, let region = region(of: user, random) else { return false }
         return !regions.contains { $0.name.description == region }
     }

@@ -86,7 +86,7 @@ final class Script {
     }
 
     private func region(_ pool: PoolPlan, _ user: Int) -> [String] {
-        if pool.hasRegionRule, pool.regions.isEmpty {
+        if pool.regions.isEmpty {
             let number = world.random.below(3, .regions, UInt64(user), world.nowNs)
             return number == 2 ? [] : ["REGION", "r\(number)"]
         }

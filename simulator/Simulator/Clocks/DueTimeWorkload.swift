@@ -1,6 +1,5 @@
 import EdgeCore
 import EdgeTypes
-import Strictness
 
 /// A client with a correct watch. It creates things that are due in seconds or in half an hour, keeps
 /// asking about them, and judges the replies by the true time.
@@ -88,7 +87,7 @@ final class DueTimeWorkload {
             switch result {
             case .value?: watch(watched)
             // An earlier attempt has created it, and its closing time has come.
-            case .error(.exists, _)? where driver.world.rules.someHave(.closedPools): watch(watched)
+            case .error(.exists, _)?: watch(watched)
             case .error?, nil:
                 driver.after(ms: 50 + driver.below(200)) { [unowned self] in
                     createRain(name, term, watched)

@@ -25,7 +25,6 @@ extension SimulatedNode {
 
     /// Starts the time of a process that has recovered its shards, and asks before it leads.
     func startClock() {
-        guard newestVersion >= ProtocolVersion.clocks else { return publishTime() }
         var newestLogMs: UnixMs = 0
         for core in cores {
             for shard in core.node.shardIDs {

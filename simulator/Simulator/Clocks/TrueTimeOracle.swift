@@ -1,5 +1,4 @@
 import EdgeTypes
-import Wallets
 
 /// One wrong clock among correct witnesses decides nothing, and no wrong clock affects what is decided
 /// after its correction.
@@ -33,17 +32,7 @@ final class TrueTimeOracle: Oracle {
         var latestBaseMs: Int64 = 0
     }
 
-    /// A release that follows its wall clock has forgotten request ids while that clock was ahead.
-    struct EarlyForgetting {
-        var shard: ShardID
-        /// The time of the record.
-        var timeMs: UnixMs
-        /// The world's time.
-        var atMs: Int64
-    }
-
     private var nodes: [Node]
-    private(set) var earlyForgettings: [EarlyForgetting] = []
     /// Nil while a wrong time that was excused may be in some shard.
     private var rightSinceNs: UInt64? = 0
     /// True if only `clock accept` can repair the time.
@@ -66,13 +55,6 @@ final class TrueTimeOracle: Oracle {
 
     func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
         let errorMs = header.timeMs - World.trueMs(world.nowNs)
-        if case .record(let record) = entry, record.forgetsWalletRequests,
-            errorMs > Self.toleranceMs, world.nodes[node].newestVersion < ProtocolVersion.clocks
-        {
-            world.note("node \(node) forgets request ids of shard \(header.shard) by a wrong clock")
-            let atMs = Int64(world.nowNs / 1_000_000)
-            earlyForgettings.append(.init(shard: header.shard, timeMs: header.timeMs, atMs: atMs))
-        }
         guard rightSinceNs != nil, abs(errorMs) > Self.toleranceMs else { return }
         world.fail(
             name,
@@ -124,10 +106,6 @@ final class TrueTimeOracle: Oracle {
         nodes[node.index].latestBaseMs = max(
             nodes[node.index].latestBaseMs, node.now.wallMs - Self.monotonicMs(node))
         guard abs(errorMs) > TimeVerdict.toleranceMs else { return }
-        guard node.newestVersion >= ProtocolVersion.clocks else {
-            needsOperator = true
-            return spoil(world, node, "its release follows the wall clock")
-        }
         let state = nodes[node.index]
         if errorMs < 0, world.nowNs < state.behindUntilNs {
             return spoil(world, node, "its machine was suspended")
@@ -152,7 +130,6 @@ final class TrueTimeOracle: Oracle {
             peer !== node && peer.isRunning && !peer.isHalted
                 && world.bus.passes(node.index, peer.index)
                 && !world.bus.isDoomed(node.index, peer.index)
-                && world.nodes.allSatisfy { $0.newestVersion >= ProtocolVersion.clocks }
         }
         return peers + (node.hasStoreAsWitness ? 1 : 0) >= 2
     }
@@ -193,7 +170,6 @@ final class TrueTimeOracle: Oracle {
         !world.active.contains(true)
             && world.nodes.allSatisfy { node in
                 node.isRunning && node.acceptsConnections && !node.isLeaving
-                    && node.newestVersion >= ProtocolVersion.clocks
                     && (0..<node.index).allSatisfy {
                         world.bus.isUp($0, node.index) && !world.bus.isDoomed($0, node.index)
                     }

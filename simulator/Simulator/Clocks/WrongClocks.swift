@@ -33,9 +33,9 @@ public struct WrongClocks: Sendable, Hashable, Codable {
 }
 
 extension Scenario {
-    /// True if request ids and ended holds may leave memory within a run: by a short retention, by a
-    /// release that follows its wall clock, or because an operator has accepted a wrong one.
+    /// True if request ids and ended holds may leave memory within a run: by a short retention, or
+    /// because an operator has accepted a wrong one.
     var mayForgetRequests: Bool {
-        isArchiving || (clocks != nil && (isUpgraded || allows(.wrongClockAccepted)))
+        isArchiving || (clocks != nil && allows(.wrongClockAccepted))
     }
 }

@@ -145,9 +145,6 @@ final class DomainDriver {
 
     private func reply(_ result: CallResult, to number: Int) {
         world.note("reply to call \(number): \(result)")
-        if case .error(.tryAgain, let text) = result, text.contains("finish the upgrade") {
-            world.probe(.domainAwaitedUpgrade)
-        }
         calls[number].watcher?.replied(result)
         localShow?.replied(result, to: number)
         guard below(30) != 0 else { return }

@@ -1,6 +1,5 @@
 import EdgeCore
 import EdgeMachine
-import Strictness
 import Wallets
 
 /// The clients of one domain in a fault run, with the oracle that judges what they see.
@@ -56,12 +55,12 @@ public enum DomainWorkloads {
 
     /// The machines of a simulated core. `faulty` names the domain that gets a bug.
     static func domains(
-        rules: Rules, faulty: String?, walletDefect: WalletDefect?, wallets: WalletSettings
+        faulty: String?, walletDefect: WalletDefect?, wallets: WalletSettings
     )
         -> [Domain]
     {
-        Domain.all(rules: rules, hasStore: true, wallets: wallets).map { domain in
-            if let walletDefect { return walletDefect.wrap(domain, wallets, rules) }
+        Domain.all(hasStore: true, wallets: wallets).map { domain in
+            if let walletDefect { return walletDefect.wrap(domain, wallets) }
             guard domain.name == faulty else { return domain }
             return all.first { $0.name == faulty }?.faulty(domain) ?? domain
         }

@@ -38,8 +38,6 @@ public enum RandomStream: UInt64, Sendable {
     case rooms
     /// What the clients of locks, timers and other domains do.
     case domains
-    /// Which strict level the nodes have.
-    case rules
 }
 
 /// Random numbers without state: `hash(seed, stream, entity, counter)`.

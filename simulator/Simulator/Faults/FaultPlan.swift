@@ -57,7 +57,7 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         }
     }
 
-    /// Domains and extras are served only once every node is upgraded. So in a run with either an
+    /// In a run with domains or extras, the upgrade must end while their clients are busy. So an
     /// operator restarts the nodes in turn, during the first half of the faults.
     private static func rollingUpgrade(_ window: Range<UInt64>, _ scenario: Scenario) -> [Fault] {
         guard scenario.isUpgraded, scenario.domains != nil || scenario.extras != nil else {

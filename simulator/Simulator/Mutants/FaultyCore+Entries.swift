@@ -11,6 +11,7 @@ extension FaultyCore {
         .expiryReturnsTwice, .cancelReturnsTwice, .restockTwice, .latePaymentTakesNothing,
         .resolvedTwice, .controlNotJournaled, .resolutionNotJournaled, .takeoverKeepsMemory,
         .sealedGrants, .archivedUnstored, .archivedOrdersUnstored, .archivedUnsealed,
+        .totalsNotJournaled,
     ]
 
     func countUnitsAgain(_ pools: inout PoolMachine, _ log: borrowing ShardLog) {
@@ -66,6 +67,13 @@ extension FaultyCore {
             effects.rewriteEntries(&log) { if case .poolControlled = $1 { nil } else { $1 } }
         case .resolutionNotJournaled:
             effects.rewriteEntries(&log) { if case .sliceResolved = $1 { nil } else { $1 } }
+        case .totalsNotJournaled:
+            effects.rewriteEntries(&log) { _, entry in
+                guard case .record(let record) = entry, record.domain == PoolRecord.domain,
+                    case .settled? = PoolRecord(record)
+                else { return entry }
+                return nil
+            }
         case .archivedUnstored, .archivedOrdersUnstored: overstateStore(to: &pools, log)
         case .archivedUnsealed where node.world.scenario.isArchiving:
             for slot in pools.rainSlots

@@ -147,6 +147,7 @@ public enum Mutant: String, Sendable, CaseIterable {
     // What operators make of quarantined units.
     case resolvedTwice
     case resolutionNotJournaled
+    case totalsNotJournaled
     case retiredGranted
     // The archive.
     case archivedUnstored
@@ -309,9 +310,10 @@ public enum Mutant: String, Sendable, CaseIterable {
         case .doorsNotAwaited: "a slice sells what came back while others refuse by its filter"
         case .resolvedTwice: "a release puts its units back twice"
         case .resolutionNotJournaled: "what an operator decided about a slice is not journaled"
+        case .totalsNotJournaled: "the totals of a closed pool are not journaled"
         case .retiredGranted: "what an operator took out of a pool is granted on"
         case .archivedUnstored: "claims leave memory before the store has them"
-        case .writesUnread: "entries of a later protocol are written before all nodes know it"
+        case .writesUnread: "a node uses the newest protocol before all nodes know it"
         case .archivedUnsealed: "claims leave memory while their slice is open"
         case .archivedWinnerClosed: "an archived winner is answered `closed`"
         case .archivedReplicaKeeps: "whoever follows a slice keeps what its primary has archived"

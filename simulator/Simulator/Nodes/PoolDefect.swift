@@ -1,8 +1,8 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import EdgeWire
 import Pools
-import Strictness
 
 /// Bugs in corrections, named refunds, text users and relative times, to prove that the oracles notice
 /// them. Each changes a request before the real machine executes it, or the reply afterwards.
@@ -19,10 +19,6 @@ public enum PoolDefect: Sendable, CaseIterable {
     case dueHidden
     case textUserFolded
     case relativeTimeLate
-    /// The pools use the newest protocol although a node has not been upgraded.
-    case upgradeNotAwaited
-    /// A pool closes without its totals.
-    case totalsForgotten
     /// Every creation of a closed pool passes for a retry.
     case anyCreationRetries
     /// A draw acknowledges the entries of every other second, and keeps none of them.
@@ -31,17 +27,12 @@ public enum PoolDefect: Sendable, CaseIterable {
     case chargeIgnored, pendingIgnored
     /// The retry of a reservation whose order has ended gets `repeat`.
     case endHidden
-    /// The nodes lack a rule of their level.
-    case graceForgotten, closingLocksUnits, usedPoolReused
-
-    var missingRule: StrictRule? {
-        switch self {
-        case .graceForgotten: .outageGrace
-        case .closingLocksUnits: .closingWithdrawals
-        case .usedPoolReused: .usedPools
-        default: nil
-        }
-    }
+    /// Orders that fell due in an outage expire as soon as it ends.
+    case graceForgotten
+    /// A closing sale rejects the withdrawal that `SaleBooksWorkload` sends it.
+    case closingLocksUnits
+    /// The creation with which `WinBooksWorkload` reuses a rain's id passes for a retry.
+    case usedPoolReused
 }
 
 struct DefectivePools: PoolWrapper {
@@ -59,10 +50,14 @@ struct DefectivePools: PoolWrapper {
         {
             request.exclude()
         }
-        let (first, spoken) = (effects.replies.count, log.spoken)
-        if defect == .upgradeNotAwaited { log.spoken = ProtocolVersion.newest }
+        if defect == .closingLocksUnits, request.operation == .poolWithdraw,
+            request.hasID(SaleBooksWorkload.closingRequest)
+        {
+            effects.fail(request.ticket, .badArgument, "the sale is closed")
+            return start + 1
+        }
+        let first = effects.replies.count
         pools.execute(request, payload, &log, into: &effects)
-        log.spoken = spoken
         for index in first..<effects.replies.count
         where defect == .endHidden && effects.replies[index].outcome == .ended {
             effects.replies[index].outcome = .repeat
@@ -81,6 +76,8 @@ struct DefectivePools: PoolWrapper {
         switch (defect, request.operation, payload) {
         case (.withdrawsMore, .poolWithdraw, _): request.quantity += 1
         case (.anyCreationRetries, .poolCreate, _):
+            request.requestHash = RepeatedCreation.knownRetry
+        case (.usedPoolReused, .poolCreate, _) where request.hasID(WinBooksWorkload.reusingRequest):
             request.requestHash = RepeatedCreation.knownRetry
         case (.chargeIgnored, .orderPay, .text): request.chargedFen = nil
         case (.pendingIgnored, .poolWithdraw, _): request.leavesPending = false
@@ -112,5 +109,11 @@ struct DefectivePools: PoolWrapper {
             return .integer(0)
         default: return body
         }
+    }
+}
+
+extension Request {
+    fileprivate func hasID(_ id: String) -> Bool {
+        requestHash == Array(id.utf8).withUnsafeBytes { RequestID.hash($0) }
     }
 }

@@ -23,7 +23,8 @@ final class SimulatedGossip {
             .gossip, (1 << 40) | UInt64(owner.index), UInt64(owner.boot))
         let record = MemberRecord(
             name: Text64(owner.name), boot: boot | 1, address: GossipWorld.address(owner.index),
-            versions: ProtocolRange(oldest: ProtocolVersion.oldest, newest: owner.newestVersion))
+            versions: ProtocolRange(oldest: ProtocolVersion.oldestPeer, newest: owner.newestVersion)
+        )
         membership = Membership(record, cluster: 1, seed: boot)
     }
 

@@ -28,7 +28,7 @@ final class SimulatedListener: CoordinatorHost {
 
     init(_ node: SimulatedNode, core: Int) {
         (self.node, self.core, boot) = (node, core, node.boot)
-        var settings = CoordinatorSettings(rules: node.rules, shards: node.world.scenario.shards) {
+        var settings = CoordinatorSettings(shards: node.world.scenario.shards) {
             bytes in
             (0..<16).map { salt in
                 UInt8(truncatingIfNeeded: bytes.withUnsafeBytes { Hash64.bytes($0, salt: salt) })
@@ -48,7 +48,7 @@ final class SimulatedListener: CoordinatorHost {
             coordinator.holdsForCheck(request, payload)
         else { return submit(request, payload) }
         held.append(request.ticket)
-        coordinator.run(checking: request, payload) { [unowned self] answer, _ in
+        coordinator.run(checking: request, payload) { [unowned self] answer in
             coordinator.reply(answer, to: request.ticket)
         }
     }
@@ -73,13 +73,12 @@ final class SimulatedListener: CoordinatorHost {
     // MARK: The host
 
     var spoken: UInt16 { node.spoken }
-    var knowsProtocol: Bool { spoken > ProtocolVersion.oldest || node.versions.agree() == spoken }
     var nodeCount: Int { world.nodes.count }
     var uptimeNs: UInt64 { node.now.monotonicNs }
     var isPausingPayments: Bool { false }
 
     var knownRegions: KnownRegions {
-        KnownRegions(world.scenario.clusterRegions?.homes ?? [], spoken: spoken)
+        KnownRegions(world.scenario.clusterRegions?.homes ?? [])
     }
 
     var wallMs: UnixMs {

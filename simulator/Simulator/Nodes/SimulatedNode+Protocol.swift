@@ -10,14 +10,15 @@ extension SimulatedNode {
     }
 
     /// The protocol that its cores speak.
-    var spoken: UInt16 { cores.first?.spoken ?? ProtocolVersion.oldest }
+    var spoken: UInt16 { cores.first?.spoken ?? ProtocolVersion.oldestPeer }
 
     /// After an upgrade has finished, every second start has a leftover `--protocol`.
     func startProtocol() {
         let nodes = world.scenario.isCluster ? knownNodes.count : 1
         let recorded = replicas == nil ? 0 : world.arbiter.facts.protocolFloor
         let floor = max(directory?.protocolFloor ?? 0, recorded)
-        let cap = floor == newestVersion && boot % 2 == 0 ? ProtocolVersion.oldest : newestVersion
+        let cap =
+            floor == newestVersion && boot % 2 == 0 ? ProtocolVersion.oldestPeer : newestVersion
         guard floor <= newestVersion, let own = SpokenVersions.ownProtocol(cap: cap, floor: floor)
         else { return world.fail("protocol", "node \(index) never spoke the floor \(floor)") }
         versions = SpokenVersions(
@@ -28,7 +29,7 @@ extension SimulatedNode {
     }
 
     func shakeHands(with other: SimulatedNode) {
-        let agreed = other.newestVersion >= ProtocolVersion.facts ? other.versions.agree() : nil
+        let agreed = other.versions.agree()
         let newest = other.versions.version(of: other.index) ?? other.newestVersion
         versions.hear(other.index, newest: newest, agreed: agreed)
         if !versions.adopt(floor: other.versions.floor) {
@@ -55,7 +56,7 @@ extension SimulatedNode {
 
     /// Cores write what all nodes of the cluster know, from their next step on.
     func speak() {
-        let spoken = versions.agree() ?? ProtocolVersion.oldest
+        let spoken = versions.agree() ?? ProtocolVersion.oldestPeer
         if let floor = directory?.protocolFloor, spoken < floor {
             world.fail(
                 "protocol", "node \(index) speaks \(spoken), below its disk's floor \(floor)")

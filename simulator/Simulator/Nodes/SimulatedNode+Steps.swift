@@ -140,11 +140,6 @@ extension SimulatedNode {
         if isMemoryFull { shell.batch.storageIsFull = true }
         shell.batch.isCaughtUp = shell.gate.isCaughtUp
         (shell.batch.laneEnd, shell.batch.laneSynced) = (shell.submitted, shell.gate.committed)
-        if world.poolDefect == .totalsForgotten {
-            // Pools close on the messages of their slices.
-            let isMail = shell.batch.requests.isEmpty
-            shell.batch.spoken = isMail ? ProtocolVersion.ownBooks - 1 : shell.spoken
-        }
         prepareTime(shell)
         shell.access?.denyBanned(in: &shell.batch, nowMs: now.wallMs)
         if let access = shell.access { shell.node.setBans(access) }
@@ -155,7 +150,7 @@ extension SimulatedNode {
             shell.batch.removeAll()
         }
         if shell.node.counters.doorRefusals > 0 { world.probe(.refusedAtDoor) }
-        if world.scenario.has(.saleBooks) { noteOutages(shell) }
+        noteOutages(shell)
         execute(core)
     }
 

@@ -10,7 +10,6 @@ import EdgeRecovery
 import EdgeTypes
 import EdgeWire
 import Pools
-import Strictness
 
 /// Numbers for draws, one after the other.
 struct DrawCounter {
@@ -174,7 +173,6 @@ final class SimulatedNode {
     }
 
     var name: String { "n\(index)" }
-    var rules: Rules { world.rules.nodes[index] }
 
     func knows(_ peer: Int) -> Bool { peer < knownNodes.count }
 
@@ -265,14 +263,14 @@ final class SimulatedNode {
             compactedRecords: 1,
             recentBytes: world.scenario.recentBytes,
             configure: {
-                $0.rules = rules
-                if let rule = world.poolDefect?.missingRule { $0.rules.set(rule, isOn: false) }
+                $0.outageGraceMs =
+                    world.poolDefect == .graceForgotten ? 0 : world.scenario.outageGraceMs
                 $0.takesLayoutAtAnySize = world.scenario.has(.layouts)
                 $0.poolWrapper = FaultyPools(world.mutant, startedMs: now.wallMs)
                 if let faulty = FaultyCore(world.mutant, on: self) { $0.poolWrapper = faulty }
                 if let defect = world.poolDefect { $0.poolWrapper = DefectivePools(defect: defect) }
                 $0.domains = DomainWorkloads.domains(
-                    rules: rules, faulty: world.faultyDomain, walletDefect: world.walletDefect,
+                    faulty: world.faultyDomain, walletDefect: world.walletDefect,
                     wallets: world.scenario.walletSettings)
             })
         let history = world.histories[index]

@@ -220,7 +220,7 @@ final class SimulatedReplicaHost: ReplicaHost {
         case .exhausted: world.note("node \(owner.index) has no room for its backups")
         case .foreignTarget: world.fail("arbiter", "node \(owner.index) rejects the target")
         case .targetChanged: owner.planLayout()
-        case .ready, .awaitsProtocol, .arbiterSilent, .storeIncomplete,
+        case .ready, .arbiterSilent, .storeIncomplete,
             .replicasChanged, .reopens,
             .opensWithoutLog, .surveyed:
             break

@@ -1,18 +1,15 @@
 import EdgeMemory
 import EdgeTypes
-import Strictness
 
 /// A reservation is held as long as its SKU says, by the node's own clock: no order ends by time
-/// before its user was told it would, and none is open long after, once its node runs. Under
-/// `outageGrace`, an order that fell due in an outage stays open for 30 s after it, and no other does.
+/// before its user was told it would, and none is open long after, once its node runs. An order
+/// that fell due in an outage stays open for the grace after it, and no other does.
 final class HoldsOracle: Oracle {
     let name = "holds"
 
     /// Beyond this an order that is over its time is forgotten: a wheel's turn, a slow
     /// processor's step.
     static let graceNs: UInt64 = 500_000_000
-
-    private static let outageGraceMs: Int64 = 30_000
 
     private struct Request: Hashable {
         var pool: Int
@@ -103,25 +100,24 @@ final class HoldsOracle: Oracle {
         var dueNs = max(
             shownNs + UInt64(jumpsMs) * 1_000_000, ranNs(world, node),
             history.servesSinceNs(header.shard))
-        if world.rules.nodes[node].has(.outageGrace) {
-            let backNs = max(
-                ranNs(world, node), history.servesSinceNs(header.shard),
-                world.unservedNs[header.shard] ?? 0)
-            let hasWrongClock = world.plan.faults.contains { Self.clockFaults.contains($0.kind) }
-            let downUntilNs = max(history.resumedNs(node), history.servesSinceNs(header.shard))
-            if case .orderExpired = entry, !hasWrongClock, shownNs + 2 * Self.graceNs < downUntilNs,
-                wallMs < order.expiresMs + Self.outageGraceMs
-            {
-                world.fail(name, "order \(id.text) fell due in an outage, and got no grace")
-            }
-            // A node counts the grace by its wall clock, which faults may have moved either way.
-            let clock = world.nodes[node].clock
-            let backMs = clock.wallMs(from: backNs, to: backNs + Self.graceNs).upperBound
-            if backMs >= fellDueMs[id] ?? order.expiresMs {
-                guard let endNs = clock.hasShown(backMs + Self.outageGraceMs, until: world.nowNs)
-                else { return }
-                dueNs = max(dueNs, endNs + UInt64(jumpsMs) * 1_000_000)
-            }
+        let outageGraceMs = world.scenario.outageGraceMs
+        let backNs = max(
+            ranNs(world, node), history.servesSinceNs(header.shard),
+            world.unservedNs[header.shard] ?? 0)
+        let hasWrongClock = world.plan.faults.contains { Self.clockFaults.contains($0.kind) }
+        let downUntilNs = max(history.resumedNs(node), history.servesSinceNs(header.shard))
+        if case .orderExpired = entry, !hasWrongClock, shownNs + 2 * Self.graceNs < downUntilNs,
+            wallMs < order.expiresMs + outageGraceMs
+        {
+            world.fail(name, "order \(id.text) fell due in an outage, and got no grace")
+        }
+        // A node counts the grace by its wall clock, which faults may have moved either way.
+        let clock = world.nodes[node].clock
+        let backMs = clock.wallMs(from: backNs, to: backNs + Self.graceNs).upperBound
+        if backMs >= fellDueMs[id] ?? order.expiresMs {
+            guard let endNs = clock.hasShown(backMs + outageGraceMs, until: world.nowNs)
+            else { return }
+            dueNs = max(dueNs, endNs + UInt64(jumpsMs) * 1_000_000)
         }
         if world.nowNs > dueNs + Self.graceNs {
             world.fail(

@@ -1,7 +1,6 @@
 import EdgeCore
 import EdgeMemory
 import EdgeTypes
-import Strictness
 
 /// No SKU is sold beyond its stock, what users are told of their orders is what was done, and a
 /// payment of a wrong amount buys nothing.
@@ -121,19 +120,16 @@ final class OrdersOracle: Oracle {
         }
     }
 
-    /// Under the rule `endedReservations`, a retry gets `ended` exactly if its order has ended unpaid.
+    /// A retry gets `ended` exactly if its order has ended unpaid.
     private func checkRetry(
         _ world: World, _ operation: Operation, _ outcome: String?, of id: String, _ sentNs: UInt64
     ) {
         guard outcome != "reserved", !world.lost.has(.order(id)) else { return }
         let haveEnded = world.histories[operation.node].order(id, since: sentNs)
             .map { $0.state == .cancelled || $0.state == .expired }
-        let isTrue =
-            outcome == "ended"
-            ? world.rules.someHave(.endedReservations) && haveEnded.contains(true)
-            : !world.rules.allHave(.endedReservations) || world.scenario.isUpgraded
-                || haveEnded.contains(false)
-        if !isTrue { fail(world, operation, "the retry of order \(id) gets \(outcome ?? "")") }
+        if !haveEnded.contains(outcome == "ended") {
+            fail(world, operation, "the retry of order \(id) gets \(outcome ?? "")")
+        }
     }
 
     private func cancelled(

@@ -1,7 +1,6 @@
 import EdgeCluster
 import EdgeMemory
 import EdgeTypes
-import Strictness
 
 /// A refusal is true: something was so, at a moment between question and answer, that the promise
 /// allows to refuse for.
@@ -144,7 +143,7 @@ final class RefusalsOracle: Oracle {
             owed -= step.units
         }
         let slices = (0..<definition.slices).compactMap { live.slice(pool, $0)?.totals }
-        guard world.rules.allHave(.closingWithdrawals), !world.scenario.isUpgraded,
+        guard
             definition.draw == nil, slices.contains(where: { $0.pending > 0 })
         else { return owed > 0 }
         let free = slices.reduce(home.funded) {
@@ -184,7 +183,7 @@ final class RefusalsOracle: Oracle {
             return operation.isWrongAmount || operation.reusesRequest
         case "EXISTS":
             return operation.kind == .createOther
-                || (operation.retryOf != nil && world.rules.someHave(.closedPools)
+                || (operation.retryOf != nil
                     && (canBeClosed(world, operation, sentNs) || canBeOver(world, operation, sentNs)
                         || world.isBroken(operation.pool)))
         case "BADARG":

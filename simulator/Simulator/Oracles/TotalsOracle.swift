@@ -8,14 +8,10 @@ import Pools
 ///
 /// They include the units that an operator has returned exactly if those events say so.
 ///
-/// A pool has none if it closes before the nodes have agreed on a protocol with totals. A loss of
-/// a pool's entries excuses that pool. In regions with the extra `win-books`, even then a rain returns
-/// no more packets than are left beside those that users were told of.
+/// A loss of a pool's entries excuses that pool. In regions with the extra `win-books`, even then a
+/// rain returns no more packets than are left beside those that users were told of.
 final class TotalsOracle: Oracle {
     let name = "totals"
-
-    /// The pools whose latest closing came while every process spoke such a protocol.
-    private var owing: Set<PoolKey> = []
 
     /// A home repeats a query that a hand-over has dropped, well within this time.
     private static let gatheringNs: UInt64 = 3_000_000_000
@@ -24,7 +20,7 @@ final class TotalsOracle: Oracle {
 
     /// True while the run must go on, because some totals may still come.
     func isGathering(_ world: World) -> Bool {
-        closedNs.contains { owing.contains($0.key) && world.nowNs < $0.value + Self.gatheringNs }
+        closedNs.contains { world.nowNs < $0.value + Self.gatheringNs }
     }
 
     /// By rain. It is never iterated.
@@ -44,11 +40,6 @@ final class TotalsOracle: Oracle {
         }
         guard case .poolClosed(let pool) = entry else { return }
         closedNs[pool] = world.nowNs
-        if world.nodes.allSatisfy({ $0.isDown || $0.spoken >= ProtocolVersion.ownBooks }) {
-            owing.insert(pool)
-        } else {
-            owing.remove(pool)
-        }
     }
 
     func ended(_ world: World) {
@@ -74,7 +65,7 @@ final class TotalsOracle: Oracle {
         }
     }
 
-    /// What the totals must count as returned; nil if a loss or an upgrade leaves that open.
+    /// What the totals must count as returned; nil if a loss leaves that open.
     private func returned(of pool: PoolKey, _ node: SimulatedNode, _ world: World) -> Int64? {
         guard world.lost.lastNs == nil, world.lost.reportedShards.isEmpty,
             let home = world.histories[node.index].live.homes[pool]
@@ -87,8 +78,7 @@ final class TotalsOracle: Oracle {
             guard case .sliceResolved(pool, _, .retire, _, let resolved) = stored.entry else {
                 continue
             }
-            guard let resolved else { return nil }
-            if resolved.isInTotals { units += resolved.units }
+            if let resolved, resolved.isInTotals { units += resolved.units }
         }
         return units
     }
@@ -107,7 +97,7 @@ final class TotalsOracle: Oracle {
         }
         if world.lost.has(.pool(pool)) { return nil }
         guard let totals = all.first else {
-            return owing.contains(pool) ? "it has closed without its totals" : nil
+            return "it has closed without its totals"
         }
         if all.count > 1 { return "it has several totals: \(all)" }
         let funded = world.histories[node.index].live.homes[pool]?.funded

@@ -100,8 +100,6 @@ public struct RunBundle: Sendable, Codable {
             scenario.patienceNs < longestNs, scenario.maintenanceNs >= 1_000_000,
             scenario.maintenanceNs < longestNs
         else { return "times are out of order or out of range" }
-        guard (ProtocolVersion.oldest...ProtocolVersion.newest).contains(scenario.firstProtocol)
-        else { return "the protocol to upgrade from is unknown" }
         if let problem = scenario.links?.problem { return "links: \(problem)" }
         if let problem = scenario.topology?.problem(scenario) { return "topology: \(problem)" }
         if let problem = scenario.rosterProblem { return problem }

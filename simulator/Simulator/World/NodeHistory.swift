@@ -468,12 +468,9 @@ final class NodeHistory {
     }
 
     private func mustRetire(_ pool: PoolKey) -> Bool {
-        let isGrouped = live.definitions[pool]?.group != nil
-        let needed = isGrouped ? ProtocolVersion.retiredGroupPools : ProtocolVersion.lifecycle
-        guard let definition = live.definitions[pool],
-            definition.retiresBySlice,
-            world.nodes.allSatisfy({ $0.newestVersion >= needed })
-        else { return false }
+        guard let definition = live.definitions[pool], definition.retiresBySlice else {
+            return false
+        }
         return (0..<definition.slices).allSatisfy { live.slice(pool, $0)?.isArchived == true }
     }
 

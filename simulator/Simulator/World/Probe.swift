@@ -99,7 +99,6 @@ public enum Probe: String, Sendable, CaseIterable {
     case poolBroken
     case journalCut
     case walletWaited
-    case domainAwaitedUpgrade
     case addressMoved
     case wroteToFormerServer
     case storeReconnected
@@ -186,9 +185,6 @@ public enum Probe: String, Sendable, CaseIterable {
             if probe == .journalCut { return scenario.allows(.journalCut) }
             if probe == .walletWaited {
                 return scenario.hasWallets && scenario.allows(.wrongDiskOfLastMember)
-            }
-            if probe == .domainAwaitedUpgrade {
-                return scenario.domains != nil && scenario.firstProtocol < ProtocolVersion.envelopes
             }
             if ofCorrections.contains(probe) { return scenario.has(.corrections) }
             if probe == .settled { return scenario.has(.namedRefunds) }

@@ -2,7 +2,6 @@ import EdgeCluster
 import EdgeMachine
 import EdgeTypes
 import Pools
-import Strictness
 
 /// What a run simulates: sizes, times and which faults may come. Everything else follows from it
 /// and the seed.
@@ -58,17 +57,14 @@ public struct Scenario: Sendable, Hashable, Codable {
     var isArchiving: Bool { archiveAfterNs > 0 || archiveOrdersAfterNs > 0 }
     /// Entries that each core keeps for replicas which miss a few, in bytes.
     public var recentBytes = 4 << 20
-    /// Each node begins as an executable that knows no later protocol than `upgradesFrom`; every start
-    /// after its first is that of today's.
+    /// Each node begins as an executable that knows only the previous protocol; every start after
+    /// its first is that of today's.
     public var isUpgraded = false
-    /// Nil: the oldest protocol.
-    public var upgradesFrom: UInt16?
     /// The newest protocol that a node knows at its first start.
-    var firstProtocol: UInt16 {
-        isUpgraded ? max(upgradesFrom ?? 0, ProtocolVersion.oldestReleased) : ProtocolVersion.newest
-    }
-    /// The strict level of all nodes; nil: the seed chooses, see `ScenarioRules`.
-    public var strict: StrictLevel?
+    var firstProtocol: UInt16 { isUpgraded ? ProtocolVersion.oldestPeer : ProtocolVersion.newest }
+    /// How long the orders that fell due in an outage stay open after it. Most workloads have holds
+    /// of a few seconds, and a grace in proportion to them.
+    var outageGraceMs: Int64 { has(.saleBooks) ? 30_000 : 2_000 }
     /// Regions that the nodes of a cluster are in by turns, named as pools name theirs; 0: they know
     /// of none.
     public var regions = 0
@@ -183,7 +179,7 @@ public struct Scenario: Sendable, Hashable, Codable {
 
 extension Scenario {
     var smallRains: SmallRainSettings {
-        var settings = SmallRainSettings(protocolAtStart: firstProtocol)
+        var settings = SmallRainSettings()
         if retiresRains { settings.unpacked = 0 }
         settings.hotRefusals = 8
         return settings

@@ -12,7 +12,6 @@ public final class World {
     public let random: RandomSource
     public let plan: FaultPlan
     public let mutant: Mutant
-    public let rules: ScenarioRules
     public internal(set) var nowNs: UInt64 = 0
 
     private var queue = LadderQueue()
@@ -163,7 +162,6 @@ public final class World {
         self.mutant = mutant
         let random = RandomSource(seed: seed)
         self.random = random
-        rules = ScenarioRules(scenario, random)
         let plan = plan ?? FaultPlan.draw(scenario, random)
         self.plan = plan
         network = Network(scenario, random)

@@ -1,4 +1,4 @@
-# Nodes of cluster protocol 16 follow a wrong clock. After the upgrade an operator repairs the shards' time.
+# Wrong clocks during a rolling upgrade, with wallets, locks, timers and rate limits.
 kind: faults
 name: clocks-upgrade
 nodes: 3
@@ -11,7 +11,7 @@ pools: 1
 opens: 1s
 crowd: 14s
 patience: 60s
-upgrade: 16
+upgrade: true
 clocks: {store-witness: true}
 domains: [wallets, locks, timers, rates]
 faults: {from: 500ms, until: 14s, most: 2, only: [wrongClock, wrongClockAtStart, crash, busCut]}

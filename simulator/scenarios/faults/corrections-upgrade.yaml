@@ -1,5 +1,4 @@
-# The clients of corrections.yaml during a rolling upgrade, with replicas and archiving. They get
-# TRYAGAIN until every node has restarted with the new release.
+# The clients of corrections.yaml during a rolling upgrade, with replicas and archiving.
 kind: faults
 name: corrections-upgrade
 nodes: 3
@@ -14,6 +13,6 @@ crowd: 12s
 snapshots: 700ms
 archive: 400ms
 archive-orders: 300ms
-upgrade: 11
+upgrade: true
 extras: [corrections, named-refunds, text-users, relative-times]
 faults: {from: 500ms, until: 10s, most: 2}

@@ -1,4 +1,4 @@
-# Wallets, locks and timers with lost disks, archiving and an upgrade from protocol 11 in one run.
+# Wallets, locks and timers with lost disks, archiving and an upgrade in one run.
 kind: faults
 name: domains-combined
 nodes: 3
@@ -14,6 +14,6 @@ patience: 40s
 snapshots: 2500ms
 archive: 400ms
 archive-orders: 300ms
-upgrade: 11
+upgrade: true
 domains: [wallets, locks, timers]
 faults: {from: 500ms, until: 10s, most: 1, only: [wrongDisk, wrongDiskOfLastMember, wrongDiskAfterBlackout, crash, storeDown, storeSlow, diskStall]}

@@ -1,4 +1,4 @@
-# Draws and groups wait for the end of a rolling upgrade from cluster protocol 19.
+# Draws and groups run during a rolling upgrade.
 kind: faults
 name: draws-upgrade
 nodes: 3
@@ -12,6 +12,6 @@ opens: 1s
 crowd: 10s
 patience: 120s
 domains: [draws]
-upgrade: 19
+upgrade: true
 snapshots: 2500ms
 faults: {from: 1ms, until: 10s, most: 1}

@@ -1,4 +1,4 @@
-# Pools and groups take layouts only once every node has been upgraded.
+# Pools and groups take layouts during a rolling upgrade.
 kind: faults
 name: layouts-upgrade
 nodes: 3
@@ -12,7 +12,7 @@ opens: 1s
 crowd: 10s
 patience: 120s
 domains: [draws]
-upgrade: 20
+upgrade: true
 snapshots: 2500ms
 extras: [layouts, text-users]
 faults: {from: 1ms, until: 10s, most: 1}

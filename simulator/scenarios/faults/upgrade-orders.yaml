@@ -1,5 +1,5 @@
 # Three nodes that are one cluster with two copies of each shard. They archive rains and SKUs
-# during a rolling upgrade from the protocol of the first release.
+# during a rolling upgrade.
 kind: faults
 name: upgrade-orders
 nodes: 3

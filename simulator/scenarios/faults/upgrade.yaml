@@ -1,5 +1,5 @@
 # Three nodes that are one cluster with two copies of each shard. They begin with the protocol of
-# the first release, and a node that restarts comes back with the newest.
+# the previous release, and a node that restarts comes back with the newest.
 kind: faults
 name: upgrade
 nodes: 3

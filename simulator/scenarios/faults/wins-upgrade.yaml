@@ -1,4 +1,4 @@
-# A rolling upgrade from cluster protocol 21. Open rains go on booking their wins at the escrow, and new ones at their slices.
+# Funded rains are grabbed, and book their wins, during a rolling upgrade.
 kind: faults
 name: wins-upgrade
 nodes: 3
@@ -12,7 +12,7 @@ opens: 1s
 crowd: 16s
 patience: 120s
 snapshots: 2500ms
-upgrade: 21
+upgrade: true
 domains: [wallets]
 many-rains: true
 faults: {from: 1ms, until: 16s, most: 2}

@@ -90,14 +90,11 @@ final class AccessWorkload: DomainWorkload {
             let nowMs = Self.monotonicMs(node)
             if copies[node.index]?.boot != node.boot {
                 let monitor = AccessMonitor(
-                    saved: nil, verifiesTokens: true, newestProtocol: node.newestVersion,
-                    nowMs: nowMs)
+                    saved: nil, verifiesTokens: true, nowMs: nowMs)
                 copies[node.index] = Copy(boot: node.boot, monitor: monitor)
                 for core in node.cores { core.access = AccessList() }
             }
-            let turn = copies[node.index]?.monitor.tick(
-                nowMs: nowMs, spoken: node.cores[0].node.spoken,
-                isListEmpty: node.cores[0].access?.isEmpty ?? true)
+            let turn = copies[node.index]?.monitor.tick(nowMs: nowMs)
             if let query = turn?.query { ask(query, node) }
             checkSpending(node, nowMs: nowMs)
         }
@@ -108,10 +105,9 @@ final class AccessWorkload: DomainWorkload {
     }
 
     private func checkSpending(_ node: SimulatedNode, nowMs: Int64) {
-        guard let copy = copies[node.index], !copy.wasComplete, !driver.world.scenario.isUpgraded
-        else { return }
+        guard let copy = copies[node.index], !copy.wasComplete else { return }
         let standing = copy.monitor.standing.aged(ms: nowMs - copy.monitor.readMs)
-        guard standing.allowsSpending(isRegional: true, isEmpty: true, isStrict: { false }) else {
+        guard standing.allowsSpending(isRegional: true, isEmpty: true, isStrict: false) else {
             return
         }
         driver.world.fail(Self.name, "node \(node.index) lets tokens spend before it has the list")

@@ -80,10 +80,7 @@ final class SimulatedMoods {
             return true
         }
         switch nowMs < endMs ? mood : nil {
-        // Earlier protocols have no way to wait for such an attempt.
-        case .slow?
-        where sendsNew && trade.kind == .payout
-            && clients.scenario.firstProtocol >= ProtocolVersion.providerBlame:
+        case .slow? where sendsNew && trade.kind == .payout:
             arriving.insert(trade.id)
             clients.later(ms: Self.timeoutMs) { [unowned self] in
                 arriving.remove(trade.id)

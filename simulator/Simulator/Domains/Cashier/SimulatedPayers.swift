@@ -99,7 +99,7 @@ final class SimulatedPayers {
     private func recordByHand(_ number: String, _ fen: Fen, from wallet: String) {
         let request = clients.record(
             WalletRequest(
-                forgettable: number, of: wallet, first: ["transferred"],
+                forgettable: number, first: ["transferred"],
                 moves: [.init(from: wallet, to: Self.external, fen: fen)]
             ) { $0.credits("transfer").filter { $0.memo == number }.map(\.timeMs) })
         let words = ["wallet.transfer", wallet, Self.external, "\(fen)", number, "memo", number]

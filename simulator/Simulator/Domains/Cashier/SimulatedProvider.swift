@@ -3,7 +3,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
-import Strictness
 import Wallets
 
 /// A payment provider that loses and delays calls, loses replies, rejects trades and makes bills.
@@ -126,12 +125,8 @@ final class SimulatedProvider {
         case (.start, nil) where trade.kind != .payment && driver.below(5) == 0:
             var result = ProviderResult(.absent, reason: "REJECTED")
             let isOfAccount = driver.below(3) == 0
-            // The account's fault passes for a trade that every node sends again.
-            let isSentAgain =
-                clients.scenario.firstProtocol >= ProtocolVersion.providerBlame
-                && (trade.kind == .payout || driver.world.rules.allHave(.refundDebts))
-            if !isOfAccount || !isSentAgain { trades[trade.id] = result }
-            if isOfAccount { result.blame = .account }
+            // The account's fault passes, so the trade can be sent again.
+            if isOfAccount { result.blame = .account } else { trades[trade.id] = result }
             return result.answer
         case (.start, nil) where trade.kind == .payment && latestMs >= trade.expiresMs: break
         case (.start, nil) where trade.account == SimulatedLimits.crowdAccount:

@@ -1,6 +1,5 @@
 import Cashier
 import EdgeTypes
-import Strictness
 import Wallets
 
 /// A shop that prices orders, alone and in pairs. One payment at the provider races for them with a
@@ -75,18 +74,15 @@ final class SimulatedShop {
             clients.insist(words, finalErrors: sku == Self.briefSKU ? [.mismatch] : []) {
                 [unowned self] in
                 guard $0 != .null else { return }
-                bypass(["ORDER.PAY", id, "plain", "WALLET", Self.payee], .orderPrices, .mismatch)
+                bypass(["ORDER.PAY", id, "plain", "WALLET", Self.payee], .mismatch)
                 then(order)
             }
         }
     }
 
-    /// Sometimes sends a command of the pools that ignores the cashier's books, if every node must
-    /// reject it.
-    private func bypass(_ words: [String], _ rule: StrictRule, _ rejection: ErrorCode) {
-        guard driver.world.rules.allHave(rule),
-            clients.scenario.firstProtocol >= ProtocolVersion.providerFacts, driver.below(2) == 0
-        else { return }
+    /// Sometimes sends a command of the pools that ignores the cashier's books, and must be rejected.
+    private func bypass(_ words: [String], _ rejection: ErrorCode) {
+        guard driver.below(2) == 0 else { return }
         clients.insist(words, finalErrors: [rejection]) { [unowned self] in
             if $0 != .null { clients.fail("\(words[0]) has bypassed the cashier: \($0)") }
         }
@@ -182,7 +178,7 @@ final class SimulatedShop {
         clients.repeating(["order.details", order.id], until: { $0["state"] != .text("paying") }) {
             [unowned self] details in
             guard ["paid", "completed"].contains(details["state"].text) else { return drain(order) }
-            bypass(["ORDER.REFUND", order.id, "recorded", "1"], .recordedRefunds, .badArgument)
+            bypass(["ORDER.REFUND", order.id, "recorded", "1"], .badArgument)
             var reportedFen = refundedFen
             let done = after(4) { [unowned self] in release(order, reportedFen: reportedFen) }
             if isAlone, details["way"] == .text("cashier"), let payment = details["payment"].text {

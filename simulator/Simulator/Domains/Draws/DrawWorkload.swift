@@ -2,7 +2,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Pools
-import Strictness
 
 /// A crowd that enters draws and takes from the pools of a group. `DrawsOracle` judges the results.
 final class DrawWorkload: DomainWorkload {
@@ -45,9 +44,6 @@ final class DrawWorkload: DomainWorkload {
             preconditionFailure("the world has no oracle of draws")
         }
         self.oracle = oracle
-        oracle.hasNewestProtocol = driver.world.nodes.allSatisfy {
-            $0.newestVersion >= ProtocolVersion.drawLots
-        }
         driver.after(ms: driver.below(500)) { [unowned self] in begin() }
     }
 
@@ -107,16 +103,9 @@ final class DrawWorkload: DomainWorkload {
             if let value = result?.value { return then(value) }
             if driver.world.lost.lastNs != nil { return then(.null) }
             // The reply to the creation was lost, and the pool's closing time has come.
-            if case .error(.exists, _)? = result, line.contains("CLOSES"),
-                driver.world.rules.someHave(.closedPools)
-            {
+            if case .error(.exists, _)? = result, line.contains("CLOSES") {
                 return then(.null)
             }
-            // An upgrade may leave a node behind for good, and then some pools cannot be created.
-            let isOld = driver.world.nodes.contains {
-                $0.newestVersion < ProtocolVersion.sealedDraws
-            }
-            if isOld, !driver.isBusy { return openPools = 0 }
             driver.after(ms: 50 + driver.below(200)) { [unowned self] in insist(line, then: then) }
         }
     }

@@ -2,7 +2,6 @@ import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 import Pools
-import Strictness
 
 /// Recomputes the winners of draws from the seed and from what clients were told, and counts each
 /// user's wins in a group from the committed claims and orders.
@@ -68,8 +67,6 @@ final class DrawsOracle: Oracle {
     private var orders: [OrderID: (pool: PoolKey, user: String)] = [:]
     /// A ban of these may have come between entry and draw.
     var banned: Set<String> = []
-    /// False in a run that begins with older nodes, whose slices do not report an empty round.
-    var hasNewestProtocol = false
     /// The orders from draws, each with whether its user has seen it.
     private var offers: [OrderID: Bool] = [:]
 
@@ -202,9 +199,7 @@ final class DrawsOracle: Oracle {
             }
         case .treasuryAdvanced(let key, let seat, let part, let progress):
             let group = pools[key]?.definition?.group?.name ?? ""
-            if hasNewestProtocol, world.rules.allHave(.lateRounds) {
-                judge(key, world) { $0.checkEmptyRound(part: part, progress) }
-            }
+            judge(key, world) { $0.checkEmptyRound(part: part, progress) }
             judge(key, world) { model in
                 model.advance(part: part, isAtHome: seat == 0, to: progress) {
                     banned.contains($0) || uses[group]?[$0] != nil

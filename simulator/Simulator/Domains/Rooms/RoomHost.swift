@@ -45,16 +45,16 @@ final class RoomHost {
             shards: node.world.scenario.shards,
             boot: node.world.random.word(.rooms, UInt64(node.index) + 1, UInt64(node.boot)))
         var settings = Self.settings
-        (settings.rules, settings.crowdScale) = (node.rules, rooms.crowdScale)
+        settings.crowdScale = rooms.crowdScale
         machine =
             node.world.roomDefect.map {
                 FaultyRoomMachine($0, place: place, settings: settings)
             }
             ?? RoomMachine(place: place, settings: settings)
+        machine.core.regions = KnownRegions(node.world.scenario.clusterRegions?.homes ?? [])
     }
 
     private var world: World { rooms.world }
-    var spoken: UInt16 { machine.core.regions.spoken }
 
     func leader(of shard: ShardID) -> ShardLeader? {
         node.cores[core].node.leader(of: shard, now: node.now)
@@ -92,7 +92,6 @@ final class RoomHost {
     func receive(_ message: [UInt8], from socket: RoomSocket) {
         guard let slot = socket.slot else { return }
         if let method = ViewerCommand.method(of: message) { world.received.insert(.method(method)) }
-        updateClusterFacts()
         message.withUnsafeBytes { machine.core.receive($0, slot: slot, now: node.now) }
         wake()
     }
@@ -126,7 +125,6 @@ final class RoomHost {
         let token = tokens.next()
         waiters[token] = reply
         if let name = rooms.commandNames[call] { world.received.insert(.command(name)) }
-        updateClusterFacts()
         machine.submit(call, token: token, now: node.now)
         wake()
     }
@@ -194,14 +192,6 @@ final class RoomHost {
         }
     }
 
-    /// As in the server, this comes before each frame of a viewer, each call and each run.
-    private func updateClusterFacts() {
-        let spoken = node.cores[core].spoken ?? 0
-        machine.core.isEnabled = spoken >= ProtocolVersion.rooms
-        machine.core.regions = KnownRegions(
-            world.scenario.clusterRegions?.homes ?? [], spoken: spoken)
-    }
-
     /// A simulated token is a user's id. The host of a story may open its room.
     private func verify(_ token: [UInt8], slot: UInt32) {
         guard let user = RoomUser(token) else { preconditionFailure("a token names no user") }
@@ -216,7 +206,6 @@ final class RoomHost {
     private func run() {
         turnNs = .max
         let now = node.now
-        updateClusterFacts()
         machine.run(now: now, leader: leader)
         execute()
         let (dueMs, nowMs) = (machine.core.nextDueMs, Int64(now.monotonicNs / 1_000_000))

@@ -1,7 +1,6 @@
 import EdgeTypes
 import RoomTypes
 import Rooms
-import Strictness
 import ViewerProtocol
 
 /// A viewer of one room that behaves like an SDK: it answers pings, reconnects to any node, and
@@ -88,9 +87,6 @@ final class RoomViewer: RoomClient {
         (awaitsHistory, nextReadNs) = (true, world.nowNs + 1_000_000_000)
         rooms.reads.asks(self)
         socket?.sendToServer(ViewerCommand.history(channel))
-        guard socket?.host.spoken ?? 0 >= ProtocolVersion.liveShop else {
-            return
-        }
         let method = [ViewerMethod.messages, .members, .giftTop, .info][Int(offset / 4 % 4)]
         let fields = #""room":"\#(rooms.ids[room].name)","count":1"#
         socket?.sendToServer(rooms.frame(method, fields, as: method == .members ? .roster : .read))
@@ -146,8 +142,7 @@ final class RoomViewer: RoomClient {
             (.failed(.read, code: 503...504), _), (.failed(.roster, code: 429), _),
             (.failed(.roster, code: 503...504), _):
             break
-        case (.done(.roster), _) where !world.rules.allHave(.roomPrivacy): break
-        case (.failed(.roster, code: 403), _) where world.rules.someHave(.roomPrivacy): break
+        case (.failed(.roster, code: 403), _): break
         case (.failed(.history, code: 100), _), (.failed(.history, code: 111), _):
             awaitsHistory = false
         case (.history(let position), _) where awaitsHistory:

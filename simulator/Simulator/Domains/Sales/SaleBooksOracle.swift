@@ -2,7 +2,6 @@ import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
 import JSON
-import Strictness
 
 /// A team that keeps its own books can rebuild its stock and its orders from events alone.
 ///
@@ -11,9 +10,8 @@ import Strictness
 ///
 /// - nothing is reserved or paid late between the reply to a pending withdrawal and its last taking;
 /// - no slice of a sale without a draw seals while another slice has an unpaid order;
-/// - under `closingWithdrawals`, a closing sale takes a withdrawal while it has an unpaid order;
-/// - the retry of a reservation gets `ended` if its order has ended unpaid and the level has that
-///   rule, and otherwise `repeat`.
+/// - a closing sale takes a withdrawal while it has an unpaid order;
+/// - the retry of a reservation gets `ended` if its order has ended unpaid, and otherwise `repeat`.
 ///
 /// A loss of acknowledged entries excuses all of this.
 final class SaleBooksOracle: Oracle {
@@ -63,8 +61,7 @@ final class SaleBooksOracle: Oracle {
     /// No order is made after CLOSE, so one that is unpaid now was so during the whole request.
     func rejectedWithdrawal(from sku: String, _ world: World) {
         let live = world.histories[0].live
-        guard world.rules.allHave(.closingWithdrawals), world.lost.lastNs == nil,
-            !world.scenario.isUpgraded, let pool = live.definitions[key(sku)],
+        guard world.lost.lastNs == nil, let pool = live.definitions[key(sku)],
             (0..<pool.slices).contains(where: { live.slice(key(sku), $0)?.totals.pending ?? 0 > 0 })
         else { return }
         world.fail(name, "\(sku) is closing with an unpaid order, and keeps its free units")
@@ -89,10 +86,7 @@ final class SaleBooksOracle: Oracle {
     }
 
     func retried(_ order: String, expecting word: String, _ reply: Value, _ world: World) {
-        let word = world.rules.allHave(.endedReservations) ? word : "repeat"
-        // A node that has yet to learn of the upgrade says `repeat`.
-        guard world.lost.lastNs == nil, !world.scenario.isUpgraded,
-            reply[0].text != word || reply[1].text != order
+        guard world.lost.lastNs == nil, reply[0].text != word || reply[1].text != order
         else { return }
         world.fail(name, "the retry of order \(order) gets \(reply), and not \(word)")
     }
@@ -117,7 +111,7 @@ final class SaleBooksOracle: Oracle {
             guard let pool = live.orders[paid.order]?.key.pool, sales[pool]?.isPromised == true
             else { return }
             world.fail(name, "order \(paid.order.text) is paid late while a withdrawal is pending")
-        case .sliceReturned(let transfer) where transfer.final && !world.scenario.isUpgraded:
+        case .sliceReturned(let transfer) where transfer.final:
             guard sales[transfer.pool] != nil, let pool = live.definitions[transfer.pool] else {
                 return
             }
@@ -216,20 +210,15 @@ final class SaleBooksOracle: Oracle {
                 "\(sale.lent + sale.refilled) units were lent, and events withdraw \(withdrawn)")
         }
         guard sold == shown("sold") else { return fail("events have sold \(sold)") }
-        // Before an upgrade, refills, resolutions and totals may have no events.
-        let isUpgraded = world.scenario.isUpgraded
-        guard isUpgraded || books.refilled[sku] ?? 0 == sale.refilled else {
+        guard books.refilled[sku] ?? 0 == sale.refilled else {
             return fail("\(sale.refilled) units were refilled, and events say otherwise")
         }
-        if isUpgraded, books.totals[sku] == nil { return }
         // A refund may come after the totals.
         guard let totals = books.totals[sku], totals.count == 1,
             (sold...sold + restocked).contains(totals[0][0])
         else { return fail("\(sold) are sold, but stock.closed says \(books.totals[sku] ?? [])") }
         let returned = books.returned[sku] ?? 0
-        // Only restocked units are ever resolved here.
-        let unseen = isUpgraded ? restocked : 0
-        if !(returned...returned + unseen).contains(units - sold) || shown("quarantined") != 0 {
+        if returned != units - sold || shown("quarantined") != 0 {
             fail("\(units - sold) units are unsold, and events return \(returned)")
         }
     }

@@ -8,6 +8,8 @@ import EdgeTypes
 /// The extra `sale-books` starts it.
 final class SaleBooksWorkload: DomainWorkload {
     static let name = "sale-books"
+    /// The request id of the withdrawal that follows `STOCK.CLOSE`.
+    static let closingRequest = "closing"
 
     static func faulty(_ domain: Domain) -> Domain { domain }
 
@@ -56,11 +58,8 @@ final class SaleBooksWorkload: DomainWorkload {
                     return then(.null)
                 case .error?, nil: break
                 }
-                // After a loss, or beside a node that is never upgraded, a command may not end.
-                let isOld = driver.world.nodes.contains {
-                    $0.newestVersion < ProtocolVersion.ownBooks
-                }
-                guard driver.isBusy || (driver.world.lost.lastNs == nil && !isOld) else {
+                // After a loss, a command may not end.
+                guard driver.isBusy || driver.world.lost.lastNs == nil else {
                     return oracle.isIncomplete = true
                 }
                 insist(line, afterMs: 50 + driver.below(200), then: then)
@@ -148,7 +147,7 @@ final class SaleBooksWorkload: DomainWorkload {
 
     private func close(_ sku: String) {
         insist("STOCK.CLOSE \(sku)", afterMs: driver.below(1_000)) { [unowned self] _ in
-            insist("STOCK.WITHDRAW \(sku) 1 closing", afterMs: driver.below(1_500)) {
+            insist("STOCK.WITHDRAW \(sku) 1 \(Self.closingRequest)", afterMs: driver.below(1_500)) {
                 [unowned self] reply in
                 if let taken = reply.number {
                     oracle.withdrew(taken, of: taken, from: sku)

@@ -1,7 +1,6 @@
 import EdgeMachine
 import EdgeReconciler
 import EdgeTypes
-import Strictness
 import Timers
 
 /// Sets timers that fire once, and timers that fire every two seconds until a fixed time. Its oracle:
@@ -12,13 +11,13 @@ final class TimerWorkload: DomainWorkload {
     private static let cron = "2-28/2 0 0 1 1 ? 2026"
     private static let lastFiringMs = World.startMs + 28_000
     private static let count = 12
-    private static let domain = Domain.timers(zones: OnlyUTC(), rules: .newest).id
+    private static let domain = Domain.timers(zones: OnlyUTC()).id
     private static let cancelCount = 4
 
     static func faulty(_ domain: Domain) -> Domain {
         domain.with {
             FaultyMachine(
-                inner: TimerMachine(zones: OnlyUTC(), rules: .newest), defect: .repeatedRecords)
+                inner: TimerMachine(zones: OnlyUTC()), defect: .repeatedRecords)
         }
     }
 

@@ -18,8 +18,6 @@ final class BooksOperator {
     private var reports: [ShortShard] = []
     /// By shard: the process that has reported it, until the operator lets its debits go on.
     private var reporters: [ShardID: (node: Int, boot: Int)] = [:]
-    /// By shard: the dismissals that are being repeated and name no loss, as during an upgrade.
-    private var unnamedDismissals: [ShardID: Int] = [:]
     private var hasClosed = false
 
     init(_ driver: DomainDriver) { self.driver = driver }
@@ -28,9 +26,7 @@ final class BooksOperator {
 
     func reported(_ report: ShortShard, by node: SimulatedNode) {
         // The report of a cut journal may come after another node has continued the shard.
-        // Before an upgrade has ended, a primary cannot record a loss; `begin` stops the debits.
-        let isUpgraded = world.nodes.allSatisfy { $0.newestVersion >= ProtocolVersion.repairs }
-        if report.reason != .journalCut, isUpgraded {
+        if report.reason != .journalCut {
             reporters[report.shard] = (node.index, node.boot)
         }
         reports.append(report)
@@ -40,7 +36,6 @@ final class BooksOperator {
     /// A client was told that a wallet has just paid.
     func paid(by wallet: String) {
         guard let shard = WalletName(wallet)?.shard(of: world.scenario.shards),
-            unnamedDismissals[shard, default: 0] == 0,
             let reporter = reporters[shard], let node = world.alive(reporter.node, reporter.boot),
             node.servedShards.contains(where: { $0.shard == shard })
         else { return }
@@ -77,20 +72,12 @@ final class BooksOperator {
 
     private func dismiss(_ shards: [ShardID]) {
         insist(shards.map(RepairCall.cut)) { [unowned self] cuts in
-            let canName = world.nodes.allSatisfy {
-                $0.newestVersion >= ProtocolVersion.namedDismissals
-            }
-            let unnamed = canName ? [] : shards
             for shard in shards { reporters[shard] = nil }
-            for shard in unnamed { unnamedDismissals[shard, default: 0] += 1 }
-            let calls = zip(shards, cuts).map {
-                RepairCall.resume($0, seen: canName ? ShardBooks($1) : nil)
+            let calls = zip(shards, cuts).map { shard, cut in
+                guard let books = ShardBooks(cut) else { preconditionFailure("no books: \(cut)") }
+                return RepairCall.resume(shard, seen: books)
             }
             insist(calls) { [unowned self] _ in
-                for shard in unnamed {
-                    unnamedDismissals[shard, default: 0] -= 1
-                    reporters[shard] = nil
-                }
                 later(ms: driver.below(4_000)) { [unowned self] in repair(isLast: false) }
             }
         }
@@ -109,9 +96,8 @@ final class BooksOperator {
     }
 
     private func plan(_ cut: BooksCut, isLast: Bool, attempts: Int) {
-        let spoken = world.nodes.flatMap(\.cores).map { $0.node.spoken }.min() ?? 0
         guard let store = try? ModelBooks(world.nodes[0].store),
-            let made = try? RepairPlan(cut, store, spoken: spoken)
+            let made = try? RepairPlan(cut, store)
         else {
             // After another loss, the store may never reach this cut.
             return later(ms: 250) { [unowned self] in

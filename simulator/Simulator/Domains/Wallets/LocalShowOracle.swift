@@ -1,5 +1,4 @@
 import EdgeTypes
-import Strictness
 import Wallets
 
 /// While the other regions are cut off, a node of `r0` gives a final reply to every call whose names
@@ -40,17 +39,11 @@ final class LocalShowOracle {
         }
     }
 
-    /// True if a strict rule makes the call read its order's account, and that lies outside `r0`. The
+    /// True if the call reads its order's account, and that lies outside `r0`. The
     /// account's shard follows from a hash of the order's id, whatever the order's region.
     private func readsOtherRegion(_ call: DomainCall) -> Bool {
         let (words, world) = (call.text.split(separator: " ").map(String.init), driver.world)
-        let rule: StrictRule? =
-            switch words[0] {
-            case "ORDER.PAY" where words.contains("WALLET"): .orderPrices
-            case "ORDER.REFUND": .recordedRefunds
-            default: nil
-            }
-        guard let rule, world.rules.someHave(rule),
+        guard words[0] == "ORDER.REFUND" || (words[0] == "ORDER.PAY" && words.contains("WALLET")),
             let escrow = WalletName(OrderAccount.escrow(of: words[1]))
         else { return false }
         let shard = escrow.shard(of: world.scenario.shards)

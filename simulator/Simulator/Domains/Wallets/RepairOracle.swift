@@ -36,9 +36,7 @@ struct RepairOracle {
         let sum = totals.reduce(0) { $0 + $1.value.balanceFen + $1.value.heldFen }
         guard sum == 0 else { return "the balances and holds add up to \(sum) after a repair" }
         // The cashier's trades hold money for external wallets, and the clients' orders for others.
-        if let hold = store.lastingHolds.first(where: { !$0.text("payee").hasPrefix("external") }),
-            world.nodes.allSatisfy({ $0.newestVersion >= ProtocolVersion.lostRains })
-        {
+        if let hold = store.lastingHolds.first(where: { !$0.text("payee").hasPrefix("external") }) {
             return "the hold \(hold.text("hold")) of an order is still open after a repair"
         }
         for node in world.nodes where node.isRunning {

@@ -1,7 +1,6 @@
 import EdgeMachine
 import RoomTypes
 import Rooms
-import Strictness
 import Wallets
 
 /// A bug in the machines of wallets or rooms, or in the cashier, that the oracle of wallets must find.
@@ -34,12 +33,12 @@ public enum WalletDefect: CaseIterable, Sendable {
     /// The type of the record that carries credits to another shard.
     private static let credits: UInt8 = 3
 
-    func wrap(_ domain: Domain, _ settings: WalletSettings, _ rules: Rules) -> Domain {
+    func wrap(_ domain: Domain, _ settings: WalletSettings) -> Domain {
         func wallets(_ defect: FaultyMachine<WalletMachine>.Defect) -> Domain {
             guard domain.holdsMoney else { return domain }
             return domain.with {
                 FaultyMachine(
-                    inner: WalletMachine(settings, rules: rules, hasStore: true), defect: defect)
+                    inner: WalletMachine(settings, hasStore: true), defect: defect)
             }
         }
         func rooms(_ defect: FaultyMachine<Rooms.RoomMachine>.Defect) -> Domain {
@@ -49,7 +48,7 @@ public enum WalletDefect: CaseIterable, Sendable {
         func forgetful() -> Domain {
             var settings = settings
             settings.retentionMs = 0
-            return domain.holdsMoney ? .wallets(settings, rules: rules, hasStore: true) : domain
+            return domain.holdsMoney ? .wallets(settings, hasStore: true) : domain
         }
         return switch self {
         case .lostCredit: wallets(.lostMessages(type: Self.credits))

@@ -23,10 +23,6 @@ final class WalletRequest: CallWatcher {
     let stored: (StoredWallets) -> Int
     /// When the request took effect, if its id leaves memory. It may then take effect again.
     private var timesMs: ((StoredWallets) -> [UnixMs])?
-    /// The wallet whose shard remembers the id, if it leaves memory.
-    private(set) var payer: String?
-    /// The times that this shard has forgotten ids by a clock that was ahead.
-    var earlyForgettings: () -> [TrueTimeOracle.EarlyForgetting] = { [] }
     /// The errors that say that the request has taken effect.
     var repeatErrors: [ErrorCode] = []
     /// Outcomes other than the repeats that a retry may get after the request was acknowledged.
@@ -70,11 +66,10 @@ final class WalletRequest: CallWatcher {
 
     /// A request whose id a shard remembers only for the wallets' retention.
     convenience init(
-        forgettable label: String, of payer: String, first: [String], moves: [Move] = [],
+        forgettable label: String, first: [String], moves: [Move] = [],
         timesMs: @escaping (StoredWallets) -> [UnixMs]
     ) {
         self.init(label, first: first, moves: moves) { timesMs($0).count }
-        self.payer = payer
         self.timesMs = timesMs
     }
 
@@ -118,19 +113,8 @@ final class WalletRequest: CallWatcher {
     }
 
     /// The time between two effects that lie within the retention; nil if none do.
-    ///
-    /// An early forgetting excuses one further effect, if it came after the first copy had arrived
-    /// and its wrong time was past the retention of the earlier effect.
     private func earlyRepeatMs(_ timesMs: [UnixMs], retentionMs: Int64) -> Int64? {
-        guard timesMs.count > 1 else { return nil }
-        var excusesMs = earlyForgettings().filter { $0.atMs >= deliveredMs?.lowerBound ?? .max }
-            .map(\.timeMs).sorted()[...]
-        for (earlierMs, laterMs) in zip(timesMs, timesMs.dropFirst())
-        where laterMs - earlierMs < retentionMs {
-            excusesMs = excusesMs.drop { $0 - earlierMs < retentionMs }
-            if excusesMs.popFirst() == nil { return laterMs - earlierMs }
-        }
-        return nil
+        zip(timesMs, timesMs.dropFirst()).map { $1 - $0 }.first { $0 < retentionMs }
     }
 
     /// Nil if the replies agree with the times that the request took effect. A loss excuses a missing

@@ -47,7 +47,7 @@ extension WalletWorkload {
         let (id, payee) = ("transfer-\(fen)", scenario.wallet(Self.hotWallet))
         let request = record(
             WalletRequest(
-                forgettable: id, of: Self.leaverWallet, first: ["transferred"],
+                forgettable: id, first: ["transferred"],
                 moves: [.init(from: Self.leaverWallet, to: payee, fen: fen)]
             ) { $0.credits("transfer").filter { $0.memo == id }.map(\.timeMs) })
         let words = [

@@ -1,5 +1,4 @@
 import EdgeTypes
-import Strictness
 import Wallets
 
 /// The finance department's clients: they look transfers up and reverse them, and freeze wallets.
@@ -7,7 +6,7 @@ extension WalletWorkload {
     /// Looks up an acknowledged transfer, and has two clerks race to reverse it.
     func reverse(request id: String, from: String, to: String, fen: Fen) {
         insist(["wallet.find", from, id], mayGiveUp: true) { [unowned self] found in
-            // A transfer from before an upgrade has no id, and a lost one is not found.
+            // A lost transfer is not found.
             guard let transfer = found["transfer"].text, let payee = WalletName(to) else { return }
             guard found["to"].text == to, found["fen"].number == fen else {
                 return fail("\(id) moved \(fen) fen to \(to), but WALLET.FIND says \(found)")
@@ -50,9 +49,7 @@ extension WalletWorkload {
         let debtors = wallets.compactMap { WalletName($0) }.filter {
             error.hasSuffix("repay that to \($0.debtWallet) first")
         }
-        guard driver.world.rules.someHave(.debtors), let debtor = debtors.first else {
-            return false
-        }
+        guard let debtor = debtors.first else { return false }
         let (wallet, debts) = (debtor.description, debtor.debtWallet.description)
         // Only a reversal and a provider's own refund make a debt.
         guard wallets.contains(debts) || scenario.hasCashier == true else { return false }
@@ -66,7 +63,7 @@ extension WalletWorkload {
             let (from, id) = ("external:\(Self.provider)", "repayment-\(nextSerial())")
             let request = record(
                 WalletRequest(
-                    forgettable: id, of: from, first: ["transferred"],
+                    forgettable: id, first: ["transferred"],
                     moves: [.init(from: from, to: debts, fen: fen)]
                 ) { $0.credits("transfer").filter { $0.memo == id }.map(\.timeMs) })
             insist(["wallet.transfer", from, debts, "\(fen)", id, "memo", id], request) {
@@ -106,7 +103,7 @@ extension WalletWorkload {
         wallets.append(wallet)
         let request = record(
             WalletRequest(
-                forgettable: id, of: wallet, first: ["transferred"],
+                forgettable: id, first: ["transferred"],
                 moves: [.init(from: wallet, to: payee, fen: fen)]
             ) { $0.credits("transfer").filter { $0.memo == id }.map(\.timeMs) })
         let transfer = ["wallet.transfer", wallet, payee, "\(fen)", id, "memo", id]

@@ -37,7 +37,7 @@ extension WalletWorkload {
         let (to, id) = (payee(of: from), "transfer-\(fen)")
         let request = record(
             WalletRequest(
-                forgettable: id, of: from, first: ["transferred"],
+                forgettable: id, first: ["transferred"],
                 moves: [.init(from: from, to: to, fen: fen)]
             ) {
                 $0.credits("transfer").filter { $0.memo == id }.map(\.timeMs)
@@ -65,7 +65,7 @@ extension WalletWorkload {
         let (to, id) = (payee(of: from), "hold-\(fen)")
         // The holds of orders have no expiry.
         let request = record(
-            WalletRequest(forgettable: id, of: from, first: ["held"]) {
+            WalletRequest(forgettable: id, first: ["held"]) {
                 $0.holds.filter { $0.number("fen") == fen && $0.number("expires_at") != 0 }
                     .map { $0.number("created_at") }
             })

@@ -3,7 +3,6 @@ import EdgeLedger
 import EdgeMemory
 import EdgeTypes
 import Procedures
-import Strictness
 
 /// The clients of rains with a funder, and of orders that are paid from wallets.
 extension WalletWorkload {
@@ -45,7 +44,7 @@ extension WalletWorkload {
                 }
             })
         // The rain may have closed by the time of a retry.
-        if driver.world.rules.someHave(.closedPools) { request.lateErrors = [.exists] }
+        request.lateErrors = [.exists]
         submit(
             ["RAIN.CREATE", name, "FROM", funder] + terms, request,
             finalErrors: [.insufficient, .exists]
@@ -56,9 +55,7 @@ extension WalletWorkload {
 
     func grabAndClose(_ name: String) {
         let key = PoolKey.of(.rain, Text64(name))
-        // The upgrade to local wins must find rains that are still being grabbed.
-        let openMs: UInt64 =
-            driver.world.scenario.firstProtocol == ProtocolVersion.localWins - 1 ? 8_000 : 1_000
+        let openMs: UInt64 = 1_000
         for user in Self.users where driver.below(5) > 0 {
             later(ms: driver.below(openMs)) { [unowned self] in grab(name, key, user) }
         }

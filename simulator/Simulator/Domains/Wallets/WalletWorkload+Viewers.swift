@@ -79,7 +79,7 @@ extension WalletWorkload {
                 .init(from: giver, to: platform, fen: fen - hostFen),
             ]
             let request = record(
-                WalletRequest(forgettable: key, of: giver, first: ["sent"], moves: moves) {
+                WalletRequest(forgettable: key, first: ["sent"], moves: moves) {
                     $0.gifts.filter { $0.number("count") == count }.map { $0.number("sent_at") }
                 })
             request.inspect = { [unowned self] in checkBalance($0[1], of: giver) }

@@ -3,7 +3,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
-import Strictness
 import Wallets
 
 /// Clients that compete for the money of a few poor wallets, in every way that money can move.
@@ -25,7 +24,7 @@ final class WalletWorkload: DomainWorkload {
     private static let settlingMs: Int64 = 8_000
 
     static func faulty(_ domain: Domain) -> Domain {
-        WalletDefect.lostCredit.wrap(domain, WalletSettings(), Rules(level: .off))
+        WalletDefect.lostCredit.wrap(domain, WalletSettings())
     }
 
     unowned let driver: DomainDriver
@@ -127,10 +126,6 @@ final class WalletWorkload: DomainWorkload {
     /// Adds a request to the history that the oracle judges.
     func record(_ request: WalletRequest) -> WalletRequest {
         request.trueMs = { [unowned driver] in Int64(driver.nowNs / 1_000_000) }
-        if let payer = request.payer.flatMap({ WalletName($0) }), let time = driver.world.trueTime {
-            let shard = payer.shard(of: scenario.shards)
-            request.earlyForgettings = { time.earlyForgettings.filter { $0.shard == shard } }
-        }
         requests.append(request)
         return request
     }

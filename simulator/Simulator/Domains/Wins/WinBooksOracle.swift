@@ -14,8 +14,7 @@ import Pools
 /// - a `rain.prize` has the key of its claim;
 /// - each win that a user of `WinBooksWorkload` was told is credited.
 ///
-/// A loss of acknowledged entries excuses all of this, and a quarantine the last two. A rain that
-/// closes during an upgrade may have no totals.
+/// A loss of acknowledged entries excuses all of this, and a quarantine the last two.
 final class WinBooksOracle: Oracle {
     let name = WinBooksWorkload.name
 
@@ -120,7 +119,6 @@ final class WinBooksOracle: Oracle {
         of rain: String, closedBy closing: Int64, _ books: Books, _ world: World
     ) {
         let all = books.totals[rain] ?? []
-        if all.isEmpty, world.scenario.isUpgraded { return }
         guard all.count == 1, let totals = all.first, totals.id > closing,
             let definition = world.histories[0].live.definitions[key(rain)]
         else { return world.fail(name, "\(rain) has closed, and its totals are \(all)") }

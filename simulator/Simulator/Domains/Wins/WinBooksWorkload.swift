@@ -1,7 +1,6 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
-import Strictness
 
 /// A team that lends a budget to a few rains, and creates them again before and after it closes them: as a
 /// retry, and as the next show would. `WinBooksOracle` compares its books with the events.
@@ -9,6 +8,8 @@ import Strictness
 /// The extra `win-books` starts it, because it needs the events `rain.claimed`.
 final class WinBooksWorkload: DomainWorkload {
     static let name = "win-books"
+    /// The request id of the creation that reuses a rain's id.
+    static let reusingRequest = "next"
 
     static func faulty(_ domain: Domain) -> Domain { domain }
 
@@ -95,11 +96,9 @@ final class WinBooksWorkload: DomainWorkload {
 
     /// The next show takes the id of a rain that has given a packet, and may still be open.
     private func reuseID(_ creation: String) {
-        insist(creation + " REQUEST next") { [unowned self] result in
+        insist(creation + " REQUEST \(Self.reusingRequest)") { [unowned self] result in
             let world = driver.world
-            guard world.rules.allHave(.usedPools), world.lost.lastNs == nil,
-                !world.scenario.isUpgraded, result.value != nil
-            else { return }
+            guard world.lost.lastNs == nil, result.value != nil else { return }
             world.fail(Self.name, "used: \(creation) with another request id got OK")
         }
     }
@@ -109,13 +108,12 @@ final class WinBooksWorkload: DomainWorkload {
         let id = ["", " REQUEST first", " REQUEST second"][Int(driver.below(3))]
         insist(creation + id, afterMs: driver.below(300 * UInt64(Self.repeats + 1 - left))) {
             [unowned self] result in
-            // A home that has crashed, or is not upgraded, may have the rain without its request id.
+            // A home that has crashed may have the rain without its request id.
             let mayFail = !oracle.hasRequestID(String(creation.split(separator: " ")[1]))
-            let isStrict = driver.world.rules.allHave(.closedPools)
-            switch (result, id == " REQUEST first" || !isStrict) {
+            switch (result, id == " REQUEST first") {
             case _ where driver.world.lost.lastNs != nil: return
             case (.error(.exists, _), false), (.value, true): break
-            case (.error(.exists, _), true) where mayFail && isStrict: break
+            case (.error(.exists, _), true) where mayFail: break
             default: return driver.world.fail(Self.name, "closed: \(creation + id) got \(result)")
             }
             createAgain(creation, left: left - 1)

@@ -1,6 +1,6 @@
-# A rolling upgrade from the release with cluster protocol 16. Wallets, locks and timers serve throughout.
+# Wallets, locks and timers serve throughout a rolling upgrade.
 kind: faults
-name: domains-upgrade-16
+name: domains-upgrade
 nodes: 3
 cluster: true
 replicas: 2
@@ -12,6 +12,6 @@ opens: 1s
 crowd: 16s
 patience: 120s
 snapshots: 2500ms
-upgrade: 16
+upgrade: true
 domains: [wallets, locks, timers]
 faults: {from: 1ms, until: 16s, most: 2}
