@@ -137,7 +137,6 @@ targets += layer(
         module("EdgeMemory", uses: "EdgeTypes", "CPrefetch", "CChecksum", settings: lifetimes),
         // Parses times, money, durations and counts as people write them.
         module("Quantities"),
-        module("Strictness"),
         module("JSON", uses: "EdgeMemory", "EdgeTypes"),
         module("EdgeWire", uses: "Quantities", "EdgeMemory", "EdgeTypes"),
     ],
@@ -178,8 +177,9 @@ targets += layer(
     core: [
         module("EdgeLedger", at: "Pools/EdgeLedger", uses: "EdgeMemory", "EdgeTypes"),
         module(
-            "Pools", uses: "Strictness", "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire",
-            "EdgeMemory", "EdgeTypes", "Quantities", "JSON", exclude: ["EdgeLedger", "README.md"]),
+            "Pools", uses: "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire",
+            "EdgeMemory", "EdgeTypes", "Quantities", "JSON",
+            exclude: ["EdgeLedger", "README.md", "Stored/README.md"]),
         // The ids and messages that rooms, inboxes and wallets share.
         module(
             "RoomTypes", at: "Rooms/RoomTypes", uses: "EdgeMachine", "EdgeWire", "EdgeMemory",
@@ -188,13 +188,13 @@ targets += layer(
         module("ViewerProtocol", at: "Rooms/ViewerProtocol", uses: "JSON", "EdgeMemory"),
         module("WordFilter", at: "Rooms/WordFilter", exclude: ["generate-tables.py"]),
         module(
-            "Rooms", uses: "Strictness", "RoomTypes", "EdgeMachine", "ViewerProtocol", "WordFilter",
+            "Rooms", uses: "RoomTypes", "EdgeMachine", "ViewerProtocol", "WordFilter",
             "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON",
             exclude: ["README.md", "RoomTypes", "ViewerProtocol", "WordFilter"]),
         domain("Inboxes", alsoUses: "RoomTypes"),
-        domain("Wallets", alsoUses: "Strictness", "RoomTypes", "EdgeCluster", "Quantities", "JSON"),
+        domain("Wallets", alsoUses: "RoomTypes", "EdgeCluster", "Quantities", "JSON"),
         domain("Locks"),
-        domain("Timers", alsoUses: "Strictness", "Quantities", "JSON"),
+        domain("Timers", alsoUses: "Quantities", "JSON"),
         domain("RateLimits"),
     ])
 
@@ -213,14 +213,15 @@ targets += layer(
         module(
             "EdgeStores", uses: "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
             "Wallets", "EdgeMachine", "EdgeMemory", "EdgeTypes", "CMariaDB", "CSemaphore",
-            "MySQLClient", "RedisSync", "GRDB", "GRDBSQLite", exclude: ["README.md"]),
+            "MySQLClient", "RedisSync", "GRDB", "GRDBSQLite",
+            exclude: ["README.md", "Stored/README.md"]),
         module(
             "RedisStore", uses: "CHiredis", "COpenSSL", "EdgeLedger", "EdgeReconciler",
             "EdgeStores", "EdgeTypes", "RedisSync"),
         module(
             "EventQueues", uses: "EdgeLedger", "EdgeReconciler", "EdgeStores", "EdgeTypes",
             "EventDelivery",
-            "RedisSync"),
+            "RedisSync", exclude: ["Stored/README.md"]),
         module(
             "Arbiters", uses: "CCurl", "EdgeCluster", "EdgeMemory", "EdgeReconciler", "EdgeStores",
             "EdgeTypes", "HTTPCalls", "GRDB"),
@@ -252,7 +253,7 @@ targets += layer(
     "Sources/Node",
     core: [
         module(
-            "EdgeCore", uses: "Strictness", "Pools", "Locks", "Timers", "RateLimits", "Rooms",
+            "EdgeCore", uses: "Pools", "Locks", "Timers", "RateLimits", "Rooms",
             "Inboxes", "Wallets", "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire",
             "EdgeMemory", "EdgeTypes"),
         module(
@@ -266,13 +267,13 @@ targets += layer(
             "Procedures", uses: "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Inboxes",
             "Pools", "Quantities", "RoomTypes", "Rooms", "Wallets"),
         module(
-            "Cashier", uses: "Strictness", "EdgeMachine", "EdgeMemory", "EdgeTypes", "Procedures",
-            "Quantities", "Wallets"),
+            "Cashier", uses: "EdgeMachine", "EdgeMemory", "EdgeTypes", "Procedures",
+            "Quantities", "Wallets", exclude: ["Stored/README.md"]),
         module("Admission", uses: "EdgeMachine"),
         module(
             "Coordinator", uses: "Admission", "Cashier", "EdgeCore", "EdgeLedger", "EdgeMachine",
             "EdgeMemory", "EdgeTypes", "EdgeWire", "JSON", "Pools", "Procedures", "RoomTypes",
-            "Rooms", "Strictness", "Wallets"),
+            "Rooms", "Wallets"),
     ],
     others: [
         module(
@@ -291,7 +292,7 @@ targets += layer(
             "EdgeTypes",
             "EventDelivery", "EventQueues", "NodeBasics", "Logging", "NIOCore", "NIOPosix"),
         module(
-            "Sinks", uses: "EventDelivery", "EventRuntime", "Strictness", "Authentication",
+            "Sinks", uses: "EventDelivery", "EventRuntime", "Authentication",
             "EdgeMachine", "EdgeReconciler",
             "EdgeStores", "EdgeTypes", "EventQueues", "HTTPCalls", "NodeBasics", "OutboundHTTP",
             "RedisSync", "Logging", "NIOPosix"),
@@ -303,7 +304,7 @@ targets += layer(
             "EdgeWebSocket", uses: "EdgeMemory", "COpenSSL", "CZstd", "NIOCore", "NIOHTTP1",
             "NIOWebSocket"),
         module(
-            "EdgeServer", uses: "Coordinator", "Cashier", "Strictness", "EdgeRecovery", "EdgeCore",
+            "EdgeServer", uses: "Coordinator", "Cashier", "EdgeRecovery", "EdgeCore",
             "EdgeJournal", "EdgeReconciler", "EdgeStores", "EdgeLedger", "EdgeWire", "Pools",
             "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "EdgeMachine", "ViewerProtocol",
             "EdgeWebSocket", "COpenSSL", "Timers", "RoomTypes", "Wallets", "CSendRing", "JSON",
@@ -314,7 +315,7 @@ targets += layer(
             "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS", "NIOWebSocket",
             exclude: ["Cluster/README.md"]),
         module(
-            "NodeRuntime", uses: "Coordinator", "Cashier", "Strictness", "Supervision", "Arbiters",
+            "NodeRuntime", uses: "Coordinator", "Cashier", "Supervision", "Arbiters",
             "Audit", "Authentication", "COpenSSL", "Checkpoints", "EdgeBus", "EdgeCluster",
             "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeReconciler",
             "EdgeRecovery", "EdgeReplica", "EdgeServer", "EdgeStores", "EdgeTypes", "EdgeWire",
@@ -332,7 +333,7 @@ targets += layer(
             "NodeBasics", "NodeRuntime", "PersonalData", "Procedures", "StoreRetention", "Wallets",
             "Logging", "NIOCore"),
         module(
-            "EdgeAdmin", uses: "Coordinator", "Cashier", "Strictness", "EdgeServer", "EdgeCore",
+            "EdgeAdmin", uses: "Coordinator", "Cashier", "EdgeServer", "EdgeCore",
             "EdgeJournal", "EdgeReconciler", "EdgeStores", "EdgeLedger", "EdgeWire", "EdgeCluster",
             "EdgeMemory", "EdgeTypes", "Rooms", "EdgeMachine", "JSON", "Quantities", "Pools",
             "EdgeRecovery", "Wallets", "Pages", "Admission", "HTTPCalls", "Authentication",
@@ -355,10 +356,11 @@ if !coreOnly {
         // The marketplace. It reaches the edge only through DownpourClient.
         module(
             "Market", uses: "DownpourClient", "WordFilter", "JSON", "ChildNodes", "CCurl",
-            "COpenSSL", "MySQLClient", "Pages", "HTTPCalls", "Strictness", "Supervision",
+            "COpenSSL", "MySQLClient", "Pages", "HTTPCalls", "Supervision",
             "ArgumentParser", "GRDB", "Hummingbird", "HummingbirdCore", "Logging", "NIOCore",
             "NIOPosix", "NIOSSL", "ServiceLifecycle",
-            exclude: ["downpour-market", "Storefront/Page", "openapi.yaml"], settings: application),
+            exclude: ["downpour-market", "Storefront/Page", "Stored/README.md", "openapi.yaml"],
+            settings: application),
         program(
             "downpour-market", at: "Sources/Market/downpour-market", uses: "Market", "Supervision"),
     ]
@@ -371,13 +373,13 @@ targets += layer(
         module(
             "CLIShared", at: "Shared", uses: "Audit", "ChildNodes", "EdgeAdmin", "EdgeJournal",
             "EdgeLedger", "EdgeReconciler", "EdgeStores", "EdgeTypes", "HTTPCalls", "NodeBasics",
-            "NodeRuntime", "Quantities", "RedisStore", "RedisSync", "Strictness", "Supervision",
+            "NodeRuntime", "Quantities", "RedisStore", "RedisSync", "Supervision",
             "ArgumentParser", "Logging", "NIOCore"),
         module(
             "CLISettings", at: "Settings", uses: "CLIShared", "Authentication", "EdgeBus",
             "EdgeCluster", "EdgeMachine", "EdgeReconciler", "EdgeServer", "EdgeStores", "EdgeTypes",
             "EventDelivery", "NodeBasics", "NodeRuntime", "OutboundHTTP", "Quantities", "RedisSync",
-            "Rooms", "Sinks", "StrictYAML", "Strictness", "TopologyFiles", "Wallets",
+            "Rooms", "Sinks", "StrictYAML", "TopologyFiles", "Wallets",
             "ArgumentParser"),
         module(
             "CLITopology", at: "Topology", uses: "CLIShared", "EdgeAdmin", "EdgeCluster",
@@ -393,12 +395,12 @@ targets += layer(
             "EventDelivery", "EventQueues", "HTTPCalls", "JSON", "NodeRuntime", "Procedures",
             "Providers",
             "RedisStore", "RedisSync", "StoreDumps", "StoreQueries", "StoreRetention", "Wallets",
-            "Strictness", "ArgumentParser"),
+            "ArgumentParser"),
         module(
             "CLIInit", at: "Init", uses: "CLISettings", "CLIShared", "CLITopology", "Arbiters",
             "Authentication", "EdgeCluster", "EdgeReconciler", "EdgeServer", "EdgeStores",
             "EdgeTypes", "EdgeWire", "NodeBasics", "NodeRuntime", "Pages", "RedisStore",
-            "RedisSync", "StoreDumps", "StrictYAML", "Strictness", "TopologyFiles",
+            "RedisSync", "StoreDumps", "StrictYAML", "TopologyFiles",
             "ArgumentParser", exclude: ["Examples"]),
         module(
             "CLILoad", at: "Load", uses: "CLIPools", "CLISettings", "CLIShared", "CLITopology",
@@ -409,17 +411,17 @@ targets += layer(
         module(
             "CLIDeclared", at: "Declared", uses: "CLIPools", "CLIShared", "CLIStore", "EdgeAdmin",
             "EdgeCore", "EdgeMachine", "EdgeServer", "EdgeTypes", "EdgeWire", "JSON", "NodeRuntime",
-            "Pools", "Quantities", "Rooms", "Strictness", "Timers", "Wallets", "ArgumentParser"),
+            "Pools", "Quantities", "Rooms", "Timers", "Wallets", "ArgumentParser"),
         module(
             "CLICluster", at: "Cluster", uses: "CLIPools", "CLISettings", "CLIShared", "CLIStore",
-            "Arbiters", "EdgeAdmin", "EdgeJournal", "EdgeReconciler", "EdgeStores", "HTTPCalls",
-            "NodeRuntime", "Pools", "Quantities", "Rooms", "Strictness", "ArgumentParser", "Logging"
+            "Arbiters", "EdgeAdmin", "EdgeJournal", "EdgeReconciler", "EdgeStores", "EdgeTypes",
+            "HTTPCalls", "NodeRuntime", "Pools", "Quantities", "Rooms", "ArgumentParser", "Logging"
         ),
         module(
             "CLIDemo", at: "Demo", uses: "CLILoad", "CLIPools", "CLIShared", "CLIStore", "Audit",
             "COpenSSL", "ChildNodes", "EdgeAdmin", "EdgeLedger", "EdgeReconciler", "EdgeServer",
             "EdgeStores", "EdgeTypes", "NodeBasics", "NodeRuntime", "Pages", "Pools", "Rooms",
-            "StoreQueries", "Strictness", "ArgumentParser", "Histogram", "Hummingbird", "Logging",
+            "StoreQueries", "ArgumentParser", "Histogram", "Hummingbird", "Logging",
             "NIOCore", "NIOHTTP1", "NIOPosix", "NIOWebSocket", exclude: ["Page"]),
         module(
             "CLISimulate", at: "Simulate", uses: "CLILoad", "CLIShared", "CLITopology",
@@ -441,7 +443,7 @@ targets += layer(
     "simulator",
     core: [
         module(
-            "Simulator", uses: "Coordinator", "Strictness", "Cashier", "EdgeRecovery", "EdgeCore",
+            "Simulator", uses: "Coordinator", "Cashier", "EdgeRecovery", "EdgeCore",
             "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster",
             "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol", "EdgeMachine", "Locks", "Timers",
             "RateLimits", "Inboxes", "RoomTypes", "Wallets", "JSON", "EdgeReplica", "Procedures",
@@ -453,12 +455,12 @@ targets += layer(
     ],
     others: [
         module(
-            "CapacitySimulator", at: "Capacity", uses: "Strictness", "Simulator", "EdgeCore",
+            "CapacitySimulator", at: "Capacity", uses: "Simulator", "EdgeCore",
             "Pools",
             "EdgeCluster", "EdgeMemory", "EdgeTypes", "EdgeReconciler", "EdgeMachine", "Admission",
             "Rooms", "RoomTypes", "ViewerProtocol", "Histogram"),
         module(
-            "ScenarioFiles", uses: "Strictness", "StrictYAML", "CapacitySimulator", "Simulator",
+            "ScenarioFiles", uses: "StrictYAML", "CapacitySimulator", "Simulator",
             "EdgeTypes", "Quantities", "TopologyFiles", "EdgeCluster"),
     ])
 
@@ -486,37 +488,37 @@ targets += layer(
         test("ViewerProtocolTests", uses: "ViewerProtocol", "JSON", "EdgeMemory"),
         test("WordFilterTests", uses: "WordFilter", "TestRun"),
         test(
-            "RoomsTests", uses: "Strictness", "Rooms", "Inboxes", "RoomTypes", "ViewerProtocol",
+            "RoomsTests", uses: "Rooms", "Inboxes", "RoomTypes", "ViewerProtocol",
             "EdgeMachine", "EdgeMemory", "EdgeTypes"),
         test("TimersTests", uses: "Timers"),
         // Drives a node's cores as the server does, for the tests of each domain.
         module(
-            "CoreTestSupport", uses: "EdgeCluster", "Strictness", "EdgeCore", "EdgeLedger",
+            "CoreTestSupport", uses: "EdgeCluster", "EdgeCore", "EdgeLedger",
             "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools", "Procedures", "Rooms",
             "ViewerProtocol", "Wallets"),
         test(
             "EdgeCoreTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore", "EdgeMachine",
             "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools"),
         test(
-            "CorePoolsTests", uses: "Strictness", "CoreTestSupport", "EdgeCluster", "EdgeCore",
+            "CorePoolsTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore",
             "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools",
             "Procedures", "Quantities", "RoomTypes", "Timers", "Wallets"),
         test(
-            "CoreRainsTests", uses: "Strictness", "CoreTestSupport", "EdgeCluster", "EdgeCore",
+            "CoreRainsTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore",
             "EdgeLedger",
             "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools", "Procedures"),
         test(
-            "CoreStockTests", uses: "Strictness", "CoreTestSupport", "EdgeCluster", "EdgeCore",
+            "CoreStockTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore",
             "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools"),
         test(
-            "CoreWalletsTests", uses: "Strictness", "Cashier", "CoreTestSupport", "EdgeCluster",
+            "CoreWalletsTests", uses: "Cashier", "CoreTestSupport", "EdgeCluster",
             "EdgeCore", "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire",
             "Procedures", "RoomTypes", "Rooms", "Wallets"),
         test(
             "CoreRoomsTests", uses: "CoreTestSupport", "EdgeCore", "EdgeMachine", "EdgeMemory",
             "EdgeTypes", "Rooms"),
         test(
-            "CoreCoordinationTests", uses: "Strictness", "CoreTestSupport", "EdgeCore",
+            "CoreCoordinationTests", uses: "CoreTestSupport", "EdgeCore",
             "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Timers"),
         test("EdgeRecoveryTests", uses: "EdgeRecovery", "EdgeLedger", "EdgeCluster", "EdgeTypes"),
         test(
@@ -524,7 +526,7 @@ targets += layer(
             "EdgeLedger", "EdgeCluster", "EdgeJournal", "EdgeReconciler", "EdgeTypes"),
         test("AdmissionTests", uses: "Admission", "EdgeMachine"),
         test(
-            "SimulatorTests", uses: "Strictness", "Simulator", "EdgeMachine", "EdgeReconciler",
+            "SimulatorTests", uses: "Simulator", "EdgeMachine", "EdgeReconciler",
             "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
             "EdgeCluster", "EdgeReplica", "EdgeMemory", "EdgeTypes", "Rooms", "TestRun"),
     ],
@@ -536,7 +538,7 @@ targets += layer(
         // A node inside the test's process, and a client that calls routes without a socket.
         module(
             "RouteTestSupport", uses: "DownpourClient", "NodeRuntime", "Hummingbird", "Logging",
-            "NIOCore", "NIOEmbedded", "Strictness", settings: application),
+            "NIOCore", "NIOEmbedded", settings: application),
         test("ChildNodesTests", uses: "ChildNodes"),
         test("TopologyFileTests", uses: "TopologyFiles", "StrictYAML", "EdgeCluster", "EdgeTypes"),
         test(
@@ -556,10 +558,10 @@ targets += layer(
             "NIOCore", "NIOEmbedded", "NIOPosix"),
         test(
             "EdgeAdminTests", uses: "EdgeAdmin", "DownpourClient", "RouteTestSupport",
-            "Authentication", "NodeRuntime", "Strictness", settings: application),
+            "Authentication", "NodeRuntime", settings: application),
         test("DownpourClientTests", uses: "DownpourClient", "NIOCore", "NIOPosix", "NIOSSL"),
         test(
-            "MarketTests", uses: "Market", "DownpourClient", "RouteTestSupport", "Strictness",
+            "MarketTests", uses: "Market", "DownpourClient", "RouteTestSupport",
             "TestRun", "HTTPCalls", "Supervision", settings: application),
         test(
             "CapacityTests", uses: "ScenarioFiles", "StrictYAML", "CapacitySimulator", "Simulator",
@@ -600,7 +602,7 @@ if let purpose = environment["DOWNPOUR_BUILD"] {
         "Timers", "RateLimits", "Wallets", "EdgeReconciler", "EdgeStores", "EdgeCore",
         "EdgeReplica",
         "Admission", "NodeBasics", "Authentication", "EdgeBus", "EdgeWebSocket", "EdgeServer",
-        "Strictness", "Simulator", "CapacitySimulator", "AllocationTest",
+        "Simulator", "CapacitySimulator", "AllocationTest",
     ]
     for target in targets where target.swiftSettings != nil {
         var flags = ["-Xfrontend", "-enforce-exclusivity=checked"]

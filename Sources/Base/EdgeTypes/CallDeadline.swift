@@ -1,8 +1,7 @@
 /// The time on the cluster's clock after which one copy of a phone's call must take nothing.
 ///
 /// A phone that sends a call twice can then wait until its first copy is harmless. The deadline is
-/// checked where the call would first take something, and after the look for its request id. It needs
-/// `ProtocolVersion.deadlines`.
+/// checked where the call would first take something, and after the look for its request id.
 public struct CallDeadline: Hashable, Sendable {
     /// What a phone may send. The highest is the largest integer that JavaScript holds exactly.
     public static let rangeMs: ClosedRange<UInt64> = 1...((1 << 53) - 1)

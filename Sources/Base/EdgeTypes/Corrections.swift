@@ -23,8 +23,6 @@ public struct Offer: BitwiseCopyable, Hashable, Sendable {
 
 /// Marks a refill or a withdrawal whose request id the SKU stores separately from the ids of its
 /// other changes.
-///
-/// It needs `ProtocolVersion.ownBooks`.
 public struct CorrectionStamp: Hashable, Sendable {
     public var timeMs: UnixMs
     /// True if the ids that are past their retention are forgotten first. The primary decides that,
@@ -69,7 +67,7 @@ public struct StockWithdrawal: Hashable, Sendable {
     }
 }
 
-/// An open order's hold was lengthened. From `ProtocolVersion.clocks` on, an entry with a
+/// An open order's hold was lengthened. From protocol 17 on, an entry with a
 /// `requestHash` of 0 shortens the hold instead, after the shard's time was set back.
 public struct OrderExtended: Hashable, Sendable {
     public var order: OrderID

@@ -99,7 +99,7 @@ public struct DrawTally: Hashable, Sendable {
     /// True if the slice holds units that the round could give away.
     public var hasUnits = false
     /// True if no user has entered the sealed round. Always false before
-    /// `ProtocolVersion.drawLots`.
+    /// protocol 22.
     public var wasEmpty = false
     /// The numbers of the slice's last allotment and return.
     public var creditNumber: UInt32 = 0

@@ -13,7 +13,7 @@ public struct DrawRule: BitwiseCopyable, Hashable, Sendable {
     public var rounds: Int64
     /// The time of the pool's creation, which its home sets. No round begins before it.
     public var createdMs: UnixMs = 0
-    /// False for a draw created before `ProtocolVersion.sealedDraws`. Its slices keep only their
+    /// False for a draw created before protocol 21. Its slices keep only their
     /// best entrants, and each draws a fixed share by its own clock.
     public var keepsEveryEntry = false
 

@@ -185,7 +185,7 @@ public struct OrderReserved: Hashable, Sendable {
 public struct OrderPaid: Hashable, Sendable {
     public var order: OrderID
     public var payment: Text64
-    /// What the buyer paid. From `ProtocolVersion.ownBooks` on, it may differ from quantity ×
+    /// What the buyer paid. From protocol 24 on, it may differ from quantity ×
     /// price.
     public var amountFen: Fen
     /// True if the order had expired, and this entry also takes its units again.

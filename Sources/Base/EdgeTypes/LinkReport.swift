@@ -1,4 +1,4 @@
-/// A node's report to every other node about its data links. It needs `ProtocolVersion.progress`.
+/// A node's report to every other node about its data links.
 public struct LinkReport: Hashable, Sendable {
     /// How many nodes the sender knows. The report says nothing about nodes with higher numbers.
     public var nodes: UInt16

@@ -46,7 +46,7 @@ public struct MemberRecord: Hashable, Sendable {
         address: MemberAddress, httpPort: UInt16 = 0, respPort: UInt16 = 0,
         adminPort: UInt16 = 0,
         versions: ProtocolRange = ProtocolRange(
-            oldest: ProtocolVersion.oldest, newest: ProtocolVersion.newest)
+            oldest: ProtocolVersion.oldestPeer, newest: ProtocolVersion.newest)
     ) {
         self.name = name
         self.region = region

@@ -12,8 +12,7 @@ public struct DuePayment: Hashable, Sendable {
     public static let listed = 100
 }
 
-/// A refund request that names its payment. Sent between nodes from
-/// `ProtocolVersion.namedRefunds` on.
+/// A refund request that names its payment.
 public struct NamedRefund: Hashable, Sendable {
     public var request: Text64
     public var payment: Text64

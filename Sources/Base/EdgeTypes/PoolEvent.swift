@@ -1,7 +1,6 @@
 /// A step in a pool's life that its latest control does not show.
 ///
-/// It is part of the entry that changes the control, so the two are never found apart. Journaling
-/// it needs `ProtocolVersion.poolRecords`.
+/// It is part of the entry that changes the control, so the two are never found apart.
 public struct PoolEvent: Hashable, Sendable {
     /// The raw values are stored, so they are never reused.
     public enum Kind: UInt8, Sendable {

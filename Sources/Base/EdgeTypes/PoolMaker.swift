@@ -1,4 +1,4 @@
-/// The kind of caller that created a pool. Recording it needs `ProtocolVersion.poolRecords`.
+/// The kind of caller that created a pool.
 public enum PoolMaker: UInt8, Sendable, CaseIterable {
     case backEnd = 1
     case staff
@@ -37,8 +37,6 @@ extension PoolDefinition {
         recordedMaker ?? PoolMaker(ofEarlierPool: name.description, kind.family)
     }
 
-    /// True if only nodes with `ProtocolVersion.poolRecords` can read this definition.
-    public var needsPoolRecords: Bool { recordedMaker != nil || tiers.hasSpacesInNames }
 }
 
 /// The byte that encodes a pool's durability (low four bits) and maker (high four bits) in

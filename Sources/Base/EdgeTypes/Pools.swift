@@ -124,7 +124,7 @@ public struct PoolDefinition: Hashable, Sendable {
     public var funder: WalletName?
     /// True if the shard of each slice books its wins. Otherwise the escrow's shard books them all.
     public var hasLocalWins = false
-    /// Nil for a pool that was created before `ProtocolVersion.poolRecords`. Rules read `maker`.
+    /// Nil for a pool that was created before protocol 24. Rules read `maker`.
     public var recordedMaker: PoolMaker?
     public var tiers: [Tier] = []
     public var eligibility = Eligibility()
@@ -133,7 +133,7 @@ public struct PoolDefinition: Hashable, Sendable {
     public var group: GroupLink?
     /// Nil if the pool has no layout. Hashes then decide the slices' shards and the users' slices.
     public var layout: SliceLayout?
-    /// True if the encoding has an `OptionBlock`, which needs `ProtocolVersion.optionBlock`. The block
+    /// True if the encoding has an `OptionBlock`. The block
     /// then holds `regionRule` and `recordedMaker` too.
     public var hasOptionBlock = false
 
@@ -174,15 +174,15 @@ extension PoolDefinition {
         return UInt32(max(1, regions, Int(min(Int64(min(4 * nodes, Limits.slices)), bySize))))
     }
 
-    /// True if only nodes with `ProtocolVersion.liveShop` can read this definition.
+    /// True if the encoding has the options of protocol 19.
     public var needsLiveShop: Bool {
         !tiers.isEmpty || !eligibility.tag.isEmpty || !eligibility.room.isEmpty
     }
 
-    /// True if only nodes with `ProtocolVersion.draws` can read this definition.
+    /// True if the encoding has the rules of protocol 20.
     public var needsDraws: Bool { hasRules || !eligibility.excludedTag.isEmpty }
 
-    /// True if the pool has a draw that needs `ProtocolVersion.sealedDraws`.
+    /// True if the pool has a draw with `DrawRule.keepsEveryEntry`.
     public var keepsEveryEntry: Bool { draw?.keepsEveryEntry == true }
 
     /// True if a draw, a group or a named prize affects the pool's grants.

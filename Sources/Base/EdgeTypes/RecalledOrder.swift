@@ -51,7 +51,7 @@ public struct RecalledOrder: Hashable, Sendable {
     }
 }
 
-/// The wallets between which an archived order was paid. It needs `ProtocolVersion.lifecycle`.
+/// The wallets between which an archived order was paid.
 public struct StoredPurchase: Hashable, Sendable {
     public var buyer: WalletName
     public var payee: WalletName

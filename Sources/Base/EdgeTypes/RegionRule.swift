@@ -14,7 +14,7 @@ public enum RegionRule: UInt8, Sendable {
 }
 
 extension PoolDefinition {
-    /// True if only nodes with `ProtocolVersion.regionRules` can read this definition.
+    /// True if the encoding has the rule.
     public var needsRegionRules: Bool { regionRule != .optional }
 
     /// The rule that the flags of an encoded definition hold.

@@ -6,7 +6,7 @@ public enum ReplicaMessage: Hashable, Sendable {
     /// the configuration, and says that the primary holds entries up to `last`.
     ///
     /// `greeting` numbers the handshakes, and replies to earlier ones are ignored. Only a learner
-    /// gets a `vouch` (`ProtocolVersion.keptLogs`).
+    /// gets a `vouch`.
     case begin(
         ShardConfiguration, last: UInt64, asLearner: Bool, greeting: UInt32, vouch: LogVouch? = nil)
     /// A copy of the complete shard as of the sequence `last`, for a learner.
@@ -35,8 +35,7 @@ public enum ReplicaMessage: Hashable, Sendable {
     ///
     /// `logEpoch` is the epoch of the last entry, or a later one. `isComplete` is true if that
     /// process stopped cleanly and its log is intact. `hasDiscarded` is true if the disk is intact,
-    /// and the node itself discarded its copy while it was not a member
-    /// (`ProtocolVersion.progress`).
+    /// and the node itself discarded its copy while it was not a member.
     case holding(
         epoch: UInt32, logEpoch: UInt32, last: UInt64, isComplete: Bool, hasDiscarded: Bool = false)
 

@@ -121,8 +121,7 @@ public enum Value: Hashable, Sendable {
     /// An ordered map: its keys are written in this order.
     case map([Field])
 
-    /// Reads a boolean, also one that a node before `ProtocolVersion.busBooleans` has sent or passed
-    /// on as a number.
+    /// Reads a boolean, also one that was passed on as a number.
     public var isTrue: Bool { self == .boolean(true) || self == .integer(1) }
 
     public struct Field: Hashable, Sendable {

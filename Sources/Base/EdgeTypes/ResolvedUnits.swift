@@ -1,4 +1,4 @@
-/// What an operator's decision covers on one slice. It needs `ProtocolVersion.saleEndings`.
+/// What an operator's decision covers on one slice.
 public struct ResolvedUnits: Hashable, Sendable {
     public var family: PoolFamily
     public var name: Text64

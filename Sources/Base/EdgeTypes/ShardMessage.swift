@@ -271,7 +271,7 @@ public struct Resolve: Hashable, Sendable {
     public var quarantines: UInt32
     public var resolution: Resolution
     public var actor: Text64
-    /// True if the pool is closed and owes no totals. It needs `ProtocolVersion.saleEndings`.
+    /// True if the pool is closed and owes no totals.
     public var followsTotals = false
 
     public init(inquiry: UInt64, quarantines: UInt32, resolution: Resolution, actor: Text64) {

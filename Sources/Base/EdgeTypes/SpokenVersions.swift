@@ -2,7 +2,8 @@
 ///
 /// A peer's version is the one in its handshake. A silent peer is assumed to speak the version that
 /// the cluster last agreed on, which a node learns from its own disk, from any peer's handshake or
-/// from the arbiter. Until then the protocol is unknown.
+/// from the arbiter. Until then the protocol is unknown, and counts as `ProtocolVersion.oldestPeer`.
+/// So does any lower one that an earlier release has recorded.
 ///
 /// Once every node has reported that it speaks a protocol, that becomes the `floor`. The protocol
 /// rises only with the floor, and never falls below it.
@@ -101,9 +102,8 @@ public struct SpokenVersions: Sendable {
                 isKnown = false
             }
         }
-        // No node speaks less than the oldest protocol.
-        guard isKnown || common == ProtocolVersion.oldest else { return nil }
-        agreed = max(common, floor)
+        guard isKnown || common <= ProtocolVersion.oldestPeer else { return nil }
+        agreed = max(common, floor, ProtocolVersion.oldestPeer)
         return agreed
     }
 }

@@ -1,5 +1,5 @@
 /// Adds up the reports of several slices of one node, so that the home of a large pool handles few
-/// messages. It goes from core to core, and then to the home. Needs `ProtocolVersion.sharedReads`.
+/// messages. It goes from core to core, and then to the home.
 ///
 /// A slice that the message misses is queried on its own later.
 public struct Subtotal: Hashable, Sendable {

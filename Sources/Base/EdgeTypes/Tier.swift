@@ -34,9 +34,6 @@ extension [Tier] {
 
     public var hasNamedPrizes: Bool { contains { !$0.prize.isEmpty } }
 
-    /// True if only nodes with `ProtocolVersion.poolRecords` accept the names.
-    public var hasSpacesInNames: Bool { contains { $0.prize.utf8.contains(0x20) } }
-
     /// Why a rain cannot hold these prizes; nil if it can.
     public func problem(packets: Int64, totalFen: Fen) -> PoolProblem? {
         guard count <= Tier.mostTiers, allSatisfy({ (1...Tier.mostPrizes).contains($0.count) }),

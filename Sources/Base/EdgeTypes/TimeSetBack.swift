@@ -5,8 +5,7 @@ public struct TimeSetBack: BitwiseCopyable, Hashable, Sendable {
     /// The domain of the record, and of the snapshot's section. No state machine has this number.
     public static let domain = DomainID(rawValue: 255)
     /// The record that sets the time back. It is the only entry whose time may be earlier than the
-    /// previous entry's, and its header has the shard's new time. It needs
-    /// `ProtocolVersion.clocks`.
+    /// previous entry's, and its header has the shard's new time.
     public static let record = DomainRecord(domain: domain, type: 1, bytes: [])
 
     /// The shard's time before it was set back. `toMs` is its time afterwards.

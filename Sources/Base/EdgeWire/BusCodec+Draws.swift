@@ -1,6 +1,6 @@
 import EdgeTypes
 
-/// The messages that need `ProtocolVersion.sealedDraws`.
+/// The messages of draws that keep every entry.
 extension BusCodec {
     static func write(_ poll: DrawPoll, to sink: inout some JournalFieldSink) {
         sink.integer(poll.id)

@@ -48,16 +48,15 @@ public enum BusCodec {
 
     /// Appends an answer and its value.
     ///
-    /// - Parameter version: the protocol of the link.
     /// - Returns: false where the value is beyond what `BusLimits` allow; then nothing was
     ///   appended.
     public static func encode(
-        _ reply: Reply, _ value: Value, id: UInt64, version: UInt16, into sink: inout ByteSink
+        _ reply: Reply, _ value: Value, id: UInt64, into sink: inout ByteSink
     ) -> Bool {
         let start = sink.count
         _ = sink.extend(by: BusFrame.replyBytes)
         let end = start + BusLimits.messageBytes
-        guard BusValue.write(value, endingAt: end, version: version, into: &sink) else {
+        guard BusValue.write(value, endingAt: end, into: &sink) else {
             sink.truncate(to: start)
             return false
         }
@@ -184,7 +183,7 @@ public enum BusCodec {
             encode(request, payload, id: id, hops: hops, into: &sink)
         case .reply(let id, let reply, nil): encode(reply, id: id, into: &sink)
         case .reply(let id, let reply, let value?):
-            return encode(reply, value, id: id, version: .max, into: &sink)
+            return encode(reply, value, id: id, into: &sink)
         case .frame(let shard, let frame): encode(frame, for: shard, into: &sink)
         case .replica(let shard, let message): encode(message, for: shard, into: &sink)
         case .entries(let shard, let epoch, let first):

@@ -17,32 +17,26 @@ enum BusValue {
 
     /// Appends a value.
     ///
-    /// - Parameters:
-    ///   - end: how long the sink may become.
-    ///   - version: the protocol of the link.
+    /// - Parameter end: how long the sink may become.
     /// - Returns: false where it does not fit, or is deeper or has more parts than `BusLimits`
     ///   allow. What was written by then is the caller's to take back.
     static func write(
-        _ value: Value, endingAt end: Int, version: UInt16, into sink: inout ByteSink
+        _ value: Value, endingAt end: Int, into sink: inout ByteSink
     ) -> Bool {
         var left = BusLimits.values
-        return write(value, depth: 1, &left, end, version, &sink)
+        return write(value, depth: 1, &left, end, &sink)
     }
 
     private static func write(
-        _ value: Value, depth: Int, _ left: inout Int, _ end: Int, _ version: UInt16,
+        _ value: Value, depth: Int, _ left: inout Int, _ end: Int,
         _ sink: inout ByteSink
     ) -> Bool {
         guard left > 0, depth <= BusLimits.valueDepth, end - sink.count >= 9 else { return false }
         left -= 1
         switch value {
         case .null: sink.append(byte: Tag.null.rawValue)
-        case .boolean(let isTrue) where version >= ProtocolVersion.busBooleans:
-            sink.append(byte: (isTrue ? Tag.true : Tag.false).rawValue)
         case .boolean(let isTrue):
-            // The peer would close the link on a tag that it does not know.
-            sink.append(byte: Tag.integer.rawValue)
-            sink.append(integer: Int64(isTrue ? 1 : 0))
+            sink.append(byte: (isTrue ? Tag.true : Tag.false).rawValue)
         case .integer(let number):
             sink.append(byte: Tag.integer.rawValue)
             sink.append(integer: number)
@@ -54,7 +48,7 @@ enum BusValue {
             sink.append(byte: Tag.array.rawValue)
             sink.append(integer: UInt32(members.count))
             for member in members {
-                guard write(member, depth: depth + 1, &left, end, version, &sink) else {
+                guard write(member, depth: depth + 1, &left, end, &sink) else {
                     return false
                 }
             }
@@ -64,7 +58,7 @@ enum BusValue {
             sink.append(integer: UInt32(fields.count))
             for field in fields {
                 guard write(field.key, end, &sink),
-                    write(field.value, depth: depth + 1, &left, end, version, &sink)
+                    write(field.value, depth: depth + 1, &left, end, &sink)
                 else { return false }
             }
         }

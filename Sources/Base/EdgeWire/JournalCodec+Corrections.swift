@@ -1,6 +1,6 @@
 import EdgeTypes
 
-/// The fields of corrections of sales, written from `ProtocolVersion.wallets` on.
+/// The fields of corrections of sales, written from protocol 16 on.
 extension JournalCodec {
     static func write(_ offer: Offer, to sink: inout some JournalFieldSink) {
         sink.integer(offer.priceFen)

@@ -1,6 +1,6 @@
 import EdgeTypes
 
-/// The end of a definition that needs `ProtocolVersion.draws`.
+/// The end of a definition with `needsDraws`.
 extension JournalCodec {
     static func writeRules(of definition: PoolDefinition, to sink: inout some JournalFieldSink) {
         sink.text(Text64(definition.eligibility.excludedTag))

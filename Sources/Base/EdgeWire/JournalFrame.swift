@@ -33,7 +33,7 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
     case poolResolved = 23
     case poolMoved = 24
     case stockWithdrawn = 25
-    // The forms that need `ProtocolVersion.saleEndings`.
+    // The forms since protocol 25.
     case namedFunded = 110
     case countedResolved = 111
 
@@ -64,7 +64,7 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
 
     case retiredAppendix = 49
 
-    // The forms that need `ProtocolVersion.ownBooks`.
+    // The forms since protocol 24.
     case poolEvent = 123
     case notedReserved = 124
     case excusedCancelled = 125

@@ -268,9 +268,6 @@ public struct PoolDraft: Hashable, Sendable {
             return PoolProblem(
                 .durability, .conflict, "a SKU needs DURABILITY journal or replicated")
         }
-        guard seed == nil || draw != nil else {
-            return PoolProblem(.seed, .conflict, "a SKU's SEED needs DRAW")
-        }
         return nil
     }
 

@@ -11,7 +11,7 @@ extension SliceLayout {
         return SliceLayout(table: shards.map { UInt16($0 + 1) }, shards: shards.map { ShardID($0) })
     }
 
-    /// Nil for more than `mostSlices` shards. Storing it needs `ProtocolVersion.peakLayouts`.
+    /// Nil for more than `mostSlices` shards.
     public static func peak(shards: Int) -> SliceLayout? {
         precondition(shards.nonzeroBitCount == 1)
         return shards <= mostSlices ? peaks[shards.trailingZeroBitCount] : nil

@@ -1,33 +1,8 @@
 import CCurl
 import Foundation
 
-/// Which calls go through the proxies that the environment names. The variables are libcurl's.
-package struct Proxies: Sendable {
-    /// How to call a node, whose admin token a proxy could read.
-    package enum NodeRoute: Equatable, Sendable {
-        case direct
-        /// Only below the strict level that forbids it. The caller warns, and names the variable.
-        case proxy(variable: String)
-    }
-
-    private let environment: [String: String]
-
-    package init(environment: [String: String] = ProcessInfo.processInfo.environment) {
-        self.environment = environment.filter { !$0.value.isEmpty }
-    }
-
-    /// - Parameter isStrict: true if the strict level forbids proxies for calls to nodes.
-    package func route(toNode url: String, isStrict: Bool) -> NodeRoute {
-        guard !isStrict, let host = Self.host(of: url), !Self.isLoopback(host: host),
-            !isExempt(host)
-        else { return .direct }
-        // libcurl ignores HTTP_PROXY in capitals.
-        let own =
-            url.lowercased().hasPrefix("https:") ? ["https_proxy", "HTTPS_PROXY"] : ["http_proxy"]
-        let variable = (own + ["all_proxy", "ALL_PROXY"]).first { environment[$0] != nil }
-        return variable.map { .proxy(variable: $0) } ?? .direct
-    }
-
+/// Which calls never go through the proxies that the environment names.
+package enum Proxies {
     /// True if the URL leads to this machine, which a proxy would take for its own.
     package static func isLoopback(_ url: String) -> Bool {
         host(of: url).map { isLoopback(host: $0) } ?? false
@@ -38,17 +13,6 @@ package struct Proxies: Sendable {
             || ["127.0.0.0/8", "0.0.0.0", "::1", "::", "::ffff:127.0.0.0/104"].contains {
                 network($0, contains: host)
             }
-    }
-
-    /// True if `no_proxy` has the host, a domain above it, or its network.
-    private func isExempt(_ host: String) -> Bool {
-        let list = environment["no_proxy"] ?? environment["NO_PROXY"] ?? ""
-        if list == "*" { return true }
-        return list.lowercased().split { $0 == "," || $0 == " " }.contains { entry in
-            let name = entry.trimmingCharacters(in: ["."])
-            if Self.bytes(of: host) != nil { return Self.network(name, contains: host) }
-            return host == name || host.hasSuffix("." + name)
-        }
     }
 
     /// - Parameter text: an address, with or without the length of a prefix.

@@ -54,8 +54,6 @@ public struct CommandSpec: Sendable {
         public var help: String
         /// Nil if its value cannot name a region.
         public internal(set) var regionPlace: RegionPlace?
-        /// The cluster protocol that it needs, if that is later than its command's.
-        public var protocolVersion: UInt16?
 
         /// True if it may be left out, and its name comes before its value in RESP.
         public var isOption: Bool { form == .option }
@@ -185,7 +183,7 @@ public struct CommandSpec: Sendable {
     public var arity: Int
     public var subcommands: [CommandSpec] = []
     /// The cluster protocol that every node must speak before a domain runs the command.
-    public var protocolVersion = ProtocolVersion.envelopes
+    public var protocolVersion = ProtocolVersion.oldestPeer
     /// Finds the command's shard, where that is not the shard of the first argument as a name.
     public var locate: Locator?
     /// True if only the listeners send it, as one step of another command.

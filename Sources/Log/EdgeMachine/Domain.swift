@@ -65,8 +65,6 @@ public final class DeclaredCommand: Sendable {
     let arguments: [CommandSpec.Argument]
     let protocolVersion: UInt16
     let locate: CommandSpec.Locator?
-    /// The latest protocol that one of its arguments needs.
-    let argumentsVersion: UInt16
     /// The arguments that may name a region.
     let regionPlaces: [(index: Int, place: CommandSpec.Argument.RegionPlace)]
     private let arity: Int
@@ -81,7 +79,6 @@ public final class DeclaredCommand: Sendable {
         regionPlaces = spec.arguments.indices.compactMap { index in
             spec.arguments[index].regionPlace.map { (index, $0) }
         }
-        argumentsVersion = spec.arguments.compactMap(\.protocolVersion).max() ?? 0
         mayWait = spec.arguments.contains { $0.name == "wait" }
         self.domain = domain
         self.verb = verb

@@ -7,7 +7,7 @@ public enum LossNotice: Sendable {
     /// Send now what surviving entries owe to other shards. The outbox then treats it as records
     /// that may have been delivered before.
     case flush
-    /// Entries after this time may be lost. It is served only with `ProtocolVersion.repairs`.
+    /// Entries after this time may be lost.
     case lost(sinceMs: UnixMs)
 }
 
@@ -34,9 +34,7 @@ struct UnrecordedLoss {
 /// Shards that continue although their log may have lost its end.
 ///
 /// The outbox holds new records back from the first moment. The loss is then recorded in the log,
-/// so that later primaries know of it. That needs `ProtocolVersion.repairs`, and a node on an empty
-/// directory may serve before it knows the cluster's protocol. Only an outbox whose log has a named
-/// loss does not wait, since that proves the protocol.
+/// so that later primaries know of it.
 extension DomainHost {
     /// The shards served here whose debits wait for an operator. O(local shards).
     public func suspendedShards(_ log: borrowing ShardLog) -> [ShardID] {
@@ -97,10 +95,10 @@ extension DomainHost {
         losses[found].isResynchronized = true
     }
 
-    /// Records the losses of served shards, once the cluster's protocol is known.
+    /// Records the losses of served shards.
     @inline(__always)
     public mutating func recordLosses(_ log: inout ShardLog, into effects: inout EffectBuffer) {
-        guard !losses.isEmpty, log.spoken >= ProtocolVersion.envelopes else { return }
+        guard !losses.isEmpty else { return }
         recordServedLosses(&log, into: &effects)
     }
 
@@ -109,7 +107,6 @@ extension DomainHost {
     ) {
         let served = losses.filter(\.isServed)
         losses.removeAll(where: \.isServed)
-        guard log.spoken >= ProtocolVersion.repairs else { return }
         for loss in served {
             takeNotices(&log, into: &effects)
             if !loss.isResynchronized { resynchronize(loss.local, &log, into: &effects) }
@@ -132,10 +129,9 @@ extension DomainHost {
         note(records, local, &log, into: &effects)
     }
 
-    /// A name that no other loss of the shard has had, or 0 while some node cannot read runs.
+    /// A name that no other loss of the shard has had.
     private func nameOfLoss(_ local: Int, _ log: borrowing ShardLog) -> UInt64 {
         let last = outboxes[local].lossName
-        guard last != 0 || log.spoken >= ProtocolVersion.repeatedLosses else { return 0 }
         let parts: [UInt64] = [
             UInt64(bitPattern: log.now.wallMs), UInt64(truncatingIfNeeded: log.now.monotonicNs),
             UInt64(log.shards[local].epoch), log.shards[local].sequence,

@@ -98,15 +98,6 @@ extension DomainHost {
         return DomainSnapshot(sections)
     }
 
-    /// The oldest format that can hold a shard's sections.
-    public func snapshotVersion(_ local: Int) -> UInt32 {
-        var version = outboxes[local].snapshotVersion
-        for place in domains.indices {
-            version = max(version, machines[index(local, place)]?.counted.snapshotVersion ?? 0)
-        }
-        return version
-    }
-
     /// Moves an image into a shard of which this core holds nothing. O(domains).
     public mutating func adopt(_ image: inout DomainImage, _ local: Int, _ log: inout ShardLog) {
         discard(local)

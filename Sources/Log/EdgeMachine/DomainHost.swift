@@ -97,15 +97,6 @@ public struct DomainHost: ~Copyable {
             arguments = try CommandArguments(declared.arguments, encoded: envelope.arguments)
             if let locate = declared.locate { shard = try locate(arguments, log.placement.shards) }
         } catch { return reject(request, .badArgument, error.description, &effects) }
-        if log.spoken < declared.argumentsVersion {
-            for argument in declared.arguments where arguments[argument.name] != nil {
-                guard let version = argument.protocolVersion, log.spoken < version else { continue }
-                let text =
-                    "\(argument.name.uppercased()) needs protocol \(version) on every node; "
-                    + "finish the upgrade"
-                return reject(request, .tryAgain, text, &effects)
-            }
-        }
         if let rejection = arguments.regionRejection(declared, log) {
             return reject(request, rejection.code, rejection.text, &effects)
         }

@@ -61,7 +61,6 @@ public struct Erasure: Hashable, Sendable {
         var spec = CommandSpec(
             name, [shard, .init("user", .user)] + more, role: .operator, reply: .custom,
             route: .custom, effect: effect, help: "", replyHelp: "")
-        spec.protocolVersion = ProtocolVersion.lifecycle
         spec.isInternal = true
         spec.locate = { given, shards in ShardID(Int(given.number("shard") ?? 0) % shards) }
         return spec

@@ -3,8 +3,8 @@ public import EdgeTypes
 
 /// Decides whether a request may name a region.
 ///
-/// The node that takes a request checks it before it forwards it, because a node of an earlier release
-/// could not read the name. Stored names are never checked: their shards do not depend on this list.
+/// The node that takes a request checks it before it forwards it. Stored names are never checked:
+/// their shards do not depend on this list.
 public struct KnownRegions: Sendable {
     public struct Rejection: Error, Hashable, Sendable {
         public let code: ErrorCode
@@ -12,12 +12,9 @@ public struct KnownRegions: Sendable {
     }
 
     private let regions: [HomeRegion]
-    /// The protocol that every node speaks.
-    public let spoken: UInt16
 
-    public init(_ regions: [HomeRegion] = [], spoken: UInt16 = ProtocolVersion.newest) {
+    public init(_ regions: [HomeRegion] = []) {
         self.regions = regions
-        self.spoken = spoken
     }
 
     public func contains(_ region: HomeRegion) -> Bool { regions.contains(region) }
@@ -25,7 +22,7 @@ public struct KnownRegions: Sendable {
     /// Nil if the region may be named, and for no region.
     public func rejection(of region: HomeRegion?) -> Rejection? {
         guard let region else { return nil }
-        return contains(region) ? tooEarly : unknown("region '\(region)'")
+        return contains(region) ? nil : unknown("region '\(region)'")
     }
 
     /// Finds the region of a `Request.walletRegion`.
@@ -33,7 +30,6 @@ public struct KnownRegions: Sendable {
         guard let region = regions.first(where: { $0.key == key }) else {
             throw unknown("the wallet's region")
         }
-        if let tooEarly { throw tooEarly }
         return region
     }
 
@@ -46,15 +42,6 @@ public struct KnownRegions: Sendable {
         return wallet
     }
 
-    /// Nil once every node can read regional names.
-    public var tooEarly: Rejection? {
-        guard spoken < ProtocolVersion.regionalNames else { return nil }
-        return Rejection(
-            code: .tryAgain,
-            text: "names with a region need protocol \(ProtocolVersion.regionalNames) on every "
-                + "node; finish the upgrade")
-    }
-
     private func unknown(_ what: String) -> Rejection {
         let known = regions.map(\.description).joined(separator: ", ")
         let remedy =
@@ -64,5 +51,5 @@ public struct KnownRegions: Sendable {
 }
 
 extension ShardLog {
-    public var knownRegions: KnownRegions { KnownRegions(regions?.homes ?? [], spoken: spoken) }
+    public var knownRegions: KnownRegions { KnownRegions(regions?.homes ?? []) }
 }

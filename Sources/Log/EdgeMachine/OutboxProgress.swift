@@ -9,7 +9,7 @@ public struct OutboxProgress: Hashable, Sendable {
         /// This shard may have lost records that the peer has. Its queue continues after the number.
         case renumbered
         /// This shard may have lost entries. It names itself, and its queues hold the survivors.
-        /// The number is the name of the loss, or 0 before `ProtocolVersion.repeatedLosses`.
+        /// The number is the name of the loss, or 0 before protocol 22.
         case lost
         /// The survivors for the peer end earlier than its queue, at the number.
         case survived

@@ -1,7 +1,7 @@
 import EdgeTypes
 
 /// A record of the draws that a room sends to every shard: a user is banned from the room, and must
-/// not win a draw with that `ROOM`. It needs `ProtocolVersion.draws`.
+/// not win a draw with that `ROOM`.
 public struct RoomBan: Sendable {
     public let room: Text64
     public let user: UserName

@@ -40,7 +40,7 @@ extension ShardLog {
         if payload == nil { request.payload = -1 }
         request.userText = -1
         let shard = pendingTarget(of: request) ?? shard
-        request.targetPlusOne = spoken >= ProtocolVersion.targetedForwards ? shard &+ 1 : 0
+        request.targetPlusOne = shard &+ 1
         // Cores and nodes may disagree about the owner for a while, so the hops are limited.
         guard let route = route(to: shard), request.hops < Limits.hops, !goesBack(request, route)
         else {

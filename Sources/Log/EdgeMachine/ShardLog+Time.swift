@@ -14,7 +14,7 @@ extension ShardLog {
     @inlinable
     public mutating func noteTime() -> Bool {
         latestMs = max(latestMs, now.wallMs)
-        return latestMs - TimeVerdict.toleranceMs > rightMs && spoken >= ProtocolVersion.clocks
+        return latestMs - TimeVerdict.toleranceMs > rightMs
     }
 
     /// Begins a round in which `setTimeBack` is called for every shard.
@@ -27,7 +27,6 @@ extension ShardLog {
         guard serves(local) else { return false }
         let isAhead =
             shards[local].timeMs - TimeVerdict.toleranceMs > rightMs && rightMs >= 0
-            && spoken >= ProtocolVersion.clocks
         if isAhead {
             var header = shards[local].following(now.wallMs)
             header.timeMs = rightMs

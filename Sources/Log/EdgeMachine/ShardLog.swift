@@ -77,7 +77,7 @@ public struct ShardLog: ~Copyable {
         self.node = node
         self.nodes = nodes
         self.isReplicated = isReplicated
-        spoken = nodes == 1 && !isReplicated ? ProtocolVersion.newest : ProtocolVersion.oldest
+        spoken = nodes == 1 && !isReplicated ? ProtocolVersion.newest : ProtocolVersion.oldestPeer
         epochs = Array(repeating: 0, count: isReplicated ? placement.shards : 0)
         let count = placement.shardCount(ofCore: core)
         setBacks = Array(repeating: nil, count: count)

@@ -67,7 +67,7 @@ struct ShardOutbox: Sendable {
     private var hasLost = false
     /// True if the log says so too.
     private var hasRecordedLoss = false
-    /// The name of the last recorded loss; 0 until one has `ProtocolVersion.repeatedLosses`.
+    /// The name of the last recorded loss; 0 if none has been recorded since protocol 22.
     private(set) var lossName: UInt64 = 0
 
     init() {}
@@ -341,12 +341,6 @@ struct ShardOutbox: Sendable {
     // MARK: Snapshots
 
     private var hasRuns: Bool { lossName != 0 || peers.contains { !$0.runs.isEmpty } }
-
-    /// The oldest format that can hold `encoded`.
-    var snapshotVersion: UInt32 {
-        guard !hasRuns else { return SnapshotVersion.repeatedLosses }
-        return hasRecordedLoss ? SnapshotVersion.repairs : SnapshotVersion.domains
-    }
 
     /// The durable state; empty if the shard has never sent or received. O(`count`).
     var encoded: [UInt8] {

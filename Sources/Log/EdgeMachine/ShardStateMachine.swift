@@ -95,8 +95,6 @@ public struct MachineStatus: Sendable {
     public var isSuspended = false
     /// True from a loss until its repair, also if an operator has dismissed the report.
     public var awaitsRepair = false
-    /// The oldest format of a snapshot that can hold the machine's state.
-    public var snapshotVersion = SnapshotVersion.domains
     /// The next time at which `tick` has work, by `ShardStep.timeMs` and by `monotonicMs`.
     public var wakeup: (timeMs: UnixMs, monotonicMs: Int64)
 

@@ -41,7 +41,7 @@ public struct ShardStep: Sendable {
     var staysInGroup = false
     /// The newest cluster protocol that every node speaks. A record that no command asks for must not
     /// be committed before the protocol that introduced it.
-    public internal(set) var spoken = ProtocolVersion.oldest
+    public internal(set) var spoken = ProtocolVersion.oldestPeer
     /// The records that the call has committed, in order.
     public var records: [DomainRecord] = []
     /// Set by `execute` alone.

@@ -15,7 +15,7 @@ package struct AdminAccount: Sendable {
     }
 
     package static let limit = 1_000
-    /// What a person without a `limit` may move in a day under the strict rules: ¥10,000.
+    /// What a person without a `limit` may move in a day: ¥10,000.
     package static let strictLimitFen: Fen = 1_000_000
     /// Requests with a token are logged under these names.
     private static let reserved = ["admin", "console"]

@@ -226,10 +226,9 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
 
     // MARK: Progress
 
-    /// For how long no byte has arrived, in ns. It is 0 while this side does not read, and for a
-    /// peer that sends no probes.
+    /// For how long no byte has arrived, in ns. It is 0 while this side does not read.
     package var silenceNs: UInt64 {
-        guard version >= ProtocolVersion.progress, !isReadingPaused, let eventLoop else { return 0 }
+        guard !isReadingPaused, let eventLoop else { return 0 }
         return UInt64(max(0, (eventLoop.now - heard).nanoseconds))
     }
 
@@ -237,7 +236,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     ///
     /// - Parameter padding: for a dialed connection. An accepted one follows the dialer's choice.
     package func probe(padding: Int) {
-        guard version >= ProtocolVersion.progress, blocked == nil else { return }
+        guard blocked == nil else { return }
         let bytes = isDialed ? padding : probePadding
         append { BusCodec.encodeProbe(padding: bytes, into: &$0) }
         // The ping would soon need a write of its own.
@@ -458,6 +457,11 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
             end(.damaged)
             return false
         }
+        if node.isProbe {
+            peer = hello
+            end(.stopped)
+            return false
+        }
         // The other side hears who this is whatever comes of it: both know the reason then.
         if isDialed { writeHello() }
         if let refusal = node.check(hello) {
@@ -497,7 +501,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     }
 
     private func finishHandshake() {
-        if purpose == .work, version >= ProtocolVersion.progress {
+        if purpose == .work {
             state = .awaitsTrial
             if isDialed { writeZeros(BusHandshake.trialBytes) }
         } else {

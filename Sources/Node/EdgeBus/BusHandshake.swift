@@ -15,9 +15,9 @@ import EdgeMemory
 /// the number of the record as the nonce. So both prove that they know a key of the ring, now;
 /// nothing that was sent once is genuine on another connection, at another place, or back.
 ///
-/// From protocol 17 on, a data link then shows that it carries full-size packets both ways. The
+/// A data link then shows that it carries full-size packets both ways. The
 /// dialer sends a record of `trialBytes` zeros, the listener replies with another, and the dialer
-/// confirms with a short one. As without the trial, the dialer's end is up before the listener's.
+/// confirms with a short one. So the dialer's end is up before the listener's.
 ///
 /// The opening's proof is there to tell strangers from replays, and to answer no stranger.
 enum BusHandshake {

@@ -26,7 +26,7 @@ public struct BusHello: Hashable, Sendable {
     public init(
         name: Text64, boot: BootID, cluster: Text64, shards: UInt32,
         versions: ProtocolRange = ProtocolRange(
-            oldest: ProtocolVersion.oldest, newest: ProtocolVersion.newest),
+            oldest: ProtocolVersion.oldestPeer, newest: ProtocolVersion.newest),
         owners: UInt64 = 0
     ) {
         precondition(!name.isEmpty && !cluster.isEmpty)
@@ -106,7 +106,7 @@ public struct BusHello: Hashable, Sendable {
             return nil
         }
         self.purpose = purpose
-        // The hello of an earlier release ends here.
+        // The hello of an earlier release may end here. It is read so that status can name the node.
         offset += 1
         guard offset == bytes.count || offset + 2 <= bytes.count else { return nil }
         let told: UInt16 = offset < bytes.count ? integer(offset) : 0

@@ -56,6 +56,8 @@ public struct BusCounters: Sendable, Hashable {
 public final class BusNode: Sendable {
     public let hello: BusHello
     public let limits: BusConnectionLimits
+    /// True if connections end after the listener's hello; see `BusProbe`.
+    let isProbe: Bool
     private let ring: Mutex<ClusterKeys>
     private let counted = Mutex(BusCounters())
     private let agreed = Mutex<UInt16?>(nil)
@@ -101,9 +103,14 @@ public final class BusNode: Sendable {
 
     private let beginning = Atomic<Int>(0)
 
-    public init(
+    public convenience init(
         _ hello: BusHello, keys: ClusterKeys, limits: BusConnectionLimits = BusConnectionLimits()
     ) {
+        self.init(hello, keys: keys, limits: limits, isProbe: false)
+    }
+
+    init(_ hello: BusHello, keys: ClusterKeys, limits: BusConnectionLimits, isProbe: Bool) {
+        self.isProbe = isProbe
         self.hello = hello
         self.limits = limits
         ring = Mutex(keys)

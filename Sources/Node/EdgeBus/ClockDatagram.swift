@@ -2,7 +2,7 @@ import EdgeTypes
 import NIOCore
 
 /// A query for a peer's raw wall clock, or its reply. It travels sealed like gossip, on gossip's
-/// port, from cluster protocol 17 on.
+/// port.
 ///
 ///     0 kind   1 the asker's monotonic clock (u64)   9 wall clock (i64)   17 the sender's name
 ///

@@ -370,10 +370,7 @@ public final class GossipSocket: @unchecked Sendable {
         let interval = TimeAmount.milliseconds(NodeClock.queryIntervalMs)
         clockTimer = GridTimer(on: eventLoop, every: interval) { [weak self] in
             guard let self else { return }
-            let able = members.filter {
-                ($0.state == .alive || $0.state == .suspect)
-                    && $0.record.versions.newest >= ProtocolVersion.clocks
-            }
+            let able = members.filter { $0.state == .alive || $0.state == .suspect }
             for peer in clocks.choose(able, name: { "\($0.record.name)" }) {
                 guard let address = SocketAddress(peer.record.address) else { continue }
                 send([clocks.query()], to: address)

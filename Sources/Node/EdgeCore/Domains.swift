@@ -4,7 +4,6 @@ import Locks
 import Pools
 import RateLimits
 import Rooms
-import Strictness
 import Timers
 import Wallets
 
@@ -12,19 +11,19 @@ extension Domain {
     /// The list of machines. The listeners, the admin API, the command line and the manual's
     /// reference take their commands from it.
     public static func all(
-        rules: Rules = .newest, timeZones: any TimeZoneRules = OnlyUTC(), hasStore: Bool = false,
+        timeZones: any TimeZoneRules = OnlyUTC(), hasStore: Bool = false,
         wallets: WalletSettings = WalletSettings()
     ) -> [Domain] {
         [
             .locks,
-            .timers(zones: timeZones, rules: rules),
+            .timers(zones: timeZones),
             .rateLimits,
             .access,
             .winners,
             .draws,
             .rooms,
             .inboxes(hasStore: hasStore),
-            .wallets(wallets, rules: rules, hasStore: hasStore),
+            .wallets(wallets, hasStore: hasStore),
         ]
     }
 }

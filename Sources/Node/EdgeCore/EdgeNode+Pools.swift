@@ -35,9 +35,6 @@ extension EdgeNode {
         pools.shard(of: user, in: pool, region: region)
     }
 
-    /// True while a core that does not know a rain must ask its home shard whether it exists.
-    public var keepsSmallRainsAtHome: Bool { pools.keepsSmallRainsAtHome }
-
     /// True if this core would by itself tell a user of a slice elsewhere that it is sold out.
     public func refusesAtDoor(_ user: UserID, _ pool: PoolKey, slice: UInt32, now: Instant) -> Bool
     {

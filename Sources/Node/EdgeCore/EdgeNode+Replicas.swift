@@ -87,8 +87,6 @@ extension EdgeNode {
             run(shard, now: now, into: &effects) { $0.stored(upTo: sequence, into: &$1) }
         case .invite(let shard, let learner):
             guard let local = log.local(shard), !isFenced(shard) else { return }
-            let vouches = log.spoken >= ProtocolVersion.keptLogs
-            replicas?.shards[local].vouchesForLogs = vouches
             run(local, now: now, into: &effects) { $0.invite(learner, into: &$1) }
             if replicas?.shards[local].awaitsStore(toAdmit: learner) == true {
                 effects.replicas.append(.awaitsStore(shard, learner))

@@ -74,7 +74,7 @@ extension EdgeNode {
         pools.startServing(local, lost, &log, into: &effects)
         // Not earlier: after a loss, the pools' first entry leaves out the lost sequences.
         setTimeBack(local, into: &effects)
-        if log.shards[local].mayBeOlderCopy, log.spoken >= ProtocolVersion.olderCopies {
+        if log.shards[local].mayBeOlderCopy {
             // After a greater loss, the pools have skipped the numbers already.
             if lost == .memory { pools.skipOrderNumbers(local, &log, into: &effects) }
             domains.expectLoss(local, isReported: false, log)

@@ -41,12 +41,9 @@ extension EdgeNode {
     /// Complexity: O(pools and slices of the shard). `continueSnapshot` copies the rest.
     public mutating func beginSnapshot(of shard: ShardID) -> ShardSnapshot {
         let sections = domains.beginSnapshot(placement.localIndex(of: shard), log)
-        let oldest =
-            sections.isEmpty
-            ? SnapshotVersion.plain : domains.snapshotVersion(placement.localIndex(of: shard))
         return ShardSnapshot(
             header: standing(of: shard), shards: placement.shards, domains: sections,
-            pools: pools.beginSnapshot(of: shard, oldest: oldest, log))
+            pools: pools.beginSnapshot(of: shard, log))
     }
 
     /// Copies about `bytes` more of a snapshot. Entries applied since it began are not in it.

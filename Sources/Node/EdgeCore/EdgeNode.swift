@@ -63,10 +63,7 @@ public struct EdgeNode: ~Copyable {
         log.lacksOnlyMemory = batch.lacksOnlyMemory
         (log.laneEnd, log.laneSynced) = (batch.laneEnd, batch.laneSynced)
         pools.beginStep(log)
-        if let version = batch.spoken {
-            log.spoken = version
-            pools.noteProtocol(&log, into: &effects)
-        }
+        if let version = batch.spoken { log.spoken = version }
         if let regions = batch.regions { log.regions = regions }
         if let layout = batch.layout { log.layout = layout }
         if let streams = batch.stalledStreams { noteStalled(streams) }

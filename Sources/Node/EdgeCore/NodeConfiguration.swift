@@ -1,7 +1,6 @@
 import EdgeMachine
 public import EdgeTypes
 import Pools
-import Strictness
 public import Timers
 
 /// What a core is told when it is made.
@@ -29,12 +28,14 @@ public struct NodeConfiguration: Sendable {
     public var livePools = Limits.pools
     /// Archived orders of a shard with late payments and refunds that are told apart.
     public var touchedOrders = Limits.touchedOrders
+    /// The cluster's protocol when this node's logs were written; 0 if it was not recorded.
+    public var rememberedProtocol = ProtocolVersion.newest
+    /// How long after an outage the orders expire that fell due during it. Simulations shorten it.
+    public var outageGraceMs: Int64 = 30_000
     /// Random bits from which a shard's first order number is drawn.
     public var orderSalt: UInt64 = 0
     /// Random bits from which a new group's key for text users is drawn.
     public var groupSecret = Bits256.zero
-    /// The rules of the pools. The other machines get theirs through `domains`.
-    public var rules = Rules.newest
     /// True if small pools take the layout too, as those of a simulation must.
     public var takesLayoutAtAnySize = false
     /// Logs that an operator's command has done less than it asked for. It must not block.
@@ -76,9 +77,10 @@ public struct NodeConfiguration: Sendable {
         settings.takesLayoutAtAnySize = takesLayoutAtAnySize
         settings.warn = warn
         settings.touchedOrders = touchedOrders
+        settings.rememberedProtocol = rememberedProtocol
+        settings.outageGraceMs = outageGraceMs
         settings.orderSalt = orderSalt
         settings.groupSecret = groupSecret
-        settings.rules = rules
         settings.zoneOffsetSeconds = { [timeZones] in timeZones.offsetSeconds(in: $0, atMs: $1) }
         settings.compactedRecords = compactedRecords
         return settings

@@ -20,15 +20,13 @@ public struct ShardSnapshot: ~Copyable, Sendable {
 
     init(header: EntryHeader, shards: Int, domains: DomainSnapshot, pools: consuming PoolSnapshot) {
         var head = ByteSink(capacity: 32)
-        head.append(integer: pools.version)
+        head.append(integer: SnapshotVersion.newest)
         head.append(integer: UInt32(shards))
         head.append(integer: header.epoch)
         head.append(integer: header.sequence)
         head.append(integer: header.timeMs)
-        // A later format than `SnapshotVersion.domains` has the count of sections even if it is 0.
-        if domains.isEmpty, pools.version > SnapshotVersion.domains {
-            head.append(integer: UInt8(0))
-        }
+        // Without a section, `DomainSnapshot` does not write their count.
+        if domains.isEmpty { head.append(integer: UInt8(0)) }
         self.header = header
         totalBytes = head.count + domains.totalBytes + pools.totalBytes
         content = ByteSink(capacity: totalBytes)

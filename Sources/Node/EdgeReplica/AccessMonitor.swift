@@ -27,7 +27,6 @@ package struct AccessMonitor: Sendable {
     package private(set) var standing: AccessStanding
     /// When the copy was last known to have all changes.
     package private(set) var readMs: Int64
-    private let newestProtocol: UInt16
     private var follower = AccessFollower()
     private var askedMs: Int64?
     private var heardMs: Int64
@@ -38,32 +37,20 @@ package struct AccessMonitor: Sendable {
     /// - Parameters:
     ///   - saved: the copy from the disk, if there is one.
     ///   - verifiesTokens: false for a node without a key, which has no tokens to revoke.
-    package init(saved: AccessList?, verifiesTokens: Bool, newestProtocol: UInt16, nowMs: Int64) {
+    package init(saved: AccessList?, verifiesTokens: Bool, nowMs: Int64) {
         let isNeeded = verifiesTokens || saved?.isEmpty == false
         standing = !isNeeded ? .current : saved == nil ? .missing : .saved
-        self.newestProtocol = newestProtocol
         (readMs, heardMs) = (nowMs, nowMs)
     }
 
-    /// - Parameter spoken: the core's protocol. The oldest one proves nothing, because a core speaks
-    ///   it while the cluster's is unknown.
     /// - Parameter hearsNews: true if another node announces changes, for which the caller sets `hasNews`.
-    package mutating func tick(
-        nowMs: Int64, spoken: UInt16, isListEmpty: Bool, hearsNews: Bool = false
-    ) -> Turn {
+    package mutating func tick(nowMs: Int64, hearsNews: Bool = false) -> Turn {
         let isEager = standing != .current && !hasWarned
         var turn = Turn(pauseMs: isEager ? Self.eagerPollMs : AccessFollower.pollMs)
-        let first = ProtocolVersion.liveShop
-        let isOlder = spoken > ProtocolVersion.oldest && spoken < first && isListEmpty
-        if newestProtocol < first || isOlder {
-            // The cluster is too old to have a list.
-            (heardMs, readMs, standing) = (nowMs, nowMs, .current)
-        } else if spoken >= first {
-            let isQuiet = hearsNews && !hasNews && !isBehind && nowMs - readMs < Self.quietPollMs
-            if !isQuiet, askedMs.map({ nowMs - $0 >= Self.timeoutPolls * turn.pauseMs }) ?? true {
-                askedMs = nil
-                turn.query = nextQuery(nowMs: nowMs)
-            }
+        let isQuiet = hearsNews && !hasNews && !isBehind && nowMs - readMs < Self.quietPollMs
+        if !isQuiet, askedMs.map({ nowMs - $0 >= Self.timeoutPolls * turn.pauseMs }) ?? true {
+            askedMs = nil
+            turn.query = nextQuery(nowMs: nowMs)
         }
         if !hasWarned, nowMs - heardMs >= Self.warningMs { (hasWarned, turn.warns) = (true, true) }
         return turn

@@ -6,8 +6,6 @@ package enum ReplicaEvent: Sendable {
     case ready
     /// The process must end at once.
     case mustEnd(Reason)
-    /// The node leads no shard until it learns the cluster's protocol. It comes once.
-    case awaitsProtocol
     case diskStalled(Bool)
     /// See `Exhaustion`.
     case exhausted

@@ -38,11 +38,10 @@ extension ReplicaNode {
         return agent.isOutnumbered(by: running, nowNs: nowNs) ? [.outnumbered] : []
     }
 
-    /// The input of `PaceWatch`; nil until all nodes can replace a slow node's copies.
+    /// The input of `PaceWatch`.
     ///
     /// - Parameter syncs: those of all journals of this process.
-    package func paceReading(syncs: LatencyHistogram) -> PaceWatch.Reading? {
-        guard spoken ?? 0 >= ProtocolVersion.slowNodes else { return nil }
+    package func paceReading(syncs: LatencyHistogram) -> PaceWatch.Reading {
         var reading = PaceWatch.Reading()
         (reading.syncs, reading.syncsNs) = (syncs.count, syncs.sumNs)
         (reading.lapses, reading.partners) = (agent.lapses, agent.partners)

@@ -7,9 +7,6 @@ struct ArbiterSession {
     /// False until the agent has had the arbiter's first reply.
     var hasBegun = false
     var isSilent = false
-    /// When the agent may poll again, after a reply that was kept from it.
-    var pollAgainNs: UInt64?
-    var hasReportedWait = false
     var readyNs: UInt64?
     /// The facts as the arbiter gave them last; nil before its first reply.
     var recorded: ClusterFacts?
@@ -25,7 +22,6 @@ struct ArbiterSession {
 
 /// The node's calls of the arbiter.
 extension ReplicaNode {
-    private static let protocolPollNs: UInt64 = 250_000_000
     private static let recordPauseNs: UInt64 = 1_000_000_000
     private static let raisePauseNs: UInt64 = 10_000_000_000
     /// By then the agent has said which shards wait, and that keeps the node from being ready.
@@ -60,10 +56,6 @@ extension ReplicaNode {
     }
 
     func tickArbiter() {
-        if let dueNs = arbiter.pollAgainNs, spoken != nil || nowNs >= dueNs {
-            arbiter.pollAgainNs = nil
-            run { $0.read(nil, revision: 0, nowNs: $1, into: &$2) }
-        }
         if let dueNs = arbiter.readyNs, nowNs >= dueNs {
             arbiter.readyNs = nil
             if !departure.isStopping { host.report(.ready) }
@@ -151,7 +143,10 @@ extension ReplicaNode {
         if !arbiter.hasBegun {
             agreeOnProtocol()
             // An arbiter without rows belongs to a new cluster, whose founders decide its protocol.
-            guard spoken != nil || rows.isEmpty else { return awaitProtocol() }
+            if spoken == nil, !rows.isEmpty {
+                host.withVersions { $0.adopt(recorded: ProtocolVersion.oldestPeer) }
+                agreeOnProtocol()
+            }
             do { try begin(rows) } catch { return end(error) }
         }
         let isBehind = rows.contains { row in
@@ -160,15 +155,6 @@ extension ReplicaNode {
         if isBehind { raiseRows() }
         run { $0.read(rows, revision: news.revision, nowNs: $1, into: &$2) }
         recordFacts()
-    }
-
-    /// The agent gets no configuration, so it opens no shard and the cores route nothing.
-    private func awaitProtocol() {
-        precondition(arbiter.pollAgainNs == nil, "the agent polls once at a time")
-        arbiter.pollAgainNs = nowNs + Self.protocolPollNs
-        guard !arbiter.hasReportedWait else { return }
-        arbiter.hasReportedWait = true
-        host.report(.awaitsProtocol)
     }
 
     private func begin(_ rows: [ShardConfiguration]) throws(ReplicaEvent.Reason) {
@@ -257,8 +243,8 @@ extension ReplicaNode {
     /// A node replaces the record only on its own evidence: it has heard an older node, or all nodes.
     /// It does so once for each protocol, so two nodes that disagree do not take turns.
     private func shouldRecord(_ spoken: UInt16, over recorded: UInt16?) -> Bool {
-        // Earlier releases have stored the oldest protocol for an unknown one.
-        guard let recorded else { return spoken > ProtocolVersion.oldest }
+        // No record means `oldestPeer`. Writing that guess could replace the founder's record.
+        guard let recorded else { return spoken > ProtocolVersion.oldestPeer }
         guard spoken != recorded, spoken != arbiter.recordedProtocol else { return false }
         return spoken < recorded || host.withVersions { $0.hasHeardAll }
     }

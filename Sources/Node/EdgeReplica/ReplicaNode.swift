@@ -174,9 +174,6 @@ package final class ReplicaNode {
         precondition(durable >= floor)
         precondition(agreed >= durable)
         (spoken, floor) = (agreed, durable)
-        agent.seeksCopies = agreed >= ProtocolVersion.formerCopies
-        agent.withdrawsProposals = agreed >= ProtocolVersion.withdrawnProposals
-        agent.reportsDiscards = agreed >= ProtocolVersion.progress
         host.remember(spoken: agreed, floor: floor)
         host.speak()
     }

@@ -61,7 +61,6 @@ extension NodeRunner {
     }
 
     private func succeeds(_ make: @escaping @Sendable (Cashier) -> CashierProcedure) async -> Bool {
-        guard await loops[0].speaks(ProtocolVersion.providerFacts) else { return false }
         let answer: CoreAnswer = await loops[0].coordinate { $0.runCashier(make, then: $1) }
         if case .error = answer { return false }
         return true

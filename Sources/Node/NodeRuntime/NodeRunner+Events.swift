@@ -2,6 +2,7 @@ import EdgeServer
 import EdgeStores
 import EdgeTypes
 import EventDelivery
+import EventQueues
 import EventRuntime
 import Logging
 import NodeBasics
@@ -18,24 +19,23 @@ extension NodeRunner {
         var settings = EventHub.Settings(shards: options.shards, cores: options.cores)
         settings.node = options.cluster?.own ?? 0
         settings.isReplicated = options.cluster?.replicas != nil
+        if !options.isStoreShared, let plan = options.cluster {
+            let own = plan.owners.indices.filter { Int(plan.owners[$0]) == plan.own }
+            settings.ownShards = Set(own.map { ShardID($0) })
+        }
         settings.written = options.extraEvents
         settings.ringBytes = options.eventMemoryBytes
         settings.deadLimit = options.sinks.deadLimit
         return EventFeed(
             store, service: EventService(settings, store: store, time: time, log: log),
-            isStoreShared: options.isStoreShared, deadLimit: options.sinks.deadLimit, time: time,
-            written: options.extraEvents, rules: options.rules)
+            time: time, written: options.extraEvents)
     }
 
     package var eventService: EventService? { eventFeed?.service }
 
     func startEvents() async {
-        let spoken = { @Sendable [weak shared, options] in shared?.spoken(options) ?? 0 }
         let own = options.cluster?.own ?? 0
         var node = EventService.Node()
-        node.isInMemory = { [options] in
-            options.isStoreShared && spoken() >= ProtocolVersion.eventsFromMemory
-        }
         node.installation = { [installation] in installation.agreed }
         node.peers = { [weak shared] in shared?.cluster?.runningPeers ?? [] }
         node.holders = { [weak shared] in shared?.cluster?.holders(of: $0) ?? [own] }
@@ -43,8 +43,21 @@ extension NodeRunner {
         node.capture = { [weak self] in for loop in self?.loops ?? [] { loop.capture($0) } }
         node.reconciler = reconciler
         eventService?.attach(node)
-        eventFeed?.attach(reconciler, spoken: spoken)
-        await sinks.start { spoken() >= ProtocolVersion.eventPartitions }
+        eventFeed?.attach(reconciler)
+        await sinks.start()
+    }
+
+    /// Call it after the sinks have stopped.
+    func stopEvents() async {
+        await eventService?.stop()
+        guard !options.isStoreShared, shared.spoken(options) == ProtocolVersion.oldestPeer,
+            let store = try? Self.storeURL(options)
+        else { return }
+        do { try await BackgroundThread.run { try StoredLeases.handBack(store) } } catch {
+            log.warning(
+                "the previous release could not deliver this node's events; start and stop the node before you go back",
+                metadata: ["error": "\(error)"])
+        }
     }
 
     /// True if a group or a sink has this name, and the nodes save its progress lazily.
@@ -58,8 +71,7 @@ extension NodeRunner {
     /// Tells the primaries that an operator has changed a queue's rows in the store, or that an erasure
     /// has changed texts there. They would otherwise notice within seconds.
     package func announceEventChange(of name: String? = nil) async {
-        guard let service = eventService, service.isInMemory else { return }
         let names: [QueueName] = name.map { [.group($0), .sink($0)] } ?? []
-        _ = await service.call { $0.announce(names, then: $1) }
+        _ = await eventService?.call { $0.announce(names, then: $1) }
     }
 }

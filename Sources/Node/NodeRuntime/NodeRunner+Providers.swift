@@ -5,16 +5,6 @@ import EdgeTypes
 import Logging
 import NodeBasics
 import Providers
-import Strictness
-
-extension NodeOptions {
-    /// Reads the text of `DOWNPOUR_PAYMENT_PROVIDERS` with the defaults of the node's strict level.
-    func paymentProviders(_ text: String, gates: AccountGates = AccountGates()) throws
-        -> PaymentProviders
-    {
-        try PaymentProviders(text, gates: gates, waitsByDefault: rules.has(.unfundedPayouts))
-    }
-}
 
 extension NodeRunner {
     static func providers(_ options: NodeOptions, log: Logger) throws -> PaymentProviders {
@@ -22,7 +12,7 @@ extension NodeRunner {
             log.warning(
                 "a payment provider rejects the merchant's account", metadata: ["detail": "\($0)"])
         }
-        return try options.payments.providers.map { try options.paymentProviders($0, gates: gates) }
+        return try options.payments.providers.map { try PaymentProviders($0, gates: gates) }
             ?? PaymentProviders(gates: gates)
     }
 

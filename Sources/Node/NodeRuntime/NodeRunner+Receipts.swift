@@ -8,10 +8,6 @@ import Providers
 import Wallets
 
 extension NodeRunner {
-    /// False until all nodes are upgraded.
-    package var hasCashier: Bool {
-        cluster.map { $0.view.spoken >= ProtocolVersion.liveShop } ?? true
-    }
 
     /// The providers through which the cashier can refund.
     package var cashierProviders: [String] { shared.providers.value.byName.keys.sorted() }

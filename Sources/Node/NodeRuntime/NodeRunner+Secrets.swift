@@ -26,7 +26,7 @@ extension NodeRunner {
             shared.respUsers.replace(with: try texts.flatMap { try RESPUser.parse($0) })
         case "DOWNPOUR_PAYMENT_PROVIDERS":
             shared.providers.replace(
-                with: try options.paymentProviders(
+                with: try PaymentProviders(
                     newest.payments.providers ?? "", gates: shared.providers.value.gates))
         case "DOWNPOUR_PAYMENT_SECRETS":
             let all = try valid.compactMap(\.paymentSecrets).map { try PaymentSecrets($0) }

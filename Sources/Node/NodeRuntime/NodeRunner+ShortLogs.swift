@@ -11,11 +11,11 @@ extension NodeRunner {
     func openShards(_ facts: LogFacts, wasClean: Bool) async throws {
         let opening = losses.update { $0.open(facts, wasClean: wasClean) }
         try await BackgroundThread.run { [losses] in try losses.save() }
-        // A single node must know its protocol before it records a loss.
-        let spoken = options.cluster == nil ? options.newestProtocol : nil
+        // The recovery already writes, so `--protocol` must hold from here on.
+        let spoken = shared.spoken(options)
         for loop in loops {
             try await loop.eventLoop.submit {
-                if let spoken { loop.batch.spoken = spoken }
+                loop.batch.spoken = spoken
                 for shard in opening.reported { loop.core.mayHaveLost(shard) }
                 for shard in opening.fenced { loop.core.fence(shard, into: &loop.effects) }
             }.get()

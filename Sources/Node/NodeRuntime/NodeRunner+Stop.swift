@@ -100,7 +100,7 @@ extension NodeRunner {
         await archive?.stop()
         await eventFeed?.stop()
         // Their progress goes to the shards' primaries, so it needs the links.
-        let sinksUseLinks = cluster != nil && eventService?.isInMemory == true
+        let sinksUseLinks = cluster != nil && options.isStoreShared
         if sinksUseLinks { await sinks.stop() }
         for loop in loops { loop.eventLoop.execute { loop.copyPacer.isHurried = true } }
         do {
@@ -144,7 +144,7 @@ extension NodeRunner {
             }
         }
         if !sinksUseLinks { await sinks.stop() }
-        await eventService?.stop()
+        await stopEvents()
         // What it does not get now, it reads from the store at the next start.
         if let follower, !follower.stop() { log.info("Redis lags behind the store at the stop") }
         try await group.shutdownGracefully()

@@ -35,17 +35,14 @@ extension NodeRunner {
     /// Call it once the node has joined its cluster.
     func startProofs() {
         guard let prover, let reconciler else { return }
-        let isOn = { @Sendable [weak shared, options] in
-            shared?.spoken(options) ?? 0 >= ProtocolVersion.provedStore
-        }
         guard let replicas = cluster?.replicas else {
             // Without an arbiter, nodes need not share a store, so each proves its own.
             let alone = StoreProver.Peers(
                 own: 0, turn: { (0, 1) }, shards: { [0: reconciler.status.watermarks.shards] },
                 send: { _, _ in })
-            return prover.start(alone, isOn: isOn, followAddress: { _ in nil })
+            return prover.start(alone, followAddress: { _ in nil })
         }
-        prover.start(replicas.proofPeers, isOn: isOn) { server in
+        prover.start(replicas.proofPeers) { server in
             replicas.parts.arbiter.followStore(to: server, allNodesRun: replicas.allNodesRun)
         }
     }

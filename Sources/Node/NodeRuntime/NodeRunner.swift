@@ -24,7 +24,6 @@ import RedisStore
 import Rooms
 import Sinks
 import StoreQueries
-import Strictness
 import Synchronization
 import Wallets
 
@@ -65,12 +64,12 @@ public final class NodeRunner: Sendable {
     package let installation: InstallationFile
     let timeKeeper: TimeKeeper
     package let log: Logger
-    package let passedCalls: PassedCalls
     /// Entries that the start replayed from the journal, beyond snapshots.
     package let replayedEntries: UInt64
 
     public init(_ options: NodeOptions, log: Logger) async throws {
         self.log = log
+        try await FirstStart.check(options)
         try RestoreFile.check(options)
         var configuration = JournalConfiguration()
         configuration.segmentBytes = Self.segmentBytes(options)
@@ -89,9 +88,6 @@ public final class NodeRunner: Sendable {
         if let plan = options.cluster { try await NameCheck.run(options, at: plan.nodes[plan.own]) }
         var parts = try await ReplicaParts(options, directory, log)
         var options = options
-        let passedCalls = PassedCalls(log: log)
-        self.passedCalls = passedCalls
-        options.rules.report = { passedCalls.report($0, $1) }
         if let parts { options.cluster = parts.cluster }
         try options.raiseProtocol(to: max(directory.protocolFloor, parts?.protocolFloor ?? 0), log)
         self.options = options
@@ -105,6 +101,7 @@ public final class NodeRunner: Sendable {
         let boot = try directory.beginBoot()
         let isAlone = parts == nil && cluster?.nodes.count ?? 1 == 1
         try directory.remember(floor: isAlone ? options.newestProtocol : parts?.protocolFloor ?? 0)
+        FirstStart.finish(directory, log)
         try parts?.begin(directory)
         replicas = parts
         let timeKeeper = TimeKeeper(options, directory, time, log)
@@ -113,8 +110,7 @@ public final class NodeRunner: Sendable {
         try await timeKeeper.begin(options, newestLogMs: newestLogMs)
         let installation = InstallationFile(
             directory, path: options.dataDirectory,
-            isFounding: options.rules.has(.ownSource)
-                && checked.facts.ends.allSatisfy { $0.sequence == 0 },
+            isFounding: checked.facts.ends.allSatisfy { $0.sequence == 0 },
             nowMs: time.now().wallMs, log)
         self.installation = installation
         history = try Self.storeURL(options).map { store in
@@ -191,11 +187,8 @@ public final class NodeRunner: Sendable {
         self.follower = follower
         reconciler = try Self.reconciler(
             options, directory, writers, loops, parts?.shipping, losses, time, log,
-            source: parts?.storeSource, packsLog: { [shared, options] in shared.packsLog(options) },
-            prepare: { [shared, options] store in
-                try installation.agree(with: store)
-                store.keysWins = { shared.spoken(options) >= ProtocolVersion.ownBooks }
-            },
+            source: parts?.storeSource,
+            prepare: { try installation.agree(with: $0) },
             follow: { [voter = parts?.voter] in
                 voter?.noteStore()
                 traces?.didStore($0.ranges)
@@ -208,7 +201,7 @@ public final class NodeRunner: Sendable {
             options.sinks, store: Self.storeURL(options), service: eventFeed?.service, reconciler,
             node: options.name,
             isInCluster: options.cluster != nil, time: time, startedMs: settings.profile.startedMs,
-            rules: options.rules, log: log)
+            log: log)
         let wake = reconciler.map { reconciler in { @Sendable in reconciler.wake() } }
         for core in 0..<options.cores { relays[core].connect(loops[core], wake: wake) }
         snapshotted = SavedSnapshots(try directory.snapshots.coveredSequences(keeping: 1))
@@ -285,7 +278,7 @@ public final class NodeRunner: Sendable {
         var settings = ServerShared.Settings(profile: profile)
         settings.limits = options.limits
         settings.rooms = options.rooms
-        (settings.rules, settings.rooms.rules) = (options.rules, options.rules)
+        settings.strictRevocations = options.strictRevocations
         if let endpoint = options.chatReview, let policy = options.rooms.review {
             settings.reviewer = try ChatReviewer(endpoint, timeoutMs: policy.timeoutMs)
         }
@@ -308,7 +301,7 @@ public final class NodeRunner: Sendable {
     private static func reconciler(
         _ options: NodeOptions, _ directory: JournalDirectory, _ writers: [LoopWriter],
         _ loops: [NodeLoop], _ shipping: ShippingTable?, _ losses: LossBook, _ time: NodeTime,
-        _ log: Logger, source: StoreFence.Writer?, packsLog: @escaping @Sendable () -> Bool,
+        _ log: Logger, source: StoreFence.Writer?,
         prepare: @escaping @Sendable (SQLStore) throws -> Void,
         follow: @escaping @Sendable (StoreChanges) -> Void
     ) throws -> Reconciler? {
@@ -327,7 +320,7 @@ public final class NodeRunner: Sendable {
             },
             openStore: {
                 let opened = try store.open(extraEvents: options.extraEvents)
-                (opened.packsLog, opened.source) = (packsLog, source)
+                opened.source = source
                 opened.leadConnections()
                 try prepare(opened)
                 try opened.noteEvents(of: options.name)
@@ -404,7 +397,7 @@ public final class NodeRunner: Sendable {
         let service = try await ClusterService.start(
             plan, keys: keys, boot: replicas?.start.me.boot ?? .random(in: 1 ... .max),
             bind: options.bus, seeds: options.join, shards: options.shards, group: group,
-            loops: loops, writers: writers, toleratesLag: !options.rules.has(.slowNodes),
+            loops: loops, writers: writers, toleratesLag: !options.sidelinesSlowNodes,
             view: view,
             replicas: replicas.map { parts in
                 ReplicaService(

@@ -32,9 +32,7 @@ public enum NodeService {
                 "this development build is not for production; topology/install makes one that is")
         #endif
         for note in options.tokenNotes() { log.info("\(note)") }
-        for warning in options.unknownVariables + options.secretWarnings()
-            + options.strictWarnings() + options.unwrittenSinkEvents
-        {
+        for warning in options.unknownVariables + options.secretWarnings() {
             log.warning("\(warning)")
         }
         try await OwnHosts.waitUntilResolved(options, log)
@@ -78,7 +76,6 @@ public enum NodeService {
             ])
         let secrets = SecretReloader(runner)
         let limits = Task { await runner.limits.run(runner) }
-        let schema = Task { await runner.publishSchema() }
         let cashier = Task { await runner.tendCashier() }
         for await signal in signals {
             guard signal == .sighup else { break }
@@ -87,7 +84,6 @@ public enum NodeService {
             await runner.reloadBannedWords()
         }
         limits.cancel()
-        schema.cancel()
         cashier.cancel()
         log.info("draining", metadata: ["milliseconds": "\(options.drainMs)"])
         await runner.drain(ms: options.drainMs)

@@ -1,7 +1,6 @@
 import ArgumentParser
 import CLIShared
 import Foundation
-import Strictness
 
 /// Generates the tables of the manual's page of settings.
 package struct ManualSettings: ParsableCommand {
@@ -51,13 +50,10 @@ package struct ManualSettings: ParsableCommand {
     private static func row(_ setting: Setting) -> String {
         let (flag, variable) = ("`--\(setting.name)`", "`\(setting.variable)`")
         let meaning = setting.meaning + (setting.isShared ? " †" : "")
-        let rule = StrictRule.all(in: .node).map(\.entry).first { $0.setting == setting.name }
-        let preset =
-            rule.map { "; \($0.number?.description ?? "on") at level `\($0.level.rawValue)`" } ?? ""
         let cells: [String] =
             switch setting.kind {
-            case .value(_, let standard): [flag, variable, standard + preset, meaning]
-            case .toggle: [flag, variable, "off" + preset, meaning]
+            case .value(_, let standard): [flag, variable, standard, meaning]
+            case .toggle: [flag, variable, setting.isOnByDefault ? "on" : "off", meaning]
             case .secret(let purpose): [variable, purpose, setting.meaning]
             }
         return "|" + cells.map { $0.isEmpty ? " |" : " \($0) |" }.joined()

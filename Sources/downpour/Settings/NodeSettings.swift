@@ -19,7 +19,7 @@ package struct SettingError: Error, CustomStringConvertible {
     package let description: String
 }
 
-/// A node's settings by name, from flags, environment, file and strict level, in this order of precedence.
+/// A node's settings by name, from flags, environment and file, in this order of precedence.
 package struct NodeSettings: Sendable {
     /// The keys of the configuration file: the flags of the settings table, without the dashes.
     static let names = Set(Setting.all.filter { !$0.isSecret }.map(\.name)).subtracting(["config"])
@@ -57,11 +57,6 @@ package struct NodeSettings: Sendable {
             }
         }
         for (name, text) in flags { values[name] = (text, "--" + name) }
-        if let level = values["strict"] {
-            for (name, text) in Self.presets(ofLevel: level.text) where values[name] == nil {
-                values[name] = (text, level.origin)
-            }
-        }
     }
 
     private mutating func read(_ path: String) throws {
@@ -128,7 +123,6 @@ package struct NodeSettings: Sendable {
         takeStandardVariables(&options.telemetry)
         for setting in Setting.all where setting.isLate { try apply(setting, to: &options) }
         deriveDefaults(&options)
-        try takeStrictness(&options)
         return options
     }
 

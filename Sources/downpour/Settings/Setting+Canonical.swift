@@ -1,16 +1,14 @@
 import EdgeTypes
 import Foundation
 import Quantities
-import Strictness
 
 extension Setting {
     /// The value in one spelling, so that `60s` equals `1m`, and a default equals its own value.
     ///
     /// - Parameter given: a text that the node has accepted, or nil if the setting is absent.
     func canonical(_ given: String?) -> String {
-        if name == "strict" { return (given.flatMap { StrictLevel($0) } ?? .off).rawValue }
         guard case .value(let placeholder, let standard) = kind else {
-            return "\(given.flatMap { try? Parse.flag($0) } ?? false)"
+            return "\(given.flatMap { try? Parse.flag($0) } ?? isOnByDefault)"
         }
         // Some defaults are described in words.
         guard given != nil || !standard.contains(" ") else { return "the default" }

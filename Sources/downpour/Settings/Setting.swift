@@ -43,6 +43,8 @@ package struct Setting: Sendable {
     /// True if results depend on the node that a call reaches, unless all nodes have the same value.
     private(set) var isShared = false
     private(set) var isLate = false
+    /// True for a toggle that only `false` in a variable or file turns off.
+    private(set) var isOnByDefault = false
     private(set) var need: Need?
 
     /// Marks a setting that must be equal on all nodes. Nodes report it, and status compares it.
@@ -57,6 +59,12 @@ package struct Setting: Sendable {
     var late: Setting {
         var setting = self
         setting.isLate = true
+        return setting
+    }
+
+    var onByDefault: Setting {
+        var setting = self
+        setting.isOnByDefault = true
         return setting
     }
 
@@ -111,6 +119,7 @@ package struct Setting: Sendable {
         if case .value(_, let standard) = kind, !standard.isEmpty {
             text += " (default: \(standard))"
         }
+        if isOnByDefault { text += " (default: on; \(variable)=false turns it off)" }
         // Every start builds the help, and few texts have a link.
         if text.utf8.contains(UInt8(ascii: "]")) {
             text = text.replacingOccurrences(

@@ -15,7 +15,7 @@ import Wallets
 
 // Every setting of `downpour node`. A row makes the flag, its help, the variable, the key of the
 // configuration file and the manual's row. Its closure reads the text `$1` into the `NodeOptions`
-// `$0`. The settings of strict rules are read by `takeStrictness`. After a change, run
+// `$0`. After a change, run
 // `downpour manual-settings --update Sources/Manual/reference/Settings.md`.
 
 package enum GeneralSection: SettingSection {
@@ -48,13 +48,6 @@ package enum GeneralSection: SettingSection {
             "durability", "durability", default: "`journal`",
             "The [durability](../concepts/Durability.md) of pools that do not name one."
         ) { $0.durability = try Parse.durability($1) }.shared,
-        .toggle(
-            "strict",
-            """
-            The level of the [strict rules](StrictRules.md), `0.8` for a new deployment. The flag \
-            means the level `true`.
-            """
-        ).shared,
         .value(
             "drain", "duration", default: "`10s`",
             "How long the node keeps serving after SIGTERM, up to `1h`."
@@ -257,7 +250,7 @@ package enum TokenSection: SettingSection {
             Stop all spending by viewers while the node cannot read \
             [revocations](../guides/Access.md#how-nodes-learn-of-them).
             """
-        ).shared,
+        ) { $0.strictRevocations = try Parse.flag($1) }.onByDefault.shared,
     ]
 }
 
@@ -283,8 +276,8 @@ package enum ClusterSection: SettingSection {
         .value(
             "protocol", "version", default: "the newest",
             """
-            The highest cluster protocol to use during an [upgrade](../operating/Upgrading.md#the-way-back). \
-            It cannot undo a finished one.
+            The highest cluster protocol to use during an [upgrade](../operating/Upgrading.md#the-way-back), \
+            25 or 26. It cannot undo a finished one.
             """
         ) {
             $0.newestProtocol = try UInt16(
@@ -304,14 +297,14 @@ package enum ClusterSection: SettingSection {
             [switchover](../operating/Database.md#switchovers) of the database, \
             once all nodes agree.
             """
-        ).shared,
+        ) { $0.acceptsSwitchover = try Parse.flag($1) }.onByDefault.shared,
         .toggle(
             "sideline-slow-nodes",
             """
             Move the shards off a [slow or unsteady](../operating/Cluster.md#a-node-is-slow-or-unsteady) \
             node, and call it unfit.
             """
-        ).shared,
+        ) { $0.sidelinesSlowNodes = try Parse.flag($1) }.onByDefault.shared,
     ]
 }
 
@@ -432,10 +425,6 @@ package enum ViewerSection: SettingSection {
             "room-call-rate", "rate", default: "`10:20`",
             "Other calls of one user on each event loop. Likes and refreshes each count apart."
         ) { $0.rooms.callRate = try Parse.rate($1) }.shared,
-        .toggle(
-            "strict-rooms",
-            "Reject blank messages, and [clean](../guides/Community.md#moderation) the others."
-        ).shared,
         .value(
             "room-compression", "mode", default: "`deflate`",
             "`deflate` [compresses](../guides/Phones.md#compression) for clients that ask; `off` does not."
@@ -458,8 +447,8 @@ package enum ViewerSection: SettingSection {
             "Chat messages of one room that reach everyone. Only their senders see the rest."
         ) { $0.rooms.sampleRate = try Parse.rate($1) }.shared,
         .value(
-            "room-viewer-bytes", "bytes", default: "`off`",
-            "The bytes that a room [may send each viewer](../concepts/Overload.md#a-rooms-budget-of-bytes) in a second, from 512. Chat is sampled to fit."
+            "room-viewer-bytes", "bytes", default: "`2800`",
+            "The bytes that a room [may send each viewer](../concepts/Overload.md#a-rooms-budget-of-bytes) in a second, from 512, or `off`. Chat is sampled to fit."
         ) {
             $0.rooms.viewerBytesPerSecond =
                 $1 == "off" ? nil : try Parse.bytes($1, 512...(64 << 20))
@@ -508,7 +497,7 @@ package enum JournalSection: SettingSection {
             "When a closed SKU's orders leave memory, or `off`."
         ) { $0.archiveOrdersAfterMs = $1 == "off" ? .max : try Parse.durationMs($1) },
         .value(
-            "open-red-packets", "n", default: "`off`",
+            "open-red-packets", "n", default: "`100`",
             "The most red packets of one user that are not sold out, on one event loop, or `off`."
         ) { $0.openRedPackets = $1 == "off" ? nil : try Parse.integer($1, 1...Limits.pools) }
         .shared,
@@ -537,10 +526,6 @@ package enum JournalSection: SettingSection {
             "How long the store keeps a one-time timer after it has fired, or `off`."
         ) { $0.retention.timersMs = try Parse.retentionMs($1) }.shared,
         .toggle(
-            "strict-payments",
-            "Ignore a signed callback whose `status` is neither a known success nor a failure."
-        ).shared,
-        .toggle(
             "book-order-payments",
             "Put the money of signed callbacks for orders into the wallet `platform:orders`."
         ) { $0.payments.booksOrders = try Parse.flag($1) }.shared,
@@ -561,12 +546,6 @@ package enum JournalSection: SettingSection {
             "largest-transfer", "fen", default: "none",
             "The most that one transfer, hold or payout may move, in fen or as `¥50,000`."
         ) { if $1 != "none" { $0.wallets.largestTransferFen = try Parse.fen($1) } }.shared,
-        .toggle("strict-wallets", "Reject an order that is paid into its buyer's own wallet.")
-            .shared,
-        .toggle(
-            "strict-cron",
-            "Reject a new timer whose weekday is a number that Spring and Quartz read differently."
-        ).shared,
     ]
 }
 

@@ -1,4 +1,4 @@
-/// A node's report to its peers about its disk and its leases (`ProtocolVersion.slowNodes`).
+/// A node's report to its peers about its disk and its leases.
 public struct PaceReport: Hashable, Sendable {
     /// The duration of its recent syncs. All fast disks report one value, so that reports seldom
     /// change.

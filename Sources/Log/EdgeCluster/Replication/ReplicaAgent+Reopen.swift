@@ -189,7 +189,7 @@ extension ReplicaAgent {
                         .holding(
                             epoch: row.epoch, logEpoch: orphan.mine.logEpoch,
                             last: orphan.mine.last, isComplete: orphan.mine.isComplete,
-                            hasDiscarded: orphan.mine.hasDiscarded && reportsDiscards), to: life))
+                            hasDiscarded: orphan.mine.hasDiscarded), to: life))
                 let told = orphan.others.first { $0.node == life.node && $0.boot == life.boot }
                 guard let told else {
                     if !isEnough { hasAll = false }

@@ -15,7 +15,7 @@ extension ReplicaAgent {
 
     /// Called for each heartbeat of the peer.
     mutating func withdrawProposals(against place: Int, _ outputs: inout [AgentOutput]) {
-        guard withdrawsProposals, let pair = pairs[place], pair.isDropping || isTakingOver(pair)
+        guard let pair = pairs[place], pair.isDropping || isTakingOver(pair)
         else { return }
         withdrawalRounds += 1
         let withdrawal = pair.withdrawal ?? Withdrawal(round: withdrawalRounds)
@@ -40,7 +40,7 @@ extension ReplicaAgent {
     mutating func noteFailure(
         of change: ConfigurationChange, _ nowNs: UInt64, _ outputs: inout [AgentOutput]
     ) {
-        guard withdrawsProposals, change.expected.has(me), change.next.primary == me else { return }
+        guard change.expected.has(me), change.next.primary == me else { return }
         for member in change.expected.members where !change.next.has(member) && isCurrent(member) {
             pairs[Int(member.node)]?.isDropping = true
         }
@@ -51,7 +51,7 @@ extension ReplicaAgent {
 
     /// The learner that a change would admit, if it grants no lease. Its shard then waits for it.
     private func silentLearner(of change: ConfigurationChange, _ nowNs: UInt64) -> ReplicaID? {
-        guard withdrawsProposals, change.expected.primary == me else { return nil }
+        guard change.expected.primary == me else { return nil }
         return change.next.members.first { learner in
             !change.expected.has(learner)
                 && !(isCurrent(learner)

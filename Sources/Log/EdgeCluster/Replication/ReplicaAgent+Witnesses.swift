@@ -197,7 +197,7 @@ extension ReplicaAgent {
         _ row: ShardConfiguration, _ orphan: Orphan, _ nowNs: UInt64
     ) -> Stage {
         let isAlone = !orphan.isHeir && row.members.count == 1
-        let seeks = orphan.isAccepted && seeksCopies && (isAlone || orphan.doubt == .nodesForgotten)
+        let seeks = orphan.isAccepted && (isAlone || orphan.doubt == .nodesForgotten)
         return seeks ? .seeking(sinceNs: nowNs) : .cleared
     }
 

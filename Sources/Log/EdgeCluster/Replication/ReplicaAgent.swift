@@ -130,12 +130,6 @@ public struct ReplicaAgent: Sendable {
     /// The store is ahead of a log that this disk should hold in full, so the others may be short
     /// too.
     var isDirectoryOld = false
-    /// True once all nodes speak `ProtocolVersion.formerCopies`.
-    public var seeksCopies = false
-    /// True once all nodes speak `ProtocolVersion.progress`.
-    public var reportsDiscards = false
-    /// True once all nodes speak `ProtocolVersion.withdrawnProposals`.
-    public var withdrawsProposals = false
     var withdrawalRounds: UInt64 = 0
     /// Which nodes should lead no shard, and to which this one yields.
     public var links = LinkVerdict() {

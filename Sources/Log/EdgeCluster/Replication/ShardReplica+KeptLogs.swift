@@ -47,7 +47,7 @@ extension ShardReplica {
     /// The statement in a learner's handshake about the log of its node's earlier process; nil if
     /// none.
     func vouch(for follower: Follower) -> LogVouch? {
-        guard vouchesForLogs, !follower.isMember,
+        guard !follower.isMember,
             let prefix = prefixes.first(where: { $0.id.node == follower.id.node }),
             prefix.id.boot < follower.id.boot
         else { return nil }

@@ -94,8 +94,6 @@ public struct ShardReplica: Sendable {
     /// The decided configuration of a leadership transfer, held back until all entries are
     /// committed.
     var successor: ShardConfiguration?
-    /// True once all nodes speak `ProtocolVersion.keptLogs`.
-    public var vouchesForLogs = false
     /// At a primary: the logs that it can vouch for, one for each node, the oldest first.
     var prefixes: [Prefix] = []
     /// The log from before the start, while the core holds it and it is not in use.

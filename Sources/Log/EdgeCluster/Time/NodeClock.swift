@@ -168,7 +168,7 @@ public struct NodeClock: Sendable {
     }
 
     /// Updates the number of witnesses that can reply, once the caller knows better than at the
-    /// start. A starting node does not wait for peers that are down or that run an older release.
+    /// start. A starting node does not wait for peers that are down.
     public mutating func expect(witnesses count: Int) {
         awaitedWitnesses = count
         publish()

@@ -62,7 +62,7 @@ package final class ClusterView: GossipOwner {
         precondition(floor <= newest)
         self.floorWriter = floorWriter
         self.log = log
-        ownVersions = ProtocolRange(oldest: ProtocolVersion.oldest, newest: newest)
+        ownVersions = ProtocolRange(oldest: ProtocolVersion.oldestPeer, newest: newest)
         var known = Known(
             plan: plan,
             holders: plan.owners.isEmpty
@@ -204,16 +204,17 @@ package final class ClusterView: GossipOwner {
     /// The newest protocol that all nodes speak; nil while that is unknown.
     package var agreedProtocol: UInt16? { withVersions { $0.agree() } }
 
-    /// The protocol that this node may write. Any node can read the oldest.
-    package var spoken: UInt16 { agreedProtocol ?? ProtocolVersion.oldest }
+    /// The protocol that this node may write. Every admitted node can read `oldestPeer`.
+    package var spoken: UInt16 { agreedProtocol ?? ProtocolVersion.oldestPeer }
 
     package var protocolFloor: UInt16 { withVersions { $0.floor } }
 
-    /// Records the versions in a peer's handshake. The peer's oldest protocol is its floor.
+    /// Records the versions in a peer's handshake. The peer's oldest protocol is its floor, unless
+    /// it is `oldestPeer`: every node demands that one, even before all nodes have run.
     func hear(_ number: Int, _ versions: ProtocolRange, agreed: UInt16? = nil) {
         withVersions {
             $0.hear(number, newest: versions.newest, agreed: agreed)
-            $0.adopt(floor: versions.oldest)
+            if versions.oldest > ProtocolVersion.oldestPeer { $0.adopt(floor: versions.oldest) }
         }
     }
 
@@ -314,13 +315,11 @@ package final class ClusterView: GossipOwner {
         ]
     }
 
-    /// The fields that say whether clients should use a node, and at which URL. They are null for a
-    /// release that sends no `NodeCard`.
+    /// The fields that say whether clients should use a node, and at which URL.
     func cardFields(_ number: Int) -> [Value.Field] {
         let card = directory.withLock { $0.card(of: number) }
-        let isKnown = card != nil || spoken >= ProtocolVersion.regionalNames
         return [
-            .init("serving", isKnown ? .integer(card?.isServing == true ? 1 : 0) : .null),
+            .init("serving", .integer(card?.isServing == true ? 1 : 0)),
             .init("public", card?.publicURL.map { .text($0) } ?? .null),
         ]
     }

@@ -16,7 +16,7 @@ extension LoopBus {
     /// Call it on the first loop, which has a link to every node. A slow peer loses the message.
     fileprivate func send(events bytes: [UInt8], to node: Int) {
         guard node < links.count, let connection = links[node]?.connection,
-            connection.version >= ProtocolVersion.eventsFromMemory, !connection.isOverloaded,
+            !connection.isOverloaded,
             bytes.count <= Self.messageBytes
         else { return }
         for start in stride(from: 0, to: bytes.count, by: Self.pieceBytes) {

@@ -50,9 +50,8 @@ extension LoopBus {
         for node in missing { dialNow(node) }
         if loop.index == 0, opensOnDemand { fitHeartbeatLinks(heardNs: heardNs) }
         let hasNews = loop.index == 0 && judgeLinks()
-        let mayRest = spoken ?? 0 >= ProtocolVersion.quietMesh
         let isCalm = monitor.withHealth { health, nowNs in
-            links.indices.map { mayRest && health.isCalm($0, nowNs: nowNs) }
+            links.indices.map { health.isCalm($0, nowNs: nowNs) }
         }
         let isDue = hasNews || linkTicks % 2 == 0
         for node in beaconLinks.indices where isDue || !isCalm[node] {
@@ -97,16 +96,13 @@ extension LoopBus {
     /// data link's probe.
     private func sendNews(to node: Int, isCalm: Bool) {
         let (data, own) = (links[node]?.connection, beaconLinks[node]?.connection)
-        guard let (report, pace, card) = lastNews, spoken ?? 0 >= ProtocolVersion.progress,
+        guard let (report, pace, card) = lastNews,
             let connection = isCalm && data?.outputBytes ?? .max < LinkHealth.probeBytes
-                ? data : own ?? (opensOnDemand ? data : nil),
-            connection.version >= ProtocolVersion.progress
+                ? data : own ?? (opensOnDemand ? data : nil)
         else { return }
         connection.append { BusCodec.encode(report, into: &$0) }
-        if connection.version >= ProtocolVersion.regionalNames {
-            connection.append { card.encode(into: &$0) }
-        }
-        if let pace, connection.version >= ProtocolVersion.slowNodes {
+        connection.append { card.encode(into: &$0) }
+        if let pace {
             connection.append { sink in
                 BusCodec.encodeRooms(key: Self.paceKey, into: &sink) { body in
                     for byte in pace.bytes { body.append(integer: byte) }
@@ -163,7 +159,7 @@ extension LoopBus {
     private func renewDirectory() -> NodeCard {
         let card = NodeCard(
             isServing: loop.notServingText == nil, publicURL: plan.publicURL,
-            overridden: spoken ?? 0 >= ProtocolVersion.overriddenValues ? plan.overridden : [:])
+            overridden: plan.overridden)
         let nowNs = SystemClock.monotonicNs()
         view.directory.withLock {
             $0.receive(card, from: plan.own, nowNs: nowNs)
@@ -184,9 +180,7 @@ extension LoopBus {
     static let accessNewsKey = UInt16.max - 2
 
     /// The node that announces changes of that list, which is shard 0's; nil if none does.
-    package var accessAnnouncer: Int? {
-        spoken ?? 0 >= ProtocolVersion.quietMesh ? view.ownerNumber(of: Topology.globalShard) : nil
-    }
+    package var accessAnnouncer: Int? { view.ownerNumber(of: Topology.globalShard) }
 
     /// True if this loop can rely on announcements from the node. A link that is down or in doubt
     /// may lose them.

@@ -364,9 +364,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
         if let note = loop.tracer?.note(for: forward.request.ticket, id: id) {
             _ = connection.append { note.encode(into: &$0) }
         }
-        var request = forward.request
-        // The core learns a moment later that an older node has joined.
-        if connection.version < ProtocolVersion.targetedForwards { request.targetPlusOne = 0 }
+        let request = forward.request
         let isTaken = connection.append { sink in
             if let payload = forward.payload {
                 BusCodec.encode(request, payload, id: id, hops: request.hops, into: &sink)
@@ -580,17 +578,16 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
 
     private func reply(_ reply: Reply, _ body: Value?, _ request: Owed) {
         let connection = request.connection
-        let version = connection.version
         var fits = true
         let isTaken = connection.append { sink in
             if let body {
-                fits = BusCodec.encode(reply, body, id: request.id, version: version, into: &sink)
+                fits = BusCodec.encode(reply, body, id: request.id, into: &sink)
                 guard !fits else { return }
                 // The reply does not fit into a message, so the requester gets an error instead.
                 let refusal = Reply(ticket: reply.ticket, shape: .error, error: .badArgument)
                 fits = BusCodec.encode(
                     refusal, .text("the answer is too long: ask for less"), id: request.id,
-                    version: version, into: &sink)
+                    into: &sink)
             } else {
                 BusCodec.encode(reply, id: request.id, into: &sink)
             }

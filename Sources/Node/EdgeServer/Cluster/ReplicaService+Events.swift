@@ -13,10 +13,6 @@ extension ReplicaService {
         case .mustEnd(let reason):
             log.critical("\(reason.text)", metadata: reason.metadata)
             exit(1)
-        case .awaitsProtocol:
-            log.info(
-                "this node leads no shard until the arbiter or its peers tell it the cluster's protocol"
-            )
         case .diskStalled(true):
             log.error("journal stalled for 3 s; this node's shards will fail over")
         case .diskStalled(false): log.info("the journal is being written again")

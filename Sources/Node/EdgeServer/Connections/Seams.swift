@@ -16,8 +16,6 @@ public protocol SteppingCore: ~Copyable {
     func leader(of shard: ShardID, now: Instant) -> ShardLeader?
     /// The newest cluster protocol that every node speaks.
     var spoken: UInt16 { get }
-    /// True while only a small rain's home shard knows that it exists.
-    var keepsSmallRainsAtHome: Bool { get }
 }
 
 /// Where a server loop's entries become durable. Called on the loop that owns it, only.

@@ -8,7 +8,6 @@ import Pools
 import Procedures
 import Providers
 public import Rooms
-import Strictness
 import Synchronization
 
 /// What all the loops of a node share: settings that never change, and a few counters.
@@ -30,7 +29,8 @@ public final class ServerShared: Sendable {
         public var hostNames: [String] = []
         public var rooms = RoomSettings()
         package var reviewer: ChatReviewer?
-        package var rules = Rules.newest
+        /// See `NodeOptions.strictRevocations`.
+        package var strictRevocations = true
         public var paymentSecrets = PaymentSecrets()
         package var payments = PaymentOptions()
         package var providers = PaymentProviders()

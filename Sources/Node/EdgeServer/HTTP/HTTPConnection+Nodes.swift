@@ -38,9 +38,7 @@ extension HTTPConnection {
             hints.append(.init("route", .text(String(decoding: text.bytes, as: UTF8.self))))
             hints.append(.init("node", node.map { .text($0.name) } ?? .null))
         }
-        if loop.spoken >= ProtocolVersion.deadlines {
-            hints.append(.init("features", .array([.text("deadlines"), .text("chatKeys")])))
-        }
+        hints.append(.init("features", .array([.text("deadlines"), .text("chatKeys")])))
         var random = SystemRandomNumberGenerator()
         let spares = nodes.first.map { directory.spares(of: $0, using: &random) } ?? []
         let lists: [Value.Field] = [

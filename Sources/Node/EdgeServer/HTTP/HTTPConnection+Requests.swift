@@ -280,8 +280,7 @@ extension HTTPConnection {
                     "Downpour-Deadline must be a time in Unix milliseconds"))
             return nil
         }
-        // During an upgrade, other nodes could not read it.
-        return CallDeadline(ms: loop.spoken >= ProtocolVersion.deadlines ? UnixMs(ms) : 0)
+        return CallDeadline(ms: UnixMs(ms))
     }
 
     /// What `Request.order` carries in a grab or a reservation: see `PoolMachine+VerbatimKeys.swift`.

@@ -21,8 +21,6 @@ public final class CoreLoop<Core: SteppingCore & ~Copyable>: ServerLoop, @unchec
 
     package override var spoken: UInt16 { core.spoken }
 
-    override var keepsSmallRainsAtHome: Bool { core.keepsSmallRainsAtHome }
-
     override func leader(of shard: ShardID, now: Instant) -> ShardLeader? {
         core.leader(of: shard, now: now)
     }

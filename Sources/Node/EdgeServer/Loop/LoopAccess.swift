@@ -4,7 +4,6 @@ import EdgeMemory
 import EdgeTypes
 import Pools
 import Procedures
-import Strictness
 
 /// Decides which of a loop's clients may ask, and how often.
 package struct LoopAccess {
@@ -48,11 +47,9 @@ package struct LoopAccess {
     func maySpend(fromRegionalWallet isRegional: Bool) -> Bool {
         guard shared.settings.tokens != nil else { return true }
         let standing = standing.aged(ms: shared.accessAgeMs)
-        return standing.allowsSpending(isRegional: isRegional, isEmpty: list.isEmpty) {
-            shared.settings.rules.rejects(
-                .staleRevocations, "a token has spent money while this node cannot read revocations"
-            )
-        }
+        return standing.allowsSpending(
+            isRegional: isRegional, isEmpty: list.isEmpty,
+            isStrict: shared.settings.strictRevocations)
     }
 
     /// Why a verified token is not accepted now; nil if it is.

@@ -24,8 +24,6 @@ final class LoopHost: CoordinatorHost {
 
     init(_ loop: ServerLoop) { self.loop = loop }
 
-    var spoken: UInt16 { loop.spoken }
-    var knowsProtocol: Bool { loop.knowsProtocol }
     var knownRegions: KnownRegions { loop.knownRegions }
     var nodeCount: Int { loop.bus?.plan.nodes.count ?? 1 }
     var wallMs: UnixMs { loop.shared.settings.clock().wallMs }
@@ -166,8 +164,7 @@ final class LoopHost: CoordinatorHost {
 
 extension ServerShared.Settings {
     package var coordinator: CoordinatorSettings {
-        var settings = CoordinatorSettings(
-            rules: rules, shards: profile.shards, digest: Digest.sha256)
+        var settings = CoordinatorSettings(shards: profile.shards, digest: Digest.sha256)
         (settings.hasStore, settings.isStoreShared) = (archive != nil, isStoreShared)
         settings.booksOrders = payments.booksOrders
         return settings

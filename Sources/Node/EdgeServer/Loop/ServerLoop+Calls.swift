@@ -36,17 +36,6 @@ extension ServerLoop {
         await coordinate { $0.run(procedure, then: $1) }
     }
 
-    /// True if every node is known to speak this protocol.
-    package final func speaks(_ version: UInt16) async -> Bool {
-        await coordinate { [self] _, done in done(knowsProtocol && spoken >= version) }
-    }
-
-    /// False only if some node is known to be too old to count what staff move.
-    package final func keepsStaffLimits() async -> Bool {
-        await coordinate { [self] _, done in done(!knowsProtocol || spoken >= ProtocolVersion.staff)
-        }
-    }
-
     public final func readStatistics() -> EventLoopFuture<LoopStatistics> {
         eventLoop.submit { [unowned self] in
             var statistics = telemetry.statistics

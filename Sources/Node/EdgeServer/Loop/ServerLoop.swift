@@ -122,19 +122,7 @@ public class ServerLoop: @unchecked Sendable {
     /// The cluster's protocol.
     package var spoken: UInt16 { preconditionFailure("a loop without a core") }
 
-    /// True while only a small rain's home shard knows that it exists.
-    var keepsSmallRainsAtHome: Bool { preconditionFailure("a loop without a core") }
-
-    /// True once every node of the cluster has rooms.
-    final var speaksRooms: Bool { spoken >= ProtocolVersion.rooms }
-
-    /// False while `spoken` only stands in for an unknown protocol.
-    final var knowsProtocol: Bool {
-        spoken > ProtocolVersion.oldest
-            || shared.cluster.map { $0.agreedProtocol == spoken } ?? true
-    }
-
-    final var knownRegions: KnownRegions { KnownRegions(homeRegions, spoken: spoken) }
+    final var knownRegions: KnownRegions { KnownRegions(homeRegions) }
 
     package final var coordinator: Coordinator { host.coordinator }
 

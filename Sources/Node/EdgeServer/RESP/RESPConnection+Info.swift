@@ -3,7 +3,6 @@ import EdgeTypes
 import EdgeWire
 import Glibc
 import NIOCore
-import Strictness
 import Synchronization
 
 /// INFO, with the fields that Redis clients and health checks look for.
@@ -32,12 +31,10 @@ extension RESPConnection {
     /// This section waits for the store, so it is given only to a client that asks for it alone.
     private func describeConsumers() {
         let count = loop.shared.countConsumers.withLock { $0 }
-        let needsConsent = loop.shared.settings.rules.has(.loadConsent)
         Task { [loop = loop as ServerLoop, ticket] in
             let (groups, sinks) = await count()
             let text =
                 "# Consumers\r\nconsumer_groups:\(groups ?? -1)\r\nevent_sinks:\(sinks)\r\n"
-                + "load_needs_consent:\(needsConsent ? 1 : 0)\r\n"
             loop.eventLoop.execute { loop.coordinator.reply(.body(.text(text)), to: ticket) }
         }
         sent()

@@ -242,7 +242,7 @@ extension RESPConnection {
     /// - Returns: true if the home shard was asked, and the reply follows.
     private func asksHome(of name: Text64, _ user: UserName, region: UInt32) -> Bool {
         let key = PoolKey.of(.rain, name)
-        guard loop.keepsSmallRainsAtHome,
+        guard
             case .noPool = loop.shard(of: user, in: key, region: region),
             case .noPool = loop.shard(of: user, in: .of(.stock, name), region: region)
         else { return false }

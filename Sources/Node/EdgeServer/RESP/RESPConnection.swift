@@ -9,7 +9,6 @@ import Locks
 import NIOCore
 import Pools
 import Rooms
-import Strictness
 
 /// A RESP client. One handler is its whole pipeline (behind TLS, where there is TLS).
 final class RESPConnection: ClientConnection, ChannelInboundHandler {
@@ -301,7 +300,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         case .request(let request): enqueue(request)
         case .payload(let request, let payload)
         where loop.coordinator.holdsForCheck(request, payload):
-            loop.coordinator.run(checking: request, payload) { [loop, ticket] answer, _ in
+            loop.coordinator.run(checking: request, payload) { [loop, ticket] answer in
                 loop.coordinator.reply(answer, to: ticket)
             }
             sent()

@@ -2,7 +2,6 @@ import COpenSSL
 import EdgeMachine
 public import EdgeTypes
 public import EdgeWire
-import Strictness
 
 /// Seeds and commitments of pools.
 public enum PoolSeed {
@@ -14,7 +13,7 @@ public enum PoolSeed {
         let profile = settings.profile
         if let problem = draft.problem { return .failure(problem) }
         let foreseeable = "a draw with SEED lets its creator choose the winners; leave SEED out"
-        if draft.draw != nil, draft.seed != nil, settings.rules.rejects(.seededDraws, foreseeable) {
+        if draft.draw != nil, draft.seed != nil {
             return .failure(PoolProblem(.seed, .conflict, foreseeable))
         }
         var durability = draft.durability ?? profile.durability

@@ -215,7 +215,7 @@ package final class LoopTracer {
 
     /// What to send ahead of a forward whose id on the bus is `id`; nil if it is not traced.
     func note(for ticket: Ticket, id: UInt64) -> TraceNote? {
-        guard !forwards.isEmpty, let forward = forwards[ticket], loop.speaksRooms else {
+        guard !forwards.isEmpty, let forward = forwards[ticket] else {
             return nil
         }
         return TraceNote(

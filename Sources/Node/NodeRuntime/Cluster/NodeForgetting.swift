@@ -79,7 +79,6 @@ package struct NodeForgetting {
         let news = try await replicas.withArbiter { try $0.read(after: 0) }
         let (nodes, facts) = (cluster.plan.nodes, news.facts ?? ClusterFacts())
         let running = nodes.indices.filter { cluster.view.state($0) == .alive }.map { UInt16($0) }
-        try requireUpgraded(running.filter { !gone.contains($0) })
         let wallMs = UInt64(clamping: SystemClock.now().wallMs)
         guard
             let plan = ForgetPlan(
@@ -167,16 +166,6 @@ package struct NodeForgetting {
         throw Rejection.conflict(
             "nothing was forgotten: \(witness) \(heard.joined(separator: ", ")). Stop a node before "
                 + "you forget it; `downpour topology apply` removes a running one without loss")
-    }
-
-    private func requireUpgraded(_ staying: [UInt16]) throws {
-        let older = cluster.view.withVersions { versions in
-            staying.filter { versions.version(of: Int($0)) ?? .max < ProtocolVersion.facts }
-        }
-        guard !older.isEmpty else { return }
-        throw Rejection.conflict(
-            "upgrade these nodes first, because they cannot rebuild shards: "
-                + names(older).joined(separator: ", "))
     }
 
     private func describe(_ shards: [ShardID]) async throws -> [LostShard] {

@@ -35,7 +35,7 @@ final class AccessPoller {
         // While shard 0 changed its node, neither may have announced a change.
         if announcer != former { monitor.hasNews = true }
         let turn = monitor.tick(
-            nowMs: loop.shared.nowMs, spoken: loop.spoken, isListEmpty: loop.access.list.isEmpty,
+            nowMs: loop.shared.nowMs,
             hearsNews: announcer.flatMap { loop.bus?.hearsAccessNews(from: $0) } ?? false)
         publish(nil)
         if let query = turn.query { ask(query) }
@@ -85,7 +85,7 @@ extension NodeRunner {
         let saved = AccessFile.read(in: options.dataDirectory, log: log)
         let monitor = AccessMonitor(
             saved: saved, verifiesTokens: shared.settings.tokens != nil,
-            newestProtocol: options.newestProtocol, nowMs: shared.nowMs)
+            nowMs: shared.nowMs)
         shared.accessStanding.withLock { $0 = monitor.standing }
         for loop in loops {
             try await loop.eventLoop.submit {

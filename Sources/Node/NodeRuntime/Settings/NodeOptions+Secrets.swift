@@ -124,7 +124,8 @@ extension NodeOptions {
                 owners[credential.bytes] = credential.name
             }
         }
-        let providers = payments.providers.flatMap { try? paymentProviders($0) }?.byName ?? [:]
+        let providers =
+            payments.providers.flatMap { try? PaymentProviders($0, gates: .init()) }?.byName ?? [:]
         for name in providers.keys.sorted() where providers[name] is DemoProvider {
             warnings.append("provider \(name) has the format demo, so every user can create money")
         }

@@ -10,7 +10,6 @@ import Providers
 import RedisSync
 public import Rooms
 import Sinks
-public import Strictness
 public import Wallets
 
 /// What one node is told at its start, checked.
@@ -51,7 +50,12 @@ public struct NodeOptions: Sendable {
     public var paymentSecrets: String?
     public var payments = PaymentOptions()
     public var wallets = WalletSettings()
-    public var rules = Rules(level: .off)
+    /// True if viewers spend nothing while the node cannot read the revocations.
+    public var strictRevocations = true
+    /// True if a slow or unsteady node hands its shards to the others.
+    public var sidelinesSlowNodes = true
+    /// True if the nodes accept the database's new server after a switchover.
+    public var acceptsSwitchover = true
     /// The settings that must be equal on all nodes, by variable, each value in one spelling.
     public var sharedSettings: [String: String] = [:]
     public var adminToken: String?
@@ -106,7 +110,7 @@ public struct NodeOptions: Sendable {
     /// Likewise a closed SKU after the last thing that happened to one of its orders.
     public var archiveOrdersAfterMs: Int64 = 30 * 24 * 3_600_000
     /// The most open red packets of one user on an event loop; nil for no limit.
-    public var openRedPackets: Int?
+    public var openRedPackets: Int? = 100
     var isArchiving: Bool { archiveAfterMs != .max || archiveOrdersAfterMs != .max }
     public var limits = ServerLimits()
     /// Above this, new work is rejected; nil if there is no such limit.
@@ -161,7 +165,7 @@ public struct NodeOptions: Sendable {
         found += unreadable()
         found += retentionProblems()
         found += sinks.problems(hasStore: storeURL != "none", isStoreShared: isStoreShared)
-        if rules.has(.unwrittenEvents) { found += unwrittenSinkEvents }
+        found += sinks.unwrittenEvents(extraEvents)
         if drainMs < 0 || drainMs > 3_600_000 {
             found.append("--drain: expected 0s to 1h, got \(drainMs) ms")
         }
@@ -185,7 +189,7 @@ public struct NodeOptions: Sendable {
         }
         if let respUsers { check("DOWNPOUR_RESP_USERS") { _ = try RESPUser.parse(respUsers) } }
         if let text = payments.providers {
-            check("DOWNPOUR_PAYMENT_PROVIDERS") { _ = try paymentProviders(text) }
+            check("DOWNPOUR_PAYMENT_PROVIDERS") { _ = try PaymentProviders(text, gates: .init()) }
         }
         if let paymentSecrets {
             check("DOWNPOUR_PAYMENT_SECRETS") { _ = try PaymentSecrets(paymentSecrets) }

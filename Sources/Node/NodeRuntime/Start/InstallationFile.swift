@@ -24,7 +24,7 @@ package final class InstallationFile: Sendable {
     private let directory: JournalDirectory
     private let log: Logger
 
-    /// - Parameter isFounding: true for a node without data whose strict level puts the id in `source`.
+    /// - Parameter isFounding: true for a node without data, whose events get the id in their `source`.
     init(
         _ directory: JournalDirectory, path: String, isFounding: Bool, nowMs: UnixMs, _ log: Logger
     ) {

@@ -4,15 +4,15 @@ import EdgeTypes
 import Logging
 
 extension NodeOptions {
-    /// Raises `newestProtocol` to the cluster's floor, and to the oldest released protocol.
+    /// Raises `newestProtocol` to the cluster's floor, and to the oldest protocol that this release speaks.
     ///
     /// - Throws: if this executable is older than the floor.
     mutating func raiseProtocol(to floor: UInt16, _ log: Logger) throws {
-        if newestProtocol < ProtocolVersion.oldestReleased {
+        if newestProtocol < ProtocolVersion.oldestPeer {
             log.warning(
-                "--protocol \(newestProtocol) counts as \(ProtocolVersion.oldestReleased), because no release spoke an older one"
+                "--protocol \(newestProtocol) counts as \(ProtocolVersion.oldestPeer), because this release speaks no older one; remove it, or DOWNPOUR_PROTOCOL"
             )
-            newestProtocol = ProtocolVersion.oldestReleased
+            newestProtocol = ProtocolVersion.oldestPeer
         }
         guard let own = SpokenVersions.ownProtocol(cap: newestProtocol, floor: floor) else {
             throw ClusterError(description: ReplicaEvent.Reason.belowFloor(floor).text)

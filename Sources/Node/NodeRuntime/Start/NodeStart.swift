@@ -14,7 +14,6 @@ import Foundation
 import Logging
 import NodeBasics
 import Pools
-import Strictness
 import Wallets
 
 /// Runs a server's `CheckedRecovery` against its store and its arbiter.
@@ -90,23 +89,22 @@ final class NodeStart: RecoveryHost {
         _ store: StoreURL?, _ log: Logger? = nil
     ) -> NodeRecovery {
         let cluster = options.cluster
+        let hasClusterLogs = cluster != nil && (try? directory.lanes().isEmpty) != true
+        let remembered = hasClusterLogs ? directory.spoken : ProtocolVersion.newest
         return NodeRecovery(
             shards: options.shards, cores: options.cores, node: cluster?.own ?? 0,
             nodes: cluster?.nodes.count ?? 1, owners: cluster?.owners ?? [],
             replica: parts?.start.me, hasStore: store != nil,
             archiveAfterMs: options.archiveAfterMs,
             archiveOrdersAfterMs: options.archiveOrdersAfterMs,
-            smallRains: SmallRainSettings(
-                protocolAtStart: min(
-                    options.newestProtocol, cluster == nil ? .max : directory.spoken),
-                openRedPackets: options.openRedPackets),
+            smallRains: SmallRainSettings(openRedPackets: options.openRedPackets),
             orderSalt: PoolSeed.random().words.0,
             configure: { [log] in
                 ($0.timeZones, $0.groupSecret) = (SystemTimeZones(), PoolSeed.random())
-                $0.rules = options.rules
+                $0.rememberedProtocol = remembered
                 $0.warn = { log?.warning("\($0)") }
                 $0.domains = Domain.all(
-                    rules: $0.rules, timeZones: $0.timeZones, hasStore: $0.hasStore,
+                    timeZones: $0.timeZones, hasStore: $0.hasStore,
                     wallets: options.wallets)
             })
     }

@@ -6,7 +6,6 @@ import EdgeServer
 import EdgeStores
 import Foundation
 import Logging
-import Strictness
 
 extension SwitchoverVoter {
     /// Nil if the node has never run with `--accept-switchover`. Its promises outlast the setting.
@@ -17,12 +16,12 @@ extension SwitchoverVoter {
     ) throws -> SwitchoverVoter? {
         let path = directory.path + "/" + fileName
         let exists = FileManager.default.fileExists(atPath: path)
-        guard exists || options.rules.has(.switchovers) else { return nil }
+        guard exists || options.acceptsSwitchover else { return nil }
         do {
             return try SwitchoverVoter(
                 file: exists ? Array(Data(contentsOf: URL(fileURLWithPath: path))) : nil,
                 // The previous server may have handed the arbiter to etcd, unknown to its copy.
-                votes: options.rules.has(.switchovers) && options.etcd == nil,
+                votes: options.acceptsSwitchover && options.etcd == nil,
                 write: { try directory.replace(SwitchoverVoter.fileName, with: $0) },
                 report: { $0.write(to: log) })
         } catch {

@@ -30,8 +30,7 @@ final class TimeKeeper: Sendable {
         self.time = time
         self.directory = directory
         self.log = log
-        let hasPeers = options.cluster != nil && options.newestProtocol >= ProtocolVersion.clocks
-        peers = hasPeers ? PeerClocks(time: time, name: options.name) : nil
+        peers = options.cluster.map { _ in PeerClocks(time: time, name: options.name) }
     }
 
     /// Returns once the node may lead: when its witnesses have replied, or have had their time.
@@ -47,13 +46,11 @@ final class TimeKeeper: Sendable {
         let url = nodes.count <= Self.mostNodesThatAskStore ? try NodeRunner.storeURL(options) : nil
         let store = try await BackgroundThread.run { url.flatMap { StoreClock($0) } }
         let storeCount = store == nil ? 0 : 1
-        // Peers' versions are not known yet; the directory remembers if an older one was there.
-        let greets = !others.isEmpty && !(1..<ProtocolVersion.clocks).contains(directory.spoken)
         time.begin(
             newestLogMs: newestLogMs, memory: memory, expectedWitnesses: others.count + storeCount)
         if let store { ask(store) }
         var greeter: ClockGreeter?
-        if greets, let peers, let keys = options.clusterKeys {
+        if !others.isEmpty, let peers, let keys = options.clusterKeys {
             greeter = await ClockGreeter(peers, peers: others, keys: keys, bind: options.bus)
         }
         let awaited = storeCount + (greeter == nil ? 0 : others.count)

@@ -70,15 +70,13 @@ package struct BooksRepair: Sendable {
         _ = await ask(reports.map(\.suspension))
         let shards = Set(own + reports.map(\.shard)).sorted()
         let cuts = await ask(shards.map(RepairCall.cut))
-        // Before the shards have replied, the protocol may be unknown.
-        let canName = runner.shared.spoken(runner.options) >= ProtocolVersion.namedDismissals
         // These reports are pending, or have come since.
         let reported = Set(runner.losses.file.reports.map(\.shard))
         let calls = zip(shards, cuts).compactMap { shard, cut -> RepairCall? in
             guard !reported.contains(shard), let books = try? ShardBooks(cut.get()) else {
                 return nil
             }
-            return .resume(shard, seen: canName ? books : nil)
+            return .resume(shard, seen: books)
         }
         _ = await ask(calls)
         return Set(own).subtracting(try await suspendedShards()).count
@@ -102,11 +100,7 @@ package struct BooksRepair: Sendable {
     /// - Throws: `Rejection`, `RepairError` or `StoreError` if the plan cannot be known now.
     package func plan(_ store: StoreURL) async throws -> RepairPlan {
         let cut = try await settle(store).cut
-        let options = runner.options
-        let spoken = options.cluster == nil ? options.newestProtocol : runner.shared.cluster?.spoken
-        return try await BackgroundThread.run {
-            try StoredBooks.plan(cut, store: store, spoken: spoken ?? 0)
-        }
+        return try await BackgroundThread.run { try StoredBooks.plan(cut, store: store) }
     }
 
     /// Waits until what the shards have sent each other has arrived, and for a while until the store

@@ -70,8 +70,7 @@ struct Checkpointer {
         var pauseMs = usualMs
         while (try? await Task.sleep(for: .milliseconds(pauseMs))) != nil {
             // The reconciler warns of a store that fails.
-            guard runner.shared.packsLog(runner.options),
-                runner.reconciler?.status.consecutiveFailures == 0
+            guard runner.reconciler?.status.consecutiveFailures == 0
             else { continue }
             do {
                 if try await hasWork() { try await step() }
@@ -237,13 +236,10 @@ struct Checkpointer {
 }
 
 extension ServerShared {
-    /// True once every node reads the packed log and checkpoints.
-    func packsLog(_ options: NodeOptions) -> Bool {
-        spoken(options) >= ProtocolVersion.lifecycle
-    }
 
-    /// The cluster's protocol; 0 while it is not known.
+    /// The cluster's protocol.
     func spoken(_ options: NodeOptions) -> UInt16 {
-        options.cluster == nil ? options.newestProtocol : cluster?.spoken ?? 0
+        options.cluster == nil
+            ? options.newestProtocol : cluster?.spoken ?? ProtocolVersion.oldestPeer
     }
 }

@@ -31,9 +31,6 @@ package final class ExportCounters: Sendable {
 struct StoreUpkeep {
     private let runner: NodeRunner
     private var jobs: [Job] = []
-    /// These write to tables that an earlier release neither maintains nor backs up.
-    private var lifecycleJobs: [Job] = []
-    private var closingJobs: [Job] = []
 
     init(_ runner: NodeRunner, _ log: Logger) {
         self.runner = runner
@@ -47,10 +44,7 @@ struct StoreUpkeep {
                 try MessageRetention.prune(store, retentionMs: messagesMs) {
                     time.forgettingTimeMs(retentionMs: $0)
                 }
-                // The audit of an earlier release would miss the rows.
-                guard let timersMs, runner.shared.spoken(options) >= ProtocolVersion.closings else {
-                    return
-                }
+                guard let timersMs else { return }
                 try TimerRetention.prune(store, retentionMs: timersMs) {
                     time.forgettingTimeMs(retentionMs: timersMs)
                 }
@@ -68,22 +62,18 @@ struct StoreUpkeep {
                     }
                 })
         }
-        lifecycleJobs.append(
+        jobs.append(
             Job("cannot index claims by user; will retry", log) {
                 try ClaimUserIndex.extend(store) { runner.unreconciled < 10_000 }
             })
         if let ledgerMs = options.retention.ledgerMs {
-            closingJobs.append(export(store, retentionMs: ledgerMs, log))
+            jobs.append(export(store, retentionMs: ledgerMs, log))
         }
-        closingJobs.append(close(store, log))
+        jobs.append(close(store, log))
     }
 
     func startDueJobs() {
         for job in jobs { job.startIfDue() }
-        guard runner.shared.packsLog(runner.options) else { return }
-        for job in lifecycleJobs { job.startIfDue() }
-        guard runner.shared.spoken(runner.options) >= ProtocolVersion.closings else { return }
-        for job in closingJobs { job.startIfDue() }
     }
 
     private func close(_ store: StoreURL, _ log: Logger) -> Job {
