@@ -8,25 +8,26 @@ import Wallets
 /// Losses of a log's end, and their repair.
 extension DomainCore {
     /// Restarts without the entries that some shards had after the first `count` of the journal.
-    ///
-    /// - Parameter spoken: the cluster's protocol as the new process knows it at first.
-    func lose(_ shards: [ShardID], after count: Int, spoken: UInt16? = nil) throws {
+    func lose(_ shards: [ShardID], after count: Int) throws {
         journal = journal[..<count] + journal[count...].filter { !shards.contains($0.header.shard) }
         messages = []
         now.wallMs += 1_000
         try restart(fromSnapshots: false, mayHaveLost: shards)
-        step { $0.spoken = spoken }
+        step { _ in }
     }
 
     /// The reply to a command about losses.
     func ask(_ call: RepairCall) throws -> Value { try ask(call.words.joined(separator: " ")) }
 
+    /// Lets a shard's debits go on without a repair.
+    func dismissLoss(of shard: ShardID) throws {
+        _ = try ask(.resume(shard, seen: try #require(ShardBooks(try ask(.cut(shard))))))
+    }
+
     /// Takes a cut, and makes its plan.
     ///
     /// - Parameter meanwhile: runs before each shard is asked, and before the store is read.
-    func plan(
-        spoken: UInt16 = ProtocolVersion.newest, meanwhile: () throws -> Void = {}
-    ) throws -> RepairPlan {
+    func plan(meanwhile: () throws -> Void = {}) throws -> RepairPlan {
         var survey = BooksSurvey()
         for _ in 0..<20 {
             let round = try node.shardIDs.map { shard in
@@ -35,7 +36,7 @@ extension DomainCore {
             }
             if let cut = survey.take(round) {
                 try meanwhile()
-                return try RepairPlan(cut, JournalBooks(journal), spoken: spoken)
+                return try RepairPlan(cut, JournalBooks(journal))
             }
             settle()
         }

@@ -33,7 +33,7 @@ final class PacedTill {
 
     init() {
         var account = ProviderAccount(key: "wx", names: ["wx"])
-        (account.payoutsWait, account.refundGapMs) = (true, 60_000)
+        account.refundGapMs = 60_000
         till.accounts = ["wx": account, "wx2": account]
         queue.configure(
             [
@@ -159,10 +159,9 @@ final class PacedTill {
             func proceed(hasTurn: Bool) throws {
                 guard hasTurn else { return try resume(ProviderResult.noTurn, then: then) }
                 let (answer, policy) = (reply(to: call, trade), till.cashier.policy(for: trade))
-                let rules = till.cashier.payeeRules(for: trade)
                 func end() throws {
                     try resume(
-                        queue.callEnded(call, trade, with: answer, policy, rules, nowMs: nowMs),
+                        queue.callEnded(call, trade, with: answer, policy, nowMs: nowMs),
                         then: then
                     )
                 }

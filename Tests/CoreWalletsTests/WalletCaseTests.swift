@@ -1,4 +1,3 @@
-import Cashier
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -6,6 +5,7 @@ import Procedures
 import Testing
 import Wallets
 
+@testable import Cashier
 @testable import CoreTestSupport
 
 extension Till {
@@ -159,13 +159,24 @@ struct WalletCaseTests {
             ])
     }
 
-    @Test("a cart's refund that came during an upgrade books itself afterwards")
+    @Test("a cart's refund whose case release 0.3.0 has opened books itself")
     func upgrade() throws {
-        till.spoken = ProtocolVersion.heldCases - 1
         let (a, _, payment) = try till.cart()
-        #expect(try till.bookRefund("n", 2_200, of: payment) == "case")
+        till.remote["n"] = ProviderResult(.succeeded, transaction: "tn", fen: 2_200)
+        try till.run(
+            CashierProcedure(till.cashier) { clerk in
+                var fact = ProviderFact(
+                    .refund, provider: "wx", id: "n", fen: 2_200, trust: .unknown)
+                fact.payment = payment
+                var old = CashierCase(
+                    .conflict, id: clerk.cashier.caseID(of: fact), provider: "wx", fen: 2_200,
+                    reason: "no order of its payment has that much left")
+                old.keep(fact, estimatedFen: 0)
+                try clerk.add(old)
+                return .ok
+            })
+        _ = try till.onlyCase(.conflict, fen: 2_200)
         #expect(try till.details(a, "state", "case") == ["paid", "-"])
-        till.spoken = ProtocolVersion.newest
         try till.wait(seconds: 20)
         #expect(try till.details(a, "state") == ["refunded"] && till.openCases.isEmpty)
     }
@@ -174,7 +185,7 @@ struct WalletCaseTests {
         "a rejected refund reaches the buyer once, whichever decision comes first",
         arguments: Array(stride(from: 8, to: 48, by: 3)))
     func rejectedRefund(steps: Int) throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let (order, id) = try till.rejectedRefund()
         #expect(try till.order(.complete, order)["error"] == "frozen")
         for options in ["", "wallet user:2", "wallet user:1 transaction t"] {
@@ -198,7 +209,7 @@ struct WalletCaseTests {
         "attempts at one refund share a case, which ends with a success or a dismissal",
         arguments: [true, false])
     func retriedRefund(succeeds: Bool) throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let (order, _) = try till.rejectedRefund()
         let first = try #require(try till.order(.refund, "\(order) a 400 restock 1")["id"])
         let second = try #require(try till.order(.refund, "\(order) \(first) 400")["id"])
@@ -217,7 +228,7 @@ struct WalletCaseTests {
 
     @Test("a back end's next attempt does not repeat what staff have paid")
     func attemptAfterDecision() throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let (order, id) = try till.rejectedRefund()
         let failed = try #require(try till.order(.refund, "\(order) a 400 restock 1")["id"])
         try till.run(.decide, "\(id) book why wallet user:1")
@@ -241,7 +252,7 @@ struct WalletCaseTests {
 
     @Test("neither a second person nor the provider's report repeats a refund paid by hand")
     func paidByHand() throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let (order, id) = try till.rejectedRefund()
         try till.run(.decide, "\(id) book why transaction n")
         #expect(try till.run(.decide, "\(id) book other wallet user:1")["error"] == "mismatch")

@@ -5,11 +5,10 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Procedures
-import Strictness
 import Testing
-import Wallets
 
 @testable import CoreTestSupport
+@testable import Wallets
 
 /// A core, its store's rows, and a provider that does what the test says.
 final class Till {
@@ -23,9 +22,8 @@ final class Till {
     /// The calls that the provider rejects without acting on them.
     var rejected: [ProviderCall] = []
     var accounts = ["wx": ProviderAccount(key: "wx", names: ["wx"])]
-    var rules = Rules.newest
-    /// The protocol that the cashier takes the cluster to speak.
-    var spoken = ProtocolVersion.newest
+    /// While it is set, a new repayment is stored as releases up to 0.8.0 could: a rejection fails it.
+    var storesFailingRefunds = false
     var rejectsAccount = false
     /// With `rejectsAccount`, the code does not say whose fault it is.
     var isAmbiguous = false
@@ -48,7 +46,7 @@ final class Till {
 
     var cashier: Cashier {
         Cashier(
-            rules: rules, spoken: spoken, shards: 2, nowMs: core.now.wallMs + aheadMs,
+            shards: 2, nowMs: core.now.wallMs + aheadMs,
             accounts: accounts, booksOrders: false, quietMs: 30_000
         ) { bytes in
             (0..<16).map { salt in
@@ -57,10 +55,16 @@ final class Till {
         }
     }
 
-    /// Sets the rules `refundDebts` and `payoutHolds`. Only without them does a rejected refund fail.
-    func setDebtRules(isOn: Bool) {
-        rules.set(.refundDebts, isOn: isOn)
-        rules.set(.payoutHolds, isOn: isOn)
+    /// The arguments of a step, with the stage that `storesFailingRefunds` asks for.
+    private func aged(_ given: CommandArguments) throws -> CommandArguments {
+        guard storesFailingRefunds, let bytes = given["change"],
+            let change = TradeChange(WalletRecordType.tradeChanged.record(bytes)),
+            change.before == nil, var new = Repayment(change.after)
+        else { return given }
+        new.stage = .failing
+        return try TradeStep.put(
+            TradeChange(from: nil, to: new.trade), checked: given.number("checked") ?? 0, keptFen: 0
+        ).arguments()
     }
 
     /// The reply's fields as texts; none if the listener has died after `steps` steps.
@@ -84,7 +88,7 @@ final class Till {
                 }
             case .reply, .room, .turn: return [:]
             case .command(let command, let given):
-                let (request, payload) = try command.request(given, .unassigned)
+                let (request, payload) = try command.request(aged(given), .unassigned)
                 step = flow.resume(with: try answer(core.send(request, .command(payload))))
             case .pools(let request, let payload):
                 step = flow.resume(with: try answer(core.send(request, payload)))
@@ -442,8 +446,6 @@ struct WalletCashierTests {
         let second = try till.topUp("s")
         #expect(
             try till.run(.payout, "wx large 701 wallet user:1 account a") == ["error": "frozen"])
-        till.spoken = ProtocolVersion.refundDebts - 1
-        #expect(try till.payout("q") == ["error": "frozen"])
         #expect(try till.run(.refund, "\(second) a 1") == ["error": "frozen"])
         #expect(try till.payout() == first)
         _ = try till.core.settled("wallet.transfer user:1 \(WalletName(user: 1).debtWallet) 300 d")

@@ -2,7 +2,6 @@ import Cashier
 import EdgeMachine
 import EdgeTypes
 import Procedures
-import Strictness
 import Testing
 import Wallets
 
@@ -101,10 +100,10 @@ struct WalletEvidenceTests {
     }
 
     @Test(
-        "failures stop nothing without the rule, or if they are one payee's",
+        "failures stop nothing if the account lets payouts fail, or if they are one payee's",
         arguments: [false, true])
     func noStop(isOnePayee: Bool) throws {
-        till.rules.set(.failingPayouts, isOn: isOnePayee)
+        till.accounts["wx"]?.payoutsWait = isOnePayee
         _ = try paced.queuePayouts(Array(repeating: 100, count: 40), to: isOnePayee ? "odd" : nil)
         paced.intercept = { _ in Self.answer(.failed, .trade) }
         try paced.pass(ms: 10_000)
@@ -138,7 +137,6 @@ struct WalletEvidenceTests {
         arguments: [Trade.Kind.payout, .refund], [false, true])
     func slowAttempt(kind: Trade.Kind, arrives: Bool) throws {
         let payment = try till.topUp()
-        till.setDebtRules(isOn: false)
         till.rejected = [.start]
         let sent = try kind == .payout ? till.payout() : till.run(.refund, "\(payment) r 300")
         let id = try #require(sent["id"])
@@ -158,12 +156,6 @@ struct WalletEvidenceTests {
         try till.wait(seconds: 60)
         #expect(try till.run(.info, id)["state"] == "stuck")
         return id
-    }
-
-    @Test("below level 0.8, one person fails a payout whose queries fail")
-    func stuckAtLowerLevel() throws {
-        till.rules.set(.unprovenFailures, isOn: false)
-        #expect(try till.fail(stuckPayout(), by: "admin") == "failed")
     }
 
     @Test("what the first person has found does not count after a further attempt")

@@ -3,7 +3,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
-import Strictness
 import Testing
 import Wallets
 
@@ -250,15 +249,14 @@ struct WalletFactsTests {
         #expect(try [till.fen("external:wx"), till.fen(Trade.feesWallet)] == [4, -4])
     }
 
-    @Test("under the strict setting, a rejected payout never pays", arguments: [false, true])
-    func oneOutcome(isStrict: Bool) throws {
+    @Test("a rejected payout never pays")
+    func oneOutcome() throws {
         let till = Till()
-        till.rules.set(.rejectedPayouts, isOn: isStrict)
         let line = "wx p 100 wallet user:ann account a"
         #expect(try till.run(.payout, line)["error"] != nil)
         _ = try till.topUp()
-        #expect(try till.run(.payout, line)["state"] == (isStrict ? "failed" : "succeeded"))
-        #expect(try till.fen("user:ann") == (isStrict ? 100 : 0))
+        #expect(try till.run(.payout, line)["state"] == "failed")
+        #expect(try till.fen("user:ann") == 100)
     }
 
     @Test("a bill's day is that of Beijing")

@@ -4,7 +4,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
-import Strictness
 import Testing
 import Wallets
 
@@ -12,13 +11,13 @@ import Wallets
 
 @Suite("Looking up, reversing and freezing")
 struct WalletFinanceTests {
-    private func funded(rules: Rules = .newest, _ change: (inout WalletSettings) -> Void = { _ in })
+    private func funded(_ change: (inout WalletSettings) -> Void = { _ in })
         throws -> DomainCore
     {
         var settings = WalletSettings()
         change(&settings)
         let core = DomainCore(
-            shards: 4, domains: Domain.all(rules: rules, hasStore: true, wallets: settings))
+            shards: 4, domains: Domain.all(hasStore: true, wallets: settings))
         _ = try core.settled("wallet.transfer external:bank user:1 1000 first")
         return core
     }
@@ -111,11 +110,10 @@ struct WalletFinanceTests {
     }
 
     @Test(
-        "a debt is shown, and under the strict rules stops all but its repayment",
-        arguments: [false, true], ["user:2", "user@east:2"])
-    func debtor(isStrict: Bool, wallet: String) throws {
-        let rules = Rules(level: isStrict ? .newest : .off)
-        let core = DomainCore(shards: 32, domains: Domain.all(rules: rules, hasStore: true))
+        "a debt is shown, and stops all but its repayment",
+        arguments: ["user:2", "user@east:2"])
+    func debtor(wallet: String) throws {
+        let core = DomainCore(shards: 32, domains: Domain.all(hasStore: true))
         core.step { $0.regions = ClusterRegions(names: ["east"], ofNode: [0]) }
         let debts = try #require(WalletName(wallet)).debtWallet.description
         let id = try #require(
@@ -132,7 +130,7 @@ struct WalletFinanceTests {
             "wallet.transfer \(wallet) user:3 1 d", "wallet.hold \(wallet) \(debts) 1 e ttl 9",
             "gift.pay \(wallet) hall rose f 1 host 3",
         ]
-        for line in spending { #expect(try (core.run(line) == ["-frozen"]) == isStrict, "\(line)") }
+        for line in spending { #expect(try core.run(line) == ["-frozen"], "\(line)") }
         _ = try core.settled("wallet.transfer \(wallet) \(debts) 300 g")
         core.pass(ms: 1_000)
         #expect(try core.run("wallet.info \(wallet)").count == 2)
@@ -205,11 +203,11 @@ struct WalletFinanceTests {
         #expect(try (1...3).map { try core.money("user:\($0)")[0] } == [1, 999 - feeFen, feeFen])
     }
 
-    @Test("only the strict rule rejects paying oneself", arguments: [false, true])
-    func selfPayment(isStrict: Bool) throws {
-        let core = try funded(rules: Rules(level: isStrict ? .newest : .off))
+    @Test("a buyer cannot pay an order into its own wallet")
+    func selfPayment() throws {
+        let core = try funded()
         _ = try core.create(.stock, "sku", fen: 10)
-        #expect(try (buy(on: core, from: WalletName(user: 1)) == .text("paid")) != isStrict)
+        #expect(try buy(on: core, from: WalletName(user: 1)) == .text("badArgument"))
     }
 
     @Test("an expired hold says so, also once it has left memory")
@@ -273,7 +271,7 @@ extension DomainCore {
         var procedure: (any Procedure)?
         if command == .find { procedure = try RequestFind(given) }
         let cashier = Cashier(
-            rules: .newest, spoken: ProtocolVersion.newest, shards: shards, nowMs: 0, accounts: [:],
+            shards: shards, nowMs: 0, accounts: [:],
             booksOrders: false
         ) { $0 }
         if command == .reverse { procedure = try cashier.reverse(given) }

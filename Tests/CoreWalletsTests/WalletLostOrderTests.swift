@@ -210,14 +210,11 @@ struct WalletLostOrderTests {
         }
     }
 
-    @Test(
-        "a capture is remembered only with the protocol, and only for the retention",
-        arguments: [false, true])
-    func notRemembered(isOldProtocol: Bool) throws {
+    @Test("a capture is remembered only for the retention")
+    func notRemembered() throws {
         let start = core.journal.count
-        if isOldProtocol { core.step { $0.spoken = ProtocolVersion.rememberedCharges - 1 } }
         _ = try pay()
-        if !isOldProtocol { core.pass(ms: Self.retentionMs + 10_000, strideMs: 1_000) }
+        core.pass(ms: Self.retentionMs + 10_000, strideMs: 1_000)
         try lose(after: start)
         #expect(try pay() == .text("paid"))
         #expect(try money() == [200, 0, 800, 0])

@@ -200,9 +200,9 @@ struct WalletOrderMoneyTests {
         #expect(try till.escrowFen(id) == 0)
     }
 
-    @Test("a refund that the provider rejects is not called refunded, and can be made anew")
+    @Test("a refund that has failed is not called refunded, and can be made anew")
     func rejectedRefund() throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let id = try till.bought(fromWallet: false)
         try till.order(.complete, id)
         till.outcome = .absent
@@ -228,7 +228,7 @@ struct WalletOrderMoneyTests {
 
     @Test("what a reserve has paid for a rejected refund is not released to the payee")
     func rejectedAdvance() throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let id = try till.bought(fromWallet: false)
         try till.order(.complete, id)
         try till.fund("platform:reserve", 400)
@@ -236,14 +236,11 @@ struct WalletOrderMoneyTests {
         #expect(try till.order(.refund, "\(id) a 400 from platform:reserve")["state"] == "failed")
         try till.crash(after: 0)
         try till.run(.decide, till.details(id, "case")[0] + " dismiss why")
-        #expect(try till.order(.complete, id)["waiting"] == "400")
+        #expect(try till.order(.complete, id)["waiting"] == "0")
         #expect(try till.balances(Trade.writeOffWallet) + [till.escrowFen(id)] == [400, 0])
         #expect(try till.balances("merchant:1", "platform:fees") == [990, 110])
-        till.outcome = .succeeded
-        #expect(try till.order(.refund, "\(id) b 400")["state"] == "succeeded")
-        #expect(try till.balances("merchant:1") + [till.sentFen] == [990, 400])
+        #expect(try till.details(id, "waived", "refundable") == ["400", "700"])
         // The payee's own share of a rejected refund is released again.
-        till.outcome = .absent
         #expect(try till.order(.refund, "\(id) c 100")["state"] == "failed")
         #expect(try till.order(.complete, id)["waiting"] == "100")
         try till.run(.decide, till.details(id, "case")[0] + " dismiss why")

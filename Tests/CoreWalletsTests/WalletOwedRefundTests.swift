@@ -1,7 +1,6 @@
 import Cashier
 import EdgeMachine
 import EdgeTypes
-import Strictness
 import Testing
 import Wallets
 
@@ -19,8 +18,7 @@ extension Till {
     func reject(_ fen: Fen, of id: String) throws -> String {
         outcome = .absent
         let state = try order(.refund, "\(id) a \(fen)")["state"]
-        let isOwed = rules.has(.refundDebts) && spoken >= ProtocolVersion.refundDebts
-        #expect(state == (isOwed ? "pending" : "failed"))
+        #expect(state == (storesFailingRefunds ? "failed" : "pending"))
         outcome = .succeeded
         return try onlyCase(.rejected, fen: fen)
     }
@@ -75,10 +73,10 @@ struct WalletOwedRefundTests {
     }
 
     @Test(
-        "another refund of the same amount leaves the case open, at every level",
+        "another refund of the same amount leaves the case open",
         arguments: [true, false], [true, false])
-    func sameAmount(isStrict: Bool, isPriced: Bool) throws {
-        till.setDebtRules(isOn: isStrict)
+    func sameAmount(isOld: Bool, isPriced: Bool) throws {
+        till.storesFailingRefunds = isOld
         let order = try till.paidOrder(isPriced: isPriced)
         let id = try till.reject(300, of: order)
         #expect(try till.order(.refund, "\(order) b 300")["state"] == "succeeded")
@@ -89,13 +87,13 @@ struct WalletOwedRefundTests {
     }
 
     @Test(
-        "a refund that has failed during an upgrade takes each decision afterwards",
+        "a failed refund of an earlier release takes each decision",
         arguments: 0..<4)
     func upgrade(way: Int) throws {
-        till.spoken = ProtocolVersion.refundDebts - 1
+        till.storesFailingRefunds = true
         let order = try till.paidOrder(isPriced: true)
         let id = try till.reject(1_100, of: order)
-        till.spoken = ProtocolVersion.newest
+        till.storesFailingRefunds = false
         try till.run(.decide, "\(id) \(Self.decisions[way])")
         #expect(try till.destinations() == (0..<4).map { $0 == way ? 1_100 : 0 })
         #expect(try till.escrowFen(order) == 0 && till.openCases.isEmpty)
@@ -147,7 +145,7 @@ struct WalletOwedRefundTests {
 
     @Test("a failed refund that staff make in the console counts once", arguments: [true, false])
     func consoleRefundOfFailed(isPriced: Bool) throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let order = try till.paidOrder(isPriced: isPriced)
         let (id, payment) = (try till.reject(400, of: order), try till.details(order, "payment")[0])
         let failed = try #require(try till.order(.refund, "\(order) a 400")["id"])
@@ -171,9 +169,8 @@ struct WalletOwedRefundTests {
         #expect(try till.balances("external:wx") == [0] && till.openCases.isEmpty)
     }
 
-    @Test("a payout leaves what a case may take back", arguments: [true, false])
-    func payoutDuringCase(isStrict: Bool) throws {
-        till.setDebtRules(isOn: isStrict)
+    @Test("a payout leaves what a case may take back")
+    func payoutDuringCase() throws {
         let (a, b, payment) = try till.cart()
         try till.order(.complete, a)
         _ = try till.bookRefund("n", 300, of: payment)
@@ -182,7 +179,7 @@ struct WalletOwedRefundTests {
             return reply["state"] ?? reply["error"]
         }
         #expect(try payOut(690) == "succeeded")
-        #expect(try payOut(1) == (isStrict ? "insufficient" : "succeeded"))
+        #expect(try payOut(1) == "insufficient")
         try till.run(.decide, till.onlyCase(.unassigned, fen: 300) + " book why orders \(b)")
         #expect(try payOut(299) == "succeeded")
     }

@@ -43,7 +43,7 @@ struct WalletPaidOnceTests {
         "after a refund in the console, a failed one is paid only once staff call it another",
         arguments: [400, 150] as [Fen], [true, false])
     func unrelatedConsoleRefund(fen: Fen, isPriced: Bool) throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let order = try till.paidOrder(isPriced: isPriced)
         let id = try till.reject(400, of: order)
         let failed = try #require(try till.order(.refund, "\(order) a 400")["id"])
@@ -77,7 +77,7 @@ struct WalletPaidOnceTests {
 
     @Test("the rest of a whole order is paid without a further case")
     func restAfterConsoleRefund() throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let order = try till.paidOrder(isPriced: true)
         let id = try till.reject(1_100, of: order)
         _ = try till.bookRefund("n", 300, of: till.details(order, "payment")[0])
@@ -87,7 +87,7 @@ struct WalletPaidOnceTests {
 
     @Test("a dismissal after a smaller refund in the console leaves the rest refundable")
     func dismissalAfterConsoleRefund() throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let order = try till.paidOrder(isPriced: true)
         let id = try till.reject(700, of: order)
         _ = try till.bookRefund("n", 600, of: till.details(order, "payment")[0])
@@ -102,7 +102,7 @@ struct WalletPaidOnceTests {
 
     @Test("a retry that fails during a decision is paid once", arguments: 0..<20)
     func retryFailsDuringDecision(steps: Int) throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let order = try till.paidOrder(isPriced: true)
         let id = try till.reject(300, of: order)
         let failed = try #require(try till.order(.refund, "\(order) a 300")["id"])
@@ -129,7 +129,7 @@ struct WalletPaidOnceTests {
 
     @Test("staff who have paid by hand learn that a retry came first", arguments: 0..<36)
     func retryDuringBooking(steps: Int) throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let id = try till.reject(300, of: till.paidOrder(isPriced: true))
         till.outcome = .pending
         till.interruption = (steps, { [till] in try till.decide(id, "retry other") })
@@ -145,7 +145,7 @@ struct WalletPaidOnceTests {
         "a booking whose node dies is not confirmed by the refund that came first",
         arguments: 8..<36, [true, false])
     func lostBooking(steps: Int, isByStaff: Bool) throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let order = try till.paidOrder(isPriced: true)
         let id = try till.reject(300, of: order)
         let failed = try #require(try till.order(.refund, "\(order) a 300")["id"])
@@ -171,7 +171,7 @@ struct WalletPaidOnceTests {
 
     @Test("a case names the decision that has paid, not one that began", arguments: 8..<36)
     func decisionAfterLostBooking(steps: Int) throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let id = try till.reject(300, of: till.paidOrder(isPriced: true))
         try till.run(.decide, "\(id) book why transaction t", steps: steps)
         let reply = try till.decide(id, "book other wallet user:1")
@@ -192,12 +192,12 @@ struct WalletPaidOnceTests {
     }
 
     @Test("the same note does not make another decision a repeat", arguments: 0..<5, [true, false])
-    func sameNote(index: Int, isStrict: Bool) throws {
+    func sameNote(index: Int, isOld: Bool) throws {
         let decisions = [
             "retry why", "dismiss why", "book why wallet user:1", "book why transaction t",
             "book why transaction u",
         ]
-        till.setDebtRules(isOn: isStrict)
+        till.storesFailingRefunds = isOld
         let id = try till.reject(300, of: till.paidOrder(isPriced: true))
         let first = try till.decide(id, decisions[index])
         #expect(first == (index == 1 ? "dismissed" : "closed"))
@@ -234,8 +234,8 @@ struct WalletPaidOnceTests {
     }
 
     @Test("a bank's number pays one refund", arguments: [true, false], [true, false])
-    func bankNumber(isStrict: Bool, isPriced: Bool) throws {
-        till.setDebtRules(isOn: isStrict)
+    func bankNumber(isOld: Bool, isPriced: Bool) throws {
+        till.storesFailingRefunds = isOld
         let (first, second) = try till.rejectTwo(of: till.paidOrder(isPriced: isPriced))
         #expect(try till.decide(first, "book why transaction t") == "closed")
         // Only the store has the first decision by then.
@@ -246,8 +246,8 @@ struct WalletPaidOnceTests {
     }
 
     @Test("a refund in the console pays one refund", arguments: [true, false], [true, false])
-    func consoleNumber(isStrict: Bool, isPriced: Bool) throws {
-        till.setDebtRules(isOn: isStrict)
+    func consoleNumber(isOld: Bool, isPriced: Bool) throws {
+        till.storesFailingRefunds = isOld
         let order = try till.paidOrder(isPriced: isPriced)
         let (first, second) = try till.rejectTwo(of: order)
         _ = try till.bookRefund("n", 300, of: till.details(order, "payment")[0])
@@ -289,7 +289,7 @@ struct WalletPaidOnceTests {
         "a dismissal empties the escrow, wherever its node dies",
         arguments: 10...19, [true, false])
     func dismissal(steps: Int, isCompleted: Bool) throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let order = try till.paidOrder(isPriced: true)
         if isCompleted { try till.order(.complete, order) }
         let id = try till.reject(1_100, of: order)
@@ -303,7 +303,7 @@ struct WalletPaidOnceTests {
 
     @Test("a refund and a completion take back what dismissals have written off")
     func writeBack() throws {
-        till.setDebtRules(isOn: false)
+        till.storesFailingRefunds = true
         let order = try till.paidOrder(isPriced: true)
         let (first, second) = try till.rejectTwo(of: order)
         for id in [first, second] { try till.decide(id, "dismiss why") }

@@ -90,14 +90,11 @@ struct WalletRegionTests {
 
     // MARK: Requests
 
-    @Test(
-        "an unknown region, or one before the upgrade has ended, moves nothing",
-        arguments: [false, true])
-    func rejected(isUpgrading: Bool) throws {
+    @Test("an unknown region moves nothing")
+    func rejected() throws {
         try fund("merchant:m", 500)
         #expect(try core.create(.equal, "rain", fen: 100, funder: "merchant:m") == .text("ok"))
-        if isUpgrading { core.step { $0.spoken = ProtocolVersion.regionalNames - 1 } }
-        let (region, entries) = (isUpgrading ? "east" : "north", core.journal.count)
+        let (region, entries) = ("north", core.journal.count)
         let replies = [
             try core.settled("wallet.transfer merchant:m user@\(region):1 5 r"),
             try core.settled("wallet.hold merchant:m user@\(region):1 5 r ttl 5"),
@@ -106,7 +103,7 @@ struct WalletRegionTests {
             try core.create(.equal, "other", fen: 10, funder: "merchant@\(region):m"),
             try core.settled(grab("rain", user: 1, in: Text64(region))),
         ]
-        #expect(replies.allSatisfy { $0 == .text(isUpgrading ? "tryAgain" : "badArgument") })
+        #expect(replies.allSatisfy { $0 == .text("badArgument") })
         #expect(core.journal.count == entries)
     }
 

@@ -51,19 +51,14 @@ struct WalletRepairTests {
 
     private func repair() throws -> [Correction.Reason] { try core.repair() }
 
-    @Test("the funder of a lost rain gets its money back", arguments: [true, false])
-    func lostRain(isUpgraded: Bool) throws {
+    @Test("the funder of a lost rain gets its money back")
+    func lostRain() throws {
         let escrow = Self.name("escrow:r", on: 2)
         let rain = try #require(Text64(escrow.dropFirst("escrow:".count).utf8))
         #expect(try core.create(.equal, rain, fen: 600, funder: ann) == .text("ok"))
         try core.lose([2], after: funded)
         core.settle()
         #expect(try balances(ann, escrow) == [400, 0])
-        guard isUpgraded else {
-            let plan = try core.plan(spoken: ProtocolVersion.lostRains - 1)
-            #expect(plan.corrections.map(\.reason) == [.missingCredit])
-            return
-        }
         #expect(try repair() == [.lostRain])
         #expect(try balances(ann, escrow, "external:loss") == [1_000, 0, 0])
     }
@@ -107,11 +102,9 @@ struct WalletRepairTests {
         #expect(try balances(ann, escrow) == [1_000, 0])
     }
 
-    @Test(
-        "wherever a second loss cuts the log, the payee ends up with each credit once",
-        arguments: [ProtocolVersion.repeatedLosses - 1, ProtocolVersion.repeatedLosses])
-    func secondLoss(spoken: UInt16) throws {
-        try core.lose([1], after: funded, spoken: spoken)
+    @Test("wherever a second loss cuts the log, the payee ends up with each credit once")
+    func secondLoss() throws {
+        try core.lose([1], after: funded)
         _ = try repair()
         _ = try core.ask(payment)
         let paid = core.journal.count
@@ -119,11 +112,9 @@ struct WalletRepairTests {
         let (whole, now) = (core.journal, core.now)
         for count in paid...whole.count {
             (core.journal, core.now) = (whole, now)
-            try core.lose([1], after: count, spoken: spoken)
+            try core.lose([1], after: count)
             core.settle()
-            // During an upgrade, the credit may arrive twice, and the repair takes one back.
-            let corrections = try repair()
-            #expect(corrections.isEmpty || spoken < ProtocolVersion.repeatedLosses, "\(count)")
+            #expect(try repair().isEmpty, "\(count)")
             #expect(try balances(ann, shop, "external:loss") == [900, 100, 0], "\(count)")
             _ = try core.settled("wallet.transfer \(ann) \(shop) 100 more")
             var audit = TransitAudit(shards: Self.shards)
@@ -202,25 +193,14 @@ struct WalletRepairTests {
         #expect(core.node.suspendedShards == [1])
         #expect(try outcome("wallet.transfer \(bank) \(ann) 5 more") == .text("transferred"))
         #expect(try core.money(ann) == [995, 10])
-        _ = try core.ask(.resume(1))
+        try core.dismissLoss(of: 1)
         #expect(try outcome(payment) == .text("transferred"))
-    }
-
-    @Test("a loss is recorded once the cluster's protocol is known, and never for an older one")
-    func waitsForProtocol() throws {
-        try core.lose([1], after: funded, spoken: ProtocolVersion.oldest)
-        #expect(core.node.suspendedShards.isEmpty)
-        core.step { $0.spoken = ProtocolVersion.repairs }
-        #expect(core.node.suspendedShards == [1])
-        try core.lose([2], after: core.journal.count, spoken: ProtocolVersion.wallets)
-        #expect(core.node.suspendedShards == [1])
-        #expect(try core.ask(.cut(0)) == .text("tryAgain"))
     }
 
     @Test("a repeated dismissal leaves a later loss alone", arguments: [false, true])
     func repeatedDismissal(losesFirstRecord: Bool) throws {
         try core.lose([1], after: funded)
-        let dismissal = RepairCall.resume(1, seen: ShardBooks(try core.ask(.cut(1))))
+        let dismissal = RepairCall.resume(1, seen: try #require(ShardBooks(try core.ask(.cut(1)))))
         _ = try core.ask(dismissal)
         #expect(core.node.suspendedShards.isEmpty)
         try core.lose([1], after: losesFirstRecord ? funded : core.journal.count)
@@ -274,7 +254,7 @@ struct WalletRepairTests {
     func doubledCredit(spentFen: Fen) throws {
         _ = try outcome(payment)
         try core.lose([1], after: funded)
-        _ = try core.ask(.resume(1))
+        try core.dismissLoss(of: 1)
         #expect(try outcome(payment) == .text("transferred"))
         if spentFen > 0 { _ = try outcome("wallet.transfer \(shop) \(bob) \(spentFen) spend") }
         #expect(try repair() == [.doubledCredit])
@@ -296,7 +276,7 @@ struct WalletRepairTests {
     func overdrawn() throws {
         _ = try outcome(payment)
         try core.lose([1], after: funded)
-        _ = try core.ask(.resume(1))
+        try core.dismissLoss(of: 1)
         _ = try outcome("wallet.transfer \(ann) \(bob) 960 other")
         #expect(try repair() == [.overdrawn, .lostDebit])
         #expect(try balances(ann, shop, bob, "external:loss") == [0, 100, 960, -60])
@@ -317,7 +297,7 @@ struct WalletRepairTests {
             (core.journal, core.now.wallMs) = (whole, start.wallMs + 1_000)
             try core.lose(lost, after: count)
             if repairsFirst { _ = try repair() }
-            for shard in lost { _ = try core.ask(.resume(shard)) }
+            for shard in lost { try core.dismissLoss(of: shard) }
             for line in lines { _ = try outcome(line) }
             _ = try repair()
             #expect(try balances(ann, shop, "external:loss") == [994, 6, 0], "\(lost), \(count)")
@@ -331,7 +311,7 @@ struct WalletRepairTests {
         for count in (funded + 1)...whole.count {
             core.journal = whole
             try core.lose([1], after: count)
-            _ = try core.ask(.resume(1))
+            try core.dismissLoss(of: 1)
             _ = try outcome("wallet.transfer \(ann) \(shop) 7 new")
             #expect(try balances(ann, shop) == [893, 107], "\(count)")
         }
@@ -377,7 +357,7 @@ struct WalletRepairTests {
     func overtaken() throws {
         _ = try outcome(payment)
         try core.lose([1], after: funded)
-        _ = try core.ask(.resume(1))
+        try core.dismissLoss(of: 1)
         let plan = try core.plan()
         _ = try outcome(payment)
         #expect(try !core.carryOut(plan))

@@ -2,7 +2,6 @@ import EdgeCluster
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
-import Strictness
 import Testing
 import Wallets
 
@@ -12,7 +11,7 @@ import Wallets
 private final class Primary {
     var log = ShardLog(
         placement: Placement(shards: 4, cores: 1), core: 0, node: 0, nodes: 2, isReplicated: true)
-    private let wallets = Domain.wallets(WalletSettings(), rules: .newest, hasStore: false)
+    private let wallets = Domain.wallets(WalletSettings(), hasStore: false)
     private var host: DomainHost
     private var batches: [OutboxBatch] = []
 

@@ -22,8 +22,7 @@ struct WalletWinsTests {
         let funded: Int
         private(set) var created = 0
 
-        init(spoken: UInt16 = ProtocolVersion.newest) throws {
-            core.step { $0.spoken = spoken }
+        init() throws {
             _ = try core.settled("wallet.transfer external:bank \(funder) 1000 fund")
             funded = core.journal.count
             try create()
@@ -119,9 +118,21 @@ struct WalletWinsTests {
 
     @Test("a rain from before the upgrade goes on booking at its escrow")
     func upgrade() throws {
-        let show = try Show(spoken: ProtocolVersion.localWins - 1)
+        let show = try Show()
+        // Releases before 0.5.0 wrote this definition.
+        show.core.journal = show.core.journal.map { header, entry in
+            switch entry {
+            case .poolCreated(var definition, let actor):
+                definition.hasLocalWins = false
+                return (header, .poolCreated(definition, actor: actor))
+            case .sliceOpened(var definition, let slice, let control):
+                definition.hasLocalWins = false
+                return (header, .sliceOpened(definition, slice: slice, control))
+            default: return (header, entry)
+            }
+        }
+        try show.core.restart(fromSnapshots: false)
         try show.grab(15...17)
-        show.core.step { $0.spoken = ProtocolVersion.newest }
         try show.create()
         try show.grab(18...20)
         show.close()
@@ -156,7 +167,7 @@ struct WalletWinsTests {
         show.close()
         let wonFen = 60 * Fen(show.claims.count)
         #expect(try show.balances(Self.funder, Self.escrow) == [400, 600])
-        _ = try show.core.ask(.resume(Self.home))
+        try show.core.dismissLoss(of: Self.home)
         show.close()
         #expect(try show.balances(Self.funder, Self.escrow) == [1_000 - wonFen, wonFen])
         #expect(try show.core.repair().contains(.missingDebit))

@@ -1,23 +1,24 @@
+import EdgeTypes
 import Testing
 
 @testable import Providers
 
 @Suite("The status of a plain payment callback")
 struct PaymentCallbackTests {
-    @Test(
-        "one that clearly denies the payment is unpaid",
-        arguments: [
-            "failed", "TRADE_CLOSED", "payment.canceled", "PAYERROR", "REFUND", "NOTPAY", "pending",
-            "USERPAYING", "WAIT_BUYER_PAY", "awaiting_payment", "支付失败", "待支付", "未付款", "已退款",
-        ])
-    func denied(text: String) { #expect(PaymentCallback.Status(text) == .unpaid) }
+    private func isPaid(_ status: String?) throws -> Bool {
+        let field = status.map { #","status":"\#($0)""# } ?? ""
+        let body = Array(#"{"payment":"p","fen":1,"wallet":"user:1"\#(field)}"#.utf8)
+        return try body.withUnsafeBytes { try PaymentCallback(provider: "pay", body: $0).isPaid }
+    }
+
+    @Test("a word for success, or none, means paid", arguments: [nil, "paid", "TRADE_SUCCESS"])
+    func paid(status: String?) throws { #expect(try isPaid(status)) }
 
     @Test(
-        "one that may mean paid is not",
+        "any other does not",
         arguments: [
-            "待发货", "未发货", "待收货", "待评价", "未退款", "退款失败", "WAIT_SELLER_SEND_GOODS",
-            "WAIT_BUYER_CONFIRM_GOODS", "TRADE_PENDING", "awaiting_shipment", "awaiting_payout",
-            "processing", "notified", "no_error", "partially_refunded", "delivery_failed",
+            "failed", "TRADE_CLOSED", "REFUND", "NOTPAY", "pending", "WAIT_BUYER_PAY", "unpaid",
+            "unsuccessful", "支付失败", "待发货", "processing", "partially_refunded", "",
         ])
-    func doubtful(text: String) { #expect(PaymentCallback.Status(text) == .unknown) }
+    func unpaid(status: String) throws { #expect(try !isPaid(status)) }
 }

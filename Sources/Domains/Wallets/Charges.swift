@@ -5,8 +5,6 @@ import EdgeTypes
 struct Charges {
     /// The charges that this shard drives.
     private(set) var driven = NamedTable<Charge>()
-    /// How many of them have `Charge.isRemembered`, which needs `SnapshotVersion.shields`.
-    private(set) var remembered = 0
     /// The charges on this shard's wallets that are not decided yet, oldest first.
     var asks: ArraySlice<Charge> = []
     var purchases = NamedTable<Purchase>()
@@ -28,17 +26,10 @@ struct Charges {
         purchases.find(Int64(bitPattern: order.rawValue)).map { purchases[$0] }
     }
 
-    mutating func put(_ charge: Charge) {
-        if find(charge.hold.request.key)?.isRemembered == true { remembered -= 1 }
-        if charge.isRemembered { remembered += 1 }
-        driven.put(charge)
-    }
+    mutating func put(_ charge: Charge) { driven.put(charge) }
 
     mutating func remove(_ charge: Charge) {
-        guard let slot = driven.find(charge.name) else { return }
-        if driven[slot].isRemembered { remembered -= 1 }
-        precondition(remembered >= 0, "a remembered charge was not counted")
-        driven.remove(slot)
+        if let slot = driven.find(charge.name) { driven.remove(slot) }
     }
 
     /// Notes that the charge of an order has been captured.
@@ -69,7 +60,6 @@ struct Charges {
         guard driven.load(&reader, row: Charge.init(reading:)),
             purchases.load(&reader, row: Purchase.init(reading:))
         else { return false }
-        remembered = driven.slots.count { driven[$0].isRemembered }
         for _ in 0..<reader.integer() {
             asks.append(Charge(reading: &reader))
             guard reader.isIntact else { return false }

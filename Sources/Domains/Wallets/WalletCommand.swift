@@ -1,7 +1,6 @@
 import EdgeMachine
 import EdgeTypes
 import EdgeWire
-import Strictness
 
 /// The commands of wallets. A case's place is its number on the bus: add at the end.
 public enum WalletCommand: UInt8, CaseIterable, Sendable {
@@ -43,17 +42,6 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         case .giftSend: spec.spending = .gift
         default: break
         }
-        if [.tradeGet, .tradePut, .paymentFind].contains(self) { return spec }
-        if [.staffClaim, .staffRelease, .staffDecide, .staffList].contains(self) { return spec }
-        if self == .buyerSeek || self == .staffMove { return spec }
-        if [.staffBind, .staffUnbind, .staffValue, .staffPrizes].contains(self) { return spec }
-        if self == .survey || self == .erase { return spec }
-        if spec.protocolVersion == ProtocolVersion.liveShop { return spec }
-        spec.recordsActor = [.transfer, .capture, .giftSend, .giftPay].contains(self)
-        let isAboutLoss = [.suspend, .resume, .cut, .repair].contains(self)
-        spec.protocolVersion = isAboutLoss ? ProtocolVersion.repairs : ProtocolVersion.wallets
-        spec.isInternal = self == .giftPay || self == .paymentTake || isAboutLoss
-        spec.inListener = [.history: .walletHistory, .giftSend: .giftSend][self]
         switch self {
         case .transfer, .hold, .info, .history, .giftPay:
             let what: StaticString = self == .transfer || self == .hold ? "from" : "wallet"
@@ -70,25 +58,27 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
             spec.locate = { given, shards in
                 given.region("region")?.group.shard(for: 0, of: shards) ?? Gift.catalogueShard
             }
-        case .tradeGet, .tradePut, .paymentFind, .buyerSeek, .purchaseSeek: break
-        case .find, .holdInfo, .statement, .reverse, .freeze, .unfreeze, .frozen, .requestSeek,
-            .holdSeek, .reversalBegin, .reversalReport:
-            break
-        case .staffClaim, .staffRelease, .staffDecide, .staffList, .staffMove: break
-        case .staffBind, .staffUnbind, .staffValue, .staffPrizes: break
         case .giftSet, .giftSend: spec.locate = { _, _ in Gift.catalogueShard }
         case .paymentTake: spec.locate = { given, shards in given.paymentName.shard(of: shards) }
-        case .suspend, .resume, .cut, .repair, .survey, .erase:
+        case .suspend, .resume, .cut, .repair:
             spec.locate = { given, shards in ShardID(Int(given.number("shard") ?? 0) % shards) }
+        // Their declarations are complete.
+        case .survey, .erase, .tradeGet, .tradePut, .paymentFind, .buyerSeek, .purchaseSeek, .find,
+            .holdInfo, .statement, .reverse, .freeze, .unfreeze, .frozen, .requestSeek, .holdSeek,
+            .reversalBegin, .reversalReport, .staffClaim, .staffRelease, .staffDecide, .staffList,
+            .staffMove, .staffBind, .staffUnbind, .staffValue, .staffPrizes:
+            return spec
         }
+        spec.recordsActor = [.transfer, .capture, .giftSend, .giftPay].contains(self)
+        spec.isInternal = [.giftPay, .paymentTake, .suspend, .resume, .cut, .repair].contains(self)
+        spec.inListener = [.history: .walletHistory, .giftSend: .giftSend][self]
         return spec
     }
 
     /// The command as a listener submits it.
     public var declared: DeclaredCommand { Self.commands[Int(rawValue)] }
 
-    private static let commands = Domain.wallets(WalletSettings(), rules: .newest, hasStore: false)
-        .commands
+    private static let commands = Domain.wallets(WalletSettings(), hasStore: false).commands
 
     private static let request = Argument(
         "request", .request, help: "An id that makes a retry safe. It is scoped to the payer.")
@@ -228,9 +218,9 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         case .tradeGet: TradeCommand.getSpec
         case .tradePut: TradeCommand.putSpec
         case .paymentFind: TradeCommand.findSpec
-        case .purchaseSeek: WalletMachine.seekSpec("purchase.seek", ProtocolVersion.liveShop)
-        case .buyerSeek: WalletMachine.seekSpec("buyer.seek", ProtocolVersion.pricedOrders)
-        case .resume: Self.aboutLoss("wallet.resume", [Self.dismissedLoss])
+        case .purchaseSeek: WalletMachine.seekSpec("purchase.seek")
+        case .buyerSeek: WalletMachine.seekSpec("buyer.seek")
+        case .resume: Self.aboutLoss("wallet.resume", [Self.number("loss")])
         // It commits only a flush that was due anyway, and must leave no machine on an unused shard.
         case .cut: Self.aboutLoss("wallet.cut", [], effect: .read)
         case .repair:
@@ -253,12 +243,6 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
 
     private static func number(_ name: String) -> Argument {
         Argument(name, .number(0...((1 << 62) - 1)))
-    }
-
-    private static var dismissedLoss: Argument {
-        var argument = Argument("loss", .number(0...((1 << 62) - 1)), .optional)
-        argument.protocolVersion = ProtocolVersion.namedDismissals
-        return argument
     }
 
     private static func aboutLoss(
@@ -323,13 +307,13 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
 
 extension Domain {
     /// - Parameter hasStore: without a store, providers' payments stay in memory for good.
-    public static func wallets(_ settings: WalletSettings, rules: Rules, hasStore: Bool) -> Domain {
+    public static func wallets(_ settings: WalletSettings, hasStore: Bool) -> Domain {
         var domain = Domain(
             id: WalletRecordType.domain, name: "wallets",
             help: "Move and hold money, and show wallets.",
             commands: WalletCommand.allCases.map(\.spec), itemLimit: WalletLimits.itemsPerCore,
             byteLimit: settings.requestLimit * RequestLog.bytesPerRequest
-        ) { WalletMachine(settings, rules: rules, hasStore: hasStore) }
+        ) { WalletMachine(settings, hasStore: hasStore) }
         domain.holdsMoney = true
         return domain
     }

@@ -1,7 +1,6 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
-import Strictness
 
 /// Securing money for the pools: `Clearance` and `Charge` describe the steps.
 extension WalletMachine {
@@ -71,9 +70,9 @@ extension WalletMachine {
         try settings.check(payment.hold.to)
         if let fee = payment.fee { try settings.check(fee.wallet) }
         guard payment.hold.from == payment.hold.to else { return }
-        let problem =
-            "WALLET is the wallet of the buyer of order \(payment.order.text); name the seller's"
-        if rules.rejects(.selfPayments, problem) { throw WalletError(.badArgument, problem) }
+        throw WalletError(
+            .badArgument,
+            "WALLET is the wallet of the buyer of order \(payment.order.text); name the seller's")
     }
 
     /// True if this payment has bought the order from a wallet.
@@ -213,18 +212,16 @@ extension WalletMachine {
 
     private func decision(on ask: Charge, _ step: borrowing ShardStep) -> Charge {
         let (payer, mark) = (ask.hold.from, ask.mark)
-        let mayRemember = step.spoken >= ProtocolVersion.rememberedCharges
-        let hasMoved =
-            mayRemember && ask.kind != .rain && requests.find(mark.key)?.values == mark.values
+        let hasMoved = ask.kind != .rain && requests.find(mark.key)?.values == mark.values
         let isCovered =
             !finance.isFrozen(payer)
-            && (ask.kind == .refund || (try? checkSpending(of: payer)) != nil)
+            && (ask.kind == .refund || debt(of: payer) <= 0)
             && covers(
                 ask.hold.fen, payer, balance: accounts.balance(of: payer), shards: step.shards)
         var decision = ask.with(hasMoved ? .captured : isCovered ? .secured : .declined)
         // An ask cannot be rejected as `FULL`, and a forgotten one could be paid twice. So it may
         // exceed the limit of request ids, by no more than the orders of one retention.
-        decision.isRemembered = mayRemember
+        decision.isRemembered = true
         return decision
     }
 

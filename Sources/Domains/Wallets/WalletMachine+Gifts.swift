@@ -73,7 +73,7 @@ extension WalletMachine {
         }
         step.sendsOnly(to: room.region, and: host.region)
         let fen = gift.priceFen * Fen(count)
-        try checkSpending(of: giver)
+        try checkDebt(of: giver)
         guard try mayDebit(fen, giver, balance: accounts.balance(of: giver), step) else {
             return reply("insufficient")
         }

@@ -21,7 +21,7 @@ extension WalletMachine {
             id = HoldID(shard: step.shard, key: known.key, seconds: known.seconds)
         } else if try mayPay(fen, from: from, to: to, balance: accounts.balance(of: from), step) {
             // A hold is no repayment: its capture may pay all of it to another wallet as a fee.
-            try checkSpending(of: from)
+            try checkDebt(of: from)
             let hold = Hold(
                 request: request, from: from, to: to, fen: fen, createdMs: step.timeMs,
                 expiresMs: step.timeMs + 1_000 * Int64(seconds))

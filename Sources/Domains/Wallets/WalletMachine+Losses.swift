@@ -44,8 +44,7 @@ extension WalletMachine {
 
     /// Lets debits go on without a repair. A later repair still knows the period.
     mutating func resume(_ command: Command, _ step: inout ShardStep) {
-        let named = command.arguments.number("loss")
-        if loss.isSuspended, named == nil || named == loss.fingerprint {
+        if loss.isSuspended, command.arguments.number("loss") == loss.fingerprint {
             var next = loss
             next.isSuspended = false
             commit(.lossChanged, next, &step)
@@ -112,7 +111,7 @@ extension WalletMachine {
 
     // MARK: Snapshots
 
-    /// True if the state needs `SnapshotVersion.repairs` or a later format.
+    /// False if a snapshot can end before `lossSection`.
     var hasLossSection: Bool {
         loss.version != 0 || !accounts.transit.receipts.isEmpty || charges.forgottenThrough > 0
             || finance.isUsed

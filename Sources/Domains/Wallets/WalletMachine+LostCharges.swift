@@ -10,7 +10,7 @@ import EdgeTypes
 extension WalletMachine {
     /// Call it on the driver when the requests of a charge have waited too long.
     mutating func queryCharge(_ subject: UInt64, _ step: inout ShardStep) {
-        guard step.spoken >= ProtocolVersion.rememberedCharges, step.maySend, !step.isDiskFull,
+        guard step.maySend, !step.isDiskFull,
             let charge = charges.find(subject), charge.state == .asked
         else { return }
         commit(.chargeOverdue, charge, &step)

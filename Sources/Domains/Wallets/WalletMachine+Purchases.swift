@@ -21,7 +21,7 @@ extension WalletMachine {
     mutating func scanPurchases(_ step: inout ShardStep) {
         guard step.monotonicMs >= purchasesDueMs else { return }
         nextPurchasesMs = step.monotonicMs + Self.leastPauseMs
-        guard step.spoken >= ProtocolVersion.lifecycle, !step.isDiskFull else { return }
+        guard !step.isDiskFull else { return }
         nextPurchasesMs = step.monotonicMs + ShardStep.workMs
         guard step.workLeft > 0 else { return }
         if purchaseScan.dueMs == .max { purchaseScan.start() }
@@ -72,11 +72,11 @@ extension WalletMachine {
         return true
     }
 
-    static func seekSpec(_ name: String, _ version: UInt16) -> CommandSpec {
+    static func seekSpec(_ name: String) -> CommandSpec {
         var spec = CommandSpec(
             name, [.init("order", .id)], role: .pay, reply: .custom, route: .custom,
             effect: .read, help: "", replyHelp: "")
-        (spec.isInternal, spec.protocolVersion) = (true, version)
+        spec.isInternal = true
         spec.locate = { given, shards in ShardID(Int(order(in: given)?.shard ?? 0) % shards) }
         return spec
     }

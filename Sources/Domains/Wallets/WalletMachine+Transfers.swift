@@ -18,10 +18,7 @@ extension WalletMachine {
         if let known = try earlier(request, from) {
             (outcome, id) = ("repeat", wantsID ? self.id(of: known, step) : nil)
         } else if try mayPay(fen, from: from, to: to, balance: balance, step) {
-            let type: WalletRecordType =
-                wantsID && step.spoken >= ProtocolVersion.liveShop
-                ? .transferredWithID
-                : step.spoken >= ProtocolVersion.repairs ? .transferredWithReceipt : .transferred
+            let type: WalletRecordType = wantsID ? .transferredWithID : .transferredWithReceipt
             let transfer = Transfer(request: request, from: from, to: to, fen: fen, memo: memo)
             commit(type, transfer, by: Attribution(request, given), debiting: from, &step)
             (outcome, balance) = ("transferred", balance - fen)
@@ -58,7 +55,7 @@ extension WalletMachine {
         try settings.check(from)
         try settings.check(to)
         try settings.check(fen: fen)
-        if finance.debts.count > 0, to != from.debtWallet { try checkSpending(of: from) }
+        if finance.debts.count > 0, to != from.debtWallet { try checkDebt(of: from) }
         return try mayDebit(fen, from, balance: balance, step)
     }
 

@@ -1,7 +1,6 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
-import Strictness
 
 /// The wallets of one shard, and the money of its rains and orders.
 ///
@@ -13,7 +12,6 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     private static let requestsPerForgetting = 4_096
 
     let settings: WalletSettings
-    let rules: Rules
     let hasStore: Bool
     var accounts = Accounts()
     var finance = FinanceState()
@@ -48,9 +46,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     private var nextForgettingMs = UnixMs.max
     private let passing = PassedByAddress()
 
-    public init(_ settings: WalletSettings, rules: Rules, hasStore: Bool) {
+    public init(_ settings: WalletSettings, hasStore: Bool) {
         self.settings = settings
-        self.rules = rules
         self.hasStore = hasStore
     }
 
@@ -63,15 +60,6 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         status.items += finance.count
         status.isSuspended = loss.isSuspended
         status.awaitsRepair = loss.period != nil
-        if hasLossSection { status.snapshotVersion = SnapshotVersion.repairs }
-        if charges.forgottenThrough > 0 { status.snapshotVersion = SnapshotVersion.lifecycle }
-        if !trades.isUnused { status.snapshotVersion = SnapshotVersion.liveShop }
-        if finance.isUsed { status.snapshotVersion = SnapshotVersion.liveShop }
-        if charges.remembered > 0 { status.snapshotVersion = SnapshotVersion.shields }
-        if trades.hasFacts { status.snapshotVersion = SnapshotVersion.shields }
-        if finance.hasDebtsOrStaff { status.snapshotVersion = SnapshotVersion.shields }
-        if !wins.isEmpty { status.snapshotVersion = SnapshotVersion.localWins }
-        if finance.approvalCount > 0 { status.snapshotVersion = SnapshotVersion.boundApprovals }
         guard isPrimary else { return status }
         (status.stuck, status.cases) = (trades.stuck.count, trades.cases.count)
         let hasAsks = !(charges.asks.isEmpty && finance.asks.isEmpty) && !loss.isSuspended

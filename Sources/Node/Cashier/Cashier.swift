@@ -2,7 +2,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
-import Strictness
 import Wallets
 
 /// The rules of payments, refunds and payouts, as procedures without I/O.
@@ -10,9 +9,6 @@ import Wallets
 /// A procedure may die after any step, and several may work on one record. So each decision is a
 /// compare-and-set, and the shard's `TradeDue` starts a new procedure until the record ends.
 public struct Cashier: Sendable {
-    let rules: Rules
-    /// The cluster's protocol.
-    private let spoken: UInt16
     let shards: Int
     let nowMs: UnixMs
     /// The providers that can be called, each with its account.
@@ -33,28 +29,18 @@ public struct Cashier: Sendable {
 
     /// - Parameter digest: a hash of at least 16 bytes whose collisions users cannot find.
     public init(
-        rules: Rules, spoken: UInt16, shards: Int, nowMs: UnixMs,
+        shards: Int, nowMs: UnixMs,
         accounts: [String: ProviderAccount], booksOrders: Bool, hasStore: Bool = true,
         hasAllPostings: Bool = true, isPausing: Bool = false, quietMs: Int64 = 30 * 60_000,
         digest: @escaping @Sendable ([UInt8]) -> [UInt8]
     ) {
-        (self.rules, self.spoken, self.shards, self.nowMs) = (rules, spoken, shards, nowMs)
+        (self.shards, self.nowMs) = (shards, nowMs)
         (self.accounts, self.booksOrders) = (accounts, booksOrders)
         (self.hasStore, self.hasAllPostings) = (hasStore, hasAllPostings)
-        self.isPausing = isPausing && spoken >= ProtocolVersion.providerFacts
-        (self.quietMs, self.digest) = (quietMs, digest)
+        (self.isPausing, self.quietMs, self.digest) = (isPausing, quietMs, digest)
     }
 
     var providers: some Collection<String> { accounts.keys }
-
-    public var booksFacts: Bool { spoken >= ProtocolVersion.providerFacts }
-    var holdsCases: Bool { spoken >= ProtocolVersion.heldCases }
-    var knowsDebts: Bool { spoken >= ProtocolVersion.refundDebts }
-    var knowsBlame: Bool { spoken >= ProtocolVersion.providerBlame }
-    var blamesPayees: Bool { spoken >= ProtocolVersion.payeeBlame }
-
-    /// True if a rejected refund stays pending until it is paid or waived.
-    var keepsRefundsOwed: Bool { knowsDebts && rules.has(.refundDebts) }
 
     /// Does what can be done for a trade now, and replies with it.
     public func check(_ id: String) -> CashierProcedure {

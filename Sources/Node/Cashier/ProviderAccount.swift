@@ -1,5 +1,4 @@
 import EdgeTypes
-import Strictness
 import Wallets
 
 /// A merchant's account at a provider. Each of its apps has a name in the settings, and they share
@@ -18,7 +17,7 @@ public struct ProviderAccount: Sendable {
     /// The provider's limits, which all nodes share.
     public var limits: [CallLane: CallLimit] = [:]
     /// True if payouts wait while the provider rejects the account. Otherwise each fails.
-    public var payoutsWait = false
+    public var payoutsWait = true
     /// The time that the provider may demand between two refunds of one payment.
     public var refundGapMs: Int64 = 0
     /// Replaces `Cashier.quietMs` for a stand-in, so that a test need not wait as long.
@@ -38,37 +37,15 @@ public struct ProviderAccount: Sendable {
 
 /// What becomes of a trade when its provider rejects the whole account.
 public enum BlamePolicy: Sendable {
-    /// The cluster does not speak `ProtocolVersion.providerBlame`. Only a lack of funds pauses a queue.
-    case notUpgraded
     /// The trade fails, unless the outcome of an attempt is unknown.
     case fails
     case waits
 }
 
-/// What a queue may conclude from the replies about different payees.
-public struct PayeeRules: Sendable {
-    /// A payee who alone is rejected waits alone.
-    public var parksPayees = false
-    /// A run of failed payouts stops the others.
-    public var stopsAfterFailures = false
-
-    public init() {}
-}
-
 extension Cashier {
-    public func payeeRules(for trade: Trade) -> PayeeRules {
-        var payees = PayeeRules()
-        guard trade.kind == .payout else { return payees }
-        payees.parksPayees = blamesPayees
-        payees.stopsAfterFailures = policy(for: trade) == .waits && rules.has(.failingPayouts)
-        return payees
-    }
-
     public func policy(for trade: Trade) -> BlamePolicy {
-        guard knowsBlame else { return .notUpgraded }
         let waits =
-            trade.kind == .payout
-            ? account(of: trade.provider).payoutsWait : trade.kind == .refund && keepsRefundsOwed
+            trade.kind == .payout ? account(of: trade.provider).payoutsWait : trade.kind == .refund
         return waits ? .waits : .fails
     }
 

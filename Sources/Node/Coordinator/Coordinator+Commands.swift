@@ -87,10 +87,6 @@ extension Coordinator {
     }
 
     package func run(_ procedure: any Procedure, then: @escaping (CoreAnswer) -> Void) {
-        // The cashier's procedures take their rules from the protocol at their start.
-        guard host.knowsProtocol else {
-            return then(.error(.tryAgain, "this node does not know the cluster's protocol yet"))
-        }
         perform(procedure.start(), of: procedure, then: then)
     }
 

@@ -101,7 +101,7 @@ extension Coordinator {
             for answer in answers {
                 guard case .body(let value) = answer else { return then(answer) }
                 guard let part = PoolListing.Part(value) else {
-                    return then(.error(.tryAgain, "a node runs an earlier release; try again"))
+                    return then(.error(.tryAgain, "a shard's reply is malformed; try again"))
                 }
                 parts.append(part)
             }

@@ -28,8 +28,6 @@ package final class Coordinator {
     var listings: [(ticket: Ticket, listing: PoolListing)] = []
     /// The trades whose bills are being reconciled.
     var bills: Set<String> = []
-    /// The `ORDER.REFUND`s that are being checked for a warning.
-    var refundChecks = 0
     /// Reads that were rejected because too many wait, or because their client asks too often.
     package internal(set) var shedReads: UInt64 = 0
 

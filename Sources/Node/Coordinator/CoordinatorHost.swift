@@ -4,18 +4,12 @@ import EdgeTypes
 import Pools
 import Procedures
 import Rooms
-import Strictness
 import Wallets
 
 /// What a `Coordinator` needs from its event loop. The server and the simulator each implement it.
 ///
 /// Only `post` may be called from another thread. Every closure runs once, on the loop.
 package protocol CoordinatorHost: AnyObject {
-    /// The cluster's protocol; `ProtocolVersion.oldest` unless `knowsProtocol`.
-    var spoken: UInt16 { get }
-    /// False while the node has yet to learn the protocol. A rule that guards money must then wait,
-    /// since the cluster may well have it.
-    var knowsProtocol: Bool { get }
     var knownRegions: KnownRegions { get }
     var nodeCount: Int { get }
     var wallMs: UnixMs { get }
@@ -60,7 +54,6 @@ package protocol CoordinatorHost: AnyObject {
 
 /// The settings of a node that concern its coordinators.
 package struct CoordinatorSettings: Sendable {
-    package var rules: Rules
     package var shards: Int
     package var hasStore = true
     /// False if each node has a store of its own.
@@ -72,17 +65,16 @@ package struct CoordinatorSettings: Sendable {
     /// A hash of at least 16 bytes whose collisions users cannot find.
     package var digest: @Sendable ([UInt8]) -> [UInt8]
 
-    package init(rules: Rules, shards: Int, digest: @escaping @Sendable ([UInt8]) -> [UInt8]) {
-        (self.rules, self.shards, self.digest) = (rules, shards, digest)
+    package init(shards: Int, digest: @escaping @Sendable ([UInt8]) -> [UInt8]) {
+        (self.shards, self.digest) = (shards, digest)
     }
 
     /// The node's cashier. The defaults suffice for computing ids.
     package func cashier(
-        spoken: UInt16 = ProtocolVersion.oldest, nowMs: UnixMs = 0,
-        accounts: [String: ProviderAccount] = [:], isPausing: Bool = false
+        nowMs: UnixMs = 0, accounts: [String: ProviderAccount] = [:], isPausing: Bool = false
     ) -> Cashier {
         Cashier(
-            rules: rules, spoken: spoken, shards: shards, nowMs: nowMs, accounts: accounts,
+            shards: shards, nowMs: nowMs, accounts: accounts,
             booksOrders: booksOrders, hasStore: hasStore, hasAllPostings: hasStore && isStoreShared,
             isPausing: isPausing, quietMs: quietMs, digest: digest)
     }

@@ -10,7 +10,7 @@ public struct GiftSend: Procedure {
     private enum State {
         /// The gift shares a read of the room with others.
         case sharingRead
-        /// That read is not possible, as during an upgrade, so the gift asks alone.
+        /// That read has failed, as it does while the room's home moves, so the gift asks alone.
         case findingHost
         case paying
         /// The viewer is banned, but may have paid before. Without a host, nothing is paid now.

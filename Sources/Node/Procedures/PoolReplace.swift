@@ -20,8 +20,6 @@ public struct PoolReplace: Procedure {
         public var checkOpening: @Sendable (UnixMs) -> PoolProblem? = { _ in nil }
         /// Gets the cause of an error, which the reply has no place for.
         public var rejected: @Sendable (PoolProblem) -> Void = { _ in }
-        /// True while some node could not read a prize's name with a space.
-        public var lacksPoolRecords = false
 
         public init(
             nowMs: @escaping @Sendable () -> UnixMs,
@@ -127,9 +125,6 @@ public struct PoolReplace: Procedure {
         guard Self.isMissing(answer) else { return failed(answer.ofRead) }
         let plan = try plan(ReplaceCommand.successor(of: given.pool, revision: revision), old)
         try checkTerms(plan)
-        if listener.lacksPoolRecords, plan.new.tiers.hasSpacesInNames {
-            return .reply(.error(.tryAgain, PoolProblem.prizeNamesNeedUpgrade))
-        }
         guard let group = plan.new.group?.name else { return checkFunds(plan, revision: revision) }
         state = .checkingGroup(plan, revision: revision)
         let info = Domain.draws.commands[Int(GroupCommand.info.rawValue)]

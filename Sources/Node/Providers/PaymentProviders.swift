@@ -19,10 +19,8 @@ package struct PaymentProviders: Sendable {
 
     package init(gates: AccountGates = AccountGates()) { self.gates = gates }
 
-    /// - Parameters:
-    ///   - gates: a reload passes those of the settings that it replaces.
-    ///   - waitsByDefault: true if an account without `unfunded_payouts` has `"wait"`.
-    package init(_ text: String, gates: AccountGates, waitsByDefault: Bool) throws {
+    /// - Parameter gates: a reload passes those of the settings that it replaces.
+    package init(_ text: String, gates: AccountGates) throws {
         self.gates = gates
         let bytes = Array(text.utf8.dropFirst(text.unicodeScalars.first == "\u{feff}" ? 3 : 0))
         if let fault = bytes.withUnsafeBytes({ Self.syntaxFault($0) }) {
@@ -59,7 +57,7 @@ package struct PaymentProviders: Sendable {
                             + Self.formats.keys.sorted().joined(separator: ", "))
                 }
                 byKey[account]?.limits = format.limits
-                let waits = try settings.readUnfundedPayouts(waitsByDefault: waitsByDefault)
+                let waits = try settings.readUnfundedPayouts()
                 guard waitsForFunds.updateValue(waits, forKey: account) ?? waits == waits else {
                     throw ProviderError("unfunded_payouts must be the same for all apps")
                 }
@@ -106,7 +104,7 @@ package struct ProviderSettings {
     let gates: AccountGates
     var unread: [String: Any]
     /// False if a payout fails when the account is empty, or has used up a quota.
-    var waitsForFunds = false
+    var waitsForFunds = true
 
     /// A further app names its `account`, and has that name's keys unless it gives its own.
     init(_ name: String, in all: [String: Any], gates: AccountGates) throws {
@@ -160,8 +158,8 @@ package struct ProviderSettings {
     }
 
     /// Sets `waitsForFunds`, and returns it.
-    mutating func readUnfundedPayouts(waitsByDefault: Bool) throws -> Bool {
-        let choice = try optional("unfunded_payouts") ?? (waitsByDefault ? "wait" : "fail")
+    mutating func readUnfundedPayouts() throws -> Bool {
+        let choice = try optional("unfunded_payouts") ?? "wait"
         guard choice == "wait" || choice == "fail" else {
             throw ProviderError("unfunded_payouts is wait or fail")
         }

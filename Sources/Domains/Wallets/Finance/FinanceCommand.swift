@@ -11,7 +11,6 @@ enum FinanceCommand {
 
     var spec: CommandSpec {
         var spec = declaration
-        spec.protocolVersion = ProtocolVersion.liveShop
         spec.isInternal = spec.route == .custom
         spec.recordsActor = [.reverse, .reversalBegin, .freeze, .unfreeze].contains(self)
         switch self {

@@ -26,7 +26,7 @@ struct FinanceState: ~Copyable {
         var fen: Fen = 0
     }
 
-    /// True once the shard has had a record whose state needs `SnapshotVersion.liveShop`.
+    /// True once the shard has had a record that changes this state. Snapshots then include it.
     var isUsed = false
     var isAllFrozen = false
     var frozen = NamedTable<FrozenRow>()
@@ -60,12 +60,8 @@ struct FinanceState: ~Copyable {
         frozen.count + begun.count + asks.count + done.count + staff.count + approvalCount
     }
 
-    /// The rows that need `SnapshotVersion.boundApprovals`.
-    var approvalCount: Int { approved.count + prizes.count }
+    private var approvalCount: Int { approved.count + prizes.count }
     var hasExpiringStaff: Bool { staff.count + approved.count > 0 }
-
-    /// True if the state needs `SnapshotVersion.shields`.
-    var hasDebtsOrStaff: Bool { debts.count + staff.count > 0 }
 
     /// By the monotonic clock.
     func wakeupMs(hasChangedDebts: Bool) -> Int64 {
@@ -89,7 +85,7 @@ struct FinanceState: ~Copyable {
             ByteSection(bytes: fields.bytes), frozen.beginCountedSnapshot(),
             begun.beginCountedSnapshot(), done.beginCountedSnapshot(), identified.beginSnapshot(),
         ]
-        guard hasDebtsOrStaff || approvalCount > 0 else { return sections }
+        guard debts.count + staff.count + approvalCount > 0 else { return sections }
         let withStaff = sections + [debts.beginCountedSnapshot(), staff.beginCountedSnapshot()]
         guard approvalCount > 0 else { return withStaff }
         return withStaff + [approved.beginCountedSnapshot(), prizes.beginCountedSnapshot()]

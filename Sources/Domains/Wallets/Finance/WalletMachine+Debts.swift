@@ -1,7 +1,6 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
-import Strictness
 
 /// Debts, and what they stop.
 ///
@@ -23,28 +22,18 @@ extension WalletMachine {
     }
 
     /// Throws if the wallet has a debt.
-    func checkDebt(of wallet: WalletName) throws(WalletError) {
-        if let problem = debtProblem(of: wallet) { throw WalletError(.frozen, problem) }
-    }
-
-    /// Throws if the wallet has a debt and the rules are strict.
     @inline(__always)
-    func checkSpending(of wallet: WalletName) throws(WalletError) {
-        guard finance.debts.count > 0, let problem = debtProblem(of: wallet),
-            rules.rejects(.debtors, problem)
-        else { return }
-        throw WalletError(.frozen, problem)
-    }
-
-    private func debtProblem(of wallet: WalletName) -> String? {
+    func checkDebt(of wallet: WalletName) throws(WalletError) {
         let fen = debt(of: wallet)
-        guard fen > 0 else { return nil }
-        return "wallet \(wallet.quoted) owes \(fen) fen; repay that to \(wallet.debtWallet) first"
+        guard fen > 0 else { return }
+        throw WalletError(
+            .frozen,
+            "wallet \(wallet.quoted) owes \(fen) fen; repay that to \(wallet.debtWallet) first")
     }
 
     /// Lets a new debt count at once, before the debt wallet's shard announces it.
     mutating func noteDebt(_ fen: Fen, of wallet: WalletName, _ step: inout ShardStep) {
-        guard fen > 0, step.spoken >= ProtocolVersion.debts else { return }
+        guard fen > 0 else { return }
         commit(.debtNoted, Debt(name: wallet.debtWallet, fen: debt(of: wallet) + fen), &step)
     }
 
@@ -52,7 +41,7 @@ extension WalletMachine {
         guard !accounts.changedDebts.isEmpty, step.monotonicMs >= finance.nextDebtsMs else {
             return
         }
-        guard step.spoken >= ProtocolVersion.debts, step.maySend else {
+        guard step.maySend else {
             finance.nextDebtsMs = step.monotonicMs + 1_000
             return
         }

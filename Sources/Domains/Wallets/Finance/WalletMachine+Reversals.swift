@@ -52,12 +52,10 @@ extension WalletMachine {
     mutating func reportReversal(_ command: Command, _ step: inout ShardStep) {
         decideReversals(&step)
         let slot = finance.done.find(command.arguments.name("transfer"))
-        var report = ReversalReport(
+        let done = slot.map { finance.done[$0] }
+        let report = ReversalReport(
             shard: step.shard, sequence: step.sequence, forgottenAt: UInt64(finance.forgottenAt),
-            debtFen: slot.map { finance.done[$0].debtFen })
-        if step.spoken >= ProtocolVersion.debts {
-            report.part = slot.map { (finance.done[$0].key, finance.done[$0].fen) } ?? (0, 0)
-        }
+            debtFen: done?.debtFen, requestKey: done?.key ?? 0, reversedFen: done?.fen ?? 0)
         step.reply(command.ticket, report.value)
     }
 

@@ -67,7 +67,6 @@ public enum OrderCommand: CaseIterable, Sendable {
         case .details: break
         }
         spec.recordsActor = self != .details
-        spec.protocolVersion = ProtocolVersion.pricedOrders
         return spec
     }
 

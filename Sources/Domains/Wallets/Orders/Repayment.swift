@@ -123,14 +123,6 @@ public struct Repayment: TradeRecord {
         (plan.destination, self.transaction) = (wallet, transaction)
     }
 
-    /// A failed repayment as its caller sees it once staff have replaced it. It is never stored.
-    public func shown(as replacement: Self) -> Self {
-        var shown = replacement
-        (shown.stored.id, shown.stored.createdMs) = (id, createdMs)
-        (shown.replaces, shown.rejections) = (replaces, rejections + 1)
-        return shown
-    }
-
     public mutating func settleByHand(into wallet: String, transaction: String, by actor: String) {
         precondition(isOpen, "the repayment has ended")
         (plan.destination, self.transaction, stored.actor) = (wallet, transaction, actor)

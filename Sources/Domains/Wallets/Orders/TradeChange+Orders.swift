@@ -157,7 +157,7 @@ extension WalletMachine {
         guard !change.isReported else { return try checkSuspension(step) }
         if trade.kind == .charge, trade.isOpen {
             try settings.check(fen: trade.fen)
-            try checkSpending(of: payer)
+            try checkDebt(of: payer)
         }
         let balance = accounts.balance(of: payer) + change.writtenBackFen
         guard try !mayDebit(debit.fen, payer, balance: balance, step) else { return }

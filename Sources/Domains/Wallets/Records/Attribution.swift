@@ -2,8 +2,8 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Who asked for a record's postings, and with which request id. From `ProtocolVersion.liveShop`
-/// on, it follows an `AttributedBody` in its record. Only the store keeps it.
+/// Who asked for a record's postings, and with which request id. It follows an `AttributedBody`
+/// in its record, unless the record is from before protocol 19. Only the store keeps it.
 struct Attribution {
     /// The `RequestMark.key` by which `WALLET.FIND` finds the postings.
     var key: UInt64
@@ -68,7 +68,7 @@ extension TradeChange {
 }
 
 extension WalletMachine {
-    /// Commits a record with its attribution, once every node can read that.
+    /// Commits a record with its attribution.
     ///
     /// - Parameter payer: if the record debits a wallet, it is asserted not to be overdrawn.
     @inline(__always)
@@ -76,10 +76,10 @@ extension WalletMachine {
         _ type: WalletRecordType, _ body: some AttributedBody, by attribution: Attribution,
         debiting payer: WalletName? = nil, _ step: inout ShardStep
     ) {
-        let (debtFen, isKnown) = (accounts.debtFen, step.spoken >= ProtocolVersion.liveShop)
+        let debtFen = accounts.debtFen
         commit(type.rawValue, &step) {
             body.write(to: &$0)
-            if isKnown { attribution.write(to: &$0) }
+            attribution.write(to: &$0)
         }
         guard let payer else { return }
         precondition(

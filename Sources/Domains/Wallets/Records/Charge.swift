@@ -33,11 +33,10 @@ struct Charge: NamedRow, Equatable {
     var order: OrderID
     /// Its request's key is the clearance's subject.
     var hold: Hold
-    /// What a payment's payee passes on. It needs `ProtocolVersion.liveShop`.
+    /// What a payment's payee passes on.
     var fee: WalletFee?
     /// True if the payer's shard remembers its capture, and the driver gives back the money of a
-    /// second attempt. The payer's shard sets it with its decision, and it needs
-    /// `ProtocolVersion.rememberedCharges`.
+    /// second attempt. The payer's shard sets it with its decision, since protocol 20.
     var isRemembered = false
 
     /// In the byte of the kind: a fee follows the hold.

@@ -18,16 +18,15 @@ public struct Correction: Equatable, Sendable {
         /// The held amount is not that of the wallet's open holds.
         case heldAmount
         /// A rain's funding was lost on its way to the escrow, and so was the rain. The escrow gets
-        /// it, and returns what it has not paid out. It needs `ProtocolVersion.lostRains`.
+        /// it, and returns what it has not paid out.
         case lostRain
         /// The hold of a payment or refund that its order does not have. The wallet gets the money
-        /// back. It needs `ProtocolVersion.lostRains`, as does the next.
+        /// back.
         case lostCharge
         /// The hold of a payment or refund that its order has. It is posted, and the payee's credit
         /// is then missing unless it has survived.
         case lostCapture
-        /// Wins survived, and their escrow's debit did not. The escrow is debited. It needs
-        /// `ProtocolVersion.localWins`, as do those below.
+        /// Wins survived, and their escrow's debit did not. The escrow is debited.
         case missingDebit
         /// An escrow's debit survived, and its wins did not. The escrow gets the money back.
         case unpostedDebit

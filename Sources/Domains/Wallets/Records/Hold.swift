@@ -114,7 +114,7 @@ struct HoldRow: NamedRow, RecordBody {
     private enum Form: UInt8 {
         case open = 0
         case ended
-        /// Open, and followed by `startedMs`. It needs `ProtocolVersion.clocks`.
+        /// Open, and followed by `startedMs`.
         case shortened
     }
 

@@ -3,7 +3,7 @@ import EdgeTypes
 
 /// The types of the wallets' records. A number is never reused.
 enum WalletRecordType: UInt8 {
-    /// A `Transfer`.
+    /// A `Transfer` from before protocol 17. It is only read.
     case transferred = 1
     /// Empty: the shard's `Transit` moves into its outbox.
     case flushed
@@ -40,8 +40,7 @@ enum WalletRecordType: UInt8 {
     case lossChanged
     /// A `Correction`.
     case corrected
-    // An unanswered `Charge`: on its driver, on its payer's shard, and on its driver again. They
-    // need `ProtocolVersion.rememberedCharges`.
+    // An unanswered `Charge`: on its driver, on its payer's shard, and on its driver again.
     case chargeOverdue
     case chargeQueried
     case chargeQueryReturned
@@ -49,18 +48,17 @@ enum WalletRecordType: UInt8 {
     case holdShortened = 32
     /// A `GrantPayee`, which the pools append.
     case grantPayee = 40
-    /// A `PurchaseList` for the store. It needs `ProtocolVersion.lifecycle`, as do those below.
+    /// A `PurchaseList` for the store.
     case purchasesWritten = 48
     /// The last sequence that wrote one of them, and the orders whose purchases leave memory.
     case purchasesForgotten
     /// An `Erasure`.
     case userErased
-    /// A `TradeChange`. It needs `ProtocolVersion.liveShop`.
+    /// A `TradeChange`.
     case tradeChanged = 80
     /// The id of a `Trade` that only the store has from now on.
     case tradeForgotten
-    /// As `transferredWithReceipt`, and the shard remembers its id for retries. It needs
-    /// `ProtocolVersion.liveShop`, as do those below.
+    /// As `transferredWithReceipt`, and the shard remembers its id for retries.
     case transferredWithID = 96
     /// A `Freeze`. That of all wallets is sent on to all shards.
     case freezeChanged
@@ -74,16 +72,14 @@ enum WalletRecordType: UInt8 {
     case reversalForgotten
     case reversalOrderForgotten
     /// A `Debt` on the shard of its debt wallet, and the same on a shard where the debtor may lie.
-    /// They need `ProtocolVersion.debts`.
     case debtAnnounced = 112
     case debtNoted
-    /// A `StaffRequest`, and the id of one that is a day old. They need `ProtocolVersion.staff`.
+    /// A `StaffRequest`, and the id of one that is a day old.
     case staffChanged
     case staffForgotten
     /// `ApprovedTerms` and a `PrizeValue`, each followed by the record that removes it by its name.
-    /// They need `ProtocolVersion.boundApprovals`.
     case termsBound, termsForgotten, prizeValued, prizeForgotten
-    /// `BookedWins`. Only rains that were created with `ProtocolVersion.localWins` cause it.
+    /// `BookedWins`. A rain that lies at home, or is from before protocol 22, never causes it.
     case winsBooked = 128
 
     static let domain = GrantPayee.domain
@@ -97,13 +93,6 @@ enum WalletRecordType: UInt8 {
         var fields = FieldWriter()
         body.write(to: &fields)
         return record(fields.bytes)
-    }
-}
-
-extension DomainRecord {
-    /// True for the record with which a shard's wallets forget their oldest request ids.
-    public var forgetsWalletRequests: Bool {
-        domain == WalletRecordType.domain && type == WalletRecordType.requestsForgotten.rawValue
     }
 }
 

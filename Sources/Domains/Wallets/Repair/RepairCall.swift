@@ -25,11 +25,9 @@ public struct RepairCall: Sendable {
 
     /// Lets the shard's debits go on without a repair.
     ///
-    /// - Parameter seen: the call does nothing if the shard has had a loss since. It must be nil
-    ///   before `ProtocolVersion.namedDismissals`.
-    public static func resume(_ shard: ShardID, seen: ShardBooks? = nil) -> RepairCall {
-        RepairCall(
-            command: .resume, shard: shard, values: seen.map { ["\($0.loss.fingerprint)"] } ?? [])
+    /// - Parameter seen: the call does nothing if the shard has had a loss since.
+    public static func resume(_ shard: ShardID, seen: ShardBooks) -> RepairCall {
+        RepairCall(command: .resume, shard: shard, values: ["\(seen.loss.fingerprint)"])
     }
 
     /// The reply is the shard's next version.

@@ -18,28 +18,19 @@ public struct RepairPlan: Sendable {
 
     /// Reads the postings since the last closing, and the logs since the oldest loss that was not repaired.
     ///
-    /// - Parameter spoken: the cluster's protocol.
     /// - Throws: `RepairError`, and the errors of the store.
-    public init(_ cut: BooksCut, _ store: some RepairStore, spoken: UInt16) throws {
+    public init(_ cut: BooksCut, _ store: some RepairStore) throws {
         let (evidence, lost) = (try RepairEvidence(cut, store), LostCharges(cut, store))
-        if spoken < ProtocolVersion.lostRains {
-            corrections = try Self.corrections(
-                evidence, ending: [], wins: [:], balance: store.balance(of:))
-        } else {
-            var (wins, reports) = ([WalletName: Fen](), [Correction]())
-            if spoken >= ProtocolVersion.localWins {
-                wins = try LostWins(cut, store).differences(in: evidence.missingFen)
-                reports = try LostReports(cut, store).corrections
-            }
-            let list = try Self.corrections(
-                evidence, ending: lost.strandedHolds(), wins: wins, balance: store.balance(of:))
-            let debits = list.filter { $0.reason == .lostDebit }.map { ($0.wallet, -$0.balanceFen) }
-            let debitedFen = Dictionary(debits, uniquingKeysWith: +)
-            corrections =
-                try list.flatMap {
-                    try Self.returningLostRain($0, lessFen: debitedFen[$0.wallet] ?? 0, store, lost)
-                } + reports
-        }
+        let wins = try LostWins(cut, store).differences(in: evidence.missingFen)
+        let reports = try LostReports(cut, store).corrections
+        let list = try Self.corrections(
+            evidence, ending: lost.strandedHolds(), wins: wins, balance: store.balance(of:))
+        let debits = list.filter { $0.reason == .lostDebit }.map { ($0.wallet, -$0.balanceFen) }
+        let debitedFen = Dictionary(debits, uniquingKeysWith: +)
+        corrections =
+            try list.flatMap {
+                try Self.returningLostRain($0, lessFen: debitedFen[$0.wallet] ?? 0, store, lost)
+            } + reports
         shards = cut.at.indices.filter { cut.at[$0].loss.period != nil }.map { ShardID($0) }
         versions = cut.at.map(\.loss.version)
     }

@@ -28,11 +28,9 @@ enum StaffCommand {
     var spec: CommandSpec {
         let (id, person) = (Argument("id", .id), Argument("person", .text))
         let amount = Argument.Kind.number(0...(1 << 61))
-        var rain = Argument("rain", .text, .option)
-        rain.protocolVersion = ProtocolVersion.runningOrder
+        let rain = Argument("rain", .text, .option)
         // An approval that is older than this many milliseconds does not count.
-        var within = Argument("within", amount, .option)
-        within.protocolVersion = ProtocolVersion.boundApprovals
+        let within = Argument("within", amount, .option)
         let arguments: [Argument] =
             switch self {
             case .claim:
@@ -58,11 +56,7 @@ enum StaffCommand {
         var spec = CommandSpec(
             "staff.\(self)", arguments, role: .operator, reply: .custom, route: .custom,
             effect: self == .list || self == .prizes ? .read : .keyed, help: "", replyHelp: "")
-        (spec.isInternal, spec.protocolVersion) = (true, ProtocolVersion.staff)
-        if self == .move { spec.protocolVersion = ProtocolVersion.runningOrder }
-        if [.bind, .unbind, .value, .prizes].contains(self) {
-            spec.protocolVersion = ProtocolVersion.boundApprovals
-        }
+        spec.isInternal = true
         spec.locate = { _, _ in StaffRequest.shard }
         return spec
     }

@@ -1,7 +1,6 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
-import Strictness
 
 /// The wallets of a shard's snapshot, for a store that goes on from it after a gap.
 public struct WalletCheckpoint: Sendable {
@@ -23,7 +22,7 @@ public struct WalletCheckpoint: Sendable {
 
     /// Reads the wallets' section of a snapshot; nil if it is malformed.
     public init?(_ section: [UInt8], at header: EntryHeader) {
-        var machine = WalletMachine(WalletSettings(), rules: .newest, hasStore: true)
+        var machine = WalletMachine(WalletSettings(), hasStore: true)
         var reader = FieldReader(section)
         guard machine.load(&reader), reader.isComplete else { return nil }
         for name in machine.accounts.wallets {

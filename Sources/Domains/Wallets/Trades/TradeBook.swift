@@ -31,8 +31,6 @@ struct TradeBook: ~Copyable {
     var forgotten = CuckooFilter()
     /// A store that has this sequence has all forgotten trades.
     var forgottenThrough: Int64 = 0
-    /// True once it has had a trade that releases before `ProtocolVersion.providerFacts` lack.
-    var hasFacts = false
 
     // Only on the primary.
     /// When each open trade is due, by the monotonic clock.
@@ -89,18 +87,7 @@ struct TradeBook: ~Copyable {
         forgottenThrough = reader.integer()
         guard let filter = reader.nested({ try CuckooFilter(reading: &$0) }) else { return false }
         forgotten = filter
-        guard rows.load(&reader, row: Row.init(reading:)) else { return false }
-        for slot in rows.slots where rows[slot].trade.isOfFacts { hasFacts = true }
-        return true
-    }
-}
-
-extension Trade {
-    /// True if it needs `ProtocolVersion.providerFacts`.
-    var isOfFacts: Bool {
-        kind.isOfOrder || kind == .case || kind == .bill || kind == .fee
-            || (!refunds.isEmpty
-                && PaymentReceipt(self)?.refunds.contains(where: \.isReported) == true)
+        return rows.load(&reader, row: Row.init(reading:))
     }
 }
 

@@ -24,7 +24,7 @@ public enum TradeCase: String, CaseIterable, Sendable {
     case bill, paused
     /// The provider rejects the merchant, and not only one trade.
     case account
-    /// The provider keeps rejecting one payee's payouts. It needs `ProtocolVersion.payeeBlame`.
+    /// The provider keeps rejecting one payee's payouts.
     case payee
 
     // About orders.

@@ -62,11 +62,8 @@ public enum TradeCommand: CaseIterable, Sendable {
         case .resolve, .decide: (spec.staff, spec.spending) = ([.finance], .trade)
         case .info, .list, .cases, .book: break
         }
-        spec.recordsActor = [.create, .refund, .settle, .payout, .resolve].contains(self)
-        spec.protocolVersion = ProtocolVersion.liveShop
-        if self == .decide || self == .book {
-            (spec.recordsActor, spec.protocolVersion) = (true, ProtocolVersion.providerFacts)
-        }
+        spec.recordsActor = [.create, .refund, .settle, .payout, .resolve, .decide, .book].contains(
+            self)
         return spec
     }
 
@@ -180,7 +177,6 @@ public enum TradeCommand: CaseIterable, Sendable {
         var spec = CommandSpec(
             name, arguments, role: .pay, reply: .custom, route: .custom, effect: effect, help: "",
             replyHelp: "")
-        spec.protocolVersion = ProtocolVersion.liveShop
         spec.isInternal = true
         spec.locate = { given, shards in
             given.text("id").map { Trade.shard(ofID: $0, of: shards) }

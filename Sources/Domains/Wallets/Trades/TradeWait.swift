@@ -8,7 +8,7 @@ public enum TradeWait: Equatable, Sendable {
     case stopped
     /// It is not sent, so that an operator can resolve it.
     case resolving
-    // The next six need `ProtocolVersion.providerBlame`. None has a case of its own.
+    // None of the next six has a case of its own.
     /// Its attempt has failed while the account seemed at fault. The fault may be its own, so the
     /// trades that have not been tried go first.
     case retry
@@ -23,7 +23,7 @@ public enum TradeWait: Equatable, Sendable {
     /// A query about it has failed. If the next one fails too, it is stuck.
     case unanswered
     /// The provider rejects its payee, and not the account. The payee has one case for all such
-    /// payouts. It needs `ProtocolVersion.payeeBlame`.
+    /// payouts.
     case payee
     /// It is older than the trades that the provider's queries find, so only the bills can tell.
     case tooOld

@@ -11,7 +11,7 @@ public struct TradesLost: Sendable {
 extension WalletMachine {
     /// Opens, updates or closes the case about a trade.
     mutating func followWithCase(_ trade: Trade, _ step: inout ShardStep) {
-        guard trade.kind != .case, step.spoken >= ProtocolVersion.providerFacts else { return }
+        guard trade.kind != .case else { return }
         let id = TradeCase.id(about: trade.id)
         let known = trades.rows.find(Text64(id)).map { trades.rows[$0].trade }
         var next: Trade

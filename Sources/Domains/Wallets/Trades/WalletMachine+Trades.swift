@@ -75,9 +75,6 @@ extension WalletMachine {
         try checkRoom(step)
         let (trade, mostFen) = (change.after, WalletLimits.issuedFen(shards: step.shards))
         let isNew = change.before == nil
-        if trade.isOfFacts || change.isReported, step.spoken < ProtocolVersion.providerFacts {
-            throw WalletError(.tryAgain, "not every node has been upgraded yet; try again")
-        }
         if trade.kind.isOfOrder { return try admitOrder(change, step) }
         guard
             (isNew && trade.kind == .receipt ? trade.fen : change.issuedFen) <= mostFen
@@ -266,7 +263,6 @@ extension WalletMachine {
             return true
         }
         guard let change = TradeChange(record) else { return false }
-        if change.after.isOfFacts { trades.hasFacts = true }
         payments.issuedFen += change.issuedFen
         accounts.enter { change.enter(in: &$0) }
         let row = TradeBook.Row(

@@ -173,3 +173,28 @@ struct CaseDecision: Sendable {
         return parts
     }
 }
+
+extension CaseDecision {
+    /// Where the money of a rejected refund goes; nil for the provider.
+    func redirection(for order: PoolOrder) throws -> String? {
+        switch choice {
+        case .book: try destination(for: order)
+        case .dismiss: Trade.writeOffWallet
+        case .retry: nil
+        }
+    }
+
+    /// The wallet that gets what the provider would not return to an order's buyer.
+    func destination(for order: PoolOrder) throws -> String {
+        let buyer = "user:" + order.user
+        switch (wallet, transaction) {
+        case (nil, let record?) where !record.isEmpty: return Trade.byHandWallet
+        case (let name?, nil) where WalletName(name)?.at(nil) == WalletName(buyer): return name
+        default:
+            throw Rejection(
+                .badArgument,
+                "give either the buyer's WALLET, \(buyer), or the TRANSACTION that you have paid by hand"
+            )
+        }
+    }
+}

@@ -14,15 +14,12 @@ extension Clerk {
         about record: some TradeRecord, _ reason: String, blame: ProviderResult.Blame = .account
     ) throws {
         precondition(blame == .account || blame == .funds)
-        guard cashier.holdsCases else { return }
-        // Earlier releases have a case for each kind of trade.
-        let topic = blame == .funds || cashier.knowsBlame ? blame.rawValue : record.kind.rawValue
         let summary =
             blame == .funds
             ? "payouts wait for the account's money or quota"
             : "the provider rejects this account's \(record.kind.rawValue)s"
         var new = CashierCase(
-            .account, id: accountCaseID(record.provider, topic), provider: record.provider, fen: 0,
+            .account, id: accountCaseID(record.provider, blame), provider: record.provider, fen: 0,
             reason: "\(summary): \(reason)")
         (new.about, new.timeMs) = (record.id, cashier.nowMs)
         try renew(new)
@@ -48,17 +45,15 @@ extension Clerk {
         }
     }
 
-    private func accountCaseID(_ provider: String, _ topic: String) -> String {
-        cashier.id(.case, ["account", cashier.account(of: provider).key, topic])
+    private func accountCaseID(_ provider: String, _ blame: ProviderResult.Blame) -> String {
+        cashier.id(.case, ["account", cashier.account(of: provider).key, blame.rawValue])
     }
 
     /// True if the account's case explains a failed call. A node that has just started, or that has
     /// few trades, cannot tell that by itself. A case about rejections, such as of a way to pay that
     /// the merchant lacks, explains nothing.
     func isInTrouble(_ provider: String) throws -> Bool {
-        guard cashier.knowsBlame else { return false }
-        let id = accountCaseID(provider, ProviderResult.Blame.account.rawValue)
-        guard let known = try openCase(id) else { return false }
+        guard let known = try openCase(accountCaseID(provider, .account)) else { return false }
         return known.reason.contains(ProviderResult.outage)
             && abs(cashier.nowMs - known.timeMs) < Self.troubleMs
     }
@@ -68,12 +63,12 @@ extension Clerk {
     func hasRecovered(_ known: CashierCase) throws -> Bool {
         let rejected = try load(Outgoing.self, known.about)
         let ageMs = abs(cashier.nowMs - known.timeMs)
-        if known.id == accountCaseID(known.provider, ProviderResult.Blame.funds.rawValue) {
+        if known.id == accountCaseID(known.provider, .funds) {
             return rejected?.state == .succeeded || rejected?.parameters.isEmpty == false
                 || ageMs > 2 * Self.renewalMs
         }
         // While one node is refused, the trades of the others succeed.
-        if cashier.knowsBlame, ageMs < Self.renewalMs { return false }
+        if ageMs < Self.renewalMs { return false }
         if rejected?.state == .succeeded { return true }
         guard cashier.hasStore, let kind = Trade.kind(ofID: known.about) else { return false }
         let state: Trade.State = kind == .payment ? .paid : .succeeded

@@ -95,9 +95,7 @@ extension Clerk {
         }
         if known.followsTrade { return refund.rejections == 0 || decision.isCarriedOut(by: refund) }
         guard refund.state == .failed else { return decision.isCarriedOut(by: refund) }
-        return try attempts(after: refund).made.contains {
-            $0.replaces == refund.id && decision.isCarriedOut(by: $0)
-        }
+        return try isCarriedOut(decision, after: refund)
     }
 
     private func carryOut(_ decision: CaseDecision, on known: CashierCase) throws {

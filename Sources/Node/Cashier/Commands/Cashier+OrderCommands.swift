@@ -12,12 +12,6 @@ extension Cashier {
         -> CashierProcedure
     {
         let (id, actor) = (given.text("id") ?? "", given.actor.description)
-        guard booksFacts || command == .details else {
-            let version = ProtocolVersion.pricedOrders
-            return rejecting(
-                Rejection(
-                    .tryAgain, "this needs protocol \(version) on every node; finish the upgrade"))
-        }
         switch command {
         case .price:
             let (terms, goodsFen) = try Self.terms(given)
@@ -94,8 +88,8 @@ extension Cashier {
 
     // MARK: Commands of pools that pass the cashier by
 
-    /// Replies with a text if `ORDER.REFUND` of this amount would record a refund of money that the
-    /// cashier has taken or that is in escrow, and otherwise with null.
+    /// Replies with an error if `ORDER.REFUND` of this amount would record a refund of money that the
+    /// cashier has taken or that is in escrow.
     public func problem(withRecording fen: Fen, on order: OrderID, payment: Text64?)
         -> CashierProcedure
     {
@@ -108,11 +102,11 @@ extension Cashier {
             let isTaken =
                 standing.funded.map { fen > 0 || $0.refundableFen > 0 }
                 ?? (fen > 0 && (standing.receipt != nil || standing.isPaying))
-            let text =
+            guard isTaken else { return .body(.null) }
+            throw Rejection(
+                .badArgument,
                 "ORDER.REFUND only records, and the buyer of order \(order.text) gets no money; "
-                + "use REFUND.CREATE (`downpour refund create`)"
-
-            return .body(isTaken ? .text(text) : .null)
+                    + "use REFUND.CREATE (`downpour refund create`)")
         }
     }
 

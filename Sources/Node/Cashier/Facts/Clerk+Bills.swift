@@ -147,7 +147,6 @@ extension Clerk {
 
     /// The account's last pause, if the history that was lost may have had an attempt to send this.
     func gap(before held: Outgoing) throws -> PauseCase? {
-        guard cashier.knowsBlame else { return nil }
         guard !cashier.isPausing else {
             throw Rejection(.tryAgain, "a restore or a loss is being recorded; try again")
         }
@@ -160,14 +159,14 @@ extension Clerk {
     }
 
     func isPaused(_ provider: String) throws -> Bool {
-        guard cashier.booksFacts, !cashier.isPausing else { return cashier.isPausing }
+        guard !cashier.isPausing else { return true }
         return try once { try openCase(cashier.pauseID(provider)) != nil }
     }
 
     /// False for money whose order may only look ended because its payment was forgotten. The goods
     /// may have been shipped, so a person must decide.
     func mayRefundUnasked(_ receipt: PaymentReceipt) throws -> Bool {
-        guard cashier.booksFacts, !cashier.isPausing else { return !cashier.isPausing }
+        guard !cashier.isPausing else { return false }
         guard let pause = try load(PauseCase.self, cashier.pauseID(receipt.provider)) else {
             return true
         }

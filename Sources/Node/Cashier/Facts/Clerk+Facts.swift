@@ -30,8 +30,7 @@ extension Cashier {
             let isOwn = Trade.kind(ofID: fact.id) != nil
             let isExclusive = account(of: fact.provider).isExclusive(on: BillDay(atMs: nowMs))
             fact.trust = isOwn || isExclusive ? .unknown : .known
-            return try isOwn && !booksFacts
-                ? clerk.show(clerk.advance(clerk.find(fact.id))) : clerk.book(fact)
+            return try clerk.book(fact)
         }
     }
 
@@ -64,9 +63,6 @@ extension Cashier {
 extension Clerk {
     @discardableResult
     func book(_ reported: ProviderFact, _ decision: CaseDecision? = nil) throws -> CoreAnswer {
-        guard cashier.booksFacts, cashier.holdsCases || reported.kind != .coupon else {
-            throw Rejection.notUpgraded
-        }
         func reply(_ outcome: String, _ id: String) -> CoreAnswer {
             .body(.map([.init("outcome", .text(outcome)), .init("id", Value(unlessEmpty: id))]))
         }
@@ -103,7 +99,7 @@ extension Clerk {
     /// the money of a plain order's payee.
     private func keep(_ fact: ProviderFact, in doubt: CashierCase) throws {
         var (new, estimatedFen, payee) = (doubt, Fen(0), "")
-        if cashier.holdsCases, fact.kind == .refund, PaymentReport.isID(fact.payment) {
+        if fact.kind == .refund, PaymentReport.isID(fact.payment) {
             let receipt = try receipt(
                 of: fact.payment, under: cashier.account(of: fact.provider).names)
             let unbookedFen = fact.totalRefundedFen - (receipt?.refundedFen ?? 0)

@@ -140,7 +140,7 @@ extension Clerk {
         if !refund.isDecided, refund.number.isEmpty ? receipt.refundedFen > 0 : hasNameless {
             return refund.doubt(.maybeRecorded, ReportedRefund.namelessReason)
         }
-        if refund.isOfCart, cashier.holdsCases { return try mark(refund, decision) }
+        if refund.isOfCart { return try mark(refund, decision) }
         // The cashier's own number ends with the shard of its order.
         var fitting = accounts.filter {
             $0.refundableFen >= fen && (!refund.isOwn || $0.id.suffix(4) == refund.number.suffix(4))

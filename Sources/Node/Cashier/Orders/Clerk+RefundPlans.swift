@@ -29,9 +29,10 @@ extension Clerk {
                 let known = try load(Repayment.self, request.name), known.order == order
             {
                 if known.rejections > 0, known.state != .failed { return known }
-                if let paid = try paidInConsole(known) { return paid }
-                if known.state == .failed, request.fen == known.fen, try !mayRepeat(known) {
-                    return known
+                if known.state == .failed,
+                    let outcome = try outcome(ofRepeating: known, fen: request.fen)
+                {
+                    return outcome
                 }
             }
             do {
@@ -40,7 +41,7 @@ extension Clerk {
                 let fen = request.fen ?? standing.refundableFen
                 var new = Repayment(
                     id: request.id, order: order, fen: fen, plan: plan, actor: request.actor)
-                if cashier.keepsRefundsOwed { new.stage = .paying }
+                new.stage = .paying
                 return try add(new)
             } catch let rejection as Rejection
                 where [.badArgument, .insufficient, .frozen].contains(rejection.code)
@@ -60,13 +61,7 @@ extension Clerk {
                     + "\(repayment.plan.restock) on order \(order); use a new one")
         }
         let latest = try repay(repayment)
-        guard latest.state == .failed else { return latest }
-        let replacement = try attempts(after: latest).made.last
-        if let paid = try paidInConsole(replacement ?? latest) { return latest.shown(as: paid) }
-        guard let replacement, !replacement.replaces.isEmpty, replacement.state != .failed else {
-            return latest
-        }
-        return try latest.shown(as: repay(replacement))
+        return latest.state == .failed ? try shown(failed: latest) : latest
     }
 
     func plan(_ request: RefundRequest, _ standing: OrderStanding) throws -> Repayment.Plan {

@@ -66,7 +66,7 @@ extension Clerk {
                 return try owe(repayment, after: refund)
             }
             // If other refunds have left too little, the case decides about the rest.
-            if cashier.knowsDebts { _ = try openRejectedCase(of: repayment, refund) }
+            _ = try openRejectedCase(of: repayment, refund)
             return try end(repayment, failing: refund.reason)
         case .succeeded:
             // The provider's refund has recorded its own amount.

@@ -1,5 +1,4 @@
 import EdgeTypes
-import Strictness
 import Wallets
 
 /// When "the provider has no such trade" proves that no money was sent.
@@ -35,7 +34,7 @@ extension Clerk {
     /// already found that.
     func requireEvidence(toFail held: Outgoing, isAbsent: Bool, by actor: String) throws {
         let isTooOld = isBeyondWindow(held)
-        guard isTooOld || (!isAbsent && cashier.rules.has(.unprovenFailures)) else { return }
+        guard isTooOld || !isAbsent else { return }
         let isNamed = !Self.unnamed.contains(actor)
         if isNamed, held.waiting == .secondPerson, held.actor != actor { return }
         if isNamed {

@@ -1,6 +1,5 @@
 import EdgeMachine
 import EdgeTypes
-import Strictness
 import Wallets
 
 /// New refunds and payouts: what may leave a wallet, and the hold of its money.
@@ -32,14 +31,11 @@ extension Clerk {
         return try open(new)
     }
 
-    /// `PAYOUT.CREATE`. With `rejectedPayouts`, a payout that its wallet cannot make is recorded as
-    /// failed. A late copy of the request then cannot pay after its sender was told that it had not.
+    /// `PAYOUT.CREATE`. A payout that its wallet cannot make is recorded as failed. A late copy of the
+    /// request then cannot pay after its sender was told that it had not.
     func payOut(_ new: Outgoing) throws -> Outgoing {
         do { return try open(new) } catch let rejection as Rejection {
-            guard [.insufficient, .frozen].contains(rejection.code),
-                cashier.rules.has(.rejectedPayouts),
-                cashier.booksFacts
-            else { throw rejection }
+            guard [.insufficient, .frozen].contains(rejection.code) else { throw rejection }
             var failed = new
             let reason =
                 rejection.code == .frozen
@@ -81,7 +77,7 @@ extension Clerk {
         }
         let debts = payer.debtWallet.description
         let debtFen = try max(0, -wallet(debts).balanceFen)
-        let mayRepay = new.kind == .payout && cashier.knowsDebts
+        let mayRepay = new.kind == .payout
         if debtFen > 0, try !mayRepay || wallet(new.wallet).balanceFen < debtFen + new.fen {
             let other = mayRepay ? ", or pay out so little that the balance covers both" : ""
             return try known(

@@ -1,6 +1,5 @@
 import EdgeMachine
 import EdgeTypes
-import Strictness
 import Wallets
 
 /// Keeps a payee from withdrawing the money of an order that an open case may take back.
@@ -12,7 +11,7 @@ extension Clerk {
     }
 
     func holdPayouts(of wallet: String, fen: Fen, for id: String) throws {
-        guard cashier.knowsDebts, fen > 0, !wallet.isEmpty else { return }
+        guard fen > 0, !wallet.isEmpty else { return }
         try once {
             var known = try add(PayoutHolds(id: holdsID(of: wallet), state: .closed))
             if known.isFull, !known.holds.contains(where: { $0.caseID == id }) {
@@ -24,7 +23,7 @@ extension Clerk {
 
     /// The open cases that may take money from a wallet.
     func cases(holding wallet: String) throws -> [CashierCase] {
-        guard cashier.knowsDebts, !wallet.isEmpty else { return [] }
+        guard !wallet.isEmpty else { return [] }
         return try once {
             let holds = try load(PayoutHolds.self, holdsID(of: wallet))?.holds ?? []
             return try holds.map(\.caseID).compactMap(openCase)
@@ -33,25 +32,14 @@ extension Clerk {
 
     /// What a new payout must leave in its wallet.
     func heldFen(before payout: Outgoing) throws -> Fen {
-        guard cashier.knowsDebts else { return 0 }
-        return try once {
-            let found = try attempt { try heldFen(in: payout.wallet) }
-            if cashier.rules.has(.payoutHolds) { return try found.get() }
-            if case .success(let fen) = found, fen > 0,
-                try wallet(payout.wallet).balanceFen - payout.debtFen - payout.fen < fen
-            {
-                cashier.rules.report(
-                    .payoutHolds,
-                    "a payout takes money of wallet \(payout.wallet) that open cases may need")
+        try once {
+            guard let known = try load(PayoutHolds.self, holdsID(of: payout.wallet)) else {
+                return 0
             }
-            return 0
+            let open = try withoutEnded(known)
+            return open.isFull
+                ? try max(open.heldFen, wallet(payout.wallet).balanceFen) : open.heldFen
         }
-    }
-
-    private func heldFen(in name: String) throws -> Fen {
-        guard let known = try load(PayoutHolds.self, holdsID(of: name)) else { return 0 }
-        let open = try withoutEnded(known)
-        return open.isFull ? try max(open.heldFen, wallet(name).balanceFen) : open.heldFen
     }
 
     private func withoutEnded(_ known: PayoutHolds) throws -> PayoutHolds {

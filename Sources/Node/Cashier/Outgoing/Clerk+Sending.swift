@@ -2,7 +2,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Procedures
-import Strictness
 import Wallets
 
 /// Sends a refund or payout whose money is held, and captures or voids that on the provider's word.
@@ -58,7 +57,7 @@ extension Clerk {
             guard !rejection.isBusy, !rejection.isOfAccount else { throw rejection }
             var next = held
             if isQuiet(held), try !isInTrouble(held.provider) {
-                if cashier.knowsBlame, held.state == .pending, held.waiting == nil {
+                if held.state == .pending, held.waiting == nil {
                     next.waiting = .unanswered
                 } else {
                     next.state = .stuck
@@ -106,18 +105,10 @@ extension Clerk {
     private func sendAttempt(_ held: Outgoing) throws -> Outgoing {
         precondition(held.reason.isEmpty, "money is sent after its failure was decided")
         precondition(held.transaction.isEmpty, "money is sent a second time")
-        // The queue learns from this mark that the provider spaces the refunds of one payment.
-        let isEarly = try ifPossible { try followsClosely(held) } ?? false
-        func marked(_ record: Outgoing) -> Outgoing {
-            var copy = record
-            if isEarly || copy.waiting == .payment { copy.waiting = isEarly ? .payment : nil }
-            return copy
+        if try ifPossible({ try followsClosely(held) }) == true {
+            return held.waiting == nil ? try postpone(held, for: .payment) : held
         }
-        guard !isEarly || !cashier.rules.has(.spacedRefunds),
-            try ifPossible({ try perform(.turn(marked(held).trade)) }) != nil
-        else {
-            return isEarly && held.waiting == nil ? try postpone(held, for: .payment) : held
-        }
+        guard try ifPossible({ try perform(.turn(held.trade)) }) != nil else { return held }
         var next = held
         (next.state, next.attempts, next.sentMs) = (.pending, held.attempts + 1, cashier.nowMs)
         let over: [TradeWait?] = [
@@ -131,12 +122,10 @@ extension Clerk {
             }
             next = saved
         } catch let rejection as Rejection where rejection.code == .frozen {
-            guard cashier.booksFacts else { return held }
-            let isFrozen =
-                try cashier.knowsBlame && held.kind == .payout && wallet(held.wallet).isFrozen
+            let isFrozen = try held.kind == .payout && wallet(held.wallet).isFrozen
             return try wait(held, for: isFrozen ? .frozen : .stopped)
         }
-        switch try attempt({ try start(marked(next)) }) {
+        switch try attempt({ try start(next) }) {
         case .success(var result):
             if let cause = cause(ofWaitAfter: result, for: held) {
                 return try postpone(next, for: cause)
@@ -147,8 +136,7 @@ extension Clerk {
                 result.reason = "the provider does not go on with it"
             }
             return try take(result, for: next)
-        case .failure(let rejection) where rejection.isBusy:
-            return isEarly ? try postpone(next, for: .payment) : next
+        case .failure(let rejection) where rejection.isBusy: return next
         case .failure(let rejection) where rejection.isOfAccount:
             return try postpone(next, for: .retry)
         case .failure(let rejection) where rejection.isOfPayee:
@@ -174,8 +162,6 @@ extension Clerk {
         // A rejection says nothing about an earlier attempt that is still inside the provider.
         let rest: TradeWait? = result.state == .absent && !isQuiet(held) ? .earlierAttempt : nil
         return switch (result.blame, cashier.policy(for: held.trade)) {
-        case (.funds, .notUpgraded): .account
-        case (_, .notUpgraded): nil
         case (.trade, _), (.run, _): rest
         case (.payment, _): .payment
         case (.funds, _): .funds
@@ -195,7 +181,7 @@ extension Clerk {
     /// True if another refund of the same payment is ahead of this one, or has just been sent.
     private func followsClosely(_ held: Outgoing) throws -> Bool {
         let gapMs = cashier.account(of: held.provider).refundGapMs
-        guard held.kind == .refund, cashier.knowsBlame, gapMs > 0 else { return false }
+        guard held.kind == .refund, gapMs > 0 else { return false }
         return try once {
             let ids = try find(PaymentReceipt.self, held.receipt).refunds.filter(\.counts).map(\.id)
             let earlier = ids.prefix { $0 != held.id }
@@ -226,8 +212,7 @@ extension Clerk {
                 if !result.parameters.isEmpty { $0.parameters = result.parameters }
             }
         // The provider has not used the id, so each later check sends it again.
-        case .absent
-        where result.blame == .account && held.kind == .refund && cashier.keepsRefundsOwed:
+        case .absent where result.blame == .account && held.kind == .refund:
             try wait(held, for: .account)
         case .failed, .absent:
             try fail(held, result.reason.isEmpty ? "the provider has rejected it" : result.reason)

@@ -57,11 +57,10 @@ struct LanePause {
     /// - Parameter mayPause: false for the calls of buyers, which are never held back.
     /// - Parameter countsPayees: true if only the first silence about each payee counts.
     mutating func record(
-        _ reply: Reply, about trade: Trade, _ policy: BlamePolicy, mayPause: Bool,
-        countsPayees: Bool, nowMs: Int64
+        _ reply: Reply, about trade: Trade, mayPause: Bool, countsPayees: Bool, nowMs: Int64
     ) {
         let wasAtFault = isAccountAtFault
-        if policy != .notUpgraded { count(reply, about: trade, countsPayees: countsPayees) }
+        count(reply, about: trade, countsPayees: countsPayees)
         faultMs = isAccountAtFault ? faultMs ?? nowMs : nil
         guard mayPause else { return }
         let nextMs = nowMs + Self.probeIntervalMs
@@ -69,10 +68,9 @@ struct LanePause {
             faultProbeMs = nextMs
             return shortages.removeAll()
         }
-        if policy != .notUpgraded { shortages.record(reply, about: trade, nowMs: nowMs) }
+        shortages.record(reply, about: trade, nowMs: nowMs)
         switch reply {
-        case .short: faultProbeMs = policy == .notUpgraded ? nextMs : nil
-        case .accepted: faultProbeMs = nil
+        case .accepted, .short: faultProbeMs = nil
         case .rejected where wasAtFault: faultProbeMs = nil
         case .rejected, .refused, .silent, .unlisted, .ambiguous, .throttled:
             if faultProbeMs != nil { faultProbeMs = nextMs }

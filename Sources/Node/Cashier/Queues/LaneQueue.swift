@@ -16,8 +16,6 @@ struct LaneQueue<Listener, Waiter> {
         /// True if, without a turn now, the trade is checked when its turn comes.
         let isDeferrable: Bool
         let sinceMs: Int64
-        /// True for a refund that follows closely on another of its payment.
-        var isEarly = false
         /// See `TradeWait.retry`.
         var isRetry = false
     }
@@ -37,8 +35,6 @@ struct LaneQueue<Listener, Waiter> {
     var pacer = CallPacer()
     var payouts = ShardPayouts<Listener>()
     var pause = LanePause()
-    /// True once the provider has rejected a refund because of another of the same payment.
-    private var spacesRefunds = false
     private var calls: ArraySlice<Call> = []
     private var checks = DueList<Listener>()
     /// Polls and retries.
@@ -84,7 +80,6 @@ struct LaneQueue<Listener, Waiter> {
 
     /// - Parameter isInLine: true for a payout that must not overtake those that wait.
     mutating func add(_ call: Call, isInLine: Bool, into actions: inout [Action]) {
-        guard !call.isEarly || !spacesRefunds else { return actions.append(.reject(call.waiter)) }
         if turns[call.id] != nil {
             if !call.keepsTurn { turns[call.id] = nil }
             return actions.append(.proceed(call.waiter))
@@ -105,13 +100,6 @@ struct LaneQueue<Listener, Waiter> {
             checks.add(call.id, of: call.provider, call.listener)
         }
         actions.append(.reject(call.waiter))
-    }
-
-    /// From now on, an early refund gets no turn. Its shard names it again.
-    mutating func spaceRefunds(into actions: inout [Action]) {
-        spacesRefunds = true
-        for call in calls where call.isEarly { actions.append(.reject(call.waiter)) }
-        calls.removeAll(where: \.isEarly)
     }
 
     mutating func returnTurn(of id: String, nowMs: Int64) {

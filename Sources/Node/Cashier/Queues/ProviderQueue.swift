@@ -111,8 +111,7 @@ public struct ProviderQueue<Listener, Waiter> {
             .init(
                 id: trade.id, provider: trade.provider, listener: listener, waiter: waiter,
                 keepsTurn: true,
-                isDeferrable: !trade.isInLine, sinceMs: nowMs, isEarly: trade.waiting == .payment,
-                isRetry: trade.waiting == .retry),
+                isDeferrable: !trade.isInLine, sinceMs: nowMs, isRetry: trade.waiting == .retry),
             isInLine: trade.isInLine, into: &actions)
     }
 
@@ -140,17 +139,13 @@ public struct ProviderQueue<Listener, Waiter> {
     @discardableResult
     public mutating func callEnded(
         _ call: ProviderCall, _ trade: Trade, with answer: CoreAnswer, _ policy: BlamePolicy,
-        _ rules: PayeeRules = PayeeRules(), nowMs: Int64
+        nowMs: Int64
     ) -> CoreAnswer {
         let (lane, result) = (CallLane(call, trade.kind), ProviderResult(answer.value))
         let reply = Self.reply(answer, result, in: lane, policy)
         var outcome: CallPacer.Outcome = result == nil ? .failed : .accepted
         if lane.sends, [.absent, .incomplete].contains(result?.state) { outcome = .failed }
-        if lane == .refund,
-            result?.blame == .payment || (reply == .throttled && trade.waiting == .payment)
-        {
-            lanes[lane.rawValue].spaceRefunds(into: &actions)
-        } else if reply == .throttled, lane == .payment {
+        if reply == .throttled, lane == .payment {
             // A buyer is never slowed. The limit may be the whole app's, so the others give way.
             for other in [CallLane.refund, .payout, .payoutQuery] {
                 self[other].pacer.slow(nowMs: nowMs)
@@ -161,16 +156,16 @@ public struct ProviderQueue<Listener, Waiter> {
         self[lane].pacer.end(outcome, nowMs: nowMs)
         // A bill has its own case, and a cancellation fails whenever the payee was quicker.
         guard lane != .books, lane != .payoutCancel else { return answer }
-        if lane == .payout, rules.parksPayees, isOfPayee(reply, result, trade) {
+        if lane == .payout, isOfPayee(reply, result, trade) {
             self[lane].pause.recordPayeesFault(nowMs: nowMs)
             if case .error(_, let text) = answer { return .error(ProviderResult.payeeError, text) }
             return .error(ProviderResult.payeeError, result?.reason ?? "")
         }
         self[lane].pause.record(
-            reply, about: trade, policy, mayPause: lane.mayPause,
-            countsPayees: lane == .payout && rules.parksPayees, nowMs: nowMs)
+            reply, about: trade, mayPause: lane.mayPause, countsPayees: lane == .payout,
+            nowMs: nowMs)
         if trade.kind == .payout, var failure = result,
-            continuesStop(call, trade, failure, rules, nowMs: nowMs)
+            continuesStop(call, trade, failure, policy, nowMs: nowMs)
         {
             failure.blame = .run
             return failure.answer
@@ -207,14 +202,14 @@ public struct ProviderQueue<Listener, Waiter> {
 
     /// Gives a reply about a payout to the `FailureRun`. True if it is a failure during a stop.
     private mutating func continuesStop(
-        _ call: ProviderCall, _ payout: Trade, _ result: ProviderResult, _ rules: PayeeRules,
+        _ call: ProviderCall, _ payout: Trade, _ result: ProviderResult, _ policy: BlamePolicy,
         nowMs: Int64
     ) -> Bool {
         // What becomes of a payout that its payee can confirm, or that staff cancel, is up to them.
         guard payout.isOpen, payout.attempts > 0, payout.parameters.isEmpty,
             result.reason != ProviderResult.cancelled
         else { return false }
-        guard rules.stopsAfterFailures, result.state != .succeeded, result.parameters.isEmpty else {
+        guard policy == .waits, result.state != .succeeded, result.parameters.isEmpty else {
             self[.payout].pause.run.end()
             stop = nil
             return false

@@ -51,10 +51,6 @@ private struct TransferReversal {
         guard report.shard == id.shard, report.sequence >= id.sequence, id.sequence > 0 else {
             throw try missing()
         }
-        let hasParts = report.part != nil
-        guard fen == nil || hasParts else {
-            throw Rejection(.tryAgain, "FEN needs the new release on all nodes; finish the upgrade")
-        }
         let payer = try clerk.rows(FinanceQueries.transfer(id)).first?[1].text
         guard let owner = wallet?.description ?? payer else { throw try missing() }
         let (named, legs) = try clerk.once { try postings(of: owner) }
@@ -66,7 +62,7 @@ private struct TransferReversal {
         }
         let leg = named.leg
         var parts: [Part] = []
-        while hasParts, let part = try clerk.once({ try part(parts.count, of: leg) }) {
+        while let part = try clerk.once({ try part(parts.count, of: leg) }) {
             parts.append(part)
             guard part.key == key else { continue }
             guard fen == nil || fen == part.fen else {
@@ -76,7 +72,7 @@ private struct TransferReversal {
             return reply("repeat", of: leg, [part])
         }
         let restFen = try clerk.once {
-            try setAside(named, after: parts.reduce(0) { $0 + $1.fen }, hasParts: hasParts)
+            try setAside(named, after: parts.reduce(0) { $0 + $1.fen })
         }
         guard restFen > 0 else { return reply("already", of: leg, parts) }
         guard fen ?? 0 <= restFen else {
@@ -85,7 +81,6 @@ private struct TransferReversal {
                 "\(fen ?? 0) fen exceed the \(restFen) fen that are left of transfer \(id)")
         }
         let next = [leg.part(parts.count, fen: fen ?? restFen)]
-        guard hasParts else { return try reverseInFull(next, checked: report.sequence) }
         let answer = try begin(next, checked: report.sequence)
         return answer.text("outcome") == "reversed" ? answer : nil
     }
@@ -114,8 +109,8 @@ private struct TransferReversal {
         }
         let name = leg.part(number, fen: 0).transfer.description
         let report = try clerk.report(on: leg.payee.shard(of: clerk.cashier.shards), name)
-        if let debtFen = report.debtFen, let part = report.part, part.fen > 0 {
-            return (part.fen, debtFen, part.key)
+        if let debtFen = report.debtFen, report.reversedFen > 0 {
+            return (report.reversedFen, debtFen, report.requestKey)
         }
         var query = FinanceQueries.reversal(of: name)
         let needed = report.debtFen == nil ? report.forgottenAt : report.sequence
@@ -132,12 +127,10 @@ private struct TransferReversal {
     }
 
     /// Keeps refunds from giving the same money back, and returns the most that can be reversed now.
-    private func setAside(_ posting: StoredPosting, after reversedFen: Fen, hasParts: Bool) throws
-        -> Fen
-    {
+    private func setAside(_ posting: StoredPosting, after reversedFen: Fen) throws -> Fen {
         let (leg, restFen) = (posting.leg, posting.leg.fen - reversedFen)
         guard case .text(let memo) = posting.memo else { return restFen }
-        if hasParts, posting.kind == "fee", Cashier.order(memo) != nil {
+        if posting.kind == "fee", Cashier.order(memo) != nil {
             let shares = try clerk.change(clerk.feeShares(of: memo, in: leg.payee.description)) {
                 // Otherwise this request is going to be rejected.
                 if fen ?? 1 <= restFen - $0.takenFen { $0.close() }

@@ -62,8 +62,6 @@ struct Rejection: Error {
     /// True if no retry can succeed.
     var isFinal: Bool { [.badArgument, .mismatch, .noOrder].contains(code) }
 
-    static let notUpgraded = Self(.tryAgain, "not every node has been upgraded yet; try again")
-
     static func missing(_ id: String) -> Self {
         Self(.noOrder, "there is no payment, refund or payout \(id)")
     }

@@ -54,7 +54,7 @@ extension Clerk {
                     if [.payment, .refund, .payout].contains(record.kind) {
                         try ifPossible { try openAccountCase(about: record, rejection.text) }
                     }
-                    failure.isOfAccount = cashier.knowsBlame
+                    failure.isOfAccount = true
                 case ProviderResult.briefOutageError: failure.isOfAccount = true
                 case ProviderResult.busyError: failure.isBusy = true
                 case ProviderResult.payeeError: failure.isOfPayee = true

@@ -3,7 +3,6 @@ import EdgeMachine
 import EdgeTypes
 import EdgeWire
 import Pools
-import Strictness
 
 /// Completes the replies that a core cannot give alone.
 extension Coordinator {
@@ -20,10 +19,7 @@ extension Coordinator {
             shedReads &+= 1
             return reject(ticket, "too many requests are for archived pools; try again")
         }
-        if var question = RetiredQuestion(body) {
-            question.saysEnded = settings.rules.has(.endedReservations)
-            return lookUp(question, for: ticket, terms)
-        }
+        if let question = RetiredQuestion(body) { return lookUp(question, for: ticket, terms) }
         if let listing = PoolListing(body) { return list(listing, for: ticket) }
         guard settings.hasStore, let question = StoreQuestion(body) else {
             return reject(ticket, RESPEncoder.archivedDetail)
@@ -33,14 +29,12 @@ extension Coordinator {
 
     /// Reads the claims or orders of an archived slice. They are committed, so the reply leaves at once.
     private func lookUp(_ question: StoreQuestion, for reply: Reply, _ terms: ReadTerms) {
-        let saysEnded = settings.rules.has(.endedReservations)
         host.read(terms) { store -> RetiredQuestion.Answer in
             switch question {
             case .claims(let claims):
                 let (answer, body) = claims.answerWithPrizes(reply, try store.claims(claims))
                 return .reply(answer, body)
-            case .orders(var orders):
-                orders.saysEnded = saysEnded
+            case .orders(let orders):
                 let asOf = try store.sequence(of: EntryID.shard(of: orders.last))
                 switch orders.answer(reply, try store.orders(orders), asOf: asOf) {
                 case .reply(let answer, let body): return .reply(answer, body)

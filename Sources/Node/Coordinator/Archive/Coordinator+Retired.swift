@@ -22,12 +22,11 @@ extension Coordinator {
         _ question: RetiredQuestion, for ticket: Ticket, _ terms: ReadTerms, attempt: Int = 1
     ) {
         guard settings.hasStore else { return reject(ticket, Self.noStore) }
-        let rules = settings.rules
         host.read(terms.having([question.last] + (question.marks ?? []))) { store -> Lookup in
             try store.checkGaps(ofRetired: question.pool, on: EntryID.shard(of: question.last))
             let visits = try question.survey(ticket, store)
             guard visits.isEmpty else { return .survey(visits) }
-            let answer = try question.answer(ticket, from: store, rules: rules)
+            let answer = try question.answer(ticket, from: store)
             return .answer(try ExportedList.checking(answer, of: question.pool, in: store))
         } then: { [self] result in
             switch result {

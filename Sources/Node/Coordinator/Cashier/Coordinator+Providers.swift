@@ -17,7 +17,7 @@ extension Coordinator {
     /// The cashier as of now. A procedure keeps the one with which it began.
     package var cashier: Cashier {
         settings.cashier(
-            spoken: host.spoken, nowMs: host.wallMs, accounts: host.accounts,
+            nowMs: host.wallMs, accounts: host.accounts,
             isPausing: host.isPausingPayments)
     }
 
@@ -57,10 +57,10 @@ extension Coordinator {
         let waiter = Waiter(coordinator: self) { [self] hasTurn in
             guard hasTurn else { return then(ProviderResult.noTurn) }
             callProvider(call, trade) { [self] answer in
-                let (policy, rules) = (cashier.policy(for: trade), cashier.payeeRules(for: trade))
+                let policy = cashier.policy(for: trade)
                 var judged = answer
                 stepQueue(of: account) {
-                    judged = $0.callEnded(call, trade, with: answer, policy, rules, nowMs: $1)
+                    judged = $0.callEnded(call, trade, with: answer, policy, nowMs: $1)
                 }
                 then(judged)
             }

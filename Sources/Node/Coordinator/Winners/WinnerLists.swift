@@ -44,9 +44,8 @@ package final class WinnerLists {
         let command = WinnerCommand.top.declared
         let given = ["id": key.rain.bytes, "count": Array(String(key.count).utf8)]
         let region = key.rain.bytes.withUnsafeBytes { HomeRegion(inID: $0) }
-        // This loop reads for itself during an upgrade, and for an id that a home would reject.
-        guard coordinator.host.spoken >= ProtocolVersion.sharedReads,
-            coordinator.host.knownRegions.rejection(of: region) == nil,
+        // This loop reads for itself if a home would reject the id.
+        guard coordinator.host.knownRegions.rejection(of: region) == nil,
             let arguments = try? CommandArguments(command.spec, named: given),
             case (var request, let payload)? = try? command.request(arguments, .unassigned)
         else { return coordinator.winnerScans.read(key.rain, count: key.count, then: then) }

@@ -6,7 +6,6 @@ import EdgeTypes
 import NodeBasics
 import Procedures
 import Providers
-import Strictness
 import Wallets
 
 /// The routes of the client listener that are about money.
@@ -47,8 +46,7 @@ extension HTTPConnection {
 
     private func take(_ callback: PaymentCallback) throws(HTTPProblem) {
         let report = callback.report
-        let isStrict = loop.shared.settings.rules.has(.callbackStatus)
-        if callback.status == .unpaid || (callback.status == .unknown && isStrict) {
+        if !callback.isPaid {
             loop.host.providers.warn(
                 "ignored a callback whose status is not a success", report.provider,
                 report.transaction)
@@ -57,18 +55,11 @@ extension HTTPConnection {
             loop.host.providers.warn(
                 "rejected a callback in another currency", report.provider, report.transaction)
             throw HTTPProblem(.mismatch, "currency must be CNY")
-        } else if callback.status == .unknown {
-            loop.host.providers.warn(
-                "counted a callback with an unknown status; --strict-payments would not",
-                report.provider, report.transaction)
         }
-        let hasReceipts = !loop.knowsProtocol || loop.spoken >= ProtocolVersion.liveShop
-        let earlier: (any Procedure)? = hasReceipts ? nil : try callback.withoutReceipt()
         current.shape = .pool
         loop.host.providers.admit(from: report.provider, heldBytes: 0, arrivalNs: times.readNs) {
             [loop, ticket] done in
-            let procedure: any Procedure = earlier ?? loop.coordinator.cashier.callback(report)
-            loop.coordinator.run(procedure) { answer in
+            loop.coordinator.run(loop.coordinator.cashier.callback(report)) { answer in
                 if case .error(let code, let text) = answer, code == .mismatch || code == .noOrder {
                     loop.host.providers.warn(
                         "a payment could not be applied; see `downpour payment list`",

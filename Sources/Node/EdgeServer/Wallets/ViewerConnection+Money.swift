@@ -32,10 +32,6 @@ extension ViewerConnection {
             let nearby = loop.knownRegions.rejection(of: region) == nil ? region : nil
             loop.rooms.catalogue.ask(
                 nearby, isPaced: true, then: reply(as: WalletCommand.giftList.declared))
-        case .top(let room, let count):
-            query(
-                GiftCommand.top.declared,
-                ["room": Array(room.name.utf8), "count": Array(String(count).utf8)])
         case .sendGift(let room, let gift, let count, let key, let priceFen, let host, let deadline):
             coordinator.send(
                 GiftSend(

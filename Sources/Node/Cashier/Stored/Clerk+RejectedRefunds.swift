@@ -1,9 +1,8 @@
 import EdgeMachine
 import EdgeTypes
-import Strictness
 import Wallets
 
-/// A rejected refund that has ended as `failed`, as it does without the rule `refundDebts`.
+/// A rejected refund that has ended as `failed`. README.md says where such refunds come from.
 ///
 /// An ended record never changes, so its case keeps the debt, and a successor pays it. Decisions and
 /// a back end's next attempt derive that successor's id from the failed one, so only one of them pays.
@@ -15,24 +14,41 @@ extension Clerk {
     /// Returns the id of the case, if that is open.
     func openRejectedCase(of repayment: Repayment, _ refund: Outgoing) throws -> String? {
         precondition(refund.state == .failed, "the provider may still send the money")
-        guard cashier.holdsCases else { return nil }
         var new = CashierCase(
             .rejected, id: caseID(ofRejected: repayment.id), provider: refund.provider,
             fen: repayment.fen,
             reason: TradeCase.reason(ofRejection: refund.reason))
         (new.about, new.orders, new.transaction) = (repayment.id, [repayment.order], refund.payment)
         let saved = try add(new)
-        if !cashier.rules.has(.refundDebts) {
-            try once {
-                cashier.rules.report(
-                    .refundDebts, "rejected refund \(repayment.id) has ended as failed")
-            }
-        }
         return saved.isOpen ? saved.id : nil
     }
 
+    /// What a `REFUND.CREATE` gets whose request id names a failed refund; nil if it may try again.
+    func outcome(ofRepeating failed: Repayment, fen: Fen?) throws -> Repayment? {
+        precondition(failed.state == .failed)
+        if let paid = try paidInConsole(failed) { return paid }
+        return try fen == failed.fen && !mayRepeat(failed) ? failed : nil
+    }
+
+    /// A failed repayment as its caller sees it, with what staff have decided since.
+    func shown(failed: Repayment) throws -> Repayment {
+        let replacement = try attempts(after: failed).made.last
+        if let paid = try paidInConsole(replacement ?? failed) { return failed.shown(as: paid) }
+        guard let replacement, !replacement.replaces.isEmpty, replacement.state != .failed else {
+            return failed
+        }
+        return try failed.shown(as: repay(replacement))
+    }
+
+    /// False if a successor has sent the money another way than this decision asks for.
+    func isCarriedOut(_ decision: CaseDecision, after failed: Repayment) throws -> Bool {
+        try attempts(after: failed).made.contains {
+            $0.replaces == failed.id && decision.isCarriedOut(by: $0)
+        }
+    }
+
     /// The successors of a failed repayment, and the id that the next one would have.
-    func attempts(after failed: Repayment) throws -> (made: [Repayment], nextID: String) {
+    private func attempts(after failed: Repayment) throws -> (made: [Repayment], nextID: String) {
         try once {
             var (line, previous) = ([failed], failed.id)
             while true {
@@ -162,9 +178,9 @@ extension Clerk {
     /// True if no completion would take the money out of escrow: the refund has ended its order, or
     /// another wallet has paid it for the payee.
     private func needsWaiver(_ failed: Repayment) throws -> Bool {
-        guard cashier.keepsRefundsOwed, let account = try account(of: failed.order),
-            account.waitingFen > 0
-        else { return false }
+        guard let account = try account(of: failed.order), account.waitingFen > 0 else {
+            return false
+        }
         // A refund in the console may have paid a part, and the rest must stay refundable.
         guard try standing(of: quote(failed.order)).consoleRefunds(since: failed).isEmpty else {
             return false
@@ -198,7 +214,7 @@ extension Clerk {
     private func freeEscrow(from known: CashierCase, isDismissed: Bool) throws {
         guard let account = try account(of: known.orders[0]), account.isPaid else { return }
         let dismissedFen: Fen = try once {
-            guard isDismissed, cashier.knowsDebts else { return 0 }
+            guard isDismissed else { return 0 }
             let others = account.refunds.filter { $0.fen == 0 && $0.id != known.about }
             return try others.compactMap { try load(CashierCase.self, caseID(ofRejected: $0.id)) }
                 .filter(\.isDismissed).reduce(known.fen) { $0 + $1.fen }
@@ -241,34 +257,19 @@ extension Clerk {
         if let destination {
             new.redirect(to: destination, transaction: decision.transaction ?? "")
         }
-        if cashier.keepsRefundsOwed { new.stage = .paying }
+        new.stage = .paying
         // A plain order's receipt counts it, so the order must not list it as only recorded.
         if standing.funded == nil { new.rejections = 1 }
         return new
     }
 }
 
-extension CaseDecision {
-    /// Where the money of a rejected refund goes; nil for the provider.
-    func redirection(for order: PoolOrder) throws -> String? {
-        switch choice {
-        case .book: try destination(for: order)
-        case .dismiss: Trade.writeOffWallet
-        case .retry: nil
-        }
-    }
-
-    /// The wallet that gets what the provider would not return to an order's buyer.
-    func destination(for order: PoolOrder) throws -> String {
-        let buyer = "user:" + order.user
-        switch (wallet, transaction) {
-        case (nil, let record?) where !record.isEmpty: return Trade.byHandWallet
-        case (let name?, nil) where WalletName(name)?.at(nil) == WalletName(buyer): return name
-        default:
-            throw Rejection(
-                .badArgument,
-                "give either the buyer's WALLET, \(buyer), or the TRANSACTION that you have paid by hand"
-            )
-        }
+extension Repayment {
+    /// A failed repayment as its caller sees it once staff have replaced it. It is never stored.
+    fileprivate func shown(as replacement: Self) -> Self {
+        var shown = replacement
+        (shown.stored.id, shown.stored.createdMs) = (id, createdMs)
+        (shown.replaces, shown.rejections) = (replaces, rejections + 1)
+        return shown
     }
 }
