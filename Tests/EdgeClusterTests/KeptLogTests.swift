@@ -37,7 +37,6 @@ struct KeptLogTests {
             }
             restart(as: KeptLogTests.later, keeping: nil)
             on(0) { $0.lost(ids[1], into: &$1) }
-            replicas[0].vouchesForLogs = true
         }
 
         var members: [ReplicaID] { replicas[0].configuration?.members ?? [] }
@@ -136,7 +135,7 @@ struct KeptLogTests {
 
     enum Doubt: CaseIterable {
         case crashed, otherProcess, shorter, longer, longerThanHandedOver, laterEpoch
-        case olderProtocol, tailGone, copySent, primaryChanged
+        case tailGone, copySent, primaryChanged
     }
 
     @Test("in any doubt it gets a copy, and waits for the store", arguments: Doubt.allCases)
@@ -151,7 +150,6 @@ struct KeptLogTests {
         case .longer: log = Self.log(8)
         case .longerThanHandedOver: log = Self.log(4)
         case .laterEpoch: log = Self.log(3, epoch: 9)
-        case .olderProtocol: pair.replicas[0].vouchesForLogs = false
         case .tailGone: pair.lacksTail = true
         case .copySent: pair.rejoin(keeping: nil)
         case .primaryChanged:

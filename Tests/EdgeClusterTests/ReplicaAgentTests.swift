@@ -128,7 +128,6 @@ struct ReplicaAgentTests {
     private func sharing(own: UInt64) -> ReplicaAgent {
         var node = agent(id(own))
         var outputs: [AgentOutput] = []
-        node.withdrawsProposals = true
         node.read(
             [row(2, id(0), [id(0), id(1)])], revision: 1, nowNs: Self.secondNs, into: &outputs)
         node.beacon(1, from: id(1 - own), nowNs: Self.secondNs, into: &outputs)

@@ -141,7 +141,6 @@ struct ShortLogTests {
     @Test("after an acceptance a former member continues if its copy is the longest")
     func formerCopy() {
         var member = Node(0, alone, last: 0, disk(boots: [], accepts: true))
-        member.agent.seeksCopies = true
         var former = Node(1, alone, last: 15, disk(boots: [5]))
         converse(&member, &former)
         #expect(member.reopenedAt == nil)
@@ -152,7 +151,6 @@ struct ShortLogTests {
     @Test("the copy of a learner that was never admitted is passed over")
     func learnersCopy() {
         var member = Node(0, alone, last: 0, disk(boots: [], accepts: true))
-        member.agent.seeksCopies = true
         var learner = Node(1, alone, last: 15, soleEpoch: 0, disk(boots: [5]))
         converse(&member, &learner)
         #expect(member.reopenedAt == 0)
@@ -176,25 +174,21 @@ struct ShortLogTests {
     func emptyBackup(soleEpoch: UInt32, report: ShortLogReason?) {
         var primary = Node(0, pair, last: 15, soleEpoch: soleEpoch, disk(boots: [5]))
         var backup = Node(1, pair, last: 0, disk(boots: []))
-        backup.agent.reportsDiscards = true
         converse(&primary, &backup)
         #expect(primary.reopenedAt == 15)
         #expect(primary.report == report)
     }
 
-    @Test(
-        "a backup that discarded its copy before it was admitted is no lost primary",
-        arguments: [true, false])
-    func discardedBackup(isSpoken: Bool) {
+    @Test("a backup that discarded its copy before it was admitted is no lost primary")
+    func discardedBackup() {
         var primary = Node(0, pair, last: 15, soleEpoch: 2, disk(boots: [5]))
         var before = alone
         before.epoch = 3
         var backup = Node(1, before, last: 0, disk(boots: [5]))
-        backup.agent.reportsDiscards = isSpoken
         backup.agent.read([pair], revision: 2, nowNs: backup.nowNs, into: &backup.outputs)
         converse(&primary, &backup)
         #expect(primary.reopenedAt == 15)
-        #expect(primary.report == (isSpoken ? nil : .primaryLost))
+        #expect(primary.report == nil)
     }
 
     @Test("a backup that lags behind the store is no cause for a report")

@@ -9,10 +9,10 @@ struct SpokenVersionsTests {
         #expect(versions.agree() == nil)
         #expect(versions.version(of: 0) == nil)
         versions.hear(0, newest: ProtocolVersion.newest)
-        versions.hear(2, newest: ProtocolVersion.oldest)
-        #expect(versions.agree() == ProtocolVersion.oldest)
+        versions.hear(2, newest: ProtocolVersion.oldestPeer)
+        #expect(versions.agree() == ProtocolVersion.oldestPeer)
         versions.retire([2], isMember: [true, true, false])
-        #expect(versions.agree() == ProtocolVersion.oldest, "the floor is not durable yet")
+        #expect(versions.agree() == ProtocolVersion.oldestPeer, "the floor is not durable yet")
         versions.adopt(floor: versions.dueFloor)
         #expect(versions.agree() == ProtocolVersion.newest)
         versions.retire([], isMember: [])
@@ -21,31 +21,47 @@ struct SpokenVersionsTests {
         // One that knows more than this executable does not make it write what it does not know.
         versions.hear(0, newest: ProtocolVersion.newest + 1)
         #expect(versions.agree() == ProtocolVersion.newest)
-        versions.hear(0, newest: ProtocolVersion.oldest)
+        versions.hear(0, newest: ProtocolVersion.oldestPeer)
         #expect(versions.agree() == ProtocolVersion.newest, "it never falls below the floor")
         #expect(versions.dueFloor == ProtocolVersion.newest)
     }
 
     @Test("only handshakes raise the floor, so a pinned node keeps the way back open")
     func pinned() {
-        var versions = SpokenVersions(own: 0, newest: 22, nodes: 3, remembered: 22)
+        var versions = SpokenVersions(own: 0, newest: 26, nodes: 3, remembered: 26)
         versions.found()
-        versions.adopt(recorded: 22)
-        versions.hear(1, newest: 22, agreed: 22)
+        versions.adopt(recorded: 26)
+        versions.hear(1, newest: 26, agreed: 26)
         #expect(versions.dueFloor == ProtocolVersion.oldest)
-        versions.hear(2, newest: 19)
-        #expect(versions.dueFloor == 19)
-        let isAdopted = [19, 16, 23].map { versions.adopt(floor: $0) }
+        versions.hear(2, newest: 25)
+        #expect(versions.dueFloor == 25)
+        let isAdopted = [25, 16, 27].map { versions.adopt(floor: $0) }
         #expect(isAdopted == [true, true, false])
-        #expect(versions.floor == 19)
-        #expect(versions.agree() == 19)
+        #expect(versions.floor == 25)
+        #expect(versions.agree() == 25)
+    }
+
+    @Test(
+        "an earlier release's protocol counts as the oldest peer's, and raises no floor",
+        arguments: [1, 11, 20, 24] as [UInt16])
+    func earlier(stored: UInt16) {
+        let blank = SpokenVersions(own: 0, newest: ProtocolVersion.newest, nodes: 3)
+        var remembering = SpokenVersions(
+            own: 0, newest: ProtocolVersion.newest, nodes: 3, remembered: stored)
+        #expect(remembering.agree() == ProtocolVersion.oldestPeer)
+        var recorded = blank
+        recorded.adopt(recorded: stored)
+        recorded.adopt(floor: stored)
+        recorded.hear(1, newest: ProtocolVersion.newest)
+        #expect(recorded.agree() == ProtocolVersion.oldestPeer)
+        #expect(recorded.dueFloor == stored)
     }
 
     @Test("a cap counts down to the floor, and an older executable does not start")
     func caps() {
-        #expect(SpokenVersions.ownProtocol(cap: 19, floor: 0) == 19)
-        #expect(SpokenVersions.ownProtocol(cap: 19, floor: 21) == 21)
-        #expect(SpokenVersions.ownProtocol(cap: 19, floor: ProtocolVersion.newest + 1) == nil)
+        #expect(SpokenVersions.ownProtocol(cap: 25, floor: 0) == 25)
+        #expect(SpokenVersions.ownProtocol(cap: 25, floor: 26) == 26)
+        #expect(SpokenVersions.ownProtocol(cap: 25, floor: ProtocolVersion.newest + 1) == nil)
     }
 
     @Test("the arbiter's floor never falls, and its protocol is never below it")
@@ -64,8 +80,8 @@ struct SpokenVersionsTests {
         #expect(versions.agree() == ProtocolVersion.newest)
         versions.grow(nodes: 2)
         #expect(versions.agree() == ProtocolVersion.newest, "it has said nothing")
-        versions.hear(1, newest: ProtocolVersion.oldestReleased)
-        #expect(versions.agree() == ProtocolVersion.oldestReleased)
+        versions.hear(1, newest: ProtocolVersion.oldestPeer)
+        #expect(versions.agree() == ProtocolVersion.oldestPeer)
         versions.retire([1], isMember: [true, false])
         versions.adopt(floor: versions.dueFloor)
         #expect(versions.agree() == ProtocolVersion.newest)
@@ -82,12 +98,12 @@ struct SpokenVersionsTests {
         #expect(versions.agree() == nil)
         versions.found()
         #expect(versions.agree() == ProtocolVersion.newest)
-        versions.hear(2, newest: ProtocolVersion.oldestReleased)
-        #expect(versions.agree() == ProtocolVersion.oldestReleased)
+        versions.hear(2, newest: ProtocolVersion.oldestPeer)
+        #expect(versions.agree() == ProtocolVersion.oldestPeer)
         // Told to speak no newer one itself.
-        var careful = SpokenVersions(own: 0, newest: ProtocolVersion.oldestReleased, nodes: 3)
+        var careful = SpokenVersions(own: 0, newest: ProtocolVersion.oldestPeer, nodes: 3)
         careful.found()
-        #expect(careful.agree() == ProtocolVersion.oldestReleased)
+        #expect(careful.agree() == ProtocolVersion.oldestPeer)
     }
 
     @Test(
@@ -98,33 +114,33 @@ struct SpokenVersionsTests {
         versions.hear(1, newest: newest)
         #expect(versions.agree() == nil)
         var told = versions
-        told.hear(1, newest: newest, agreed: newest - 2)
-        #expect(told.agree() == newest - 2)
+        told.hear(1, newest: newest, agreed: newest - 1)
+        #expect(told.agree() == newest - 1)
         told.hear(1, newest: newest, agreed: newest)
-        #expect(told.agree() == newest - 2, "a peer's word replaces no knowledge")
+        #expect(told.agree() == newest - 1, "a peer's word replaces no knowledge")
         versions.adopt(recorded: newest - 1)
         #expect(versions.agree() == newest - 1)
-        versions.adopt(recorded: newest - 3)
-        #expect(versions.agree() == newest - 1, "the arbiter's record may be old")
         versions.adopt(recorded: newest)
-        versions.hear(2, newest: newest - 4)
-        #expect(versions.agree() == newest - 4)
+        versions.adopt(recorded: newest - 1)
+        #expect(versions.agree() == newest, "the arbiter's record may be old")
+        versions.hear(2, newest: newest - 1)
+        #expect(versions.agree() == newest - 1)
     }
 
     @Test("who is silent counts as speaking what all have spoken before, until it says otherwise")
     func remembered() {
-        let before = ProtocolVersion.retiredPools
+        let before = ProtocolVersion.oldestPeer
         var versions = SpokenVersions(
             own: 0, newest: ProtocolVersion.newest, nodes: 3, remembered: before)
         #expect(versions.agree() == before)
         versions.hear(1, newest: ProtocolVersion.newest)
         #expect(versions.agree() == before)
-        versions.hear(2, newest: ProtocolVersion.oldestReleased)
-        #expect(versions.agree() == ProtocolVersion.oldestReleased)
+        versions.hear(2, newest: ProtocolVersion.oldestPeer)
+        #expect(versions.agree() == ProtocolVersion.oldestPeer)
         // It said so itself: a silent one follows.
         versions.grow(nodes: 4)
         versions.hear(2, newest: ProtocolVersion.newest)
-        #expect(versions.agree() == ProtocolVersion.oldestReleased)
+        #expect(versions.agree() == ProtocolVersion.oldestPeer)
         versions.hear(3, newest: ProtocolVersion.newest)
         versions.adopt(floor: versions.dueFloor)
         #expect(versions.agree() == ProtocolVersion.newest)

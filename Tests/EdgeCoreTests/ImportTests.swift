@@ -14,7 +14,6 @@ struct ImportTests {
         "Inboxes", "Wallets", "Locks", "Timers", "RateLimits", "EdgeMachine", "EdgeCluster",
         "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON", "Quantities", "Procedures", "Cashier",
         "Admission", "Coordinator",
-        "Strictness",
     ]
 
     /// The modules with a state machine. None of them imports another.
@@ -25,7 +24,7 @@ struct ImportTests {
     /// The market reaches the edge only through the client. The rest of these know no edge.
     static let marketImports: Set<String> = [
         "Market", "DownpourClient", "WordFilter", "JSON", "MySQLClient", "CCurl", "CMariaDB",
-        "COpenSSL", "ChildNodes", "Pages", "HTTPCalls", "Strictness", "Supervision",
+        "COpenSSL", "ChildNodes", "Pages", "HTTPCalls", "Supervision",
     ]
 
     /// Modules that are slow to compile, each with those whose changes must not compile it again.

@@ -53,16 +53,6 @@ struct SetBackTests {
         #expect(core.setBackCount == 1)
     }
 
-    @Test("the record waits until every node can read it")
-    func upgrade() throws {
-        core.step { $0.spoken = ProtocolVersion.clocks - 1 }
-        try spoil()
-        core.correct(byMs: 8 * hourMs)
-        #expect(core.setBackCount == 0)
-        core.step { $0.spoken = ProtocolVersion.clocks }
-        #expect(core.setBackCount == 1)
-    }
-
     @Test("a lock keeps its ttl, and tokens keep growing even if the log's end is lost")
     func locks() throws {
         func token(_ core: DomainCore, _ name: String) throws -> Int64 {

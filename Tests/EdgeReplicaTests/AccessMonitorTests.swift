@@ -5,27 +5,15 @@ import Pools
 import Testing
 
 @Suite struct AccessMonitorTests {
-    private let newest = ProtocolVersion.newest
-
     private func monitor() -> AccessMonitor {
-        AccessMonitor(saved: nil, verifiesTokens: true, newestProtocol: newest, nowMs: 0)
-    }
-
-    @Test("an unknown protocol does not pass for a cluster without a list")
-    func unknownProtocol() {
-        var monitor = monitor()
-        #expect(
-            monitor.tick(nowMs: 1, spoken: ProtocolVersion.oldest, isListEmpty: true).query == nil)
-        #expect(monitor.standing == .missing)
-        _ = monitor.tick(nowMs: 2, spoken: ProtocolVersion.liveShop - 1, isListEmpty: true)
-        #expect(monitor.standing == .current)
+        AccessMonitor(saved: nil, verifiesTokens: true, nowMs: 0)
     }
 
     @Test("while changes are announced, a node asks on news, after an error, and once a second")
     func news() throws {
         var monitor = monitor()
         func query(_ nowMs: Int64) -> AccessFollower? {
-            monitor.tick(nowMs: nowMs, spoken: newest, isListEmpty: true, hearsNews: true).query
+            monitor.tick(nowMs: nowMs, hearsNews: true).query
         }
         let first = try #require(query(0))
         _ = monitor.take(.body(.null), to: first, nowMs: 0)
@@ -43,7 +31,7 @@ import Testing
     func silence() throws {
         var monitor = monitor()
         func tick(_ nowMs: Int64) -> AccessMonitor.Turn {
-            monitor.tick(nowMs: nowMs, spoken: newest, isListEmpty: true)
+            monitor.tick(nowMs: nowMs)
         }
         #expect(tick(0).query != nil)
         #expect(tick(20).query == nil)

@@ -148,7 +148,8 @@ struct BusConnectionTests {
         try probe.pump()
         let sizes = [probe.toListener.count, probe.toDialer.count]
         for (direction, size) in sizes.enumerated() {
-            for index in 0..<size {
+            // Of the trial's 10 KiB of zeros, a sample is enough.
+            for index in 0..<size where index < 256 || index >= size - 64 || index % 512 == 0 {
                 let a = side(1)
                 let b = side(2)
                 let pair = try BusPair(a, b)
@@ -279,6 +280,17 @@ struct BusConnectionTests {
         #expect("\(reasons[0].0)" == "it belongs to cluster other, this node to shop")
     }
 
+    @Test("a peer from before the previous release is rejected, and remembered for status")
+    func outdated() throws {
+        let a = side(1)
+        let old = BusSide("b", boot: 2, keys: keys, versions: .init(oldest: 1, newest: 24))
+        try BusPair(old, a).pump()
+        #expect(a.owner.log.ups.isEmpty && old.owner.log.ups.isEmpty)
+        #expect(a.node.outdatedProtocol(of: "b") == 24)
+        try BusPair(side(2), a).pump()
+        #expect(a.node.outdatedProtocol(of: "b") == nil)
+    }
+
     @Test("versions that overlap agree on the newest of both")
     func versions() throws {
         let a = BusSide("a", boot: 1, keys: keys, versions: .init(oldest: 1, newest: 4))
@@ -292,9 +304,8 @@ struct BusConnectionTests {
         "a data link that passes only small packets in one direction does not come up",
         arguments: [nil, true, false] as [Bool?])
     func trial(narrowToListener: Bool?) throws {
-        let versions = ProtocolRange(oldest: 1, newest: ProtocolVersion.progress)
-        let a = BusSide("a", boot: 1, keys: keys, versions: versions)
-        let b = BusSide("b", boot: 2, keys: keys, versions: versions)
+        let a = side(1)
+        let b = side(2)
         let pair = try BusPair(a, b)
         pair.tamper = { bytes, toListener in
             if toListener == narrowToListener { bytes = Array(bytes.prefix(1_400)) }
@@ -308,9 +319,8 @@ struct BusConnectionTests {
 
     @Test("any byte ends a link's silence, and a side that does not read counts none")
     func progress() throws {
-        let versions = ProtocolRange(oldest: 1, newest: ProtocolVersion.progress)
-        let a = BusSide("a", boot: 1, keys: keys, versions: versions)
-        let b = BusSide("b", boot: 2, keys: keys, versions: versions)
+        let a = side(1)
+        let b = side(2)
         let pair = try BusPair(a, b)
         try pair.pump()
         pair.dialed.probe(padding: 1_536)

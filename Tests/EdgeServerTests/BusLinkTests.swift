@@ -102,9 +102,8 @@ extension ServerTests {
         func endsOnNamedLoop(purpose: BusPurpose) async throws {
             try await withGroup { group in
                 let keys = try BusKeys.ring(BusKeys.one)
-                let versions = ProtocolRange(oldest: 1, newest: ProtocolVersion.newest)
-                let a = BusSide("a", boot: 1, keys: keys, versions: versions)
-                let b = BusSide("b", boot: 2, keys: keys, versions: versions)
+                let a = BusSide("a", boot: 1, keys: keys)
+                let b = BusSide("b", boot: 2, keys: keys)
                 let other = MultiThreadedEventLoopGroup(numberOfThreads: 3)
                 let loops = Array(other.makeIterator())
                 let owners = loops.map { _ in BusRecorder(echoes: true) }

@@ -33,7 +33,7 @@ struct ClusterViewTests {
 
     @Test("a node that the cluster is to do without counts until no configuration names it")
     func retired() {
-        let newest = ProtocolVersion.newest
+        let (previous, newest) = (ProtocolVersion.oldestPeer, ProtocolVersion.newest)
         let nodes = (0..<3).map { number in
             ClusterNode(
                 name: "n\(number)", region: "r", zone: "z", host: "127.0.0.1", http: 1, resp: 2,
@@ -43,17 +43,18 @@ struct ClusterViewTests {
             name: "c", nodes: nodes,
             replicas: ReplicaPlan(replicas: 2, candidates: [[0, 1], [1, 0]]), own: 0)
         let view = ClusterView(plan, newest: newest, Logger(label: "test"))
-        #expect(view.spoken == ProtocolVersion.oldest)
-        view.hear(1, ProtocolRange(oldest: ProtocolVersion.oldest, newest: newest))
-        view.hear(2, ProtocolRange(oldest: ProtocolVersion.oldest, newest: ProtocolVersion.oldest))
+        #expect(view.spoken == previous)
+        view.hear(1, ProtocolRange(oldest: previous, newest: newest))
+        #expect(view.protocolFloor == ProtocolVersion.oldest, "not all nodes have run")
+        view.hear(2, ProtocolRange(oldest: previous, newest: previous))
         func retire(_ nodes: [UInt16], isMember: [Bool]) {
             view.withVersions { $0.retire(nodes, isMember: isMember) }
         }
-        #expect(view.spoken == ProtocolVersion.oldest)
+        #expect(view.spoken == previous)
         // Asked to go, and it still has a copy, heard or not.
         retire([2], isMember: [true, true, true])
-        #expect(view.withVersions { $0.dueFloor } == ProtocolVersion.oldest)
-        #expect(view.spoken == ProtocolVersion.oldest)
+        #expect(view.withVersions { $0.dueFloor } == previous)
+        #expect(view.spoken == previous)
         retire([2], isMember: [true, true, false])
         #expect(view.withVersions { $0.dueFloor } == newest)
         // Nobody serves a shard whose holder is not there.
@@ -62,7 +63,7 @@ struct ClusterViewTests {
         #expect(view.owner(of: 1) == nil)
         // One that is not to go counts, whether it holds something or not.
         retire([], isMember: [true, true, false])
-        #expect(view.withVersions { $0.dueFloor } == ProtocolVersion.oldest)
-        #expect(view.spoken == ProtocolVersion.oldest)
+        #expect(view.withVersions { $0.dueFloor } == previous)
+        #expect(view.spoken == previous)
     }
 }

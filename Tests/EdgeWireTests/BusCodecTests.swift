@@ -137,12 +137,12 @@ struct BusCodecTests {
         #expect(sink.count == 48)
     }
 
-    /// The value as the other end of a link of this protocol reads it.
-    private func received(_ value: Value, version: UInt16) throws -> Value? {
+    /// The value as the other end of a link reads it.
+    private func received(_ value: Value) throws -> Value? {
         var sink = ByteSink()
         let ticket = Ticket(core: 0, generation: 0, connection: 0, position: 0)
         let reply = Reply(ticket: ticket, shape: .body)
-        let isEncoded = BusCodec.encode(reply, value, id: 1, version: version, into: &sink)
+        let isEncoded = BusCodec.encode(reply, value, id: 1, into: &sink)
         #expect(isEncoded)
         return try Array(sink.bytes).withUnsafeBytes { bytes -> Value? in
             var reader = BusReader(bytes)
@@ -159,19 +159,8 @@ struct BusCodecTests {
         ])
     func everyKind(value: Value) throws {
         for sent in [value, .array([value, value]), .map([.init("k", value), .init("k", .null)])] {
-            #expect(try received(sent, version: ProtocolVersion.busBooleans) == sent)
+            #expect(try received(sent) == sent)
         }
-    }
-
-    @Test(
-        "a released node gets a boolean as a number, which reads alike", arguments: [true, false])
-    func booleanOnEarlierLink(flag: Bool) throws {
-        let number = Value.integer(flag ? 1 : 0)
-        let sent = Value.array([.boolean(flag), .map([.init("k", .boolean(flag))])])
-        let body = try received(sent, version: ProtocolVersion.busBooleans - 1)
-        #expect(body == .array([number, .map([.init("k", number)])]))
-        #expect(number.isTrue == flag)
-        #expect(Value.boolean(flag).isTrue == flag)
     }
 
     @Test("a value that is too deep, too long or has too many parts is not encoded, nor decoded")
@@ -192,7 +181,7 @@ struct BusCodecTests {
             var sink = ByteSink()
             BusCodec.encodePing(into: &sink)
             let isEncoded = BusCodec.encode(
-                samples.reply(), value, id: 1, version: ProtocolVersion.newest, into: &sink)
+                samples.reply(), value, id: 1, into: &sink)
             #expect(!isEncoded)
             #expect(sink.count == 8)
         }

@@ -24,7 +24,7 @@ class SlowNodes(Cluster):
         subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, source], check=True)
         super().__init__(directory, make_node, cores=1, replicas=replicas, shards=shards,
                          store=store, arbiter=arbiter, env={
-                             "DOWNPOUR_SIDELINE_SLOW_NODES": "true", "LD_PRELOAD": str(library),
+                             "LD_PRELOAD": str(library),
                              **env})
         for name, node in self.nodes.items():
             node.env |= {"SLOW_SYNC": str(self.gate(name)), "SLOW_FOLDER": str(node.data.resolve())}

@@ -191,22 +191,17 @@ def test_a_request_renews_the_checkpoints_before_their_time(make_node, store):
     assert store.number_of("SELECT min(sequence) FROM log_cuts") > 0
 
 
-@pytest.mark.parametrize("release", [
-    None, *(pytest.param(name, marks=pytest.mark.long) for name in ("0.1.0-wallets", "0.1.0"))])
+@pytest.mark.long
+@pytest.mark.parametrize("release", ["0.1.0-wallets", "0.1.0"])
 def test_an_earlier_log_is_converted_with_the_new_protocol(make_node, store, release):
     node = single(make_node, store)
     usual = node.env
-    if release:
-        node.binary = released(release)
-    else:
-        node.env = usual | OFTEN | {"DOWNPOUR_PROTOCOL": "16"}
+    node.binary = released(release)
     shop = Shop(node.start(), has_wallets=release != "0.1.0")
     # Earlier releases are ready before their store has its tables.
     wait_for_lag([node])
     shop.serve(store)
     assert node.stop() == 0
-    for table in () if release else ("log_batches", "checkpoints", "log_cuts"):
-        assert not store.sql(f"SELECT * FROM {table}")
     node.binary, node.env = None, usual | OFTEN
     await_cut(store, node.start())
     assert_clean(node)

@@ -265,22 +265,18 @@ def test_a_step_backwards_stalls_nothing_and_shortens_no_hold(make_node):
 
 
 @pytest.mark.parametrize("release", [
-    "protocol", pytest.param("0.1.0-wallets", marks=pytest.mark.long)])
+    None, pytest.param("0.1.0-wallets", marks=pytest.mark.long)])
 def test_accept_repairs_shards_that_protocol_16_left_in_the_future(make_node, release):
     node = make_node()
-    clock, options = ShiftedClock.of(node, AHEAD_MS), node.options
-    if release == "0.1.0-wallets":
-        node.binary = released("0.1.0-wallets")
-    else:
-        node.options = [*options, "--protocol", "16"]
+    clock = ShiftedClock.of(node, AHEAD_MS)
+    if release:
+        node.binary = released(release)
     stamp_shards(node.start())
-    clock.shift(0)
-    if release == "protocol":
-        eventually(lambda: "cannot go back" in run(node, "clock show").stdout, PATIENCE_SECONDS)
     assert node.stop() == 0
+    clock.shift(0)
     # An earlier release writes no such file.
     (node.data / "clock").unlink(missing_ok=True)
-    node.binary, node.options = None, options
+    node.binary = None
     start_together([node])
     assert_says(run(node, "cluster status"), 1, "downpour clock accept")
     assert metric(node, "downpour_clock_shards_ahead") > 0
@@ -308,8 +304,8 @@ def test_an_upgrade_repairs_a_cluster_that_one_clock_had_spoiled(directory, make
     for node in nodes:
         node.binary = None
         assert node.stop() == 0
-        start_together([node])
-        cluster.wait_linked()
-        cluster.wait_settled()
+    start_together(nodes)
+    cluster.wait_linked()
+    cluster.wait_settled()
     await_right(nodes[1])
     assert_true_time(nodes[1])

@@ -13,7 +13,6 @@ from backups import succeeds
 from cluster import Cluster, free_ports
 from failover import reading, status, suspended_in_metrics, wait_suspended, wait_works
 from node import eventually, never
-from releases import released
 from resp import Closed, Connection, Failure
 from servers import MariaDB, wait_for_lag
 
@@ -173,31 +172,3 @@ def test_a_stalled_shard_is_not_blamed_on_a_restored_store(make_maria, directory
     for node in (first, second):
         assert "failover is suspended" in node.log()
         assert rooms.metric(node, "downpour_store_incomplete_shards") == 0
-
-
-@pytest.mark.long
-def test_probes_and_an_override_do_not_disturb_a_node_of_an_earlier_release(
-        make_maria, directory, make_node):
-    previous = released("0.1.0-wallets")
-    maria = make_maria()
-    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8, store=maria.url)
-    old, new, third = cluster.nodes.values()
-    for node in cluster.nodes.values():
-        node.binary = previous
-    cluster.start()
-    for node in (new, third):
-        assert node.stop(60) == 0
-        node.binary = None
-        node.start()
-        cluster.wait_linked()
-        cluster.wait_settled()
-    succeeds("topology", "apply", cluster.file, "--ignore-freeze", "--admin", new.ready["admin"])
-    wait_works(new)
-    wait_works(old)
-    eventually(lambda: succeeds("topology", "status", "--admin", old.ready["admin"]))
-    maria.sql("SET GLOBAL read_only = 1")
-    eventually(lambda: "suspended (read_only)" in status(old).stdout, 60, "the other nodes' word")
-    maria.sql("SET GLOBAL read_only = 0")
-    third.kill()
-    eventually(lambda: cluster.seen_by("n1")["short"] > 0, 30, "the missing copies")
-    cluster.wait_settled(["n1", "n2"])

@@ -34,7 +34,7 @@ def database(directory):
 @pytest.fixture
 def start(database, directory, make_node, request):
     def start(arbiter, url=database.url, spare=()):
-        env = {"DOWNPOUR_STRICT": "0.7"}
+        env = {}
         if arbiter == "etcd":
             etcd = Etcd(directory)
             request.addfinalizer(etcd.kill)

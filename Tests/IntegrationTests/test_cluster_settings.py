@@ -1,18 +1,18 @@
-"""Status names the strict level, and the settings in which nodes differ."""
+"""Status names the settings in which nodes differ."""
 
 import json
 
 import pytest
 from cluster import Cluster
-from node import downpour
+from node import downpour, eventually
 
 
-def test_status_names_the_level_and_each_difference_until_it_is_gone(directory, make_node):
-    cluster = Cluster(directory, make_node, cores=1, shards=4, env={"DOWNPOUR_STRICT": "0.8"})
+def test_status_names_each_difference_until_it_is_gone(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, shards=4)
     first, second, odd = cluster.names
     node = cluster.nodes[odd]
     usual = dict(node.env)
-    node.env |= {"DOWNPOUR_STRICT": "true", "DOWNPOUR_EXTRA_EVENTS": "rain.claimed"}
+    node.env |= {"DOWNPOUR_EXTRA_EVENTS": "rain.claimed"}
     cluster.start()
 
     def status(*options):
@@ -32,21 +32,16 @@ def test_status_names_the_level_and_each_difference_until_it_is_gone(directory, 
         cluster.wait_linked()
 
     text = status()
-    assert "strict level: true\n  rules of level 0.4 are off, so: the creator of a draw" in text
-    assert f"DOWNPOUR_STRICT: 0.8 on {first}, {second}; true on {odd}." in text
     assert f"DOWNPOUR_EXTRA_EVENTS: none on {first}, {second}; rain.claimed on {odd}." in text
-    assert "DOWNPOUR_STRICT is true, and rules of level 0.8 are off" in node.log()
-    assert "DOWNPOUR_STRICT" not in cluster.nodes[first].log()
 
-    restart(DOWNPOUR_STRICT_CRON="false", DOWNPOUR_ROOM_VIEWER_BYTES="off",
+    restart(DOWNPOUR_STRICT_REVOCATIONS="false", DOWNPOUR_ROOM_VIEWER_BYTES="off",
             DOWNPOUR_SIDELINE_SLOW_NODES="no", DOWNPOUR_WALLET_RETENTION="48h")
     findings = json.loads(status("--json"))["settingFindings"]
     assert [finding.split(". ")[0] for finding in findings] == [
         f"warning: nodes differ in DOWNPOUR_{name}: {common} on {first}, {second}; {own} on {odd}"
         for name, common, own in [
             ("ROOM_VIEWER_BYTES", "2800", "off"), ("SIDELINE_SLOW_NODES", "true", "false"),
-            ("STRICT_CRON", "true", "false"), ("WALLET_RETENTION", "1d", "2d")]]
-    assert 'settings_info{strict="0.8",overrides="strict-cron",extra_events=""} 1' in metrics(odd)
+            ("STRICT_REVOCATIONS", "true", "false"), ("WALLET_RETENTION", "1d", "2d")]]
     assert len(checksums(odd) - checksums(first)) == 4
 
     # Other spellings of the same values are no difference.
@@ -54,22 +49,34 @@ def test_status_names_the_level_and_each_difference_until_it_is_gone(directory, 
             DOWNPOUR_WALLET_RETENTION="1440m", DOWNPOUR_ROOM_SAMPLE_RATE="100:100",
             DOWNPOUR_ROOM_QUEUE_BYTES="256KiB")
     assert checksums(odd) == checksums(first)
-    text = status()
-    assert "strict level: 0.8, with all rules" in text and "differ" not in text
+    assert "differ" not in status()
 
 
-@pytest.mark.parametrize(("env", "level", "values", "missing"), [
-    ({"DOWNPOUR_STRICT": "0.7"}, "0.7", ["100", "2800", "true", "true"], set()),
-    ({"DOWNPOUR_STRICT": "0.7", "DOWNPOUR_OPEN_RED_PACKETS": "off",
-      "DOWNPOUR_ROOM_VIEWER_BYTES": "4KiB", "DOWNPOUR_ACCEPT_SWITCHOVER": "false"},
-     "0.7", ["off", "4096", "true", "false"], {"openRedPackets", "switchovers"}),
-    ({"DOWNPOUR_STRICT": "0.6", "DOWNPOUR_OPEN_RED_PACKETS": "5"},
-     "0.5", ["5", "off", "false", "false"], {"viewerBytes", "slowNodes", "switchovers"})])
-def test_the_level_gives_each_setting_that_is_absent(start_node, env, level, values, missing):
-    status = json.loads(start_node(env=env).request("GET", "/v1/status", listener="admin").body)
+CHOICES = ["OPEN_RED_PACKETS", "ROOM_VIEWER_BYTES", "SIDELINE_SLOW_NODES", "ACCEPT_SWITCHOVER",
+           "STRICT_REVOCATIONS"]
+
+
+@pytest.mark.parametrize(("given", "values"), [
+    ([], ["100", "2800", "true", "true", "true"]),
+    (["off", "4KiB", "no", "false", "0"], ["off", "4096", "false", "false", "false"])])
+def test_each_choice_has_the_safe_default_and_can_be_changed(start_node, given, values):
+    env = {"DOWNPOUR_" + name: value for name, value in zip(CHOICES, given, strict=False)}
+    status = start_node(env=env).request("GET", "/v1/status", listener="admin").json()
     found = {each["variable"]: each["value"] for each in status["sharedSettings"]}
-    assert status["strict"] == level
-    assert values == [found["DOWNPOUR_" + name] for name in (
-        "OPEN_RED_PACKETS", "ROOM_VIEWER_BYTES", "SIDELINE_SLOW_NODES", "ACCEPT_SWITCHOVER")]
-    assert missing == {rule["name"] for rule in status["missingRules"]} & {
-        "openRedPackets", "viewerBytes", "slowNodes", "switchovers"}
+    assert [found["DOWNPOUR_" + name] for name in CHOICES] == values
+
+
+def test_the_variables_that_an_earlier_release_wrote_only_cause_warnings(start_node):
+    node = start_node(env={"DOWNPOUR_STRICT": "0.8", "DOWNPOUR_STRICT_CRON": "false",
+                           "DOWNPOUR_PROTOCOL": "24"})
+    for text in ("DOWNPOUR_STRICT is not a setting", "DOWNPOUR_STRICT_CRON is not a setting",
+                 "--protocol 24 counts as 25"):
+        eventually(lambda text=text: text in node.log(), what=text)
+
+
+def test_a_removed_flag_or_key_is_an_error(directory):
+    assert downpour("node", "--strict", "--check-config").returncode == 64
+    config = directory / "node.yaml"
+    config.write_text("strict-wallets: true\n")
+    done = downpour("node", "--config", config, "--check-config")
+    assert done.returncode == 78 and "unknown setting strict-wallets" in done.stderr

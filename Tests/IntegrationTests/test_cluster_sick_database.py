@@ -31,7 +31,6 @@ class Site:
             self.etcd = Etcd(directory)
             stack.callback(self.etcd.kill)
             env["DOWNPOUR_ETCD_URLS"] = self.etcd.start().urls
-        env["DOWNPOUR_STRICT"] = "0.8"
         self.cluster = Cluster(directory, make_node, cores=2, replicas=replicas, shards=shards,
                                store=self.maria.url, arbiter=arbiter, env=env).start()
         self.first, _, self.third = self.cluster.nodes.values()
@@ -215,10 +214,8 @@ def test_status_names_the_password_that_new_copies_wait_for(make_site):
     site.cluster.wait_settled(["n1", "n2"])
 
 
-@pytest.mark.parametrize(("level", "code"), [("0.8", 1), pytest.param("0.7", 0, marks=long)])
-def test_a_node_that_cannot_be_asked_is_not_called_healthy(directory, make_node, level, code):
-    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8,
-                      env={"DOWNPOUR_STRICT": level})
+def test_a_node_that_cannot_be_asked_is_not_called_healthy(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8)
     # It listens elsewhere than the topology says.
     cluster.ports["n3"]["admin"] = 0
     cluster.nodes["n3"] = cluster.make("n3", cores=1)
@@ -228,6 +225,6 @@ def test_a_node_that_cannot_be_asked_is_not_called_healthy(directory, make_node,
         told = status(first)
         assert "2 of 3 nodes are healthy" in told.stdout and "failover works" in told.stdout
         assert "n3, whose health is therefore unknown" in told.stdout and "fewer" not in told.stdout
-        return told.returncode == code
+        return told.returncode == 1
     eventually(says_so, 60, "the status")
     assert json.loads(status(first, "--json").stdout)["unasked"] == ["n3"]

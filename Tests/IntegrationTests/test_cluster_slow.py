@@ -94,10 +94,8 @@ def test_faults_that_all_nodes_share_sideline_none(directory, make_node):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("env", [
-    {"DOWNPOUR_SIDELINE_SLOW_NODES": "false"}, {"DOWNPOUR_PROTOCOL": "22"}])
-def test_a_slow_node_stays_without_the_setting_or_during_an_upgrade(directory, make_node, env):
-    cluster = SlowNodes(directory, make_node, **env).open()
+def test_a_slow_node_stays_if_the_setting_is_off(directory, make_node):
+    cluster = SlowNodes(directory, make_node, DOWNPOUR_SIDELINE_SLOW_NODES="false").open()
     cluster.gate("n3").touch()
     eventually(lambda: cluster.grants() and metric(cluster, "n3", "journal_sync_seconds_sum") > 15)
     assert not unfit(cluster, "n3")

@@ -26,7 +26,7 @@ def database(directory):
 @pytest.fixture
 def cluster(database, directory, make_node):
     made = Cluster(directory, make_node, cores=1, replicas=2, shards=8, store=database.url,
-                   env={"DOWNPOUR_ACCEPT_SWITCHOVER": "true"}, spare=["n4"]).start()
+                   spare=["n4"]).start()
     wait_works(made.nodes["n1"])
     wallets.fund(made.nodes["n1"], 100, *USERS)
     wait_for_lag(made.nodes.values())

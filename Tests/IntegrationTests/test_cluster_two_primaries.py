@@ -44,7 +44,7 @@ def start(directory, make_node):
             follow(old, new)
             database = ManagedDatabase(old, new, stack.enter_context(Relay(old.port)))
             cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=shards,
-                              store=database.url, env={"DOWNPOUR_STRICT": "0.8"}).start()
+                              store=database.url).start()
             wait_works(cluster.nodes["n1"])
             wait_stored(new, pay(cluster.nodes["n1"], 20))
             wait_for_lag(cluster.nodes.values())

@@ -11,13 +11,11 @@ import rooms
 import tokens
 import wallets
 from cluster import Cluster, free_ports
-from node import Node, eventually
+from node import Node
 from raw_http import Client, request
 from resp import encode
 from rooms import command
 from servers import MariaDB, wait_for_lag
-
-SHARED_READS_PROTOCOL = 22
 
 
 def counted(nodes: list[Node], name: str, read: str) -> float:
@@ -26,12 +24,6 @@ def counted(nodes: list[Node], name: str, read: str) -> float:
 
 def signed(user: str) -> str:
     return "Authorization: " + tokens.bearer(rooms.token(user))["Authorization"]
-
-
-def await_sharing(nodes: list[Node]) -> None:
-    eventually(lambda: all(
-        node.request("GET", "/v1/cluster", listener="admin").json()["protocol"]
-        >= SHARED_READS_PROTOCOL for node in nodes), 60, "the protocol of shared reads")
 
 
 def pipelined(nodes: list[Node], count: int, *words: object) -> list[Any]:
@@ -44,7 +36,6 @@ def pipelined(nodes: list[Node], count: int, *words: object) -> list[Any]:
 
 
 def test_looks_at_a_sale_share_their_reads(trio: list[Node], room: str) -> None:
-    await_sharing(trio)
     command(trio[0], "STOCK.CREATE", room, "UNITS", 9600, "PRICE", 5, "SLICES", 96)
     for user in range(20):
         wallets.reserve(trio[0], room, user)
@@ -74,7 +65,6 @@ def test_a_look_keeps_its_place_among_a_connections_grabs(solo: Node, room: str)
 
 def rain_with_claims(nodes: list[Node], name: str, claims: int) -> list[int]:
     """Returns the amounts, the largest first."""
-    await_sharing(nodes)
     command(nodes[0], "RAIN.CREATE", name, "AMOUNT", 1000 * claims, "COUNT", claims, "SLICES", 6)
     amounts = [grab[1] for first in range(0, claims, 200) for grab in wallets.retried(
         nodes[0], [["RAIN.GRAB", name, first + user] for user in range(200)])]

@@ -9,7 +9,7 @@ import pytest
 
 import wallets
 from cluster import Cluster
-from node import downpour, eventually
+from node import downpour
 from raw_websocket import PATIENCE_SECONDS
 from rooms import command, wait_for
 
@@ -46,8 +46,6 @@ def lagging_store(cluster):
 
 def start(directory, make_node, arbiter):
     cluster = Cluster(directory, make_node, cores=1, shards=16, arbiter=arbiter).start()
-    eventually(lambda: all(cluster.seen_by(name)["protocol"] >= 20 for name in cluster.names),
-               PATIENCE_SECONDS, "protocol 20")
     command(cluster.nodes["n3"], "STOCK.CREATE sku UNITS 4000 PRICE 5 SLICES 16 HOLD 3600")
     return cluster
 

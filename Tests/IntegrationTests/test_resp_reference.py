@@ -31,14 +31,6 @@ def test_the_manual_has_the_tables_that_the_program_generates(directory):
     assert result.returncode == 65 and "RAIN.GRAB, RAIN.SNATCH" in result.stderr
 
 
-def test_the_manual_has_the_strict_rules_of_the_program(directory):
-    page = PAGE.with_name("StrictRules.md")
-    copy = shutil.copy(page, directory)
-    assert downpour("manual-commands", "--rules", "--update", copy).returncode == 0
-    assert page.read_text() == (directory / page.name).read_text(), "run Sources/regenerate"
-    assert "`--strict-cron`" in page.read_text() and "`GIFT_SHARES`" in page.read_text()
-
-
 def test_the_manual_has_the_event_types_of_the_program(directory):
     page = PAGE.with_name("Store.md")
     copy = shutil.copy(page, directory)

@@ -16,7 +16,6 @@ import pytest
 from cluster import NAMES, Cluster, free_ports
 from etcd_servers import Etcd
 from node import BINARY, clean_environment, downpour, eventually
-from releases import released
 from servers import MariaDB, wait_for_lag
 from test_replicas import insist
 
@@ -259,25 +258,6 @@ def test_a_restored_arbiter_gets_the_topology_from_the_nodes(restorable, directo
         assert fleet.document()["file"] == fleet.file_of(NAMES).read_text()
     nodes["n2"].kill()
     assert fleet.grab(range(80)) == told
-
-
-@pytest.mark.long
-def test_an_earlier_release_shares_the_arbiter_with_the_document(restorable):
-    fleet, _, _ = restorable
-    for name in ("n1", "n2"):
-        fleet.nodes[name].env["DOWNPOUR_PROTOCOL"] = "20"
-    fleet.nodes["n3"].binary = released("0.3.0")
-    fleet.start()
-    fleet.topology("apply", fleet.file)
-    assert fleet.document()["isRecorded"]
-    done = downpour("topology", "apply", fleet.file, "--admin", fleet.nodes["n3"].ready["admin"])
-    assert done.returncode == 0 and "runs another release" in done.stderr, done.stderr
-    assert "no applied file is recorded" in fleet.topology("show").stdout
-    fleet.topology("apply", fleet.file)
-    assert fleet.nodes["n3"].stop() == 0
-    fleet.nodes["n3"].start()
-    fleet.wait_whole()
-    assert fleet.document()["isRecorded"]
 
 
 def test_an_aborted_growth_removes_the_new_nodes(directory, make_node):

@@ -2,7 +2,6 @@ import Foundation
 import Logging
 import NIOCore
 import NodeRuntime
-import Strictness
 
 /// A real node inside the test's process, with a folder of its own and free loopback ports.
 package struct InProcessNode: Sendable {
@@ -22,7 +21,6 @@ package struct InProcessNode: Sendable {
         var options = NodeOptions()
         options.dataDirectory = folder + "/data"
         options.shards = 4
-        options.rules = .newest
         options.segmentBytes = 1 << 20
         options.http = .init(host: "127.0.0.1", port: 0)
         options.resp = options.http

@@ -83,7 +83,9 @@ struct BusSide {
 
     init(
         _ name: Text64, boot: BootID, keys: ClusterKeys, cluster: Text64 = "shop",
-        shards: UInt32 = 64, versions: ProtocolRange = ProtocolRange(oldest: 1, newest: 1),
+        shards: UInt32 = 64,
+        versions: ProtocolRange = ProtocolRange(
+            oldest: ProtocolVersion.oldestPeer, newest: ProtocolVersion.newest),
         limits: BusConnectionLimits = BusConnectionLimits(), echoes: Bool = false
     ) {
         let hello = BusHello(

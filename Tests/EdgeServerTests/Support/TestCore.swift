@@ -50,7 +50,6 @@ struct TestCore: ~Copyable, SteppingCore {
 
     /// The lower bits of the user, but in the pool "none".
     var spoken: UInt16 { ProtocolVersion.newest }
-    var keepsSmallRainsAtHome: Bool { false }
 
     func leader(of shard: ShardID, now: Instant) -> ShardLeader? {
         ShardLeader(node: 0, epoch: 0, isLeased: true)
