@@ -35,7 +35,7 @@ CAR = {
     "inspection": [0, 1, 0, 0, 0, 0],
     "retention": 3_000,
 }
-TAGS = ["sedan", "luxury", "automatic"]
+TAGS = ["轿车", "豪华", "自动挡"]
 _numbers = itertools.count(1)
 
 
@@ -124,13 +124,18 @@ class Market:
         )
 
     @property
+    def is_release(self):
+        """An earlier release, whose defaults need no verification and no review of goods."""
+        return self.program != COMMAND
+
+    @property
     def url(self):
         return f"http://127.0.0.1:{self.port}"
 
     def command(self, *arguments):
         """Runs a subcommand with this copy's settings."""
         return subprocess.run(
-            [*COMMAND, *map(str, arguments)],
+            [*self.program, *map(str, arguments)],
             env=self.environment(),
             capture_output=True,
             text=True,
@@ -157,8 +162,8 @@ class Market:
     def guest(self):
         return User(self)
 
-    def user(self, seller=False, **fields):
-        """A new account, signed in."""
+    def user(self, seller=False, verified=True, **fields):
+        """A new account, signed in. Unless told otherwise, an operator has verified it."""
         body = {
             "email": f"user{next(_numbers)}@example.com",
             "password": PASSWORD,
@@ -166,14 +171,25 @@ class Market:
             "seller": seller,
             **fields,
         }
-        return User(self, self.guest.post("/v1/accounts", body))
+        user = User(self, self.guest.post("/v1/accounts", body))
+        return self.verify(user) if verified and not self.is_release else user
+
+    def verify(self, user, operator=None):
+        """Returns the user with a new token, since only that says that the account is verified."""
+        (operator or self.operator).put(f"/v1/accounts/{user.id}/verification")
+        body = {"refreshToken": user.session["refreshToken"]}
+        return User(self, self.guest.post("/v1/sessions/refresh", body))
+
+    def new_operator(self):
+        user = self.user(verified=False)
+        result = self.command("operator", user.email)
+        assert result.returncode == 0, result.stderr
+        return user if self.is_release else self.verify(user, operator=user)
 
     @property
     def operator(self):
         if self._operator is None:
-            self._operator = self.user()
-            result = self.command("operator", self._operator.email)
-            assert result.returncode == 0, result.stderr
+            self._operator = self.new_operator()
         return self._operator
 
     def publish(self, seller=None, tags=TAGS, **fields):
@@ -182,6 +198,18 @@ class Market:
         return self.operator.post(
             f"/v1/listings/{listing['id']}/approval", {"version": 1, "tags": tags}
         )
+
+    def add_names(self, kind, *names):
+        """Adds brands, cities or tags to the lists, from which listings must take theirs."""
+        for name in names:
+            self.operator.put(f"/v1/lists/{kind}", {"name": name})
+
+    def product(self, seller, fields):
+        """A product that an operator has approved."""
+        product = seller.post("/v1/products", fields)
+        if self.is_release:
+            return product
+        return self.operator.post(f"/v1/products/{product['id']}/approval", {"revision": 1})
 
 
 class User:

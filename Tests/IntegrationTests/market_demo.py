@@ -34,6 +34,7 @@ class Demo(Market):
             **(env or {}),
         }
         self.process = self.port = self.ready = self._operator = None
+        self.program = COMMAND
 
     def launch(self):
         self.ready_path.unlink(missing_ok=True)
@@ -57,8 +58,8 @@ class Demo(Market):
         return self
 
     def user(self, seller=False, **fields):
-        """The demo's rules need a verified address, and it replies with the code."""
-        user = super().user(seller, **fields)
+        """The demo replies with the code that verifies an address."""
+        user = super().user(seller, verified=False, **fields)
         self.guest.post("/v1/verifications", user.post("/v1/me/verification"))
         # The new token tells the edge that the account is verified.
         refresh = {"refreshToken": user.session["refreshToken"]}

@@ -78,6 +78,12 @@ def await_swap_jobs(marketplace):
     eventually(lambda: not sql(marketplace, jobs), 60, "the jobs' end")
 
 
+def agreed_offer(market, seller, listing, price):
+    """Queues an offer, to which the seller agrees."""
+    offer = market.operator.post("/v1/offers", {"listing": listing["id"], "price": price})
+    return seller.put(f"/v1/offers/{offer['id']}/consent")
+
+
 def prices(reply):
     return {item["listing"]["id"]: item["price"] for item in reply["items"]}
 

@@ -12,6 +12,9 @@ from node import eventually
 PRICE = CAR["price"]
 DEPOSIT = PRICE // 20
 COUPON = 200_000
+# What a coupon takes off the car: no more than the commission.
+DISCOUNT = DEPOSIT // 10
+REMINDERS = "market_mail WHERE mail_key LIKE 'coupon:%'"
 
 
 def edge(market, *words):

@@ -143,12 +143,6 @@ def test_new_ports_are_exported_only_after_the_nodes_restart(directory, make_nod
     assert set(re.findall(r":761\d .*# (n\d)", text)) == {"n2"}
 
 
-@pytest.mark.long
-def test_the_key_is_not_applied_during_an_upgrade(directory, make_node):
-    cluster = add_ports(cluster_of(directory, make_node, env={"DOWNPOUR_PROTOCOL": "21"}).start())
-    assert "every node is upgraded" in cluster.run("topology", "apply", cluster.file, code=1).stderr
-
-
 def test_threads_have_the_names_of_their_jobs(start_node):
     tasks = Path(f"/proc/{start_node('--cores', 2).process.pid}/task")
     names = set()

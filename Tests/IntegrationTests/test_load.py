@@ -144,9 +144,8 @@ def test_who_may_not_is_told_so(start_node, scenario):
         assert ("set DOWNPOUR_RESP_USER" in result.stderr) == (status == 77)
 
 
-@pytest.mark.parametrize("level, status", [("0.4", 0), ("0.5", 77)])
-def test_consumers_cause_a_warning_or_need_a_flag(start_node, scenario, level, status):
-    node = start_node(env={"DOWNPOUR_STRICT": level})
+def test_consumers_need_a_flag(start_node, scenario):
+    node = start_node()
     words = [scenario(), "--users", "10", "--prefix"]
     with node.resp() as connection:
         def has_groups(count):
@@ -157,11 +156,10 @@ def test_consumers_cause_a_warning_or_need_a_flag(start_node, scenario, level, s
         connection.call("EVENTS.READ shipping")
         eventually(lambda: has_groups(1), 70)
     result = load([node], *words, "shared-")
-    assert result.returncode == status and "consumer groups: 1" in result.stderr, result.stderr
-    if status:
-        assert node.request("GET", "/v1/rains/shared-plenty", listener="admin").status == 404
-        result = load([node], *words, "shared-", "--feed-consumers")
-        assert result.returncode == 0 and "warning" in result.stderr, result.stderr
+    assert result.returncode == 77 and "consumer groups: 1" in result.stderr, result.stderr
+    assert node.request("GET", "/v1/rains/shared-plenty", listener="admin").status == 404
+    result = load([node], *words, "shared-", "--feed-consumers")
+    assert result.returncode == 0 and "warning" in result.stderr, result.stderr
 
 
 def test_bad_files_options_and_addresses(scenario, directory):

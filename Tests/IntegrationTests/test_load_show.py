@@ -64,14 +64,6 @@ def play(path, *options, code=0):
     return json.loads(result.stdout)
 
 
-def started(cluster):
-    cluster.start()
-    for name in cluster.names:
-        eventually(lambda name=name: cluster.get(name, "/v1/cluster", 7603).json()["protocol"]
-                   >= rooms.PROTOCOL)
-    return cluster
-
-
 @pytest.mark.load
 def test_the_report_agrees_with_the_node(start_node, directory):
     node = start_node(env=rooms.SIGNED)
@@ -178,7 +170,7 @@ def test_a_node_with_tls_on_all_listeners(start_node, directory):
 @pytest.mark.long
 def test_behind_nginx_only_unrouted_grabs_hop(directory, make_node, request):
     directory.chmod(0o755)
-    cluster = started(front.Cluster(directory, make_node))
+    cluster = front.Cluster(directory, make_node).start()
     proxy = front.Nginx(directory / "nginx", cluster.network, free_ports(1)[0])
     request.addfinalizer(proxy.stop)
     proxy.start().follow(cluster)
@@ -193,7 +185,7 @@ def test_behind_nginx_only_unrouted_grabs_hop(directory, make_node, request):
 
 @pytest.mark.long
 def test_the_phones_of_a_killed_node_finish_the_show_elsewhere(directory, make_node):
-    cluster = started(front.Cluster(directory, make_node, replicas=2))
+    cluster = front.Cluster(directory, make_node, replicas=2).start()
     with ThreadPoolExecutor() as threads, cluster.resp("n1") as connection:
         run = threads.submit(play, write(directory, SALE + BAG, seconds=20), "--prefix", "t-",
                              "--resp", addresses(cluster, 7601), "--http", addresses(cluster, 7600))

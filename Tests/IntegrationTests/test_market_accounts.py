@@ -191,13 +191,14 @@ def test_only_operators_set_roles_and_tags(market):
     assert jwt.decode(sign_in(market, user.email).token, TOKEN_KEY, ["HS256"])["tags"] == [
         "vip",
         "老客户",
+        "market:verified-account",
     ]
     assert market.command("operator", "nobody@example.com").returncode == 1
 
 
 def test_copies_share_the_limits_on_signing_in(marketplace):
     copies = [marketplace.start(sign_in_rate=15, behind_proxy="true") for _ in range(2)]
-    email = copies[0].user().email
+    email = copies[0].user(verified=False).email
 
     def attempt(number, email, address):
         return copies[number % 2].guest.request(
@@ -220,7 +221,7 @@ def test_passwords_are_hashed_at_full_cost_and_sessions_expire(marketplace):
     market = marketplace.start(
         password_cost=None, database_url=f"sqlite:{marketplace.directory}/market.sqlite"
     )
-    user = market.user()
+    user = market.user(verified=False)
     ((stored,),) = market.sql("SELECT password_hash FROM market_accounts")
     assert stored.startswith("scrypt$17$8$1$") and PASSWORD not in stored
     assert user.session["refreshToken"] not in str(market.sql("SELECT * FROM market_sessions"))
@@ -260,7 +261,6 @@ def test_a_job_is_shown_while_it_fails_and_is_done_when_the_edge_is_back(marketp
         ("database_url", "mysql://ann:hunter2@db/x?tsl=off"),
         ("read_urls", "mysql://ann:hunter2@db/x"),
         ("database_url", ""),
-        ("databse_url", "mysql://ann:hunter2@db/x"),
         ("edge", "no port"),
         ("deposit_rate", "5%"),
         ("behind_proxy", "maybe"),

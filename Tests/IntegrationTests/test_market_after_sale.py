@@ -8,11 +8,10 @@ import pytest
 from playwright.sync_api import expect, sync_playwright
 
 from browsers import chromium
-from market import DAY_MS, Market
+from market import DAY_MS
 from market_pictures import png
 from market_shopping import DEPOSIT, check_out, edge, key, money, path, shopper, wait_for
 from node import eventually
-from releases import released
 
 PLACE = {"name": "=安安", "phone": "13800000000", "region": "杭州", "street": '文一路1号,"甲"座'}
 PARCEL = {"state": "shipped", "carrier": "顺丰", "tracking": "SF1380042917365"}
@@ -22,7 +21,7 @@ IMAGE = {"Content-Type": "image/png"}
 def sell_tea(market, count):
     """A seller, a buyer, and the buyer's paid orders at ¥100."""
     seller, buyer = market.user(seller=True), shopper(market, fen=count * 10_000)
-    tea = seller.post("/v1/products", {"title": "龙井", "price": 10_000, "stock": count})
+    tea = market.product(seller, {"title": "龙井", "price": 10_000, "stock": count})
     sale = seller.post("/v1/sales", {"product": tea["id"], "units": count, "limit": count})
     seller.post(f"/v1/sales/{sale['id']}/start", {})
     address = buyer.post("/v1/me/addresses", PLACE)["id"]
@@ -74,16 +73,9 @@ def test_the_exported_sheet_ships_as_spreadsheets_save_it(market):
         assert [shipment["carrier"], shipment["tracking"]] == first[1:3]
 
 
-def start_release(marketplace, version):
-    old = Market(marketplace.directory, marketplace.node, "old", **marketplace.settings)
-    old.program = [released(version), "market"]
-    marketplace.copies.append(old.start())
-    return old
-
-
 @pytest.mark.long
 def test_the_orders_of_0_2_0_get_their_whole_periods_from_the_upgrade(marketplace):
-    old = start_release(marketplace, "0.2.0")
+    old = marketplace.start_release("0.2.0")
     seller, buyer, (unshipped, asked, made_up, received) = sell_tea(old, 4)
     seller.put(path(asked, "shipment"), PARCEL)
     buyer.put(path(asked, "dispute"), {"kind": "refund", "reason": "不想要了"})
@@ -114,7 +106,7 @@ def test_the_orders_of_0_2_0_get_their_whole_periods_from_the_upgrade(marketplac
 
 @pytest.mark.long
 def test_a_seller_refunds_an_order_of_0_2_0_only_in_full(marketplace):
-    old = start_release(marketplace, "0.2.0")
+    old = marketplace.start_release("0.2.0")
     seller, buyer, (order,) = sell_tea(old, 1)
     buyer.post(path(order, "completion"))
     eventually(lambda: money(old, f"merchant:{seller.id}")[0] > 0)
@@ -128,7 +120,7 @@ def test_a_seller_refunds_an_order_of_0_2_0_only_in_full(marketplace):
 
 @pytest.mark.long
 def test_a_car_of_the_first_shop_keeps_its_term_and_gets_the_clock_of_a_request(marketplace):
-    old = start_release(marketplace, "0.1.0-wallets")
+    old = marketplace.start_release("0.1.0-wallets")
     buyer = shopper(old, old.publish(old.user(seller=True)), fen=DEPOSIT)
     (order,) = check_out(buyer)
     buyer.post(path(order, "payment"))
@@ -248,7 +240,7 @@ def test_the_page_names_the_unpaid_order_that_blocks_another_size(marketplace):
     market = marketplace.start(edge_public_url=f"ws://{node.ready['http']}/v1/ws")
     seller, buyer = market.user(seller=True), market.user()
     sizes = [{"name": name, "price": 10_000, "stock": 2} for name in "ML"]
-    dress = seller.post("/v1/products", {"title": "Dress", "variants": sizes})
+    dress = market.product(seller, {"title": "Dress", "variants": sizes})
     lots = [{"id": size["id"], "units": 2} for size in dress["variants"]]
     sale = seller.post("/v1/sales", {"product": dress["id"], "variants": lots, "limit": 1})
     medium = seller.post(f"/v1/sales/{sale['id']}/start", {})["variants"][0]["sku"]

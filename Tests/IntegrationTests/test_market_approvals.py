@@ -12,9 +12,8 @@ from node import eventually
 
 @pytest.mark.long
 def test_a_second_operator_approves_a_refund_above_the_limit(marketplace, tmp_path):
-    market = marketplace.start(operator_limits=True, operator_daily_fen=10_000)
-    first, second = market.operator, market.user()
-    assert market.command("operator", second.email).returncode == 0
+    market = marketplace.start(operator_daily_fen=10_000)
+    first, second = market.operator, market.new_operator()
     buyer = shopper(market, fen=DEPOSIT)
     buyer.put(f"/v1/cart/{market.publish()['id']}", {"quantity": 1})
     [order] = check_out(buyer)

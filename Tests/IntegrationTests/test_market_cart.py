@@ -3,7 +3,7 @@
 import pytest
 
 from market import CAR
-from market_promotions import fire, monday, weekly_timer
+from market_search import offer_now
 from market_shopping import (
     DEPOSIT,
     PRICE,
@@ -46,7 +46,7 @@ def test_an_edited_listing_cannot_be_bought_and_its_new_text_is_not_shown(market
     seller = market.user(seller=True)
     car = market.publish(seller)
     ann = shopper(market, car)
-    seller.put(f"/v1/listings/{car['id']}", {**CAR, "title": "unreviewed", "city": "unreviewed"})
+    seller.put(f"/v1/listings/{car['id']}", {**CAR, "title": "unreviewed", "model": "unreviewed"})
     (item,) = ann.get("/v1/cart")["items"]
     assert (
         item["available"] == 0
@@ -132,27 +132,25 @@ def test_a_checkout_is_rejected_if_the_total_is_not_what_the_buyer_saw(market):
 
 
 @pytest.mark.long
-def test_an_order_keeps_the_price_of_the_weekly_offer(marketplace):
+def test_an_order_keeps_the_price_of_a_stored_offer_without_a_sale(marketplace):
     market = marketplace.start()
     car, price = market.publish(), DEPOSIT - 1
     ann = shopper(market, car)
-    market.operator.post("/v1/offers", {"listing": car["id"], "price": price})
-    weekly_timer(market.node)
-    market.set_clock(monday(2))
-    fire(market.node)
+    offer_now(marketplace, car["id"], price)
     eventually(lambda: ann.get("/v1/cart")["items"][0]["price"] == price)
     assert ann.problem("POST", "/v1/checkouts", {"coupon": coupon_of(ann)["id"]}, key()) == (
         409,
         "coupon",
     )
     (order,) = check_out(ann)
-    market.set_clock(monday(4))
+    market.operator.delete("/v1/offers/1")
     order = ann.get(path(order))
     assert (order["price"], order["deposit"], order["balance"]) == (price, price, 0)
 
 
 @pytest.mark.long
-def test_the_cart_and_unpaid_orders_have_limits(market):
+def test_the_cart_and_unpaid_orders_have_limits(marketplace):
+    market = marketplace.start(unpaid_per_day=0)
     seller = market.user(seller=True)
     *cars, extra = [market.publish(seller) for _ in range(21)]
     ann = shopper(market, *cars)

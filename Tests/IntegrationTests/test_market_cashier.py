@@ -5,9 +5,7 @@ import json
 import pytest
 
 import providers
-from market import HOUR_MS, Market
 from market_fixtures import Marketplace
-from market_promotions import sql
 from market_shopping import (
     DEPOSIT,
     Tables,
@@ -24,7 +22,6 @@ from market_shopping import (
     wait_for,
 )
 from node import downpour, eventually
-from releases import released
 
 EARNED = DEPOSIT * 9 // 10
 PARCEL = {"state": "shipped", "carrier": "SF", "tracking": "SF1380042917365"}
@@ -75,6 +72,13 @@ def await_refunded(buyer, order, fen):
     eventually(lambda: buyer.get(path(order))["refunded"] == fen, 30, "the refund")
 
 
+def retry_refund(market, order):
+    """The provider takes refunds again, and staff decide the case of the rejected one."""
+    case = eventually(lambda: info(market, "ORDER.DETAILS", order["id"]).get("case"), 30)
+    market.wechat.refund_error = None
+    edge(market, "PAYMENT.DECIDE", case, "retry", "checked")
+
+
 def test_one_payment_buys_two_orders_and_each_is_refunded_alone(market):
     sellers = [market.user(seller=True) for _ in range(2)]
     cars = [market.publish(seller) for seller in sellers]
@@ -88,7 +92,7 @@ def test_one_payment_buys_two_orders_and_each_is_refunded_alone(market):
     details = info(market, "ORDER.DETAILS", returned["id"])
     assert (details["fen"], details["waiting"], details["way"]) == (DEPOSIT, DEPOSIT, "cashier")
     recorded = cli(market, "order", "refund", details["order"], "0", "--request", "old")
-    assert "REFUND.CREATE" in recorded.stdout
+    assert recorded.returncode == 1 and "REFUND.CREATE" in recorded.stderr
     assert cli(market, "refund", "create", details["order"], "staff").returncode == 0
     wait_for(buyer, returned, "cancelled")
     await_refunded(buyer, returned, DEPOSIT)
@@ -151,14 +155,13 @@ def test_a_rejected_refund_is_listed_until_staff_have_made_it(market):
     jobs = eventually(lambda: market.operator.get("/v1/jobs")["items"], 30)
     # The cancellation and the event of the failed refund each add a job.
     assert all(market.tables.edge_order(order) in job["error"] for job in jobs)
-    market.wechat.refund_error = None
-    edge(market, "REFUND.CREATE", market.tables.edge_order(order), "staff")
+    retry_refund(market, order)
     await_refunded(buyer, order, DEPOSIT)
     eventually(lambda: not market.operator.get("/v1/jobs")["items"], 90)
 
 
 @pytest.mark.long
-def test_a_seller_is_told_of_a_rejected_refund_and_can_make_it_again(market):
+def test_a_sellers_rejected_refund_is_announced_once_staff_have_retried_it(market):
     seller = market.user(seller=True)
     buyer = shopper(market, market.publish(seller))
     (order,) = check_out(buyer)
@@ -172,10 +175,9 @@ def test_a_seller_is_told_of_a_rejected_refund_and_can_make_it_again(market):
 
     market.wechat.refund_error = "USER_ACCOUNT_ABNORMAL"
     seller.request("POST", path(order, "refunds"), {"amount": 1_000}, key())
-    eventually(lambda: "order.seller_refund_failed" in told(seller), 60)
+    eventually(lambda: buyer.get(path(order))["refundRejected"] == 1_000, 60)
     assert "order.seller_refunded" not in told(buyer)
-    market.wechat.refund_error = None
-    seller.post(path(order, "refunds"), {"amount": 1_000}, key())
+    retry_refund(market, order)
     eventually(lambda: "order.seller_refunded" in told(buyer), 60)
     await_refunded(buyer, order, 1_000)
     eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == EARNED - 900)
@@ -196,17 +198,9 @@ def test_an_earlier_refund_does_not_stand_in_for_a_disputes_rejected_one(market)
     market.operator.post(path(order, "dispute/decision"), {"refund": 1_000, "verdict": "属实"})
     (job,) = eventually(lambda: market.operator.get("/v1/jobs")["items"], 30)
     assert on_edge in job["error"] and buyer.get(path(order))["dispute"]["state"] == "refunding"
-    market.wechat.refund_error = None
-    edge(market, "REFUND.CREATE", on_edge, "again", 1_000)
+    retry_refund(market, order)
     eventually(lambda: buyer.get(path(order))["dispute"]["state"] == "refunded", 90)
     eventually(lambda: not market.operator.get("/v1/jobs")["items"], 90)
-
-
-def start_release_0_2_0(marketplace):
-    old = Market(marketplace.directory, marketplace.node, "old", **marketplace.settings)
-    old.program = [released("0.2.0"), "market"]
-    marketplace.copies.append(old.start())
-    return old
 
 
 def use_play_money(marketplace):
@@ -228,7 +222,7 @@ def start_sale(seller, **body):
 
 def sell_dress(market, seller):
     sizes = [{"name": name, "price": 10_000, "stock": 2} for name in "SM"]
-    dress = seller.post("/v1/products", {"title": "Dress", "variants": sizes, "shipping": 800})
+    dress = market.product(seller, {"title": "Dress", "variants": sizes, "shipping": 800})
     lots = [{"id": size["id"], "units": 2} for size in dress["variants"]]
     sale = start_sale(seller, product=dress["id"], variants=lots, limit=2)
     for size in sale["variants"]:
@@ -257,6 +251,7 @@ def test_one_payment_pays_a_cart_of_goods_and_each_order_is_refunded_alone(marke
         wait_for(buyer, order, "paid")
     seller.post(path(small, "cancellation"))
     eventually(lambda: buyer.get(path(small))["refunded"] == 10_000)
+    seller.put(path(medium, "shipment"), PARCEL)
     buyer.post(path(medium, "completion"))
     eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == 9_720)
 
@@ -316,79 +311,10 @@ def test_a_case_stops_a_carts_orders_until_staff_name_the_refunded_one(market):
     eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == 9_720)
 
 
-@pytest.mark.parametrize("fen", [10_000, pytest.param(4_000, marks=pytest.mark.long)])
-def test_a_rejected_refund_shows_as_owed_until_it_is_in_the_buyers_wallet(market, monkeypatch, fen):
-    seller, buyer, (_, order), _ = pay_cart(market)
-    seller.put(path(order, "shipment"), PARCEL)
-    buyer.put(path(order, "dispute"), {"kind": "refund", "reason": "破损", "amount": fen})
-    monkeypatch.setattr(market.wechat, "refund_error", "USER_ACCOUNT_ABNORMAL")
-    seller.post(path(order, "dispute/acceptance"))
-
-    def amounts():
-        now = buyer.get(path(order))
-        return now["refundRejected"], now["refunding"], now["refunded"], now["dispute"]["state"]
-
-    eventually(lambda: amounts() == (fen, 0, 0, "refunding"), 30)
-    book_case(market, order, "WALLET", f"user:{buyer.id}")
-    eventually(lambda: amounts() == (0, 0, fen, "refunded"), 30)
-    eventually(lambda: money(market, f"user:{buyer.id}") == (fen, 0))
-    eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == (10_000 - fen) * 9 // 10)
-
-
-@pytest.mark.long
-def test_goods_are_sold_beside_release_0_2_0(marketplace):
-    old = start_release_0_2_0(marketplace)
-    seller, buyer = old.user(seller=True), old.user()
-    tea = seller.post("/v1/products", {"title": "Tee", "price": 5_000, "stock": 5})
-    tea_sale = start_sale(seller, product=tea["id"], units=3, limit=2)
-    new = marketplace.start()
-    seller.at(new).put(f"/v1/products/{tea['id']}", {"title": "Tea", "price": 5_000})
-    dress = sell_dress(new, seller.at(new))
-    # The old copy alone gets the events of these reservations.
-    new.stop()
-    for sku in tea_sale["sku"], *[size["sku"] for size in dress["variants"]] * 2:
-        edge(old, "STOCK.RESERVE", sku, buyer.id, 1, key()["Idempotency-Key"])
-    eventually(lambda: len(buyer.get("/v1/orders")["items"]) == 3)
-    new.start()
-    won = {(one["title"], one.get("variant")) for one in buyer.at(new).get("/v1/orders")["items"]}
-    assert won == {("Tea", None), ("Dress", "S"), ("Dress", "M")}
-
-    other = new.user()
-    orders = check_out_both_sizes(other, dress)
-    fund(new, f"user:{other.id}", 20_800)
-    address = {"address": other.post("/v1/me/addresses", ADDRESS)["id"]}
-    paid = other.post(f"/v1/checkouts/{orders[0]['checkout']}/payment", address)["orders"]
-    assert [one["state"] for one in paid] == ["paid", "paid"]
-    assert len(other.at(old).get("/v1/orders")["items"]) == 2
-    seller.delete(f"/v1/sales/{dress['id']}")
-    running = "SELECT id FROM market_sales WHERE state <> 'ended'"
-    eventually(lambda: sql(marketplace, running) == [(1,)])
-    stocks = [one["stock"] for one in seller.at(new).get("/v1/me/products")["items"]]
-    assert stocks == [0, 2]
-
-
-@pytest.mark.long
-def test_a_payment_that_only_release_0_2_0_has_heard_of_goes_back(marketplace):
-    confirm = use_play_money(marketplace)
-    old, new = start_release_0_2_0(marketplace), marketplace.start()
-    buyer = shopper(new, new.publish())
-    (order,) = check_out(buyer)
-    body = {"provider": "demo", "orders": [order["id"]]}
-    payment = buyer.post("/v1/me/order-payments", body, key())
-    new.stop()
-    confirm(payment)
-    wait_for(buyer.at(old), order, "cancelled")
-    old.stop()
-    new.start()
-    new.set_clock(new.now() + HOUR_MS)
-    refunded = "SELECT refunded_fen FROM market_orders"
-    eventually(lambda: sql(marketplace, refunded) == [(DEPOSIT,)], 30)
-
-
 @pytest.mark.long
 def test_the_refund_of_a_hold_goes_back_to_its_top_up(marketplace):
     confirm = use_play_money(marketplace)
-    old = start_release_0_2_0(marketplace)
+    old = marketplace.start_release("0.2.0")
     buyer = shopper(old, old.publish())
     (order,) = check_out(buyer)
     body = {"provider": "demo", "amount": DEPOSIT, "order": order["id"]}
@@ -412,7 +338,7 @@ def test_the_refund_of_a_hold_goes_back_to_its_top_up(marketplace):
 
 @pytest.mark.long
 def test_orders_that_release_0_2_0_has_begun_finish(marketplace):
-    old = start_release_0_2_0(marketplace)
+    old = marketplace.start_release("0.2.0")
     seller = old.user(seller=True)
     buyer = shopper(old, *[old.publish(seller) for _ in range(4)], fen=2 * DEPOSIT)
     completed, cancelled, rejected, unpaid = check_out(buyer)
@@ -420,16 +346,13 @@ def test_orders_that_release_0_2_0_has_begun_finish(marketplace):
         buyer.post(path(order, "payment"))
     assert buyer.problem("POST", path(rejected, "payment"))[0] == 402
 
+    old.stop()
     new = marketplace.start()
+    buyer, seller = new.verify(buyer), seller.at(new)
     fund(new, f"user:{buyer.id}", 2 * DEPOSIT)
     for order in rejected, unpaid:
-        buyer.at(new).post(path(order, "payment"))
-    # The old copy cannot release money in escrow, and leaves that to the new one.
-    assert buyer.request("POST", path(unpaid, "completion")).status == 503
-    old.kill()
-    buyer, seller = buyer.at(new), seller.at(new)
-    wait_for(buyer, unpaid, "completed")
-    for order in completed, rejected:
+        buyer.post(path(order, "payment"))
+    for order in completed, rejected, unpaid:
         assert buyer.post(path(order, "completion"))["state"] == "completed"
     seller.post(path(cancelled, "cancellation"))
     eventually(lambda: money(new, f"merchant:{seller.id}") == (3 * EARNED, 0))

@@ -7,7 +7,7 @@ import pytest
 from cluster import free_ports
 from market_detail_support import MongoDB
 from market_fixtures import Marketplace
-from market_shopping import edge, fund, info, wait_for
+from market_shopping import Tables, edge, fund, info, wait_for
 from node import eventually
 
 
@@ -86,7 +86,7 @@ def test_buyers_who_have_received_goods_rate_them(market):
     # The product gets the car's id, with which its comments must not be confused.
     product = 0
     while product < car["id"]:
-        product = seller.post("/v1/products", {"title": "龙井", "price": 100, "stock": 1})["id"]
+        product = market.product(seller, {"title": "龙井", "price": 100, "stock": 1})["id"]
     path, praise = f"/v1/products/{product}", {"text": "很香", "rating": 4}
     sale = seller.post("/v1/sales", {"product": product, "units": 1})
     seller.post(f"/v1/sales/{sale['id']}/start", {})
@@ -185,8 +185,11 @@ def test_text_stays_text(market):
     assert stored[0]["authorName"] == '$where", "x": "'
 
 
-def test_banned_words_are_masked_or_rejected(market, copies):
-    car, user = market.publish(), market.user(name="Spam King")
+def test_banned_words_are_masked_or_rejected(market, copies, request):
+    car, user = market.publish(), market.user()
+    # The name is older than the word's ban.
+    rename = f"UPDATE market_accounts SET name = 'Spam King' WHERE id = {user.id}"
+    Tables(request, market).rows(rename)
     user.post(route(car), {"text": "ＳＰＡＭ 大麻哈鱼和大麻"})
     assert user.at(copies[1]).problem("POST", route(car), {"text": "spam"}) == (422, "text")
     [stored] = market.guest.get(route(car))["items"]

@@ -14,6 +14,7 @@ from market import DAY_MS, HOUR_MS
 from market_shopping import (
     COUPON,
     DEPOSIT,
+    REMINDERS,
     Tables,
     check_out,
     coupon_of,
@@ -69,7 +70,7 @@ def smtp():
 
 
 def test_a_coupon_is_used_once_in_a_race_and_expires(marketplace, request):
-    copies = marketplace.start(), marketplace.start()
+    copies = [marketplace.start(coupon_cap=False) for _ in range(2)]
     market, before = copies[0], copies[0].now()
     cheap, dear, *others = [
         market.publish(price=price) for price in (100_000, 900_000, *[500_000] * 4)
@@ -106,7 +107,7 @@ def test_a_coupon_is_used_once_in_a_race_and_expires(marketplace, request):
     tables = Tables(request, market)
     eventually(
         lambda: (
-            tables.rows(f"SELECT state FROM market_mail WHERE account_id = {late.id}")
+            tables.rows(f"SELECT state FROM {REMINDERS} AND account_id = {late.id}")
             == [("skipped",)]
         )
     )
@@ -123,13 +124,16 @@ def test_one_reminder_on_day_25_survives_an_outage_of_the_mail_server(marketplac
     settings = {
         "smtp_url": f"smtp://market:p%40ss@127.0.0.1:{smtp.port}",
         "mail_from": "market@example.com",
+        # Unverified accounts get no notices by mail, so the server sees only the reminders.
+        "verified_email": False,
     }
     market, _ = marketplace.start(**settings), marketplace.start(**settings)
     tables, start = Tables(request, market), market.now()
-    car = market.publish(units=3)
+    car = market.publish(market.user(seller=True, verified=False), units=3)
     name = '"王小明" <eve@example.com>,\u2028Bcc: eve@example.com 🚗' + "车" * 10
-    ann, gone = shopper(market, car, name=name), market.user(email="gone@example.com")
-    spender, waverer = shopper(market, car, fen=DEPOSIT), shopper(market, car)
+    customer = partial(shopper, market, car, verified=False)
+    ann, gone = customer(name=name), customer(email="gone@example.com")
+    spender, waverer = customer(fen=DEPOSIT), customer()
     spender.post(path(check_out(spender, coupon_of(spender)["id"])[0], "payment"))
     (unpaid,) = check_out(waverer, coupon_of(waverer)["id"])
 

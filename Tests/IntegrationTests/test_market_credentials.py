@@ -77,7 +77,7 @@ def mail_settings(mailbox):
 def module_market(request, mailbox):
     made = Marketplace(request)
     (made.directory / "words").write_text("spam\n")
-    yield made.start(strict_accounts=True, verified_email=True, lease_seconds=30,
+    yield made.start(lease_seconds=30,
                      banned_words=made.directory / "words", **mail_settings(mailbox))
     made.close()
 
@@ -93,17 +93,11 @@ def statuses(user):
     return user.request("GET", "/v1/me").status, edge.status
 
 
-def verified(market, **fields):
-    user = market.user(**fields)
-    market.operator.put(f"/v1/accounts/{user.id}/verification")
-    return user
-
-
 def test_only_a_verified_address_links_and_a_code_by_mail_adds_one(marketplace, mailbox):
     with WeChat() as wechat:
         market = marketplace.start(**wechat.settings(), **mail_settings(mailbox))
         link = {"code": wechat.code("Eve"), "password": PASSWORD}
-        assert market.user().problem("PUT", "/v1/me/wechat", link)[0] == 403
+        assert market.user(verified=False).problem("PUT", "/v1/me/wechat", link)[0] == 403
         user = wechat.user(market, "Bo")
     user.email = "bo@example.com"
     user.post("/v1/me/codes", {"email": user.email})
@@ -116,7 +110,7 @@ def test_only_a_verified_address_links_and_a_code_by_mail_adds_one(marketplace, 
 
 
 def test_an_address_is_verified_once_by_mail_in_the_users_language(market, mailbox, request):
-    user = market.user()
+    user = market.user(verified=False)
     sign_in(user, headers={"Accept-Language": "fr, en;q=0.5, zh-CN;q=0.9"})
     assert user.problem("POST", "/v1/checkouts", {}, key())[0] == 403
     user.post("/v1/me/verification")
@@ -132,7 +126,7 @@ def test_an_address_is_verified_once_by_mail_in_the_users_language(market, mailb
 
 
 def test_a_new_password_and_signing_out_end_the_edges_tokens_too(market, mailbox):
-    old = verified(market)
+    old = market.user()
     change = {"password": "a wrong one", "newPassword": NEW}
     assert old.problem("PUT", "/v1/me/password", change) == (403, "password")
     new = User(market, old.put("/v1/me/password", {**change, "password": PASSWORD}))
@@ -147,7 +141,7 @@ def test_a_new_password_and_signing_out_end_the_edges_tokens_too(market, mailbox
 
 
 def test_a_reset_expires_and_does_not_tell_who_has_an_account(market, mailbox):
-    user = market.user()
+    user = market.user(verified=False)
 
     def ask(address):
         return market.guest.request("POST", "/v1/password-resets", {"email": address}).status
@@ -169,7 +163,7 @@ def test_a_reset_expires_and_does_not_tell_who_has_an_account(market, mailbox):
 
 
 def test_a_ban_reaches_the_edge_and_the_listings_and_can_be_lifted(market, mailbox):
-    user, operator = verified(market, seller=True), market.operator
+    user, operator = market.user(seller=True), market.operator
     car, ban = market.publish(user), f"/v1/accounts/{user.id}/ban"
     assert user.problem("PUT", ban, {"reason": "x"})[0] == 403
     assert operator.problem("PUT", f"/v1/accounts/{operator.id}/ban", {"reason": "x"})[0] == 409
@@ -191,7 +185,7 @@ def test_a_ban_reaches_the_edge_and_the_listings_and_can_be_lifted(market, mailb
 
 
 def test_a_removed_seller_loses_the_listings_and_cannot_come_back_alone(market):
-    user = verified(market, seller=True)
+    user = market.user(seller=True)
     car, roles = market.publish(user), f"/v1/accounts/{user.id}/roles"
     market.operator.put(roles, {"roles": []})
     assert market.guest.problem("GET", f"/v1/listings/{car['id']}")[0] == 404
@@ -203,7 +197,7 @@ def test_a_removed_seller_loses_the_listings_and_cannot_come_back_alone(market):
 @pytest.mark.parametrize("kind", ["user", "merchant"])
 def test_an_account_without_money_is_deleted_with_its_comments(market, kind):
     user = market.user(name="王小明")
-    comments = f"/v1/listings/{market.publish(verified(market, seller=True))['id']}/comments"
+    comments = f"/v1/listings/{market.publish(market.user(seller=True))['id']}/comments"
     user.post(comments, {"text": "好车", "rating": 5})
     assert user.problem("POST", "/v1/me/deletion", {"password": "wrong"}) == (403, "password")
     with market.node.resp() as edge:
@@ -263,7 +257,7 @@ def test_only_a_fault_of_the_message_gives_a_mail_up(marketplace, request, step,
     server.replies[step] = reply
     market = marketplace.start(**mail_settings(server))
     tables = Tables(request, market)
-    market.user().post("/v1/me/verification")
+    market.user(verified=False).post("/v1/me/verification")
     if is_final:
         rejected = [("rejected", reply)]
         eventually(lambda: tables.rows("SELECT state, reply FROM market_mail") == rejected)

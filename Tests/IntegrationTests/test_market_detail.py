@@ -11,7 +11,7 @@ from cluster import free_ports
 from market import CAR
 from market_detail_support import PriceService
 from market_fixtures import Marketplace
-from market_promotions import fire, monday, sql
+from market_promotions import agreed_offer, fire, monday, sql
 from node import eventually
 from servers import MariaDB, Redis
 
@@ -71,6 +71,8 @@ def texts(body):
 
 def test_a_page_has_all_parts_and_is_cached(copies):
     market = copies[0]
+    names = {"brand": "沃尔沃", "series": CAR["series"], "model": CAR["model"]}
+    market.operator.put("/v1/prices", {**names, "newPrice": CAR["newPrice"], "retention": 3_000})
     other = market.publish(brand="Volvo")
     eventually(lambda: market.guest.get("/v1/search", brand="Volvo")["items"])
     car = market.publish(market.user(seller=True, name="Cy"), brand="Volvo", units=3)
@@ -165,8 +167,9 @@ def test_a_fill_that_races_with_a_change_is_not_served_again(copies, prices):
 @pytest.mark.long
 def test_the_weeks_offer_appears_and_goes(marketplace):
     market = marketplace.start(**PATIENT)
-    car = market.publish()
-    offer = market.operator.post("/v1/offers", {"listing": car["id"], "price": 1_000})
+    seller = market.user(seller=True)
+    car = market.publish(seller)
+    offer = agreed_offer(market, seller, car, 1_000)
     assert "offerPrice" not in cached(market, car)
     market.set_clock(monday(2))
     fire(market.node)
@@ -195,6 +198,8 @@ def test_the_page_answers_without_the_edge_and_the_comments(marketplace):
         market = marketplace.start(
             comments_url=url, detail_max_age_seconds=300, detail_deadline_ms=300
         )
+        names = {key: CAR[key] for key in ("brand", "series", "model", "newPrice")}
+        market.operator.put("/v1/prices", names)
         car = market.publish()
         eventually(lambda: page(market, car)["missing"] == ["comments"])
         marketplace.node.kill()

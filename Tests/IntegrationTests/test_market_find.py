@@ -4,12 +4,10 @@ from contextlib import closing
 
 import pytest
 
-from market import Market
 from market_fixtures import Marketplace
 from market_search import opensearch as opensearch
 from market_search import settled, sql
 from node import eventually
-from releases import released
 
 GOODS = {
     "tea": ("西湖龙井 明前绿茶 100g", "豆香浓郁", 19_900),
@@ -51,7 +49,7 @@ def place(marketplace, request):
 
 def add(seller, title, description="", price=100):
     body = {"title": title, "description": description, "price": price, "stock": 5}
-    return seller.post("/v1/products", body)["id"]
+    return seller.market.product(seller, body)["id"]
 
 
 def ids(market, kind, **query):
@@ -98,12 +96,11 @@ def test_goods(shop, query, expected):
 
 
 def test_only_what_is_public_is_found(place):
-    market = place.start(review_goods="true")
+    market = place.start()
     host, applicant = new_host(market, "茶农小林"), market.user(seller=True, name="茶农老王")
     applicant.put("/v1/me/host", {"introduction": "茶"})
-    tea, cup, _ = add(host, "龙井"), add(host, "龙井杯"), add(host, "龙井 待审")
-    for product in (tea, cup):
-        market.operator.post(f"/v1/products/{product}/approval", {"revision": 1})
+    tea, cup = add(host, "龙井"), add(host, "龙井杯")
+    host.post("/v1/products", {"title": "龙井 待审", "price": 100, "stock": 5})
     later, live, over = (
         host.post("/v1/shows", {"title": "新茶专场", "startsAt": market.now() + 3_600_000})["id"]
         for _ in range(3))
@@ -133,35 +130,29 @@ def test_only_what_is_public_is_found(place):
     eventually(lambda: entries(market) == [0, 0, 0])
 
 
-def test_a_rebuild_reads_all_kinds_and_follows_an_upgrade(place):
+def test_a_rebuild_reads_all_kinds(place):
     market = place.start()
     host = new_host(market, "小林")
     host.post("/v1/shows", {"title": "新茶专场"})
     eventually(lambda: entries(market) == [0, 1, 1] and settled(market))
-    # As a copy of an earlier release writes them: without the outbox. They fill one batch exactly.
+    # These are not in the outbox, and fill one batch exactly.
     rows = ", ".join([f"({host.id}, 'published', 'tea', '', '', 1, 1, 1)"] * 1_000)
     sql(place, f"""INSERT INTO market_products
         (seller_id, state, title, description, photos, price, units, created_ms) VALUES {rows}""")
-    # Moves the upgrade and the index's first build 11 minutes into the past.
-    market.kill()
-    sql(place, "UPDATE market_migrations SET applied_ms = applied_ms - 660000 WHERE number = 26")
-    sql(place, "UPDATE market_find_state SET build = build - 660000000")
-    market.start()
+    market.operator.post("/v1/search/index/rebuild")
     eventually(lambda: entries(market) == [1_000, 1, 1] and settled(market))
 
 
 @pytest.mark.long
-def test_release_0_2_0_shares_its_index_and_its_goods_are_found(place):
-    old = Market(place.directory, place.node, "old", **place.settings)
-    old.program = [released("0.2.0"), "market"]
-    place.copies.append(old.start())
+def test_release_0_2_0_leaves_goods_and_cars_that_are_found(place):
+    old = place.start_release("0.2.0")
     host = new_host(old, "小林")
     tea, show = add(host, "龙井"), host.post("/v1/shows", {"title": "新茶专场"})["id"]
     old.publish()
+    old.stop()
     new = place.start()
     eventually(lambda: entries(new) == [1, 1, 1])
     assert (ids(new, "products", q="龙井"), ids(new, "shows", q="新茶")) == ([tea], [show])
     assert [one["id"] for one in new.operator.get("/v1/product-reviews")["items"]] == [tea]
     new.publish()
-    for copy in (old, new):
-        eventually(lambda copy=copy: copy.guest.get("/v1/search", q="宝马")["total"] == 2)
+    eventually(lambda: new.guest.get("/v1/search", q="宝马")["total"] == 2)

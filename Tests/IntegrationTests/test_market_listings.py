@@ -80,9 +80,12 @@ def test_text_is_stored_as_it_is(market):
         "description": "🚙" * 4000,
         "city": "%_\\",
     }
-    shown = market.publish(tags=["\u0301a", "b'", "🚗" * 20], **text)
+    tags = ["\u0301a", "b'", "🚗" * 20]
+    market.add_names("tags", *tags)
+    market.add_names("cities", text["city"])
+    shown = market.publish(tags=tags, **text)
     assert {name: shown[name] for name in text} == text
-    assert shown["tags"] == ["\u0301a", "b'", "🚗" * 20]
+    assert shown["tags"] == tags
 
 
 def test_a_sellers_listings_are_paged(market):

@@ -6,7 +6,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from market import CAR, DAY_MS, HOUR_MS, TAGS, Market
-from market_promotions import await_swap_jobs, fire, monday, prices, sql, weekly_timer
+from market_promotions import agreed_offer, await_swap_jobs, fire, monday, prices, sql, weekly_timer
 from node import eventually
 
 
@@ -76,9 +76,10 @@ def test_a_wrong_setting_stops_the_start(market, tmp_path, setting, value):
 def test_two_copies_swap_once_a_week(marketplace):
     market, other = marketplace.start(), marketplace.start()
     seller = market.user(seller=True)
-    first, second, edited, withdrawn = (market.publish(seller) for _ in range(4))
+    first, second, third, edited, withdrawn, silent = (market.publish(seller) for _ in range(6))
     for car in first, edited, withdrawn:
-        queue(market, car, 1_000 + car["id"])
+        agreed_offer(market, seller, car, 1_000 + car["id"])
+    queue(market, silent, 1_000)
     market.set_clock(monday(2))
     fire(market.node)
     offers = eventually(lambda: prices(other.guest.get("/v1/offers")))
@@ -87,7 +88,7 @@ def test_two_copies_swap_once_a_week(marketplace):
     seller.put(f"/v1/listings/{edited['id']}", CAR)
     market.operator.post(f"/v1/listings/{edited['id']}/approval", {"version": 2, "tags": TAGS})
     seller.delete(f"/v1/listings/{withdrawn['id']}")
-    queue(market, second, 2_000)
+    agreed_offer(market, seller, second, 2_000)
     fire(market.node)
     fire(market.node)
     await_swap_jobs(marketplace)
@@ -98,18 +99,19 @@ def test_two_copies_swap_once_a_week(marketplace):
     # A late swap neither prolongs last week's offers nor takes those queued after 10:00.
     market.set_clock(monday(3) + HOUR_MS)
     assert market.guest.get("/v1/offers") == {"items": []}
-    queue(market, first, 3_000)
+    agreed_offer(market, seller, third, 3_000)
     fire(market.node)
     assert eventually(lambda: prices(other.guest.get("/v1/offers"))) == {second["id"]: 2_000}
-    assert prices(market.operator.get("/v1/offers/queue")) == {first["id"]: 3_000}
+    assert prices(market.operator.get("/v1/offers/queue")) == {third["id"]: 3_000}
     assert swaps(market) == [(monday(3), 1), (monday(2), 3)]
 
 
 def test_an_outage_of_several_mondays_ends_in_one_swap(marketplace):
     market = marketplace.start()
-    car = market.publish()
+    seller = market.user(seller=True)
+    car = market.publish(seller)
     market.set_clock(monday(-5) + DAY_MS)
-    queue(market, car, 5_000)
+    agreed_offer(market, seller, car, 5_000)
     market.kill()
     for weeks in -4, -3, -2:
         fire(market.node, at=monday(weeks))
@@ -123,22 +125,23 @@ def test_an_outage_of_several_mondays_ends_in_one_swap(marketplace):
 @pytest.mark.long
 def test_a_copy_whose_clock_is_behind_swaps_to_the_right_week(marketplace):
     market = marketplace.start()
-    car = market.publish()
+    seller = market.user(seller=True)
+    car, other = market.publish(seller), market.publish(seller)
     market.set_clock(monday(-3) - 30_000)
-    queue(market, car, 5_000)
+    agreed_offer(market, seller, car, 5_000)
     fire(market.node, at=monday(-3))
     assert eventually(lambda: swaps(market)) == [(monday(-3), 1)]
     assert prices(market.guest.get("/v1/offers")) == {car["id"]: 5_000}
 
     # The edge returns from an outage at 10:00, with one event that names the first missed Monday.
-    queue(market, car, 6_000)
+    agreed_offer(market, seller, other, 6_000)
     market.set_clock(monday(-1) - 30_000)
     fire(market.node, at=monday(-2))
     eventually(lambda: sql(marketplace, f"SELECT id FROM market_jobs WHERE due_ms = {monday(-1)}"))
     market.set_clock(monday(-1))
     await_swap_jobs(marketplace)
     assert swaps(market) == [(monday(-1), 1), (monday(-3), 1)]
-    assert prices(market.guest.get("/v1/offers")) == {car["id"]: 6_000}
+    assert prices(market.guest.get("/v1/offers")) == {other["id"]: 6_000}
 
 
 @pytest.mark.long

@@ -75,16 +75,19 @@ def test_each_week_is_swapped_once_and_each_budget_is_funded_once_and_never_over
     rng = random.Random(seed)
     copies = steady, victim = [marketplace.start(ad_click_rate=1_000_000) for _ in range(2)]
     operator, seller = steady.operator, steady.user(seller=True)
-    cars = [steady.publish(seller)["id"] for _ in range(8)]
     ads, fundings, expected_swaps, done = {}, [], [], threading.Event()
 
     def one_week(week):
-        offers = {car: rng.randrange(100, 10_000) for car in rng.sample(cars, rng.randint(1, 5))}
+        cars = [steady.publish(seller)["id"] for _ in range(rng.randint(1, 5))]
+        offers = {car: rng.randrange(100, 10_000) for car in cars}
         for car, price in offers.items():
             reply, _ = persistently(
                 operator, copies, rng, "POST", "/v1/offers", {"listing": car, "price": price}
             )
             assert reply.status == 201, reply.body
+            consent = f"/v1/offers/{reply.json()['id']}/consent"
+            reply, _ = persistently(seller, copies, rng, "PUT", consent)
+            assert reply.status == 200, reply.body
         steady.set_clock(monday(week) + rng.choice([0, 0, 3 * DAY_MS]))
         fire(steady.node)
         eventually(

@@ -92,8 +92,7 @@ def test_a_browser_that_blocks_its_storage_signs_in(demo, visit):
 def test_a_browser_without_them_fills_the_cart_and_joins_a_show(demo, visit):
     seller, buyer = demo.user(seller=True), demo.user()
     sizes = [{"name": name, "price": 100, "stock": 3} for name in "SM"]
-    coat = seller.post("/v1/products", {"title": "Coat", "variants": sizes})
-    demo.operator.post(f"/v1/products/{coat['id']}/approval", {"revision": 1})
+    coat = demo.product(seller, {"title": "Coat", "variants": sizes})
     lots = [{"id": one["id"], "units": 3} for one in coat["variants"]]
     sale = seller.post("/v1/sales", {"product": coat["id"], "variants": lots})
     seller.post(f"/v1/sales/{sale['id']}/start", {})

@@ -44,7 +44,7 @@ def test_imports_nothing_of_the_edge_but_its_client():
     }
     assert imported & ours <= {
         "DownpourClient", "WordFilter", "JSON", "ChildNodes", "MySQLClient", "CCurl", "CMariaDB",
-        "COpenSSL", "Pages", "HTTPCalls", "Strictness", "Supervision"}
+        "COpenSSL", "Pages", "HTTPCalls", "Supervision"}
 
 
 @pytest.mark.long
@@ -54,7 +54,7 @@ def test_schemathesis_finds_nothing(marketplace):
     for _ in range(3):
         market.publish(units=100)
     user = market.user(seller=True)
-    market.operator.put(f"/v1/accounts/{user.id}/roles", {"roles": ["seller", "operator"]})
+    assert market.command("operator", user.email).returncode == 0
     examples = 100 if os.environ.get("DOWNPOUR_LONG") == "1" else 5
 
     def run(*options):

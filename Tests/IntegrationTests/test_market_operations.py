@@ -1,4 +1,4 @@
-"""The market's metrics, request log, strict rules and deployment files."""
+"""The market's metrics, request log, warnings and deployment files."""
 
 import re
 import subprocess
@@ -15,8 +15,8 @@ TOKEN = "the-token-of-prometheus"
 
 
 def test_requests_are_counted_by_route_and_logged_without_secrets(marketplace):
-    market = marketplace.start(metrics_token=TOKEN, request_log=True, strict="0.7",
-                               coupon_cap=False, edge_admin_token="replace-me")
+    market = marketplace.start(metrics_token=TOKEN, request_log=True, databse_url="hush",
+                               edge_admin_token="replace-me")
     user = market.user()
     for path in ("/v1/listings/1", "/v1/listings/2?x=hush", "/no/such/route"):
         assert user.problem("GET", path)[0] == 404
@@ -30,7 +30,7 @@ def test_requests_are_counted_by_route_and_logged_without_secrets(marketplace):
     assert re.search(rf'account={user.id} .*path="/v1/listings/2" status=404', log)
     assert re.findall(r"(\w+) has a placeholder", log) == ["DOWNPOUR_MARKET_EDGE_ADMIN_TOKEN"]
     assert "hush" not in log and user.token not in log
-    assert re.findall(r"\(DOWNPOUR_MARKET_(\w+)\)", log) == ["COUPON_CAP"]
+    assert re.findall(r"(\w+) is not a setting", log) == ["DOWNPOUR_MARKET_DATABSE_URL"]
 
 
 def test_the_unit_is_sound_and_the_example_has_only_known_settings(marketplace, directory):
@@ -44,6 +44,7 @@ def test_the_unit_is_sound_and_the_example_has_only_known_settings(marketplace, 
     market = marketplace.start(
         **{name.lower(): "" for name in names if name not in ("EDGE", "DATABASE_URL")})
     eventually(lambda: market.guest.get("/readyz") == {"status": "ready", "edge": "reachable"})
+    assert "is not a setting" not in market.log_tail(100_000)
 
 
 @pytest.mark.long

@@ -7,8 +7,8 @@ import pytest
 from market import DAY_MS
 from market_fixtures import Marketplace
 from market_shopping import (
-    COUPON,
     DEPOSIT,
+    DISCOUNT,
     PRICE,
     Tables,
     cart_of,
@@ -78,7 +78,8 @@ def test_from_the_deposit_to_the_handover(marketplace, request):
     market = marketplace.start(commission_rate=250)
     tables, sale = Tables(request, market), Sale(market, fen=DEPOSIT - 1)
     buyer, seller, order = sale.buyer, sale.seller, sale.order
-    assert (order["discount"], order["balance"]) == (COUPON, PRICE - COUPON - DEPOSIT)
+    fee = discount = DEPOSIT * 250 // 10_000
+    assert (order["discount"], order["balance"]) == (discount, PRICE - discount - DEPOSIT)
     assert buyer.problem("POST", path(order, "completion")) == (409, None)
     assert buyer.problem("POST", path(order, "payment")) == (402, None)
     fund(market, sale.wallet, 1)
@@ -114,13 +115,12 @@ def test_from_the_deposit_to_the_handover(marketplace, request):
     # The seller gets the discount once the platform's wallet has the money.
     (job,) = eventually(lambda: market.operator.get("/v1/jobs")["items"])
     assert "platform:coupons" in job["error"]
-    fund(market, "platform:coupons", 3 * COUPON)
-    fee = DEPOSIT * 250 // 10_000
-    eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == DEPOSIT - fee + COUPON)
+    fund(market, "platform:coupons", 3 * discount)
+    eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == DEPOSIT - fee + discount)
     eventually(lambda: money(market, "platform:commission") == (fee, 0))
     assert (money(market, sale.wallet), money(market, "platform:coupons")) == (
         (0, 0),
-        (2 * COUPON, 0),
+        (2 * discount, 0),
     )
 
 
@@ -174,7 +174,7 @@ def test_two_copies_sell_no_more_than_there_is(market, copies):
 
 
 def test_racing_payments_pay_once_and_completion_or_cancellation_wins(market, copies):
-    fund(market, "platform:coupons", 10 * COUPON)
+    fund(market, "platform:coupons", 10 * DISCOUNT)
     for _ in range(3):
         sale = Sale(market, fen=DEPOSIT)
         together(
@@ -190,7 +190,7 @@ def test_racing_payments_pay_once_and_completion_or_cancellation_wins(market, co
             sale.check_undone()
         else:
             eventually(
-                lambda sale=sale: money(market, sale.till) == (DEPOSIT * 9 // 10 + COUPON, 0)
+                lambda sale=sale: money(market, sale.till) == (DEPOSIT * 9 // 10 + DISCOUNT, 0)
             )
             assert money(market, sale.wallet) == (0, 0)
 
@@ -205,7 +205,7 @@ def test_changes_made_on_the_edge_reach_the_order(market, tables):
         {"Authorization": f"Bearer {cancelled.buyer.token}"},
     )
     edge(market, "ORDER.PAY", tables.edge_order(unfunded.order), "no-deposit")
-    edge(market, "ORDER.REFUND", tables.edge_order(refunded.order), "by-operator", 0, "RESTOCK", 1)
+    edge(market, "REFUND.CREATE", tables.edge_order(refunded.order), "by-operator")
     edge(
         market,
         "WALLET.VOID",
@@ -310,7 +310,7 @@ def test_an_outage_longer_than_the_edges_memory_pays_nothing_twice(marketplace, 
     market = marketplace.start()
     tables = Tables(request, market)
     sale = Sale(market).with_hold(tables).pay()
-    fund(market, "platform:coupons", 2 * COUPON)
+    fund(market, "platform:coupons", 2 * DISCOUNT)
 
     def is_forgotten(column):
         try:
@@ -327,11 +327,11 @@ def test_an_outage_longer_than_the_edges_memory_pays_nothing_twice(marketplace, 
     wait_for(sale.buyer, sale.order, "unconfirmed")
     assert sale.seller.problem("POST", path(sale.order, "cancellation")) == (409, None)
     assert market.operator.post(path(sale.order, "completion"))["state"] == "completed"
-    eventually(lambda: money(market, sale.till) == (DEPOSIT * 9 // 10 + COUPON, 0))
+    eventually(lambda: money(market, sale.till) == (DEPOSIT * 9 // 10 + DISCOUNT, 0))
     eventually(lambda: is_forgotten("discount_hold_id"))
     tables.rows(
         "INSERT INTO market_jobs (kind, job_key, due_ms, attempts) "
         f"VALUES ('order-discount', '{sale.order['id']}', 0, 0)"
     )
     tables.wait_for_jobs()
-    assert money(market, "platform:coupons") == (COUPON, 0)
+    assert money(market, "platform:coupons") == (DISCOUNT, 0)

@@ -10,7 +10,19 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from market import DAY_MS, PASSWORD, User
-from market_shopping import COUPON, DEPOSIT, Tables, edge, fund, key, money, path, stock, store
+from market_shopping import (
+    COUPON,
+    DEPOSIT,
+    REMINDERS,
+    Tables,
+    edge,
+    fund,
+    key,
+    money,
+    path,
+    stock,
+    store,
+)
 from node import downpour, eventually
 
 KILLS = 40
@@ -53,7 +65,7 @@ class Shoppers:
         session = self.send(rng, self.steady.guest, "POST", "/v1/accounts", account)
         if not session or rng.random() < 0.15:
             return
-        user = User(self.steady, session)
+        user = self.steady.verify(User(self.steady, session))
         (coupon,) = user.get("/v1/me/coupons")["items"]
         fund(self.steady, f"user:{user.id}", FUNDS)
         for _ in range(2):
@@ -121,7 +133,7 @@ def test_killing_a_copy_loses_nothing_and_repeats_nothing(marketplace, request):
     while queued < unused * 3 // 4 and kills < KILLS + 20:
         queued = eventually(
             lambda seen=queued: (
-                (now := tables.value("SELECT COUNT(*) FROM market_mail")) > seen and now
+                (now := tables.value(f"SELECT COUNT(*) FROM {REMINDERS}")) > seen and now
             )
         )
         victim.kill()
@@ -143,7 +155,7 @@ def test_killing_a_copy_loses_nothing_and_repeats_nothing(marketplace, request):
     assert sorted(
         (buyer, "used", number) for number, buyer, _, _, discount in live if discount
     ) == [one for one in coupons if one[1] != "available"]
-    assert tables.rows("SELECT account_id FROM market_mail ORDER BY account_id") == [
+    assert tables.rows(f"SELECT account_id FROM {REMINDERS} ORDER BY account_id") == [
         (account,) for account, state, _ in coupons if state == "available"
     ]
     assert tables.rows(

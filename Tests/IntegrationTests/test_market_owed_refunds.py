@@ -1,13 +1,11 @@
-"""Cases of completed orders, and rejected refunds, with a node at strict level 0.5."""
+"""Cases of completed orders, and rejected refunds."""
 
 import time
 
 import pytest
 
-import providers
 import test_market_cashier
 from market import HOUR_MS, PASSWORD
-from market_fixtures import Marketplace
 from market_shopping import check_out, edge, info, key, money, path, shopper, wait_for
 from node import eventually
 from test_market_cashier import (
@@ -20,19 +18,7 @@ from test_market_cashier import (
     start_paying,
 )
 
-market = test_market_cashier.market
-
-
-@pytest.fixture(scope="module")
-def shop(request):
-    with providers.WeChatPay() as wechat:
-        made = Marketplace(request)
-        made.node.stop()
-        made.node.env.update(providers.settings(wechat), DOWNPOUR_STRICT="0.5")
-        made.node.start()
-        made.wechat, made.market = wechat, made.start(payment_providers="wx", settlement_days=0)
-        yield made
-        made.close()
+market, shop = test_market_cashier.market, test_market_cashier.shop
 
 
 @pytest.mark.parametrize("fen", [10_000, pytest.param(4_000, marks=pytest.mark.long)])

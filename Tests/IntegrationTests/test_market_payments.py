@@ -173,7 +173,7 @@ def test_a_frozen_buyer_cannot_pay_and_can_still_cancel(market):
 
 def test_two_copies_make_one_order_for_each_winner(market, copies):
     seller = market.user(seller=True)
-    tea = seller.post("/v1/products", {"title": "龙井", "price": 100, "stock": 3})
+    tea = market.product(seller, {"title": "龙井", "price": 100, "stock": 3})
     sale = seller.post("/v1/sales", {"product": tea["id"], "units": 3})
     seller.post(f"/v1/sales/{sale['id']}/warming")
     assert edge(market, "STOCK.RESERVE", sale["sku"], 1, 1, "tap")[0] == "early"
@@ -192,7 +192,7 @@ def test_two_copies_make_one_order_for_each_winner(market, copies):
 
 def test_a_refund_restocks_only_goods_that_the_seller_still_has(market):
     seller, buyer = market.user(seller=True), shopper(market, fen=300)
-    tea = seller.post("/v1/products", {"title": "龙井", "price": 100, "stock": 3})
+    tea = market.product(seller, {"title": "龙井", "price": 100, "stock": 3})
     sale = seller.post("/v1/sales", {"product": tea["id"], "units": 3, "limit": 3})
     seller.post(f"/v1/sales/{sale['id']}/start", {})
     place = {"name": "安安", "phone": "13800000000", "region": "杭州", "street": "1号"}
@@ -204,7 +204,8 @@ def test_a_refund_restocks_only_goods_that_the_seller_still_has(market):
         return buyer.post(path(order, "payment"), {"address": address})
 
     shipped, unshipped, late = map(buy, "abc")
-    seller.put(path(shipped, "shipment"), {"state": "shipped", "carrier": "顺丰", "tracking": "1"})
+    parcel = {"state": "shipped", "carrier": "顺丰", "tracking": "SF1380042917365"}
+    seller.put(path(shipped, "shipment"), parcel)
     for order in shipped, unshipped:
         seller.post(path(order, "cancellation"))
     assert info(market, "STOCK.INFO", sale["sku"])["sold"] == 2
@@ -215,23 +216,24 @@ def test_a_refund_restocks_only_goods_that_the_seller_still_has(market):
     eventually(lambda: money(market, f"user:{buyer.id}") == (300, 0))
 
 
-def test_without_strict_rules_an_order_is_paid_while_an_edit_is_in_review(market):
+def test_an_order_is_not_paid_while_an_edit_is_in_review(market):
     seller = market.user(seller=True)
     car = market.publish(seller)
     buyer = shopper(market, car, fen=DEPOSIT)
     (order,) = check_out(buyer)
     seller.put(f"/v1/listings/{car['id']}", {**CAR, "km": 230_000})
-    assert buyer.post(path(order, "payment"))["item"]["km"] == car["km"]
+    assert buyer.request("POST", path(order, "payment")).json()["type"].endswith(":not-on-sale")
+    assert money(market, f"user:{buyer.id}") == (DEPOSIT, 0)
 
 
 def test_operators_cannot_take_the_deposit_of_their_own_order(marketplace):
-    market = marketplace.start(strict_accounts="true")
+    market = marketplace.start()
     seller = market.user(seller=True)
     buyer = shopper(market, market.publish(seller), fen=DEPOSIT)
     (order,) = check_out(buyer)
     buyer.post(path(order, "payment"))
     for user, step in (seller, "completion"), (buyer, "cancellation"):
-        market.operator.put(f"/v1/accounts/{user.id}/roles", {"roles": ["seller", "operator"]})
+        assert market.command("operator", user.email).returncode == 0
         assert user.problem("POST", path(order, step))[0] == 403
     assert market.operator.post(path(order, "completion"))["state"] == "completed"
 

@@ -31,6 +31,7 @@ def fire_timer(place):
 def test_scores_drive_a_search(marketplace, request, engine):
     url = request.getfixturevalue("opensearch").new_url() if engine == "opensearch" else None
     market = marketplace.start(search_url=url)
+    market.add_names("tags", *"abcdefghxyz")
     seller, user = market.user(seller=True), market.user()
     ids = {
         tags: market.publish(seller, tags=list(tags))["id"]
@@ -82,6 +83,7 @@ def test_popular_listings_while_the_engine_is_down(marketplace):
 
 def test_all_users_are_scored_and_their_tags_are_bounded(marketplace):
     market = marketplace.start()
+    market.add_names("tags", *"xyz")
     user, listing = market.user(), market.publish(tags=["x", "y", "z"])["id"]
     others = range(1_000, 1_450)
     tags = [f"({user.id}, 'old{n}', {n + 10}, 1)" for n in range(100)] + [

@@ -78,6 +78,8 @@ def catalogue(request):
     """Returns the names of the CARS that a query finds, in order."""
     with closing(Marketplace(request)) as place:
         market = configure(place, request).start()
+        market.add_names("cities", "Hong Kong")
+        market.add_names("tags", "四驱", "sport", "one owner", 'a"b', "C++")
         seller = market.user(seller=True)
         names = {market.publish(seller, **car)["id"]: name for name, car in CARS.items()}
         seller.post("/v1/listings", CAR)
@@ -181,6 +183,7 @@ def test_names_are_found_as_people_type_them(place):
 
 def test_everyday_names_of_kinds_find_their_tags(place):
     market = place.start()
+    market.add_names("tags", "柴油")
     ids = {fuel: market.publish(tags=[fuel, "轿车", "家用"])["id"]
            for fuel in ("汽油", "柴油", "混动", "纯电")}
     eventually(lambda: len(found(market)) == len(ids))

@@ -33,8 +33,6 @@ def module_shop(request):
         made.settings |= {
             "payment_providers": "alipay,wechat",
             "settlement_days": 0,
-            "verified_shows": True,
-            "one_share": True,
             "edge_public_url": f"ws://127.0.0.1:{made.node.port('http')}/v1/ws",
             **wechat.settings(),
             **sms.settings(),
@@ -197,7 +195,7 @@ def test_the_notice_of_a_queued_withdrawal_comes_when_it_can_be_accepted(shop, m
 def test_the_edge_gives_a_shows_rain_and_sale_only_to_verified_accounts(shop):
     market = shop.market
     host, show = live_show(market)
-    product = host.post("/v1/products", {"title": "龙井", "price": 10_000, "stock": 5})
+    product = market.product(host, {"title": "龙井", "price": 10_000, "stock": 5})
     sale = host.post(f"/v1/shows/{show['id']}/sales", {"product": product["id"], "units": 5})
     host.post(f"/v1/sales/{sale['id']}/start", {})
     rain = start_rain(host, show)
@@ -212,7 +210,7 @@ def test_the_edge_gives_a_shows_rain_and_sale_only_to_verified_accounts(shop):
             reservation = app.rpc("stock.reserve", sku=sale["sku"], qty=1, key="b")
             return grab["outcome"], reservation["outcome"]
 
-    user = market.user()
+    user = market.user(verified=False)
     assert outcomes(user) == ("denied", "denied")
     cart = {"goods": [{"sale": sale["id"], "quantity": 1}]}
     assert problem(user.request("POST", "/v1/checkouts", cart, key())) == (403, "unverified")
@@ -340,7 +338,7 @@ def test_the_visitor_pays_for_an_account_that_is_linked_to_another_wechat(shop, 
 @pytest.mark.long
 def test_the_room_tells_an_unverified_viewer_who_then_links_a_number_and_wins(shop, visit):
     host, show = live_show(shop.market)
-    viewer = shop.market.user()
+    viewer = shop.market.user(verified=False)
     page = visit(f"sign-in?by=email&next=/shows/{show['id']}")
     fill(page, {"邮箱": viewer.email, "密码": PASSWORD})
     press(page, "登录")

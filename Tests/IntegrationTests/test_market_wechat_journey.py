@@ -1,4 +1,4 @@
-"""A strict shop without cars, inside WeChat on a phone: from signing in to a returned dress.
+"""A shop without cars, inside WeChat on a phone: from signing in to a returned dress.
 
 Each step has a browser of its own, and only what a phone keeps on disk passes to the next one.
 With DOWNPOUR_SCREENSHOTS set to a directory, it saves the pictures of each step there.
@@ -39,7 +39,6 @@ class Shop:
         self.node = marketplace.node
         ports = {name: self.node.port(name) for name in ("http", "resp")}
         self.market = marketplace.start(
-            strict="true",
             cars="false",
             payment_providers="wechat",
             edge_public_url=f"ws://127.0.0.1:{ports['http']}/v1/ws",

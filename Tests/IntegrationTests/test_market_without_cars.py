@@ -51,7 +51,7 @@ def test_an_operator_adds_a_gift_and_an_unverified_viewer_is_told_before_the_tap
     press(page, "Confirm")
     expect(page.get_by_role("listitem").last).to_contain_text("Crown¥99.9042.5% for the host")
 
-    viewer = visit("shows/1", super(Demo, demo).user(), viewport=PHONE)
+    viewer = visit("shows/1", super(Demo, demo).user(verified=False), viewport=PHONE)
     expect(viewer.locator("#verify")).to_contain_text("for verified accounts")
     press(viewer, "Gifts")
     expect(viewer.locator("#catalogue")).to_contain_text("Crown¥99.90")
@@ -61,8 +61,7 @@ def test_an_operator_adds_a_gift_and_an_unverified_viewer_is_told_before_the_tap
 def test_the_products_page_has_the_sheet_and_fills_the_cart(demo, visit):
     seller, buyer = demo.user(seller=True), demo.user()
     sizes = [{"name": name, "price": fen, "stock": 3} for name, fen in [("S", 100), ("M", 200)]]
-    coat = seller.post("/v1/products", {"title": "Coat", "variants": sizes})
-    demo.operator.post(f"/v1/products/{coat['id']}/approval", {"revision": 1})
+    coat = demo.product(seller, {"title": "Coat", "variants": sizes})
     lots = [{"id": one["id"], "units": 3} for one in coat["variants"]]
     sale = seller.post("/v1/sales", {"product": coat["id"], "variants": lots, "limit": 3})
     seller.post(f"/v1/sales/{sale['id']}/start", {})
