@@ -33,8 +33,6 @@ def maria(directory):
 def start(cluster):
     cluster.start()
     cluster.wait_settled()
-    eventually(lambda: all(cluster.status(name)["protocol"] >= wallets.PROTOCOL
-                           for name in cluster.names), 30, "the protocol of wallets")
     return list(cluster.nodes.values())
 
 

@@ -12,7 +12,7 @@ from coordination import api
 from node import downpour, eventually
 from rooms import command
 from test_wallets_facts import top_up
-from test_wallets_payouts import await_paid, count, waiting, withdraw
+from test_wallets_payouts import await_paid, count, withdraw
 from wallets import at_once, attempt, fund, info, rejection, retried
 
 pytest_plugins = ["provider_fixtures"]
@@ -32,7 +32,7 @@ def test_payouts_wait_for_their_account_with_one_case(start_node, stand_in, mood
     with stand_in() as provider:
         healthy = getattr(provider, mood)
         setattr(provider, mood, MOODS[mood])
-        node = start_node(env=waiting(provider))
+        node = start_node(env=providers.settings(provider))
         ids = withdraw(node, provider, 8)
         eventually(lambda: "in all; paused" in downpour(
             "cluster", "status", "--admin", node.ready["admin"]).stdout)
@@ -53,7 +53,7 @@ def test_payouts_wait_for_their_account_with_one_case(start_node, stand_in, mood
 def test_one_users_rejected_payouts_hold_up_no_others(start_node, stand_in, code):
     with stand_in() as provider:
         provider.payee_errors["odd"] = code
-        node = start_node(env=waiting(provider))
+        node = start_node(env=providers.settings(provider))
         fund(node, 1000, "user:greedy")
         retried(node, [f"PAYOUT.CREATE {provider.name} p{number} 10 WALLET user:greedy ACCOUNT odd"
                        for number in range(100)])
@@ -67,7 +67,7 @@ def test_one_users_rejected_payouts_hold_up_no_others(start_node, stand_in, code
 def test_a_wrong_app_stops_the_payouts_until_staff_ask_for_a_probe(start_node):
     with providers.WeChatPay() as wechat:
         wechat.payee_errors = {f"o{number}": "PARAM_ERROR Openid格式错误" for number in range(60)}
-        node = start_node(env=providers.settings(wechat) | {"DOWNPOUR_STRICT": "0.8"})
+        node = start_node(env=providers.settings(wechat))
         assert "no payouts have stopped" in probe(node, "--retry").stdout
         withdraw(node, wechat, 60)
         (case,) = eventually(lambda: facts.cases(node))
@@ -82,7 +82,7 @@ def test_a_wrong_app_stops_the_payouts_until_staff_ask_for_a_probe(start_node):
 def test_staff_cancel_a_transfer_that_stays_in_processing(start_node):
     with providers.WeChatPay() as wechat:
         wechat.payouts = "unfunded"
-        node = start_node(env=waiting(wechat))
+        node = start_node(env=providers.settings(wechat))
         (payout,) = withdraw(node, wechat, 1)
         eventually(lambda: payout in wechat.trades)
         assert "PAYMENT.CLOSE" in str(attempt(node, "PAYMENT.RESOLVE", payout, "failed"))
@@ -166,15 +166,14 @@ def test_payouts_wait_for_the_download_of_a_new_certificate(start_node):
         assert len([call for call, _ in wechat.calls if call.startswith("POST")]) == 20
 
 
-@pytest.mark.parametrize("level, rejected", [("0.5", 1), ("0.7", 0)])
-def test_the_refunds_of_one_payment_are_spaced(start_node, level, rejected):
+def test_the_refunds_of_one_payment_are_spaced(start_node):
     with providers.WeChatPay() as wechat:
         wechat.refund_gap = 60
-        node = start_node(env=providers.settings(wechat) | {"DOWNPOUR_STRICT": level})
+        node = start_node(env=providers.settings(wechat))
         paid = top_up(node, wechat, "ann")
         refunds = [command(node, f"PAYMENT.REFUND {paid.id} r{part} 1") for part in range(5)]
         assert all("an earlier refund" in refund["reason"] for refund in refunds[1:])
-        assert (paid.refunded, wechat.throttled.total()) == (1, rejected)
+        assert (paid.refunded, wechat.throttled.total()) == (1, 0)
 
 
 def test_a_phone_number_without_a_name_is_explained(till, alipay, name, monkeypatch):

@@ -43,8 +43,8 @@ class Order:
 
 
 class Shop:
-    def __init__(self, nodes, stand_ins, is_strict):
-        self.nodes, self.stand_ins, self.is_strict = nodes, stand_ins, is_strict
+    def __init__(self, nodes, stand_ins):
+        self.nodes, self.stand_ins = nodes, stand_ins
         self.purchases, self.closed = [], Counter()
 
     def call(self, line):
@@ -207,13 +207,11 @@ class Purchase:
         order = self.dice.choice(self.orders)
         fen = order.fen if way == "never" else self.take_part(order)
         self.call(f"REFUND.CREATE {order.id} r {fen}")
-        waived = "waived" if self.shop.is_strict else "failed"
         self.rejected = (
-            f"REFUND.CREATE {order.id} r {fen}", waived if way == "never" else "succeeded")
+            f"REFUND.CREATE {order.id} r {fen}", "waived" if way == "never" else "succeeded")
         if way == "never":
             self.decisions["rejected"] = "dismiss withdrawn"
-            if self.shop.is_strict:
-                self.ledger[WRITE_OFFS], order.fen = fen, 0
+            self.ledger[WRITE_OFFS], order.fen = fen, 0
         elif way == "again":
             self.decisions["rejected"] = "retry reopened"
             self.returned += fen
@@ -323,20 +321,18 @@ def kill_during(work, shop, cluster, kills):
         return running.result()
 
 
-@pytest.mark.parametrize(("payments", "kills", "is_strict"), [
-    pytest.param(26, 1, True, id="small"),
-    pytest.param(260, 3, False, id="lenient", marks=pytest.mark.long),
-    pytest.param(PAYMENTS, KILLS, True, id="full", marks=pytest.mark.long)])
-def test_everyone_has_the_right_amount(directory, make_node, payments, kills, is_strict):
+@pytest.mark.parametrize(("payments", "kills"), [
+    pytest.param(26, 1, id="small"),
+    pytest.param(PAYMENTS, KILLS, id="full", marks=pytest.mark.long)])
+def test_everyone_has_the_right_amount(directory, make_node, payments, kills):
     with (providers.WeChatPay() as wechat, providers.Alipay() as alipay,
           ThreadPoolExecutor(16) as pool):
         wechat.lift_quotas()
         alipay.lift_quotas()
         cluster = start_cluster(directory, make_node, env={
             **facts.settings(wechat, alipay, exclusive_since=facts.FIRST_DAY, quiet_seconds="3"),
-            "DOWNPOUR_WALLET_RETENTION": "20s",
-            **({"DOWNPOUR_STRICT": "0.5"} if is_strict else {})})
-        shop = Shop(list(cluster.nodes.values()), [wechat, alipay], is_strict)
+            "DOWNPOUR_WALLET_RETENTION": "20s"})
+        shop = Shop(list(cluster.nodes.values()), [wechat, alipay])
         node = shop.nodes[0]
         shop.call(f"STOCK.CREATE tea UNITS {1000 * payments} PRICE {PRICE} LIMIT 4 HOLD 7200 "
                   "DURABILITY journal")

@@ -322,21 +322,3 @@ def test_a_wrong_setting_is_named_and_not_printed(directory, wechat, key, value)
     result = downpour("node", "--check-config", "--data", directory,
                       env=providers.settings(wechatpay={**wechat.settings(), key: value}))
     assert result.returncode == 78 and key in result.stderr and "hunter2" not in result.stderr
-
-
-@pytest.mark.parametrize("is_strict", [False, True])
-def test_order_refund_of_the_cashiers_money_warns_or_is_rejected(start_node, is_strict):
-    env = {**providers.settings(demo={"format": "demo"}), "DOWNPOUR_STRICT": str(is_strict).lower()}
-    node = start_node(env=env)
-    order, outside = order_of(node, "tea"), order_of(node, "pot")
-    payment = command(node, f"PAYMENT.CREATE demo a 1000 ORDER {order}")["id"]
-    assert node.request("POST", "/v1/payments/demo", body={"id": payment}).status == 200
-    command(node, f"ORDER.PAY {outside} txn")
-    assert command(node, f"ORDER.REFUND {outside} a 400") == ["refunded"]
-    if is_strict:
-        assert rejection(node, f"ORDER.REFUND {order} a 400") == "BADARG"
-    else:
-        assert command(node, f"ORDER.REFUND {order} a 400") == ["refunded"]
-        eventually(lambda: "use REFUND.CREATE" in node.log_tail(), what="the warning")
-    await_balances(node, {"platform:orders": 1000})
-    assert command(node, f"REFUND.CREATE {order} b")["fen"] == (1000 if is_strict else 600)

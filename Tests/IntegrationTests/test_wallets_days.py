@@ -98,10 +98,8 @@ def test_a_day_ties_to_its_bill_across_midnight_and_kills(make_node, directory, 
 
         bill = directory / "funds.csv"
         bill.write_text(wechat.bill_text(first, has_payouts=True))
-        for level, status in ("0.7", 1), ("0.8", 0):
-            result = downpour("reconcile", "wx", bill, "--data", node.data,
-                              env={"DOWNPOUR_STRICT": level})
-            assert result.returncode == status and "only by time: 1" in result.stdout
+        result = downpour("reconcile", "wx", bill, "--data", node.data)
+        assert result.returncode == 0 and "only by time: 1" in result.stdout
 
         say, tab = console.translator(locale), open_tab(node, locale=locale)
         console.go(tab, say("Finance"))

@@ -49,7 +49,7 @@ def test_a_chargeback_leaves_a_debt_and_clean_books(start_node, request, store, 
     if store == "mysql":
         env["DOWNPOUR_STORE_URL"] = request.getfixturevalue("maria").url
         options = ["--store", env["DOWNPOUR_STORE_URL"]]
-    node = start_node("--strict-wallets", "--largest-transfer", "¥10", env=env)
+    node = start_node("--largest-transfer", "¥10", env=env)
     callback(node, {"payment": "p", "fen": 1000, "wallet": "user:1"})
     command(node, "STOCK.CREATE sku UNITS 1 PRICE 600")
     pay = f"ORDER.PAY {reserve(node, 'sku', 1)} p"

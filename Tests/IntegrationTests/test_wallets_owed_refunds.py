@@ -13,8 +13,6 @@ from resp import Failure
 from rooms import command
 from wallets import await_balances
 
-STRICT = {"DOWNPOUR_STRICT": "0.5"}
-
 
 def buy(node: Node, provider: providers.Provider, buyer: str) -> tuple[str, providers.Trade]:
     """A priced order of ¥100, and its payment."""
@@ -39,26 +37,30 @@ def audit(node: Node) -> tuple[int, str]:
     return result.returncode, result.stdout
 
 
-def test_a_dismissal_writes_the_money_off_until_its_order_is_completed(start_node):
+def test_a_dismissal_writes_the_money_off(start_node):
     with providers.WeChatPay() as wechat:
         node = start_node(env=providers.settings(wechat))
         order, case = reject(node, wechat, "ann")
         command(node, f"PAYMENT.DECIDE {case} dismiss why")
         await_balances(node, {"external:write-offs": 10000, f"escrow:order={order}": 0})
         eventually(lambda: audit(node)[0] == 0)
-        command(node, f"ORDER.COMPLETE {order}")
-        await_balances(node, {"external:write-offs": 0, "merchant:tea": 10000})
-        eventually(lambda: audit(node)[0] == 0)
+        assert command(node, f"REFUND.CREATE {order} r")["state"] == "waived"
 
 
-def test_the_audit_reports_money_that_a_dismissal_has_left_in_escrow(start_node):
-    """Until an upgrade from 0.4.0 is finished, a dismissal writes nothing off."""
+@pytest.mark.long
+def test_the_audit_reports_money_that_a_dismissal_has_left_in_escrow(make_node):
+    """A dismissal of release 0.4.0 writes nothing off."""
     with providers.WeChatPay() as wechat:
-        node = start_node("--protocol", 21, env=providers.settings(wechat))
+        node = make_node(env=providers.settings(wechat))
+        node.binary = released("0.4.0")
+        node.start()
         going_on, _ = buy(node, wechat, "ann")
         owed, _ = reject(node, wechat, "bob")
         order, case = reject(node, wechat, "cai")
         command(node, f"PAYMENT.DECIDE {case} dismiss why")
+        assert node.stop() == 0
+        node.binary = None
+        node.start()
         code, text = eventually(lambda: order in (found := audit(node))[1] and found)
         assert code == 1 and going_on not in text and owed not in text
         command(node, f"ORDER.COMPLETE {order}")
@@ -67,7 +69,7 @@ def test_the_audit_reports_money_that_a_dismissal_has_left_in_escrow(start_node)
 
 def test_a_refund_that_went_to_the_merchants_bank_is_still_owed(start_node):
     with providers.WeChatPay() as wechat:
-        node = start_node(env={**providers.settings(wechat), **STRICT})
+        node = start_node(env=providers.settings(wechat))
         order, _ = buy(node, wechat, "ann")
         wechat.refund_account = "商户结算银行账户"
         command(node, f"REFUND.CREATE {order} r")
@@ -85,10 +87,12 @@ def test_a_case_names_the_refund_that_staff_have_made_in_the_console(start_node)
         node = start_node(env=providers.settings(wechat))
         order, paid = buy(node, wechat, "ann")
         wechat.close_payer(paid)
-        assert command(node, f"REFUND.CREATE {order} r 3000")["state"] == "failed"
+        assert command(node, f"REFUND.CREATE {order} r 3000")["state"] == "pending"
+        (case,) = eventually(lambda: facts.cases(node, "rejected"))
         made = wechat.refund_in_console(paid, 3000)
         assert wechat.notify(node, made).status == 200
-        (case,) = eventually(lambda: [one for one in facts.cases(node) if made.id in one["reason"]])
+        eventually(lambda: [one for one in facts.cases(node)
+                            if made.id in one["reason"] and case["id"] in one["reason"]])
         with node.resp(protocol=3) as connection, pytest.raises(Failure, match="FROZEN"):
             connection.call(f"PAYMENT.DECIDE {case['id']} book again WALLET user:ann")
         facts.decide(node, case, "book", "made in the console", "--transaction", made.id)
@@ -113,36 +117,25 @@ def test_rejected_keys_open_one_case(start_node, kind):
 def test_refunds_that_an_earlier_release_has_rejected_are_paid_once(directory, make_node):
     with providers.WeChatPay() as wechat:
         cluster = Cluster(directory, make_node, replicas=2, env=providers.settings(wechat))
-        new, old, last = nodes = list(cluster.nodes.values())
-        for node in nodes:
-            node.binary = released("0.4.0")
+        node, other, last = nodes = list(cluster.nodes.values())
+        for each in nodes:
+            each.binary = released("0.4.0")
         cluster.start().wait_settled()
-        refunds = {buyer: reject(old, wechat, buyer) for buyer in ("ann", "bob", "cai", "dan")}
+        refunds = {buyer: reject(node, wechat, buyer) for buyer in ("ann", "bob", "cai", "dan")}
 
-        def upgrade(node: Node) -> None:
-            assert node.stop() == 0
-            node.binary, node.env = None, {**node.env, **STRICT}
-            node.start()
-            cluster.wait_settled()
-
-        def pay(buyer: str, *deciders: Node) -> None:
+        for each in nodes:
+            assert each.stop() == 0
+            each.binary = None
+        cluster.start().wait_settled()
+        for buyer, deciders in ("ann", [node, other]), ("bob", [other, node]), ("cai", [last]):
             order, case = refunds[buyer]
-            for node in deciders:
-                insist([node], f"PAYMENT.DECIDE {case} book why WALLET user:{buyer}")
-            eventually(lambda: insist([new], f"REFUND.CREATE {order} r")["state"] == "succeeded")
-
-        upgrade(new)
-        refunds["eve"] = reject(new, wechat, "eve")
-        pay("ann", new, old)
-        pay("bob", old, new)
-        pay("eve", old)
-        upgrade(old)
-        upgrade(last)
-        eventually(lambda: all(cluster.status(name)["protocol"] >= 22 for name in cluster.names))
-        pay("cai", last)
+            for each in deciders:
+                insist([each], f"PAYMENT.DECIDE {case} book why WALLET user:{buyer}")
+            eventually(lambda order=order: insist(
+                nodes, f"REFUND.CREATE {order} r")["state"] == "succeeded")
         insist(nodes, f"PAYMENT.DECIDE {refunds['dan'][1]} dismiss why")
-        await_balances(new, {
+        await_balances(node, {
             "external:write-offs": 10000,
             **{f"user:{buyer}": 0 if buyer == "dan" else 10000 for buyer in refunds},
             **{f"escrow:order={order}": 0 for order, _ in refunds.values()}})
-        eventually(lambda: facts.cases(new) == [])
+        eventually(lambda: facts.cases(node) == [])

@@ -172,13 +172,3 @@ def test_a_bad_secret_stops_the_node_and_is_not_printed(directory, secrets):
                       env={"DOWNPOUR_PAYMENT_SECRETS": secrets})
     assert result.returncode == 78 and "DOWNPOUR_PAYMENT_SECRETS" in result.stderr
     assert "hunter2" not in result.stdout + result.stderr
-
-
-def test_a_failure_credits_nothing_and_an_unknown_status_counts_with_a_warning(node, name, ann):
-    body = {"payment": name, "fen": 1, "wallet": ann}
-    for status in ("failed", "TRADE_CLOSED", "NOTPAY", "payment.canceled", "支付失败"):
-        assert callback(node, {**body, "status": status}) == "ignored"
-    assert callback(node, {**body, "currency": "JPY"}) != "credited"
-    assert callback(node, {**body, "status": "settled", "currency": "rmb"}) == "credited"
-    assert node.log().count("DOWNPOUR_STRICT is off") == 1
-    wait_for(lambda: "--strict-payments" in node.log(), True, "the warning")

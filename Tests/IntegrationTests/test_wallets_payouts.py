@@ -20,13 +20,6 @@ from wallets import await_events, fund, info, retried
 pytest_plugins = ["provider_fixtures"]
 
 
-def waiting(provider):
-    """One provider waits by the level, and the other by its own setting."""
-    if isinstance(provider, providers.WeChatPay):
-        return providers.settings(provider) | {"DOWNPOUR_STRICT": "0.7"}
-    return providers.settings(**{provider.name: provider.settings() | {"unfunded_payouts": "wait"}})
-
-
 def withdraw(node, provider, count):
     """The ids of that many winners' payouts of ¥1."""
     fund(node, 100, *(f"user:{number}" for number in range(count)))
@@ -70,14 +63,23 @@ def test_only_a_matching_success_needs_no_query(till, wechat, name, monkeypatch)
     assert count(till, "payout.confirmable") == 0
 
 
-@pytest.mark.parametrize("fen, funds", [(9, math.inf), (100, 0)])
-def test_a_tiny_payout_fails_as_does_an_unfunded_one_by_default(
-        till, provider, name, monkeypatch, fen, funds):
-    fund(till, 100, f"user:{name}")
-    monkeypatch.setattr(provider, "funds", funds)
-    payout = command(till, f"PAYOUT.CREATE {provider.name} p {fen} WALLET user:{name} ACCOUNT o1")
-    await_events(till, "payout.failed", payout["id"], 1)
-    assert info(till, f"user:{name}") == (100, 0)
+@pytest.mark.parametrize("stand_in", [providers.WeChatPay, providers.Alipay])
+@pytest.mark.parametrize("fen, funds, choice, state", [
+    (9, math.inf, {}, "failed"), (100, 0, {}, "pending"),
+    (100, 0, {"unfunded_payouts": "fail"}, "failed")])
+def test_a_tiny_payout_fails_and_an_unfunded_one_waits_by_default(
+        start_node, stand_in, fen, funds, choice, state):
+    with stand_in() as provider:
+        provider.funds = funds
+        node = start_node(env=providers.settings(**{provider.name: provider.settings() | choice}))
+        fund(node, 100, "user:ann")
+        payout = command(node, f"PAYOUT.CREATE {provider.name} p {fen} WALLET user:ann ACCOUNT o1")
+        if state == "failed":
+            await_events(node, "payout.failed", payout["id"], 1)
+        else:
+            eventually(lambda: "money or quota" in str(command(node, "PAYMENT.INFO", payout["id"])))
+        assert command(node, "PAYMENT.INFO", payout["id"])["state"] == state
+        assert info(node, "user:ann") == ((100, 0) if state == "failed" else (0, 100))
 
 
 @pytest.mark.long
@@ -92,7 +94,7 @@ def test_payouts_pause_with_one_case_and_go_on(start_node, stand_in, lack):
             provider.quotas["day"] = 0
         else:
             provider.payouts, provider.unfunded_state = "unfunded", lack
-        node = start_node("--extra-events", "payout.confirmable", env=waiting(provider))
+        node = start_node("--extra-events", "payout.confirmable", env=providers.settings(provider))
         ids = withdraw(node, provider, 4)
         wait_for(lambda: api(node, "GET", "/v1/status").get("payouts"),
                  [{"provider": provider.name, "waiting": 4, "fen": 400, "doneInMs": None}],
@@ -132,7 +134,7 @@ def test_a_crowd_is_paid_once_through_a_kill(directory, make_node, stand_in, win
 def test_old_and_new_nodes_take_over_each_others_payouts(directory, make_node):
     with providers.WeChatPay() as wechat:
         cluster = Cluster(directory, make_node, cores=1, replicas=2, env=providers.settings(wechat))
-        cluster.nodes["n3"].binary = released("0.5.0")
+        cluster.nodes["n3"].binary = released("0.8.0")
         cluster.start()
         ids = withdraw(cluster.nodes["n1"], wechat, 300)
         for name in "n2", "n3":

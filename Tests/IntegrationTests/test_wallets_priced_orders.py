@@ -1,4 +1,4 @@
-"""What finance and other services see of priced orders: their views, events and strict rule."""
+"""What finance and other services see of priced orders: their views and events."""
 
 import json
 
@@ -23,7 +23,7 @@ def priced(node, buyer):
 @pytest.fixture(params=["sqlite", pytest.param("mariadb", marks=pytest.mark.long)])
 def stored(request, directory, make_node):
     """A node, and a function that gives each row of a query as one text."""
-    env = {"DOWNPOUR_PAYMENT_PROVIDERS": json.dumps(PROVIDERS), "DOWNPOUR_STRICT": "0.4"}
+    env = {"DOWNPOUR_PAYMENT_PROVIDERS": json.dumps(PROVIDERS)}
     server = None
     if request.param == "mariadb":
         server = MariaDB(directory / "maria", free_ports(1)[0]).start()

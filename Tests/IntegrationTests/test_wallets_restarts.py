@@ -1,18 +1,14 @@
-"""Money across restarts, the loss of a node and an upgrade."""
+"""Money across restarts and the loss of a node."""
 
 import pytest
 
 import wallets
-from coordination import admin, insist, pipeline, restart, start_together
+from coordination import insist, restart
 from node import downpour
-from resp import Failure
 from room_fixtures import start_cluster
 from rooms import command, wait_for
 from servers import wait_for_lag
-from viewer import Refused
-from wallets import (
-    at_once, await_balances, callback, fund, hold, info, phone, post_callback, rejection, reserve,
-    retried)
+from wallets import at_once, await_balances, callback, fund, hold, info, rejection, reserve, retried
 
 LONG_NAME = "张三" * 20
 
@@ -60,37 +56,6 @@ def test_a_restart_keeps_money_requests_and_what_is_under_way(start_node, how):
     assert node.stop() == 0
     result = downpour("audit", "--data", node.data)
     assert result.returncode == 0, result.stdout + result.stderr
-
-
-def test_money_waits_for_its_protocol(start_node, join):
-    node = start_node("--protocol", wallets.PROTOCOL - 1, env=wallets.SETTINGS)
-    command(node, "STOCK.CREATE sku UNITS 1 PRICE 5")
-    command(node, "ROOM.OPEN hall HOST 9")
-    lines = [
-        "WALLET.TRANSFER external:a user:1 5 a", "WALLET.HOLD external:a user:1 5 b TTL 60",
-        "WALLET.CAPTURE h", "WALLET.VOID h", "WALLET.INFO user:1", "GIFT.SET rose PRICE 1",
-        "GIFT.LIST", "GIFT.SEND hall 1 rose 1 c", "GIFT.TOP hall",
-        "RAIN.CREATE rain AMOUNT 5 COUNT 1 FROM external:b",
-        f"ORDER.PAY {reserve(node, 'sku', 1)} p WALLET merchant:a"]
-    for line, reply in zip(lines, pipeline(node, lines)):
-        assert isinstance(reply, Failure) and reply.code == "TRYAGAIN", (line, reply)
-        assert f"protocol {wallets.PROTOCOL}" in reply.text, (line, reply)
-    top_up = {"payment": "p", "fen": 100, "wallet": "user:1"}
-    assert post_callback(node, top_up).status == 503
-    assert admin(node, "GET", "/v1/wallets/user:1").status == 503
-    viewer = join(node, "1")
-    for method in ("wallet.info", "gift.send", "rain.send"):
-        with pytest.raises(Refused) as caught:
-            viewer.rpc(method, room="hall", gift="rose", amount=1, count=1, key="a")
-        assert caught.value.code == 503, method
-
-    node.kill()
-    del node.options[-2:]
-    start_together([node])
-    assert callback(node, top_up) == "credited"
-    assert phone(node, "1", "/v1/wallet").json()["balance"] == 100
-    assert command(node, lines[0]) == ["transferred", -5]
-    assert [command(node, line) for line in lines[-2:]] == ["OK", ["paid"]]
 
 
 @pytest.mark.long

@@ -3,8 +3,6 @@
 import pytest
 
 import wallets
-from node import eventually
-from raw_websocket import PATIENCE_SECONDS
 from room_fixtures import shared_nodes, show_logs, start_cluster
 
 
@@ -14,10 +12,6 @@ def _bank():
         cluster = start_cluster(directory, make, env={
             **wallets.SETTINGS, "DOWNPOUR_EXTRA_EVENTS": "gift.sent",
             "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"})
-        eventually(
-            lambda: all(cluster.status(name)["protocol"] >= wallets.PROTOCOL
-                        for name in cluster.names),
-            PATIENCE_SECONDS, f"protocol {wallets.PROTOCOL}")
         yield list(cluster.nodes.values())
 
 

@@ -18,7 +18,6 @@ from raw_websocket import PATIENCE_SECONDS
 from resp import Failure
 from rooms import command, wait_for
 
-PROTOCOL = 16
 OLD_SECRET, SECRET, OTHER_SECRET = (
     "whsec_" + base64.b64encode(bytes(range(start, start + 32))).decode() for start in (0, 99, 224))
 # The provider `acme` is replacing its secret, so it has two.
