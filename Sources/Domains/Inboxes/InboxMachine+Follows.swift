@@ -54,11 +54,10 @@ extension InboxMachine {
         }
         guard let id = unfinished.first else { return unfinished = [] }
         guard step.mayGrow, step.workLeft > 0 else { return }
-        let keepsNotices = step.spoken >= ProtocolVersion.liveShop
         commit(.notified, &step) {
             $0.put(id)
             $0.put(Int64(InboxLimits.batch))
-            if keepsNotices { $0.put(flag: true) }
+            $0.put(flag: true)
         }
     }
 

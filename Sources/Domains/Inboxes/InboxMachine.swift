@@ -48,7 +48,6 @@ public struct InboxMachine: ShardStateMachine {
         var status = MachineStatus(
             items: inboxes.count + relationCount + notices.count, monotonicMs: dueMs)
         status.bytes = inboxes.bytes + blocks.bytes + followers.bytes + audiences.bytes
-        if hasDetails { status.snapshotVersion = SnapshotVersion.liveShop }
         return status
     }
 
@@ -111,15 +110,14 @@ public struct InboxMachine: ShardStateMachine {
             let text = "this user does not take your messages"
             return step.signal(InboxSignal.failed(caller, .noPermission, text))
         }
-        let keepsNotices = step.spoken >= ProtocolVersion.liveShop
-        if keepsNotices, sender != nil, isFullOfNotices(recipient, step) {
+        if sender != nil, isFullOfNotices(recipient, step) {
             let text = "this user's inbox is full; try again later"
             return step.signal(InboxSignal.failed(caller, .full, text))
         }
         guard step.mayGrow else { return refuseFull(caller, &step) }
         let message = SentMessage(
             recipient: recipient, sender: sender, requestKey: key, payloadHash: payloadHash,
-            spills: hasStore, body: body, details: keepsNotices ? details : nil)
+            spills: hasStore, body: body, details: details)
         commit(.sent, &step, write: message.write)
         let id = InboxMessage.id(shard: step.shard, seq: Int64(step.sequence), timeMs: step.timeMs)
         step.signal(InboxSignal.sent(caller, id: id, isRepeat: false))
@@ -217,7 +215,6 @@ public struct InboxMachine: ShardStateMachine {
         guard inboxes.count > 0 || !requests.isEmpty else { return sweepCursor = nil }
         let mayForget = step.mayForget(retentionMs: RecentRequests.keptMs)
         sweep(withinMs: mayForget ? Self.sweepMs : TimeVerdict.probationMs, step)
-        guard mayForget || step.spoken >= ProtocolVersion.clocks else { return }
         commit(mayForget ? .swept : .noticesSwept, &step) {
             $0.put(Int64(first))
             $0.put(Int64(last))

@@ -10,8 +10,8 @@ enum InboxRecord: UInt8 {
     /// From there to each shard that has followers of the host: host, room.
     case noticeBegun
     case noticeEnded
-    /// The next followers get a notice: its id, the most followers. From `ProtocolVersion.liveShop` on,
-    /// the flag `keepsNotices` follows.
+    /// The next followers get a notice: its id, the most followers, and the flag `keepsNotices`, which
+    /// records from before protocol 19 lack.
     case notified
     /// A `SentMessage`.
     case sent
@@ -27,11 +27,11 @@ enum InboxRecord: UInt8 {
     case confirmed
     /// Dead messages leave the inboxes in a range of hashes: first, last.
     case swept
-    /// The same, but nothing leaves because of its age. It needs `ProtocolVersion.clocks`.
+    /// The same, but nothing leaves because of its age.
     case noticesSwept
     /// An `Erasure`.
     case userErased = 20
-    /// `RelayedNotices`. It needs `ProtocolVersion.draws`.
+    /// `RelayedNotices`.
     case relayed = 30
 
     /// A record for another shard.
@@ -61,7 +61,7 @@ struct SentMessage {
     var spills: Bool
     /// Empty in a record that was restored from the store.
     var body: [UInt8]
-    /// Nil before `ProtocolVersion.liveShop`, when a full inbox dropped its oldest message of any kind.
+    /// Nil in records from before protocol 19, when a full inbox dropped its oldest message of any kind.
     var details: MessageDetails?
 
     func write(to fields: inout FieldWriter) {

@@ -21,9 +21,7 @@ enum LockCommand: UInt8, CaseIterable {
     var spec: CommandSpec {
         var spec = declaration
         spec.isSafeToRepeat = self != .break
-        if self == .abandon {
-            (spec.isInternal, spec.protocolVersion) = (true, ProtocolVersion.liveShop)
-        }
+        spec.isInternal = self == .abandon
         return spec
     }
 

@@ -19,7 +19,6 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
     private var lastToken: Int64 = 0
     // Only on the primary.
     private var isPrimary = false
-    private var leastToken: Int64 = 0
     private var expiries = TimingWheel()
     private var waiters = LockWaiters()
 
@@ -128,7 +127,7 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
     private mutating func grant(
         _ name: Text64, to owner: Text64, ttlMs: Int64, _ ticket: Ticket, _ step: inout ShardStep
     ) {
-        let token = max(lastToken + 1, leastToken, Self.token(atMs: step.sortableMs))
+        let token = max(lastToken + 1, Self.token(atMs: step.sortableMs))
         commit(Lock(name: name, owner: owner, token: token, ttlMs: ttlMs), &step)
         step.reply(
             ticket, items: .text("acquired"), .integer(token), .integer(step.timeMs + ttlMs))
@@ -239,9 +238,6 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
         let hours = isAhead ? (lastToken - now) / Self.tokensAfterLoss + 1 : 0
         let least = max(lastToken, now + hours * Self.tokensAfterLoss)
         let token = isAccepted ? least + Self.tokensAfterLoss : least
-        // A node on an empty directory may not know yet what the others speak. The next grant then
-        // makes the skip durable.
-        guard step.spoken >= ProtocolVersion.envelopes else { return leastToken = token }
         commit(LockRecord.skipped.rawValue, &step) { $0.put(token) }
     }
 

@@ -2,7 +2,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import RoomTypes
-import Strictness
 
 /// Where a `RoomCore` runs.
 public struct RoomPlace: Sendable {
@@ -42,8 +41,6 @@ struct RoomContext: ~Copyable {
 
     let place: RoomPlace
     var settings: RoomSettings
-    /// False until every node of the cluster speaks a protocol that has rooms.
-    var isEnabled = true
     var regions = KnownRegions()
     /// The monotonic clock.
     var nowMs: Int64 = 0
@@ -68,24 +65,6 @@ struct RoomContext: ~Copyable {
     init(place: RoomPlace, settings: RoomSettings) {
         self.place = place
         self.settings = settings
-    }
-
-    var speaksLiveShop: Bool { regions.spoken >= ProtocolVersion.liveShop }
-    var speaksShields: Bool { regions.spoken >= ProtocolVersion.shields }
-    var speaksRunningOrder: Bool { regions.spoken >= ProtocolVersion.runningOrder }
-    var speaksRainDisplays: Bool { regions.spoken >= ProtocolVersion.rainDisplays }
-    var speaksSealedDraws: Bool { regions.spoken >= ProtocolVersion.sealedDraws }
-    var speaksSharedReads: Bool { regions.spoken >= ProtocolVersion.sharedReads }
-    var speaksOrderedHomes: Bool { regions.spoken >= ProtocolVersion.orderedHomes }
-    var speaksRoomBeat: Bool { regions.spoken >= ProtocolVersion.roomBeat }
-    var speaksDeadlines: Bool { regions.spoken >= ProtocolVersion.deadlines }
-
-    /// True if the node follows the rule. Otherwise the shell is told that it would have applied.
-    mutating func applies(_ rule: RoomRule) -> Bool {
-        if !settings.rules.has(.roomPrivacy), !effects.skippedRules.contains(rule) {
-            effects.skippedRules.append(rule)
-        }
-        return settings.rules.has(.roomPrivacy)
     }
 
     mutating func setTime(_ now: Instant) {

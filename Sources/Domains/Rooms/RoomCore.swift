@@ -170,12 +170,6 @@ public struct RoomCore: ~Copyable {
         context.settings.bannedWords = filter
     }
 
-    /// While it is false, subscribes and calls fail as temporary, and nothing goes to other nodes.
-    public var isEnabled: Bool {
-        get { context.isEnabled }
-        set { context.isEnabled = newValue }
-    }
-
     /// Tells whether a user is banned from the whole cluster. Such a user hosts no room.
     public var isBanned: (RoomUser) -> Bool {
         get { context.isBanned }
@@ -305,7 +299,7 @@ public struct RoomCore: ~Copyable {
                 switch letter.address {
                 case .node(let node, let key): route(message, node, key, leader)
                 case .leader(let shard):
-                    if context.isEnabled, let node = leader(shard)?.node {
+                    if let node = leader(shard)?.node {
                         route(message, node, shard, leader)
                     } else {
                         undeliverable(message)
@@ -322,7 +316,7 @@ public struct RoomCore: ~Copyable {
         let place = context.place
         if node == place.node, key % place.cores == place.core {
             dispatch(message, leader)
-        } else if node == place.node || context.isEnabled {
+        } else {
             context.effects.outbound.append(.init(node: node, key: key, message: message))
         }
     }

@@ -72,8 +72,6 @@ public struct RoomEffects: ~Copyable {
     /// Post these to the review service and call `RoomCore.reviewed`, once for each. A patient
     /// request may take `ReviewPolicy.longestRequestMs`, and the others `ReviewPolicy.timeoutMs`.
     public var reviews: [(id: UInt64, body: [UInt8], isPatient: Bool)] = []
-    /// The rules that would have applied on a strict node.
-    public var skippedRules: [RoomRule] = []
     /// The results of `RoomCore.submit`, by its token.
     public var results: [(token: UInt64, result: RoomResult)] = []
     /// The calls whose replies are among `outputs`, and when each began by the monotonic clock.
@@ -92,7 +90,6 @@ public struct RoomEffects: ~Copyable {
         if !logCalls.isEmpty { logCalls.removeAll(keepingCapacity: true) }
         if !storeQueries.isEmpty { storeQueries.removeAll(keepingCapacity: true) }
         if !reviews.isEmpty { reviews.removeAll(keepingCapacity: true) }
-        if !skippedRules.isEmpty { skippedRules.removeAll(keepingCapacity: true) }
         if !results.isEmpty { results.removeAll(keepingCapacity: true) }
         if !finishedCalls.isEmpty { finishedCalls.removeAll(keepingCapacity: true) }
     }
@@ -125,8 +122,6 @@ public struct RoomCounters: Sendable {
     public var inboxResends: UInt64 = 0
     /// Pages of the live list that were fetched because the list had changed.
     public var listRefreshes: UInt64 = 0
-    /// Messages that were blank or had to be cleaned, whether or not the node is strict.
-    public var uncleanMessages: UInt64 = 0
     /// Chat messages by the verdict of their review, and those that wait for one.
     public var reviewPassed: UInt64 = 0
     public var reviewRefused: UInt64 = 0

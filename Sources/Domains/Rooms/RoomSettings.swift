@@ -1,5 +1,4 @@
 public import EdgeTypes
-import Strictness
 public import WordFilter
 
 /// What an operator can set about rooms.
@@ -20,7 +19,7 @@ public struct RoomSettings: Sendable {
     /// The chat messages of one room that reach everyone.
     public var sampleRate = RateLimit(perSecond: 100, burst: 100)
     /// The bytes that one room may send each viewer in a second; nil for no limit.
-    public var viewerBytesPerSecond: Int?
+    public var viewerBytesPerSecond: Int? = 2_800
     public var pingIntervalMs: Int64 = 25_000
     public var pongTimeoutMs: Int64 = 8_000
     /// The events that may wait for a viewer whose socket is full.
@@ -29,7 +28,6 @@ public struct RoomSettings: Sendable {
     public var messageRetentionMs: Int64 = 30 * 24 * 3_600_000
     public var bannedWords: WordFilter?
     public var bannedWordAction = BannedWordAction.mask
-    public var rules = Rules.newest
     /// True if WebSockets may use permessage-deflate.
     public var compresses = true
     public var review: ReviewPolicy?
@@ -38,24 +36,6 @@ public struct RoomSettings: Sendable {
     public var crowdScale = 1
 
     public init() {}
-}
-
-/// A rule that apps for earlier releases may not expect, so that it needs `StrictRule.roomPrivacy`.
-public enum RoomRule: Sendable {
-    /// Only the host and moderators may list a room's members.
-    case privateRosters
-    /// One `delete` event names many messages.
-    case mergedDeletions
-
-    /// What has happened without the rule, for the log.
-    public var warning: String {
-        switch self {
-        case .privateRosters:
-            "a user who is no moderator has listed a room's members; set --strict to stop this"
-        case .mergedDeletions:
-            "each refused chat message was an event of its own; set --strict to merge them"
-        }
-    }
 }
 
 /// The fixed limits of rooms.
@@ -103,8 +83,6 @@ public enum RoomLimits {
     /// What an event counts beyond its payload: its framing in a reply.
     static let eventOverheadBytes = 40
     static let poolsPerRoom = 200
-    /// The same before `ProtocolVersion.liveShop`.
-    static let earlierPoolsPerRoom = 16
     /// From so many viewers' red packets in a room on, a new one displaces one that is not larger.
     static let packetsPerRoom = 16
     /// The app's own JSON in a message.

@@ -1,7 +1,6 @@
 public import EdgeMachine
 import EdgeTypes
 import EdgeWire
-import Strictness
 
 /// The commands of timers. A case's place is its number on the bus: add at the end.
 enum TimerCommand: UInt8, CaseIterable {
@@ -69,13 +68,11 @@ enum TimerCommand: UInt8, CaseIterable {
 
 extension Domain {
     /// - Parameter zones: the rules by which `CRON … ZONE` finds local times.
-    public static func timers(
-        zones: any TimeZoneRules, rules: Rules
-    ) -> Domain {
+    public static func timers(zones: any TimeZoneRules) -> Domain {
         Domain(
             id: TimerRecord.domain, name: "timers", help: "Set, cancel and list timers.",
             commands: TimerCommand.allCases.map(\.spec), itemLimit: TimerMachine.timerLimit
-        ) { TimerMachine(zones: zones, rules: rules) }
+        ) { TimerMachine(zones: zones) }
     }
 }
 

@@ -2,7 +2,6 @@ public import EdgeMachine
 import EdgeMemory
 public import EdgeTypes
 import Quantities
-import Strictness
 
 /// The timers of one shard.
 ///
@@ -23,9 +22,6 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
     private static let firingsPerTick = 64
 
     private let zones: any TimeZoneRules
-    private let rules: Rules
-    /// True once a timer has had a request id, which older snapshots cannot hold.
-    private var hasRequests = false
     private var timers = NamedTable<TimerRow>()
     private var schedules = ScheduleCache()
     // Only on the primary.
@@ -40,19 +36,16 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
     /// Firings that were due before this time fell into an outage.
     private var missedBeforeMs: UnixMs = 0
 
-    public init(zones: any TimeZoneRules, rules: Rules) {
+    public init(zones: any TimeZoneRules) {
         self.zones = zones
-        self.rules = rules
     }
 
     public var status: MachineStatus {
         let nextSecondMs = wheel.isEmpty ? .max : (lastTickMs / 1_000 + 1) * 1_000
         let removalMs = forgetting.wakeupMs(dueMs: removals.nextDeadlineMs)
-        var status = MachineStatus(
+        return MachineStatus(
             items: timers.count, timeMs: min(wheel.nextDeadlineMs, nextSecondMs, removalMs),
             monotonicMs: min(forgetting.retryMs, scan.dueMs))
-        if hasRequests { status.snapshotVersion = SnapshotVersion.liveShop }
-        return status
     }
 
     // MARK: Commands
@@ -81,12 +74,6 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
             command.arguments, nowMs: step.timeMs, zones: zones, schedules: &schedules)
         let known = timers.find(name).map { timers[$0] }
         let request = TimerRequest(command.arguments)
-        guard request == nil || step.spoken >= ProtocolVersion.liveShop else {
-            return step.fail(
-                command.ticket, .tryAgain,
-                "REQUEST needs protocol \(ProtocolVersion.liveShop) on every node; finish the upgrade"
-            )
-        }
         let isRetry = request != nil && request?.key == known?.request?.key
         guard !isRetry || request == known?.request else {
             return step.fail(
@@ -105,9 +92,7 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
         }
         var dueMs = definition.atMs
         if let schedule = definition.schedule {
-            if let problem = schedule.ambiguity, rules.rejects(.cronWeekdays, problem) {
-                throw ArgumentError(problem)
-            }
+            if let problem = schedule.ambiguity { throw ArgumentError(problem) }
             guard let nextMs = schedule.next(afterMs: step.timeMs, zones) else {
                 throw ArgumentError(
                     "CRON \(QuantityError.quoted(schedule.cron)) never fires from now on; check "
@@ -170,7 +155,7 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
 
     private mutating func fire(_ timer: TimerRow, _ step: inout ShardStep) {
         var next = timer
-        if step.spoken >= ProtocolVersion.clocks { next.noteFiring(zones) }
+        next.noteFiring(zones)
         next.lastMs = timer.dueMs
         next.fired += 1
         commit(.fired, advanced(next, step), &step)
@@ -245,7 +230,6 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
             guard let timer = TimerRow(reading: &reader, &schedules), reader.isComplete else {
                 return false
             }
-            if timer.request != nil { hasRequests = true }
             let slot = timers.put(timer)
             if isPrimary { watch(slot, step) }
         case .removed:
@@ -265,7 +249,6 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
     public mutating func load(_ reader: inout FieldReader) -> Bool {
         while reader.hasMore {
             guard let timer = TimerRow(reading: &reader, &schedules) else { return false }
-            if timer.request != nil { hasRequests = true }
             timers.put(timer)
         }
         return true

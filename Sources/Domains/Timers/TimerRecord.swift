@@ -29,16 +29,16 @@ struct TimerRow: NamedRow {
     var lastMs: UnixMs = 0
     var fired: Int64 = 0
     var definition: TimerDefinition
-    /// Empty before `ProtocolVersion.clocks`.
+    /// Empty in records from before protocol 17.
     var runs = FiredRuns()
-    /// The request that set it. It needs `ProtocolVersion.liveShop`.
+    /// The request that set it.
     var request: TimerRequest?
 
     private static let finishedFlag: UInt8 = 1
     private static let runsFlag: UInt8 = 2
     private static let requestFlag: UInt8 = 4
 
-    /// Before `ProtocolVersion.clocks` a timer kept only its last firing. The times of the ten minutes
+    /// Before protocol 17 a timer kept only its last firing. The times of the ten minutes
     /// before that count as fired too, so that a small set-back repeats none of them.
     private var knownRuns: FiredRuns {
         guard runs.isEmpty, fired > 0 else { return runs }

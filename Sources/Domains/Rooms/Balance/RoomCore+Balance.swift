@@ -20,14 +20,14 @@ extension RoomCore {
         context.setTime(now)
         for slot in slots where hub.isOpen(slot) && hub[slot].phase == .connected {
             let place = hub[slot].identity.map(place) ?? .anywhere
-            let isHinted = hasHint(slot) && place != .anywhere && order.ignoresHints != true
+            let isHinted = hasHint(slot) && place != .anywhere && !order.ignoresHints
             census.viewers += 1
             if place != .own {
                 if isHinted { census.misrouted += 1 } else { census.unrouted += 1 }
             }
             guard context.nowMs - hub[slot].openedMs >= order.olderThanMs else {
-                if isHinted { census.arrived? += 1 }
-                if isHinted, place == .other { census.strayed? += 1 }
+                if isHinted { census.arrived += 1 }
+                if isHinted, place == .other { census.strayed += 1 }
                 continue
             }
             guard order.goal == .own ? place == .other : !isHinted else { continue }

@@ -18,8 +18,8 @@ public enum ViewerBalance {
         public var olderThanMs: Int64
         /// True if viewers move even during their room's rush.
         public var force: Bool
-        /// True if viewers with a hint count as having none. Earlier releases reject this field.
-        public var ignoresHints: Bool?
+        /// True if viewers with a hint count as having none.
+        public var ignoresHints = false
 
         public init(goal: Goal, count: Int, olderThanMs: Int64, force: Bool) {
             self.goal = goal
@@ -44,9 +44,9 @@ public enum ViewerBalance {
         public var held = 0
         public var moved = 0
         /// The viewers with a hint whose connections are too young for the order, and the misrouted
-        /// ones among them. Earlier releases do not count these.
-        public var arrived: Int? = 0
-        public var strayed: Int? = 0
+        /// ones among them.
+        public var arrived = 0
+        public var strayed = 0
 
         public init() {}
     }
@@ -75,11 +75,10 @@ public enum ViewerBalance {
     public static func trialSize(nodes: Int) -> Int { max(20, 6 * nodes) }
 
     public static func routing(_ nodes: [String: Census]) -> Routing {
-        let arrivals = nodes.values.compactMap(\.arrived)
-        let arrived = arrivals.reduce(0, +)
-        let strayed = nodes.values.compactMap(\.strayed).reduce(0, +)
+        let arrived = nodes.values.map(\.arrived).reduce(0, +)
+        let strayed = nodes.values.map(\.strayed).reduce(0, +)
         // By chance alone, at least half would reach another node.
-        guard arrivals.count == nodes.count, 2 * arrived >= trialSize(nodes: nodes.count),
+        guard 2 * arrived >= trialSize(nodes: nodes.count),
             3 * strayed > arrived
         else { return .hinted }
         let shares = shares(nodes)

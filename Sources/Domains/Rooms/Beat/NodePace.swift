@@ -1,7 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 
-/// What a room's home asks of one node. It needs `ProtocolVersion.roomBeat`.
+/// What a room's home asks of one node.
 struct NodePace: Hashable, Sendable {
     var beat = RoomBeat()
     /// The node's share of the room's chat; 0 for no limit.

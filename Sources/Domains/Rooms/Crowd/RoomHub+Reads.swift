@@ -28,7 +28,6 @@ extension RoomHub {
         of room: RoomID, for viewer: RoomUser?, _ purpose: PendingCalls.Purpose,
         _ context: inout RoomContext
     ) {
-        guard context.speaksRoomBeat else { return finish(purpose, .notUpgraded, &context) }
         var key = CrowdReads.Key.room(room, .host)
         if viewer == nil {
             if reads.giftRow.room != room { endGiftRow(&context) }

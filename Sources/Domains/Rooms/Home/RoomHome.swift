@@ -110,9 +110,7 @@ struct RoomHome {
             muteChanges.append(
                 .init(markBefore: mutesDigest, user: user, untilMs: untilMs, timeMs: timeMs),
                 mark: state.mutes.digest)
-            for node in listeners.nodes where context.speaksRoomBeat {
-                sendMutes(after: mutesDigest, to: node, &context)
-            }
+            for node in listeners.nodes { sendMutes(after: mutesDigest, to: node, &context) }
             bar([user], &context)
         case .shielded: renewShield(&context)
         case .giftsShown:
@@ -127,8 +125,7 @@ struct RoomHome {
                 $0.add("host", text: broadcast.host.bytes)
                 $0.add("title", broadcast.title)
             }
-            enqueue(
-                LaneItem(lane: context.speaksLiveShop ? .priority : .chat, data: data), &context)
+            enqueue(LaneItem(lane: .priority, data: data), &context)
         default: break
         }
     }
@@ -136,14 +133,14 @@ struct RoomHome {
     mutating func rename(_ names: Pseudonyms) { state.rename(names) }
 
     private func sendBans(after version: Int64, to node: UInt16, _ context: inout RoomContext) {
-        let changes = context.speaksRoomBeat ? banChanges.since(UInt64(bitPattern: version)) : nil
+        let changes = banChanges.since(UInt64(bitPattern: version))
         context.send(
             changes.map { .banChanges(id, $0) }
                 ?? .bans(id, version: state.bansVersion, state.bans), to: .node(node, key: shard))
     }
 
     private func sendMutes(after digest: UInt64, to node: UInt16, _ context: inout RoomContext) {
-        let changes = context.speaksRoomBeat ? muteChanges.since(digest) : nil
+        let changes = muteChanges.since(digest)
         context.send(
             changes.map { .muteChanges(id, $0) } ?? .mutes(id, state.mutes),
             to: .node(node, key: shard))
@@ -230,7 +227,7 @@ struct RoomHome {
         var item = LaneItem(lane: .chat, data: chat.json, sender: viewer)
         let rate = Self.sampleRate(state.rate, context)
         if chat.role != nil {
-            if context.speaksLiveShop { item.lane = .priority }
+            item.lane = .priority
         } else if budget?.admitsChat(jsonBytes: item.data.count, nowMs: context.nowMs) == false
             || (!rate.isOff && sampler.take(rate, nowMs: context.nowMs) > 0)
         {
@@ -281,7 +278,7 @@ struct RoomHome {
             events: from.map { state.events.publications(after: $0).map(\.data) } ?? [],
             likes: listeners.likes, pools: state.pools, bansVersion: state.bansVersion,
             view: interest.mutesDigest == nil ? nil : RoomView(state),
-            pace: context.speaksRoomBeat ? pace(for: interest, context) : nil)
+            pace: pace(for: interest, context))
         context.send(.status(status), to: .node(interest.origin.node, key: shard))
     }
 
@@ -304,7 +301,6 @@ struct RoomHome {
     private mutating func setBeat(_ context: borrowing RoomContext) {
         calls.update(nowMs: context.nowMs)
         gifts.update(nowMs: context.nowMs)
-        guard context.speaksRoomBeat else { return }
         let scale = context.settings.crowdScale
         beat = RoomBeat(
             viewers: Int(members) * scale, nodes: listeners.count * scale,

@@ -82,8 +82,7 @@ extension RoomHomes {
             switch (item.caller, verdict) {
             case (nil, .passed), (nil, .missing): break
             case (nil, .refused): retract(item.message, &context)
-            case (let caller?, .refused) where context.speaksLiveShop:
-                context.reply(.refused, to: caller)
+            case (let caller?, .refused): context.reply(.refused, to: caller)
             case (let caller?, _):
                 let result =
                     verdict.rejection(policy)
@@ -107,8 +106,7 @@ extension RoomHomes {
 
     private mutating func retract(_ held: HeldChat, _ context: inout RoomContext) {
         retractions.add(held)
-        guard held.isSampledOut, context.speaksShields, let slot = rooms.slot(of: held.chat.room)
-        else { return }
+        guard held.isSampledOut, let slot = rooms.slot(of: held.chat.room) else { return }
         rooms[slot].showDeletion(of: held.chat.id, to: held.viewer, &context)
         scheduleFlush(slot, &context)
     }

@@ -56,7 +56,7 @@ public enum PoolReport: Sendable {
         func text(_ key: String) -> String {
             if case .text(let text)? = value(key) { text } else { "" }
         }
-        // A node of an earlier release names no maker.
+        // A pool that an earlier release created may name no maker.
         let maker = PoolMaker(word: text("maker")) ?? PoolMaker(ofEarlierPool: text("id"), .rain)
         if maker == .viewer { terms.fen = number("amount") }
         (terms.drawSeconds, terms.rounds) = (number("draw"), number("rounds"))
@@ -97,15 +97,14 @@ public enum PoolReport: Sendable {
         switch self {
         case .found(let state, let opensAtMs, _, let round, let run, let rain):
             (latest.state, latest.opensAtMs) = (state ?? told.state, opensAtMs)
-            if context.speaksSealedDraws { latest.round = round }
-            if context.speaksRunningOrder { latest.run = run }
-            if context.speaksRainDisplays, told.pool.family == .rain, let rain {
+            (latest.round, latest.run) = (round, run)
+            if told.pool.family == .rain, let rain {
                 latest.display = .init(
                     title: rain.title ?? told.display?.title ?? "", limit: rain.limit,
                     isFunded: rain.isFunded)
             }
         case .replaced(_, let opensAtMs):
-            (latest.opensAtMs, latest.run.isPaused) = (opensAtMs, context.speaksRunningOrder)
+            (latest.opensAtMs, latest.run.isPaused) = (opensAtMs, true)
         case .failed: if isMissing { latest.state = .closed }
         }
         return latest

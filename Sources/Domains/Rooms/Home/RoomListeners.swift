@@ -166,7 +166,7 @@ struct RoomListeners {
         guard listener.members > 0, !items.isEmpty else { return }
         let batch = RoomBatch(
             room: room, start: StreamPosition(epoch: position.epoch, offset: listener.sentOffset),
-            items: items, interest: context.speaksOrderedHomes ? listener.version : 0)
+            items: items, interest: listener.version)
         context.send(.batch(batch), to: .node(listener.origin.node, key: shard))
     }
 

@@ -5,7 +5,6 @@ import RoomTypes
 public enum MoneyCall: Sendable {
     case wallet
     case catalogue
-    case top(RoomID, count: UInt64)
     case sendGift(
         RoomID, gift: [UInt8], count: UInt64, key: [UInt8], priceFen: UInt64, host: RoomUser?,
         CallDeadline)

@@ -32,7 +32,7 @@ extension RoomHub {
         if case .connections(let count) = result {
             excess = Int(count) - context.settings.connectionsPerUser
         }
-        guard (1...RoomLimits.newcomersPerUser).contains(excess), context.speaksLiveShop,
+        guard (1...RoomLimits.newcomersPerUser).contains(excess),
             let user = self[slot].identity?.user
         else { return endAdmission(id, slot, isAdmitted: excess <= 0, &context) }
         let ref = self[slot].ref

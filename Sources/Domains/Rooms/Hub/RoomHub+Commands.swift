@@ -3,7 +3,6 @@ import EdgeMemory
 import EdgeTypes
 import JSON
 import RoomTypes
-import Strictness
 import ViewerProtocol
 import WordFilter
 
@@ -165,7 +164,6 @@ extension RoomHub {
         guard self[slot].subscriptions.count < limit else {
             throw .overLimit("a connection may be in \(limit) rooms; leave one first")
         }
-        guard context.isEnabled else { throw .unavailable(RoomResult.notEnabledText) }
         if let rejection = context.regions.rejection(of: room.region) {
             throw rejection.code == .tryAgain
                 ? .unavailable(rejection.text) : .badRequest(rejection.text)
@@ -193,8 +191,7 @@ extension RoomHub {
             guard let identity = self[slot].identity else {
                 throw .notAllowed("guests cannot list members; connect with a token")
             }
-            request = Self.listing(
-                .presence, of: room, for: identity.participant(in: room), &context)
+            request = Self.listing(.presence, of: room, for: identity.participant(in: room))
         } else if command.kind == .history {
             request = .history(
                 room, since: command.position, limit: command.limit, isReversed: command.isReversed)
@@ -206,11 +203,9 @@ extension RoomHub {
     }
 
     /// The call for a room's members. Only the room's home knows who its host is.
-    static func listing(
-        _ task: RosterTask, of room: RoomID, for viewer: Participant, _ context: inout RoomContext
-    ) -> RoomCall {
-        !viewer.isModerator && context.applies(.privateRosters)
-            ? .query(room, .roster(viewer.user, task)) : .asViewer(viewer.user, .visit(room, task))
+    static func listing(_ task: RosterTask, of room: RoomID, for viewer: Participant) -> RoomCall {
+        viewer.isModerator
+            ? .asViewer(viewer.user, .visit(room, task)) : .query(room, .roster(viewer.user, task))
     }
 
     private mutating func publish(
@@ -222,11 +217,11 @@ extension RoomHub {
         guard let room = RoomID(channel: command.channel), let place = subscription(room, of: slot)
         else { throw .notAllowed("subscribe to the room before you publish to it") }
         let data = JSONSlice(validating: command.data)
-        guard let text = Self.chatText(data).flatMap({ Self.cleaned($0, &context) }) else {
+        guard let text = Self.chatText(data).flatMap(ChatText.cleaned) else {
             throw .badRequest(Self.textRule)
         }
         guard let extra = Self.extra(data?["extra"]) else { throw .badRequest(Self.extraRule) }
-        let request = context.speaksDeadlines ? MethodArguments.chatKey(data) : 0
+        let request = MethodArguments.chatKey(data)
         let rate = identity.user.key &+ UInt64(place)
         let waitMs = chatRates.take(rate, nowMs: context.nowMs)
         guard waitMs == 0 else { throw .tooFast("too many chat messages; wait \(waitMs) ms") }
@@ -261,19 +256,10 @@ extension RoomHub {
         return json.count <= RoomLimits.extraBytes ? json : nil
     }
 
-    /// Nil if the node is strict and the text is blank.
-    static func cleaned(_ text: [UInt8], _ context: inout RoomContext) -> [UInt8]? {
-        let cleaned = ChatText.cleaned(text)
-        if cleaned != text { context.counters.uncleanMessages += 1 }
-        return context.settings.rules.has(.cleanChat) ? cleaned : text
-    }
-
-    /// Empty during an upgrade, so that messages still get through.
     func details(of slot: Int, extra: [UInt8], _ context: inout RoomContext) throws(ReplyError)
         -> MessageDetails
     {
-        guard context.speaksLiveShop else { return MessageDetails() }
-        return MessageDetails(
+        MessageDetails(
             info: self[slot].identity?.info ?? [],
             extra: try Self.filtered(extra, isJSON: true, &context))
     }

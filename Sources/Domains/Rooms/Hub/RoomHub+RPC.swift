@@ -110,8 +110,7 @@ extension RoomHub {
         func money(_ call: MoneyCall) -> Action { .shell(.money(call)) }
         var range: HistoryRange { HistoryRange(before: given.before, count: UInt32(given.count)) }
         var key: [UInt8] { given.requestID.bytes ?? [] }
-        // During an upgrade, other nodes could not read it.
-        let deadline = context.speaksDeadlines ? given.deadline : CallDeadline()
+        let deadline = given.deadline
         switch method {
         case .rainGrab:
             var request = poolRequest(.grab, .rain, given, slot)
@@ -131,7 +130,7 @@ extension RoomHub {
         case .like: return .like
         case .members:
             let task = RosterTask.members(cursor: given.number, count: UInt32(given.count))
-            return .call(Self.listing(task, of: given.room, for: participant, &context))
+            return .call(Self.listing(task, of: given.room, for: participant))
         case .list:
             return .call(.list(cursor: given.number, count: UInt32(given.count), knownVersion: 0))
         case .messages: return .call(.asViewer(user, .messages(given.room, range)))
@@ -161,9 +160,8 @@ extension RoomHub {
                 .sendGift(
                     given.room, gift: given.bytes, count: given.count, key: key,
                     priceFen: given.number, host: given.givenUser, deadline))
-        case .giftTop where context.speaksLiveShop:
+        case .giftTop:
             return .call(.query(given.room, .top(count: UInt32(given.count))))
-        case .giftTop: return money(.top(given.room, count: given.count))
         case .rainSend:
             return money(
                 .sendRain(
@@ -188,7 +186,7 @@ extension RoomHub {
     private func direct(
         _ given: MethodArguments, from user: RoomUser, _ slot: Int, _ context: inout RoomContext
     ) throws(ReplyError) -> RoomCall {
-        guard let text = Self.cleaned(given.bytes, &context) else {
+        guard let text = ChatText.cleaned(given.bytes) else {
             throw .http(400, Self.textRule)
         }
         return .direct(
@@ -199,9 +197,7 @@ extension RoomHub {
 
     /// Sends a giver's name ahead of the gift.
     private func introduce(_ slot: Int, to room: RoomID, _ context: inout RoomContext) {
-        guard context.speaksLiveShop, let giver = self[slot].identity, !giver.info.isEmpty else {
-            return
-        }
+        guard let giver = self[slot].identity, !giver.info.isEmpty else { return }
         let message = RoomMessage.giver(room, Profile(user: giver.user, info: giver.info))
         context.send(.toHome(room, message, isUrgent: false), to: context.roster(of: room))
     }

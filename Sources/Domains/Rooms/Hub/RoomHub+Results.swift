@@ -10,13 +10,6 @@ extension RoomHub {
     mutating func call(
         _ call: RoomCall, _ purpose: PendingCalls.Purpose, _ context: inout RoomContext
     ) {
-        guard context.isEnabled else { return finish(purpose, .notEnabled, &context) }
-        guard context.speaksLiveShop || !call.needsLiveShop else {
-            return finish(purpose, .notUpgraded, &context)
-        }
-        guard context.speaksShields || !call.needsShields else {
-            return finish(purpose, .lacksShields, &context)
-        }
         if case .edit(_, .open(let host, _, _, _), _) = call, context.isBanned(host) {
             let text = "user \(host) is banned, and cannot host a room"
             return finish(purpose, .failure(.noPermission, text), &context)
@@ -31,7 +24,7 @@ extension RoomHub {
             return findHost(of: room, for: viewer, purpose, &context)
         }
         endGiftRow(&context)
-        if case .viewer = purpose, context.speaksSharedReads, let (room, read) = call.sharedRead {
+        if case .viewer = purpose, let (room, read) = call.sharedRead {
             return share(call, as: .room(room, read), purpose, &context)
         }
         guard calls.hasRoom(for: call.importance) else { return finish(purpose, .busy, &context) }

@@ -20,7 +20,6 @@ struct ChatRecord: Sendable {
     var user: RoomUser
     var text: [UInt8]
     var atMs: UnixMs
-    // The log takes these two only from `ProtocolVersion.liveShop` on.
     var details = MessageDetails()
     var role: RoomRole?
     /// A hash of the sender's `key`, or 0. The log does not keep it.

@@ -38,7 +38,7 @@ struct Decision {
         case .attach(let caller, let told): reply(attach(told, room, step), caller, room, step)
         case .edit(let caller, let edit, let participant):
             let refusal = participant.flatMap { Self.refusal(of: edit, by: $0, room, step.timeMs) }
-            let isByOperator = participant == nil && step.spoken >= ProtocolVersion.liveShop
+            let isByOperator = participant == nil
             reply(
                 refusal ?? self.edit(edit, isByOperator: isByOperator, room, step), caller, room,
                 step)
@@ -114,11 +114,7 @@ struct Decision {
     ) -> RoomResult {
         guard !room.pools.contains(where: { $0.pool == told.pool }) else { return .ok }
         guard !step.isDiskFull else { return Self.diskFull }
-        var told = told
-        if step.spoken < ProtocolVersion.shields { told.terms = .init() }
-        let limit =
-            step.spoken >= ProtocolVersion.liveShop
-            ? RoomLimits.poolsPerRoom : RoomLimits.earlierPoolsPerRoom
+        let limit = RoomLimits.poolsPerRoom
         let packets = room.pools.filter(\.isViewers)
         let isFull = room.pools.count >= limit
         if isFull || (told.isViewers && packets.count >= RoomLimits.packetsPerRoom) {
@@ -136,7 +132,7 @@ struct Decision {
 
     /// Keeps a pool that is about to leave the room within reach of "pause all" and "resume all".
     private mutating func remember(_ told: PoolAnnouncement, isClosed: Bool, _ step: ShardStep) {
-        guard !told.isViewers, step.spoken >= ProtocolVersion.departedPools else { return }
+        guard !told.isViewers else { return }
         let departed = DepartedPool(pool: told.pool, atMs: step.timeMs, isClosed: isClosed)
         changes.append((.departed(departed), []))
     }
@@ -205,9 +201,6 @@ struct Decision {
     private mutating func edit(
         _ edit: RoomEdit, isByOperator: Bool, _ room: RoomState, _ step: ShardStep
     ) -> RoomResult {
-        guard !edit.needsLiveShop || step.spoken >= ProtocolVersion.liveShop else {
-            return .notUpgraded
-        }
         let nowMs = step.timeMs
         switch edit {
         case .ban where room.hasDraw && !step.maySend, .unban where room.hasDraw && !step.maySend:
@@ -271,7 +264,6 @@ struct Decision {
         case .retract(let seen, let unseen, let isOneEvent):
             delete(seen: seen, unseen: unseen, isOneEvent: isOneEvent, room)
         case .shield(let isOn):
-            guard step.spoken >= ProtocolVersion.shields else { return .lacksShields }
             if isOn != room.isShielded { changes = [(.shielded(isOn: isOn), [])] }
         }
         return .ok

@@ -56,9 +56,6 @@ public enum GiftCommand: UInt8, CaseIterable, Sendable {
                         + "viewer is banned.")
             }
         if self == .survey || self == .erase { return spec }
-        spec.protocolVersion =
-            self == .top || self == .host ? ProtocolVersion.wallets : ProtocolVersion.departedPools
-        if self == .pause { spec.protocolVersion = ProtocolVersion.showPauses }
         spec.isInternal = self != .top
         spec.locate = { given, shards in RoomID(given.name("room").bytes)?.shard(of: shards) ?? 0 }
         if self == .shows {

@@ -9,7 +9,7 @@ public struct Profile: Hashable, Sendable {
     public var info: [UInt8]
 }
 
-/// The part of a room's state that needs `ProtocolVersion.liveShop`.
+/// A room's pin, arrivals, top givers and operators' limits. A snapshot leaves out an empty one.
 struct RoomDisplay: Equatable, Sendable {
     /// The pinned chat message and its id; both are empty if there is none.
     var pin: [UInt8] = []

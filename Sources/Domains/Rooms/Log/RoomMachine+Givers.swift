@@ -10,8 +10,7 @@ import RoomTypes
 /// out of the books. Only those of the leaderboard's top become records.
 extension RoomMachine {
     mutating func nameTopGivers(of room: RoomID, _ step: inout ShardStep) {
-        guard step.spoken >= ProtocolVersion.liveShop, !step.isDiskFull,
-            let slot = rooms.find(room), let board = gifts.rooms.find(room)
+        guard !step.isDiskFull, let slot = rooms.find(room), let board = gifts.rooms.find(room)
         else { return }
         let top = gifts.rooms[board].board.top.map(\.name)
         let (position, ranked) = (rooms[slot].position, Set(top))

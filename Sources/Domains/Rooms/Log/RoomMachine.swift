@@ -14,7 +14,6 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     private var requests = RecentRequests()
     private var list = LiveList()
     var gifts = GiftBook()
-    private var formats = RoomFormats()
     // Only on the primary.
     var profiles = GiverProfiles()
     /// When each room counts as idle, by the monotonic clock.
@@ -38,7 +37,6 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
                     min(idleness.nextDeadlineMs, profiles.shrinkMs), chatRetryMs,
                     min(scan.dueMs, gifts.trimming.nextDeadlineMs)) : 0)
         status.bytes = rooms.bytes + list.rows.bytes + gifts.rooms.bytes
-        if let version = formats.snapshotVersion { status.snapshotVersion = version }
         return status
     }
 
@@ -142,9 +140,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
             if !event.isEmpty { offset += 1 }
             var record = RoomRecord(
                 room: name, epoch: position.epoch, offset: offset, event: event, change: change)
-            if change.isSanction, step.spoken >= ProtocolVersion.clocks {
-                record.sinceMs = max(1, step.timeMs)
-            }
+            if change.isSanction { record.sinceMs = max(1, step.timeMs) }
             commit(RoomRecordType.changed.rawValue, &step, write: record.write)
             if case .deleted(let id) = change {
                 unwrittenChat.removeAll { $0.id == id && $0.room == name }
@@ -154,16 +150,12 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 
     /// Each message stays a record of its own, because its place is the id of its `chat.sent` event.
     private mutating func write(_ batch: [ChatRecord], _ step: inout ShardStep) {
-        guard step.isDiskFull || !unwrittenChat.isEmpty || step.spoken < ProtocolVersion.liveShop
-        else {
+        guard step.isDiskFull || !unwrittenChat.isEmpty else {
             for chat in batch { commit(RoomRecordType.chat.rawValue, &step, write: chat.write) }
             return
         }
         var lost = 0
-        for var chat in batch {
-            if step.spoken < ProtocolVersion.liveShop {
-                (chat.details, chat.role) = (MessageDetails(), nil)
-            }
+        for chat in batch {
             if step.isDiskFull {
                 guard unwrittenBytes < RoomLimits.unwrittenChatBytes else {
                     lost += 1
@@ -222,7 +214,6 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         guard let room = gifts.nextToTrim(monotonicMs: step.monotonicMs), !isLive(room) else {
             return
         }
-        guard step.spoken >= ProtocolVersion.lifecycle else { return gifts.settle(room, step) }
         commit(RoomRecordType.leaderboardTrimmed.rawValue, &step) { $0.put(room) }
     }
 
@@ -252,9 +243,9 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     }
 
     private mutating func forgetRequests(_ step: inout ShardStep) {
-        guard requests.hasOld(step), step.mayForget(retentionMs: RecentRequests.keptMs),
-            step.spoken >= ProtocolVersion.clocks
-        else { return }
+        guard requests.hasOld(step), step.mayForget(retentionMs: RecentRequests.keptMs) else {
+            return
+        }
         commit(RoomRecordType.requestsForgotten.rawValue, &step) { _ in }
     }
 
@@ -326,7 +317,6 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         case .userErased:
             guard let erasure = Erasure(record) else { return false }
             apply(erasure)
-            countFormats()
             step.signal(RoomSignal.erased(Pseudonyms(erasure)))
         case .renewed:
             let salt = reader.bits()
@@ -368,9 +358,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         let slot = known ?? rooms.put(RoomState(record.room, epoch: record.epoch))
         let version = rooms[slot].version
         let (timeMs, sequence) = (step.timeMs, Int64(step.sequence))
-        formats.add(-1, like: rooms[slot])
         rooms.update(slot) { $0.apply(record, timeMs: timeMs, sequence: sequence) }
-        formats.add(1, like: rooms[slot])
         gifts.apply(record, isRemoved: false, timeMs: timeMs)
         step.signal(RoomSignal.changed(record, after: version, timeMs: timeMs, sequence: sequence))
         switch record.change {
@@ -400,7 +388,6 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         case .giftsShown where !rooms[slot].isLive: gifts.settle(record.room, step)
         case .idled:
             guard !rooms[slot].isKept else { return true }
-            formats.add(-1, like: rooms[slot])
             rooms.remove(slot)
             gifts.apply(record, isRemoved: true, timeMs: timeMs)
             return true
@@ -418,57 +405,21 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 
     // MARK: Snapshots
 
-    private mutating func countFormats() {
-        formats = RoomFormats()
-        for slot in rooms.slots { formats.add(1, like: rooms[slot]) }
-    }
-
     public func beginSnapshot() -> (any SnapshotSection)? {
         if rooms.count + list.rows.count + gifts.rooms.count == 0, requests.isEmpty { return nil }
         let sections = [
             rooms.beginCountedSnapshot(), list.rows.beginCountedSnapshot(),
             requests.beginSnapshot(),
         ]
-        // Nodes before `ProtocolVersion.wallets` can read a snapshot without gifts.
+        // A snapshot may end before the gifts.
         return JoinedSections(
             sections + (gifts.rooms.count > 0 ? [gifts.rooms.beginCountedSnapshot()] : []))
     }
 
     public mutating func load(_ reader: inout FieldReader) -> Bool {
-        defer { countFormats() }
-        return rooms.load(&reader, row: RoomState.init(reading:)) && list.load(&reader)
+        rooms.load(&reader, row: RoomState.init(reading:)) && list.load(&reader)
             && requests.load(&reader)
             && (!reader.hasMore || gifts.rooms.load(&reader, row: RoomGifts.init(reading:)))
-    }
-}
-
-/// Counts the rooms that only a later version of snapshots can hold.
-private struct RoomFormats {
-    private var liveShop = 0
-    private var shields = 0
-    private var rounds = 0
-    private var runs = 0
-    private var departures = 0
-    private var pauses = 0
-    private var displays = 0
-
-    var snapshotVersion: UInt32? {
-        if pauses > 0 { return SnapshotVersion.showPauses }
-        if departures > 0 { return SnapshotVersion.departedPools }
-        if displays > 0 { return SnapshotVersion.rainDisplays }
-        if runs > 0 { return SnapshotVersion.runningOrder }
-        if rounds > 0 { return SnapshotVersion.sealedDraws }
-        return shields > 0 ? SnapshotVersion.shields : liveShop > 0 ? SnapshotVersion.liveShop : nil
-    }
-
-    mutating func add(_ count: Int, like room: RoomState) {
-        if !room.departed.isEmpty { departures += count }
-        if room.pause != nil { pauses += count }
-        if room.needsLiveShop { liveShop += count }
-        if room.needsShields { shields += count }
-        if room.pools.contains(where: { $0.round != nil }) { rounds += count }
-        if room.pools.contains(where: { !$0.run.isEmpty }) { runs += count }
-        if room.pools.contains(where: { $0.display != nil }) { displays += count }
     }
 }
 

@@ -16,9 +16,9 @@ enum RoomRecordType: UInt8 {
     case unlisted
     /// From the givers' shards: `GiftNote`s. It is `GiftNote.recordType`.
     case gifts
-    /// Empty: the request ids that are past their time are forgotten. It needs `ProtocolVersion.clocks`.
+    /// Empty: the request ids that are past their time are forgotten.
     case requestsForgotten
-    /// A room whose leaderboard keeps only its top. It needs `ProtocolVersion.lifecycle`.
+    /// A room whose leaderboard keeps only its top.
     case leaderboardTrimmed = 20
     /// An `Erasure`.
     case userErased
@@ -153,13 +153,12 @@ struct RoomRecord: Sendable {
         case idled
         /// The event counts all gifts that were waiting.
         case giftsShown
-        // These, and `isByOperator`, need `ProtocolVersion.liveShop`. See `RoomDisplay`.
+        // For these, see `RoomDisplay`.
         case pinned(id: String, message: [UInt8])
         case adjusted(entries: Int64, leastSlowMs: Int64)
         case named(Profile, replacing: RoomUser?)
         /// A time that has passed lifts the lock.
         case locked(untilMs: UnixMs)
-        /// It needs `ProtocolVersion.shields`.
         case shielded(isOn: Bool)
         /// It comes just before the record that takes the pool out.
         case departed(DepartedPool)
@@ -181,8 +180,8 @@ struct RoomRecord: Sendable {
     /// What subscribers get in the event lane, or empty.
     var event: [UInt8]
     var change: Change
-    /// For a mute or a ban: the time from which its length counts. It is 0, and is not written, before
-    /// `ProtocolVersion.clocks`.
+    /// For a mute or a ban: the time from which its length counts. It is 0 in records from before
+    /// protocol 17.
     var sinceMs: UnixMs = 0
 
     func write(to fields: inout FieldWriter) {

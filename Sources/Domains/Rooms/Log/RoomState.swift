@@ -48,15 +48,6 @@ struct RoomState: NamedRow {
         max(mutes.lastEndMs ?? 0, bans.lastEndMs ?? 0, display.lock?.upperBound ?? 0)
     }
 
-    /// True if only `SnapshotVersion.liveShop` can hold the room.
-    var needsLiveShop: Bool {
-        !display.isEmpty || pools.count > RoomLimits.earlierPoolsPerRoom || mutes.hasOperators
-            || bans.hasOperators
-    }
-
-    /// The same for `SnapshotVersion.shields`. O(pools).
-    var needsShields: Bool { isShielded || pools.contains { !$0.terms.isEmpty } }
-
     /// True while a pool with a draw is attached.
     var hasDraw: Bool { pools.contains { $0.terms.rounds > 0 && $0.state != .closed } }
 

@@ -20,8 +20,6 @@ public struct Sanctions: Hashable, Sendable {
     private(set) var encodedBytes = 8
     /// A checksum of the users and their ends.
     private(set) var digest: UInt64 = 0
-    /// True if an entry is an operator's.
-    private(set) var hasOperators = false
 
     init() {}
 
@@ -93,9 +91,7 @@ public struct Sanctions: Hashable, Sendable {
 
     private mutating func recount() {
         encodedBytes = entries.reduce(8) { $0 + $1.user.encodedBytes + ($1.sinceMs == 0 ? 8 : 16) }
-        let operators = entries.count(where: \.isByOperator)
-        encodedBytes += 2 * operators
-        hasOperators = operators > 0
+        encodedBytes += 2 * entries.count(where: \.isByOperator)
         digest = entries.reduce(0) {
             $0 ^ Hash64.keyed(UInt64(bitPattern: $1.untilMs), salt: $1.user.key)
         }

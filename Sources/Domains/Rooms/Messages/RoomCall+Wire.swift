@@ -3,10 +3,7 @@ import EdgeTypes
 import RoomTypes
 import ViewerProtocol
 
-// The form of calls and results on the bus (cluster protocol 15). Tags are never reused.
-// Those from 32 on need `ProtocolVersion.liveShop`, and those from 64 on `ProtocolVersion.shields`.
-// Those from 96 on need `ProtocolVersion.sharedReads`, from 100 on `roomBeat`, and from 112 on
-// `deadlines`.
+// The form of calls and results on the bus. Tags are never reused.
 
 extension RoomCall: WireValue {
     init(from reader: inout WireReader) throws {

@@ -9,7 +9,6 @@ public import ViewerProtocol
 public enum RoomCall: Hashable, Sendable {
     case publish(RoomID, request: UInt64, data: [UInt8])
     case attach(RoomID, PoolName)
-    /// Its `request` needs `ProtocolVersion.deadlines`.
     case chat(
         RoomID, ViewerRef, Participant, text: [UInt8], details: MessageDetails, request: UInt64 = 0)
     case info(RoomID)
@@ -35,25 +34,6 @@ public enum RoomCall: Hashable, Sendable {
     case userInfo(RoomUser)
     case disconnect(RoomUser)
     case query(RoomID, RoomQuery)
-
-    /// True if a node before `ProtocolVersion.liveShop` could not run the call.
-    var needsLiveShop: Bool {
-        switch self {
-        case .query: true
-        case .edit(_, .open, _?), .edit(_, .close, _?): true
-        case .edit(_, let edit, _): edit.needsLiveShop
-        default: false
-        }
-    }
-
-    /// The same for `ProtocolVersion.shields`.
-    var needsShields: Bool {
-        switch self {
-        case .query(_, .roster), .query(_, .shield), .edit(_, .retract, _), .edit(_, .shield, _):
-            true
-        default: false
-        }
-    }
 
     /// The room whose latest counts the caller's node must report before this call.
     var countedRoom: RoomID? {
@@ -135,11 +115,9 @@ public enum RoomQuery: Hashable, Sendable {
     /// More than 0 connections if the room keeps the sender's direct messages from the recipient.
     case shield(sender: RoomUser, recipient: RoomUser)
     case summary
-    /// A gift's look at the host, and at its viewer's ban. It always travels as a shared read, and needs
-    /// `ProtocolVersion.roomBeat`.
+    /// A gift's look at the host, and at its viewer's ban. It always travels as a shared read.
     case host(viewer: RoomUser?)
-    /// One read for a hub's viewers, each named by its `RoomUser.key`. It needs
-    /// `ProtocolVersion.sharedReads`.
+    /// One read for a hub's viewers, each named by its `RoomUser.key`.
     indirect case shared(RoomRead, users: [UInt64])
 }
 
@@ -171,13 +149,6 @@ public enum RoomEdit: Hashable, Sendable {
     case retract(seen: [String], unseen: [String], isOneEvent: Bool)
     /// While it is on, muted and banned users cannot send direct messages to the room's viewers.
     case shield(isOn: Bool)
-
-    var needsLiveShop: Bool {
-        switch self {
-        case .detach, .pin, .unpin, .set(_, _, _?), .close(_?): true
-        default: false
-        }
-    }
 }
 
 /// The newest `count` messages whose ids are below `before`.
@@ -271,15 +242,6 @@ public enum RoomResult: Hashable, Sendable {
 
     static let noLeader = RoomResult.failure(
         .tryAgain, "the node that serves this room or user cannot be reached; try again")
-    static let notEnabledText =
-        "rooms need cluster protocol \(ProtocolVersion.rooms) on every node; finish the upgrade"
-    static let notEnabled = RoomResult.failure(.tryAgain, notEnabledText)
-    static let notUpgraded = RoomResult.failure(
-        .tryAgain,
-        "this needs cluster protocol \(ProtocolVersion.liveShop) on every node; finish the upgrade")
-    static let lacksShields = RoomResult.failure(
-        .tryAgain,
-        "this needs cluster protocol \(ProtocolVersion.shields) on every node; finish the upgrade")
     static let privateRoster = RoomResult.failure(
         .noPermission, "only moderators and the host may list a room's members")
     static let unexpectedText = "another node replied with the result of a different command"

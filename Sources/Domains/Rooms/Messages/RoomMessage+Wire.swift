@@ -2,7 +2,7 @@ public import EdgeMemory
 import EdgeTypes
 import RoomTypes
 
-/// The form of room messages on the bus (cluster protocol 15). Tags are never reused.
+/// The form of room messages on the bus. Tags are never reused.
 extension RoomMessage {
     /// Never traps, whatever the bytes contain.
     public init(decoding bytes: UnsafeRawBufferPointer) throws(MalformedRoomMessage) {
@@ -21,8 +21,6 @@ extension RoomMessage: WireValue {
     init(from reader: inout WireReader) throws {
         switch try UInt8(from: &reader) {
         case 1: self = try .interest(reader.get())
-        case 2: self = try .status(reader.get())
-        case 3: self = try .batch(reader.get())
         case 4: self = try .call(reader.get(), reader.get())
         case 5: self = try .visit(reader.get(), reader.get())
         case 6: self = try .result(callID: reader.get(), reader.get())
@@ -60,11 +58,8 @@ extension RoomMessage: WireValue {
     func write(to sink: inout ByteSink) {
         switch self {
         case .interest(let interest): sink.put(tag: 1, interest)
-        case .status(let status):
-            guard let pace = status.pace else { return sink.put(tag: 2, status) }
-            sink.put(tag: 100, pace, status)
-        case .batch(let batch) where batch.interest > 0: sink.put(tag: 96, batch, batch.interest)
-        case .batch(let batch): sink.put(tag: 3, batch)
+        case .status(let status): sink.put(tag: 100, status.pace, status)
+        case .batch(let batch): sink.put(tag: 96, batch, batch.interest)
         case .call(let caller, let call): sink.put(tag: 4, caller, call)
         case .visit(let caller, let visit): sink.put(tag: 5, caller, visit)
         case .result(let callID, let result): sink.put(tag: 6, callID, result)

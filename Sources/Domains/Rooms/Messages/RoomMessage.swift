@@ -37,8 +37,6 @@ public enum RoomMessage: Hashable, Sendable {
     /// From a hub to a directory: a connection has missed messages of the user's inbox.
     case inboxGap(RoomUser)
 
-    // MARK: Between nodes that speak `ProtocolVersion.liveShop`
-
     /// From the home to a node's roster: all mutes, when the node has others and subscribers wait.
     case mutes(RoomID, Sanctions)
     /// From a roster to the home: a user to announce.
@@ -50,12 +48,8 @@ public enum RoomMessage: Hashable, Sendable {
     /// To a hub, from its node's table of users or from another hub.
     case toViewer(ViewerRef, UserAction)
 
-    // MARK: Between nodes that speak `ProtocolVersion.shields`
-
     /// From a shielded room's home to a directory: see `BarredSenders`.
     case barred(RoomID, [RoomUser])
-
-    // MARK: Between nodes that speak `ProtocolVersion.roomBeat`
 
     /// In place of `bans` and `mutes`, if the node is only a little behind.
     indirect case banChanges(RoomID, SanctionChanges)
@@ -112,7 +106,7 @@ public struct Interest: Hashable, Sendable {
     public var knownLikes: UInt64
     public var bansVersion: Int64
     /// `Sanctions.digest` of the roster's mutes. It asks for a `RoomView`, and is sent only while
-    /// subscribers wait. It needs `ProtocolVersion.liveShop`.
+    /// subscribers wait.
     public var mutesDigest: UInt64?
 }
 
@@ -128,7 +122,7 @@ public struct RoomStatus: Hashable, Sendable {
     public var pools: [PoolAnnouncement]
     public var bansVersion: Int64
     public var view: RoomView?
-    var pace: NodePace?
+    var pace = NodePace()
 }
 
 /// A run of a room's messages in their one order.
@@ -137,7 +131,7 @@ public struct RoomBatch: Hashable, Sendable {
     /// The position before the first item. Each event advances it by one.
     public var start: StreamPosition
     public var items: [LaneItem]
-    /// The `Interest.version` that the home last had from the batch's relay; 0 if it does not say.
+    /// The `Interest.version` that the home last had from the batch's relay; 0 within a node.
     var interest: UInt64 = 0
 
     var end: StreamPosition {
@@ -154,7 +148,6 @@ public struct LaneItem: Hashable, Sendable {
         /// A chat message that was sampled out. Only its sender gets it.
         case senderOnly
         /// The chat of hosts and moderators, and the room's state. A slow subscriber gets it too.
-        /// It needs `ProtocolVersion.liveShop`.
         case priority
     }
 
@@ -176,7 +169,7 @@ public struct PoolAnnouncement: Hashable, Sendable {
         case open, soldout, closed
     }
 
-    /// What never changes about a pool. It is empty before `ProtocolVersion.shields`.
+    /// What never changes about a pool.
     public struct Terms: Hashable, Sendable {
         /// The amount of a viewer's red packet; 0 for any other pool. Viewers are not told.
         var fen: Fen = 0
@@ -189,7 +182,7 @@ public struct PoolAnnouncement: Hashable, Sendable {
         var isEmpty: Bool { self == Terms() }
     }
 
-    /// The current round of a draw. It needs `ProtocolVersion.sealedDraws`.
+    /// The current round of a draw.
     public struct Round: Hashable, Sendable {
         /// Counts from 1.
         var number: Int64
@@ -198,7 +191,7 @@ public struct PoolAnnouncement: Hashable, Sendable {
         var isPaused: Bool
     }
 
-    /// How the pool has run so far. It is empty before `ProtocolVersion.runningOrder`.
+    /// How the pool has run so far.
     public struct Run: Hashable, Sendable {
         /// 0 before the opening.
         var openedMs: UnixMs = 0
@@ -211,7 +204,7 @@ public struct PoolAnnouncement: Hashable, Sendable {
         var isEmpty: Bool { self == Run() }
     }
 
-    /// What a viewer's page says about a rain. It needs `ProtocolVersion.rainDisplays`.
+    /// What a viewer's page says about a rain.
     public struct Display: Hashable, Sendable {
         /// Empty if the rain has none.
         var title = ""

@@ -56,8 +56,8 @@ public enum ViewerMethod: Int, CaseIterable, Sendable {
                 access: .subscriber(verb: "like"), cost: .shared, help: "Adds to a room's likes.")
         case .members:
             MethodSpec(
-                "room.members", page + [room], isReadOnly: true, cost: .shared,
-                help: "Lists a page of a room's users. With `--strict`, only for moderators.",
+                "room.members", page + [room], access: .moderator, isReadOnly: true, cost: .shared,
+                help: "Lists a page of a room's users.",
                 replyHelp: #"`{"users":[…],"cursor":"…"}`. "#
                     + "The cursor `0` starts and ends the listing.")
         case .list:

@@ -38,15 +38,9 @@ struct Retractions {
     private static func delete(
         seen: [String], unseen: [String], in room: RoomID, _ context: inout RoomContext
     ) {
-        let isOneEvent = seen.count > 1 && context.applies(.mergedDeletions)
-        let edits: [RoomEdit] =
-            context.speaksShields
-            ? [.retract(seen: seen, unseen: unseen, isOneEvent: isOneEvent)]
-            : (seen + unseen).map { .delete(id: $0) }
+        let edit = RoomEdit.retract(seen: seen, unseen: unseen, isOneEvent: seen.count > 1)
         // No hub waits for the result of these calls.
         let caller = Caller(node: context.place.node, core: context.place.core, id: 0)
-        for edit in edits {
-            context.send(.call(caller, .edit(room, edit, by: nil)), to: context.home(of: room))
-        }
+        context.send(.call(caller, .edit(room, edit, by: nil)), to: context.home(of: room))
     }
 }

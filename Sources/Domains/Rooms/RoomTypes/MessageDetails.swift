@@ -1,7 +1,7 @@
 import EdgeMachine
 import EdgeTypes
 
-/// What a chat or direct message carries beside its text. It needs `ProtocolVersion.liveShop`.
+/// What a chat or direct message carries beside its text.
 public struct MessageDetails: Hashable, Sendable {
     /// The `info` claim of the sender's token as compact JSON, or empty.
     public var info: [UInt8]

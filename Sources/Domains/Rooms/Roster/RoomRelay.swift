@@ -137,7 +137,7 @@ struct RoomRelay {
             session: session, members: roster.memberCount, users: roster.userCount, likes: likes,
             confirmedLikes: confirmedLikes, wanted: wantedPositions, knownLikes: knownLikes,
             bansVersion: bansVersion,
-            mutesDigest: context.speaksLiveShop && !waiting.isEmpty ? mutes.digest : nil)
+            mutesDigest: waiting.isEmpty ? nil : mutes.digest)
         context.send(.interest(interest), to: context.home(of: id))
     }
 
@@ -159,7 +159,7 @@ struct RoomRelay {
 
     mutating func take(_ batch: RoomBatch, _ context: inout RoomContext) {
         // Chat has no offsets, and that of a former home can arrive after the new home's.
-        let isOvertaken = batch.interest > 0 && batch.interest < batchInterest
+        let isOvertaken = batch.interest < batchInterest
         guard batch.start == position, !isOvertaken else { return needsStatus = true }
         // A higher version is from before this node's start.
         if batch.interest <= sent.version { batchInterest = max(batchInterest, batch.interest) }
@@ -203,7 +203,7 @@ struct RoomRelay {
         if status.version == sent.version { confirmedLikes = sent.likes }
         knownLikes = status.likes
         let hadBeat = pace.beat.ms > 0
-        pace = status.pace ?? NodePace()
+        pace = status.pace
         // Last, so that it also reaches a hub whose first subscriber this status admits.
         defer { if hadBeat || pace.beat.ms > 0 { tellHubs(.beat(id, pace.beat), &context) } }
         rush.take(status.pools, nowMs: context.nowMs)

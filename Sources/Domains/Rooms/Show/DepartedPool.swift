@@ -2,8 +2,6 @@ import EdgeMachine
 public import EdgeTypes
 
 /// A pool that has left a room, but still matters to the pausing and resuming of its show.
-///
-/// It needs `ProtocolVersion.departedPools`.
 public struct DepartedPool: Hashable, Sendable {
     /// A stream may drop and begin again within one evening.
     static let eveningMs: Int64 = 6 * 3_600_000

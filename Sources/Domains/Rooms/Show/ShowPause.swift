@@ -2,8 +2,6 @@ import EdgeMachine
 public import EdgeTypes
 
 /// The pause of a room's show. It ends once, or with the broadcast.
-///
-/// It needs `ProtocolVersion.showPauses`.
 public struct ShowPause: Hashable, Sendable {
     /// A pool that this pause has stopped.
     public struct Stop: Hashable, Sendable {

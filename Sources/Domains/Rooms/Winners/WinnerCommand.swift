@@ -43,7 +43,6 @@ public enum WinnerCommand: UInt8, CaseIterable, Sendable {
                     role: .app, reply: .custom, route: .custom, effect: .keyed, help: "",
                     replyHelp: "")
             }
-        spec.protocolVersion = ProtocolVersion.liveShop
         if self == .top { spec.inListener = .rainTop } else { spec.isInternal = true }
         return spec
     }

@@ -11,7 +11,6 @@ import NIOCore
 import Pools
 import RoomTypes
 import Rooms
-import Strictness
 import Synchronization
 import ViewerProtocol
 import Wallets
@@ -55,8 +54,6 @@ package final class RoomLoop {
     private var gathering: [ViewerConnection] = []
     private var waiters: [UInt64: Waiter] = [:]
     private var nextToken: UInt64 = 0
-    private var warnsOfUncleanText: Bool
-    private var warnedRules: Set<RoomRule> = []
     private var poolQueries: [UInt32: PoolName] = [:]
     private var nextQuery: UInt32 = 0
     private lazy var titles = AnnouncedTitles(loop)
@@ -75,7 +72,6 @@ package final class RoomLoop {
         place.nodeName = settings.profile.name
         place.version = settings.profile.version
         core = RoomCore(place: place, settings: settings.rooms)
-        warnsOfUncleanText = !settings.rules.has(.cleanChat)
         core.isBanned = { [unowned loop] in loop.host.isBanned($0.bytes) }
     }
 
@@ -110,7 +106,6 @@ package final class RoomLoop {
     }
 
     func receive(_ message: UnsafeRawBufferPointer, from viewer: ViewerConnection) {
-        core.isEnabled = loop.speaksRooms
         core.regions = loop.knownRegions
         core.receive(message, slot: viewer.slot, now: now) {
             viewer.shedIfBehind($0).map(TurnQueue.overloadText)
@@ -156,7 +151,6 @@ package final class RoomLoop {
     func submit(_ call: RoomCall, for waiter: Waiter) {
         nextToken += 1
         waiters[nextToken] = waiter
-        core.isEnabled = loop.speaksRooms
         core.regions = loop.knownRegions
         let isForPhone = if case .connection(_, true, _) = waiter { true } else { false }
         core.submit(call, token: nextToken, isForPhone: isForPhone, now: now)
@@ -221,17 +215,11 @@ package final class RoomLoop {
     func run() {
         needsRun = false
         let now = now
-        core.isEnabled = loop.speaksRooms
         core.regions = loop.knownRegions
         core.run(now: now, givesWay: loop.turns.hasCriticalWork) { [loop] in
             loop.leader(of: $0, now: now)
         }
         execute()
-        if warnsOfUncleanText, core.counters.uncleanMessages > 0 {
-            warnsOfUncleanText = false
-            loop.shared.settings.log?.warning(
-                "a message was blank or had control characters; set --strict-rooms to stop these")
-        }
         setTimer(nowMs: Int64(now.monotonicNs / 1_000_000))
     }
 
@@ -247,9 +235,6 @@ package final class RoomLoop {
         }
         for (id, query, importance) in effects.storeQueries { read(query, id: id, importance) }
         for (id, body, isPatient) in effects.reviews { review(body, id: id, isPatient: isPatient) }
-        for rule in effects.skippedRules where warnedRules.insert(rule).inserted {
-            loop.shared.settings.log?.warning("\(rule.warning)")
-        }
         for (token, result) in effects.results { finish(token, result) }
         loop.closeRun()
         if !effects.finishedCalls.isEmpty { recordFinishedCalls() }
