@@ -46,7 +46,7 @@ enum AdminBalance {
             goal: goal, count: Int(try body.integer("count", in: 0...5_000_000) ?? 0),
             olderThanMs: try body.integer("olderThanMs", in: 0...(1 << 40)) ?? 0,
             force: try body.flag("force"))
-        if try body.flag("ignoresHints") { order.ignoresHints = true }
+        order.ignoresHints = try body.flag("ignoresHints")
         return order
     }
 }

@@ -53,7 +53,7 @@ enum AdminClock {
             }
         // The loops set their shards back within a moment, and the reply should show that.
         var report = try await runner.clockReport()
-        for _ in 0..<100 where report.shards.aheadCount > 0 && report.canSetShardsBack {
+        for _ in 0..<100 where report.shards.aheadCount > 0 {
             try await Task.sleep(for: .milliseconds(20))
             report = try await runner.clockReport()
         }
@@ -77,6 +77,6 @@ enum AdminClock {
             offsetMs: status.offsetMs, source: status.source.rawValue,
             confirmed: status.isConfirmed, problem: status.problem?.rawValue, witnesses: witnesses,
             pendingStep: step, logAheadMs: status.logAheadMs, shardsAhead: report.shards.aheadCount,
-            shardsAheadMs: report.shards.aheadMs, canSetShardsBack: report.canSetShardsBack)
+            shardsAheadMs: report.shards.aheadMs)
     }
 }

@@ -57,9 +57,7 @@ enum AdminDumps {
 
     /// What is committed now includes all that the removed nodes held.
     private static func requireStored(shards: Int, _ runner: NodeRunner) async throws {
-        guard let prover = runner.prover,
-            runner.cluster?.view.spoken ?? 0 >= ProtocolVersion.provedStore
-        else { return }
+        guard let prover = runner.prover else { return }
         let keep = "keep the removed nodes' disks, and try again"
         let replies = try await AdminPeers(runner).call(.committed, orElse: keep) { _ in
             [String: String]()

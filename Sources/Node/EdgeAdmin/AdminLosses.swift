@@ -38,7 +38,6 @@ enum AdminLosses {
                 possibleLosses: file.reports.map(reply), debitsWaiting: suspended.map { Int($0) })
         }
         routes.serve(AdminAPI.dismissLosses) { request, _ in
-            // In the query, because earlier releases ignore any body.
             let shown = request.uri.queryParameters["report"].map(String.init)
             guard let reports = runner.losses.update({ $0.dismiss(shown: shown) }) else {
                 throw AdminProblem(

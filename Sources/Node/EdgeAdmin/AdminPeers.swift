@@ -113,9 +113,7 @@ struct AdminPeers {
                 ("Connection", "close"),
             ])
         guard reply.isSuccess else {
-            throw Failure(
-                description: reply.status == 404
-                    ? "it needs an upgrade" : "\(address) replied \(reply.status)")
+            throw Failure(description: "\(address) replied \(reply.status)")
         }
         let json = try JSONSerialization.jsonObject(with: Data(reply.body))
         guard let read = RecordReader.read(Reply.self, from: json) else {

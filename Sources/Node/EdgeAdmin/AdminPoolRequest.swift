@@ -58,7 +58,7 @@ struct AdminPoolRequest {
     var actor: Text64 { header("X-Actor").flatMap { Text64($0.utf8) } ?? "admin" }
 
     /// For a dry run of `pool apply`: what the file's earlier new pools take from this pool's wallet,
-    /// and how many of them join its room. They are in the query, which an older node ignores.
+    /// and how many of them join its room. They are in the query.
     func earlierInFile() throws -> (fen: Fen, pools: Int64)? {
         guard let fen = request?.query("earlierFen") else { return nil }
         let query = AdminBody(texts: [

@@ -174,13 +174,9 @@ struct AdminPools: Sendable {
     }
 
     private func run(checking request: EdgeTypes.Request, _ payload: Payload) async -> CoreAnswer {
-        let (answer, warning): (CoreAnswer, String?) = await runner.loops[0].coordinate {
-            coordinator, done in
-            coordinator.run(checking: request, payload) { done(($0, $1)) }
+        await runner.loops[0].coordinate { coordinator, done in
+            coordinator.run(checking: request, payload, then: done)
         }
-        guard let warning, case .outcome(let outcome) = answer else { return answer }
-        return .body(
-            .map([.init("outcome", .text(outcome.text)), .init("warning", .text(warning))]))
     }
 
     /// Gives the log the amount, and the wallet or the buyer.

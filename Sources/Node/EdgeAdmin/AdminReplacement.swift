@@ -38,7 +38,7 @@ struct AdminReplacement: Sendable {
         let title = try PoolDisplay.newTitle(in: input.fields, runner)
         let old = try await AdminPools.facts(family, given.pool, runner)
         let rejection = Rejection()
-        let listener = await listener(isForStaff: input.isFromStaff, rejection)
+        let listener = listener(isForStaff: input.isFromStaff, rejection)
         var procedure = PoolReplace(family, given, actor: input.actor, listener)
         procedure.creator = try await AdminSpending(runner).creator(
             of: old, isFunded: old.draft(named: given.pool, given).funder != nil)
@@ -79,13 +79,12 @@ struct AdminReplacement: Sendable {
         return try AdminJSON.response(reply)
     }
 
-    private func listener(isForStaff: Bool, _ rejection: Rejection) async -> PoolReplace.Listener {
+    private func listener(isForStaff: Bool, _ rejection: Rejection) -> PoolReplace.Listener {
         var listener = PoolReplace.Listener(
             nowMs: { runner.shared.time.now().wallMs },
             define: { PoolSeed.definition(of: $0, settings: runner.shared.settings) })
         listener.rejected = { problem in rejection.cause.withLock { $0 = problem.cause } }
         if isForStaff { listener.checkOpening = { AdminPrechecks(runner).problem(opensMs: $0) } }
-        listener.lacksPoolRecords = await !runner.loops[0].speaks(ProtocolVersion.poolRecords)
         return listener
     }
 

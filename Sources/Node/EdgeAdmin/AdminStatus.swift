@@ -15,7 +15,6 @@ import RedisStore
 import RedisSync
 import Sinks
 import StoreQueries
-import Strictness
 
 /// The status of this node, and of the cluster as it sees it.
 enum AdminStatus {
@@ -67,13 +66,6 @@ enum AdminStatus {
         }
         status.memoryBytes = ProcessMemory.usedBytes
         status.memoryLimitBytes = runner.options.maxMemoryBytes
-        status.strict = runner.options.rules.level.rawValue
-        status.missingRules = runner.options.rules.missing(in: .node).map {
-            .init(
-                name: $0.name, level: $0.entry.level.rawValue, risk: $0.entry.risk,
-                riskChinese: $0.entry.chinese)
-        }
-        status.extraEvents = runner.options.extraEvents.names
         status.sharedSettings = runner.options.sharedSettings.sorted { $0.key < $1.key }.map {
             .init(variable: $0.key, value: $0.value)
         }
@@ -143,8 +135,7 @@ enum AdminStatus {
                 of: "group \($0.name)", runner.options.extraEvents, isEarly: $0.after == "commit")
         }
         let warnings =
-            runner.passedCalls.lines + runner.options.unwrittenSinkEvents + unwritten
-            + runner.options.acceptLossWarnings
+            unwritten + runner.options.acceptLossWarnings
         if case let all = warnings + (runner.reconciler?.status.replicationWarnings ?? []),
             !all.isEmpty
         {

@@ -32,9 +32,7 @@ extension AdminTopology {
     }
 
     /// Rejects a file that is invalid, or does not describe the target.
-    static func storedText(
-        _ text: String, for target: PlacementTarget, _ plan: ClusterPlan, spoken: UInt16
-    ) throws
+    static func storedText(_ text: String, for target: PlacementTarget, _ plan: ClusterPlan) throws
         -> String
     {
         let file: TopologyFile
@@ -48,15 +46,6 @@ extension AdminTopology {
         else {
             throw AdminProblem.badRequest(
                 "file must have this cluster's name and shards, and the nodes that stay")
-        }
-        guard spoken >= ProtocolVersion.loopPorts || file.addresses.allSatisfy(\.loopPorts.isEmpty)
-        else {
-            throw AdminProblem.badRequest(
-                "earlier releases cannot read loop-ports; apply it once every node is upgraded")
-        }
-        guard spoken >= ProtocolVersion.peakLayouts || file.peakCores == nil else {
-            throw AdminProblem.badRequest(
-                "earlier releases cannot read peak-cores; apply it once every node is upgraded")
         }
         return file.storedText
     }

@@ -68,8 +68,7 @@ enum AdminTopology {
                     "shardsAtOnce must be 1 to 1024, and bytesPerSecond 0 or more")
             }
             if let file = decision.file {
-                next.topology.file = try storedText(
-                    file, for: next, cluster.plan, spoken: cluster.view.spoken)
+                next.topology.file = try storedText(file, for: next, cluster.plan)
             } else if wanted != held.members {
                 // The recorded file may no longer describe the placement.
                 next.topology.file = nil

@@ -10,7 +10,6 @@ import NodeRuntime
 import RedisStore
 import Sinks
 import StoreQueries
-import Strictness
 import Synchronization
 
 /// Prometheus' text format, version 0.0.4.
@@ -175,18 +174,6 @@ enum MetricsText {
     }
 
     private static func addSettings(_ options: NodeOptions, _ text: inout Page) {
-        let rules = options.rules
-        // Later rules would make this label differ between two releases with equal settings.
-        let own = StrictRule.allCases.filter {
-            $0.entry.level <= .third && rules.has($0) != ($0.entry.level <= rules.level)
-        }
-        let labels = [
-            ("strict", [rules.level.rawValue]), ("overrides", own.compactMap(\.entry.setting)),
-            ("extra_events", options.extraEvents.names),
-        ]
-        text.add(
-            "downpour_settings_info", "gauge", "The settings that all nodes must have alike.",
-            labels.map { "\($0)=\"\($1.joined(separator: "+"))\"" }.joined(separator: ","), 1)
         text.add(
             "downpour_accepts_loss", "gauge", "1 while the node runs with --accept-loss.", "",
             options.acceptsLoss ? 1 : 0)

@@ -51,14 +51,6 @@ tests:
   - name: DownpourSettingsDiffer
     interval: 1m
     input_series:
-      - series: 'downpour_settings_info{job="other",instance="n1",strict="0.4"}'
-        values: 1x40
-      - series: 'downpour_settings_info{job="other",instance="n2",strict="0.4"}'
-        values: 1x40
-      - series: 'downpour_settings_info{job="downpour",instance="n1",strict="0.5"}'
-        values: 1x40
-      - series: 'downpour_settings_info{job="downpour",instance="n2",strict="true"}'
-        values: 1x40
       - series: 'downpour_setting_checksum{job="other",instance="n1",setting="A"}'
         values: 7x40
       - series: 'downpour_setting_checksum{job="other",instance="n2",setting="B"}'
@@ -72,8 +64,6 @@ tests:
       - alertname: DownpourSettingsDiffer
         eval_time: 35m
         exp_alerts:
-          - exp_labels: {severity: warning, job: downpour}
-            exp_annotations: {summary: "Nodes differ in a setting that must be equal; cluster status names it."}
           - exp_labels: {severity: warning, job: third}
             exp_annotations: {summary: "Nodes differ in a setting that must be equal; cluster status names it."}
 

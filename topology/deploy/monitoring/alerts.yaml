@@ -33,8 +33,7 @@ groups:
 
       - alert: DownpourSettingsDiffer
         expr: >-
-          count by (job) (count by (job, strict, overrides, extra_events) (downpour_settings_info)) > 1
-          or max by (job) (count by (job, setting) (count_values by (job, setting) ("value", downpour_setting_checksum))) > 1
+          max by (job) (count by (job, setting) (count_values by (job, setting) ("value", downpour_setting_checksum))) > 1
         for: 30m
         labels: {severity: warning}
         annotations:

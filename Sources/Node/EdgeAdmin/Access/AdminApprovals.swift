@@ -19,7 +19,7 @@ struct AdminApprovals: Sendable {
     func add(to routes: AdminRoutes) {
         routes.get("/v1/approvals", "The caller's daily limit, and the requests above a limit.") {
             request, _ in
-            let limitFen = await AdminLimits(runner).limitFen()
+            let limitFen = AdminLimits(runner).limitFen()
             let (usedFen, approvals) = try await list()
             let shown = try await addingDefinitions(to: approvals, request)
             return ApprovalList(
@@ -37,7 +37,6 @@ struct AdminApprovals: Sendable {
 
     /// A request may name a payee's account, so only its maker and approvers see it.
     private func list() async throws -> (usedFen: Fen, approvals: [Value]) {
-        guard await runner.loops[0].keepsStaffLimits() else { return (0, []) }
         let reply = try await AdminLimits(runner).ask(.staffList, ["person": person])
         guard case .array(let all)? = reply["approvals"] else { return (0, []) }
         let shown = try all.filter {

@@ -7,7 +7,6 @@ import HTTPTypes
 import NodeRuntime
 import Pools
 import Quantities
-import Strictness
 import Synchronization
 import Wallets
 
@@ -36,11 +35,9 @@ struct AdminLimits {
     init(_ runner: NodeRunner) { self.runner = runner }
 
     /// Nil for a token, and for a person without a limit.
-    func limitFen() async -> Fen? {
+    func limitFen() -> Fen? {
         guard let account = AdminCaller.current.account else { return nil }
         if let fen = account.limitFen { return fen == .max ? nil : fen }
-        guard runner.options.rules.has(.staffLimits), await runner.loops[0].keepsStaffLimits()
-        else { return nil }
         return AdminAccount.strictLimitFen
     }
 
@@ -52,19 +49,9 @@ struct AdminLimits {
         check: () async throws -> Void = {},
         _ command: () async throws -> CoreAnswer
     ) async throws -> CoreAnswer {
-        guard let action = AdminAction.current, let account = AdminCaller.current.account else {
-            return try await command()
-        }
-        guard let limitFen = await limitFen() else {
-            if account.limitFen == nil, let fen = try? await amount(),
-                fen > AdminAccount.strictLimitFen
-            {
-                let text = fen == AdminAmounts.unknownFen ? "an unknown amount" : Money.text(fen)
-                runner.shared.settings.rules.report(
-                    .staffLimits, "\(account.name) moves \(text) alone")
-            }
-            return try await command()
-        }
+        guard let action = AdminAction.current, let account = AdminCaller.current.account,
+            let limitFen = limitFen()
+        else { return try await command() }
         guard let fen = try await amount(), fen > 0 else { return try await command() }
         let claimedFen = fen == AdminAmounts.unknownFen ? 0 : fen
         let (id, isCounted) = try await claim(
@@ -117,14 +104,8 @@ struct AdminLimits {
             "person": person, "action": action.facts.withLock { $0.action }, "fen": "\(fen)",
             "limit": "\(limitFen)",
         ]
-        if let rain, await runner.loops[0].speaks(ProtocolVersion.runningOrder) {
-            given["rain"] = rain.description
-        }
-        if terms.contains(.timely), runner.shared.settings.rules.has(.boundApprovals),
-            await runner.loops[0].speaks(ProtocolVersion.boundApprovals)
-        {
-            given["within"] = "\(RainJudge.lateMs)"
-        }
+        given["rain"] = rain?.description
+        if terms.contains(.timely) { given["within"] = "\(RainJudge.lateMs)" }
         var reply = try await ask(.staffClaim, given)
         if reply.text("state") == "over", fen > 0, fen <= limitFen,
             await releaseEmptyRains(of: person)

@@ -10,7 +10,6 @@ import Pools
 import Procedures
 import Quantities
 import Rooms
-import Strictness
 import Wallets
 
 /// Finds mistakes in a request before a second person is asked to approve it. It changes nothing.
@@ -47,12 +46,7 @@ struct AdminPrechecks {
     func check(new pool: PoolDefinition, in room: String?, after earlier: (fen: Fen, pools: Int64))
         async throws
     {
-        if let problem = PoolProblem.past(
-            opensMs: pool.initial.opensMs, nowMs: runner.shared.time.now().wallMs),
-            runner.shared.settings.rules.rejects(.checkedPoolFiles, problem.text)
-        {
-            throw AdminProblem(problem)
-        }
+        if let problem = problem(opensMs: pool.initial.opensMs) { throw AdminProblem(problem) }
         try await check(new: pool, earlierFen: earlier.fen)
         guard let room else { return }
         let count =
@@ -65,14 +59,9 @@ struct AdminPrechecks {
                 + "or apply this one once others have closed")
     }
 
-    /// Under the rule `pastOpenings`, why staff may not give this opening time; otherwise nil.
+    /// Why staff may not give this opening time; otherwise nil.
     func problem(opensMs: UnixMs) -> PoolProblem? {
-        guard
-            let problem = PoolProblem.past(
-                opensMs: opensMs, nowMs: runner.shared.time.now().wallMs),
-            runner.shared.settings.rules.rejects(.pastOpenings, problem.text)
-        else { return nil }
-        return problem
+        PoolProblem.past(opensMs: opensMs, nowMs: runner.shared.time.now().wallMs)
     }
 
     /// For `ORDER.REFUND`.

@@ -32,7 +32,7 @@ struct AdminPrizes: Sendable {
     }
 
     func list() async throws -> [PrizeList.Prize] {
-        guard await runner.loops[0].speaks(ProtocolVersion.boundApprovals),
+        guard
             case .array(let rows)? = try await AdminLimits(runner).ask(.staffPrizes, [:])["prizes"]
         else { return [] }
         return try rows.map { try CoreAnswer.body($0).fields() }.map {

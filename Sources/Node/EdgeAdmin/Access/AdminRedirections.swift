@@ -4,12 +4,10 @@ import EdgeMachine
 import EdgeServer
 import EdgeStores
 import EdgeTypes
-import Logging
 import NodeBasics
 import NodeRuntime
 import Rooms
 import StoreQueries
-import Strictness
 
 /// Finds the commands that move no money, but change who gets later money. Nothing bounds that
 /// amount, so a daily limit cannot cover it.
@@ -21,22 +19,7 @@ struct AdminRedirections {
 
     init(_ runner: NodeRunner) { self.runner = runner }
 
-    /// Below the strict level that has this rule, a redirection is only logged.
     func needsApproval(_ spec: CommandSpec, _ given: CommandArguments) async throws -> Bool {
-        guard !runner.options.rules.has(.redirections) else {
-            return try await redirects(spec, given)
-        }
-        if (try? await redirects(spec, given)) == true {
-            runner.log.warning(
-                "one person changes who gets money; strict at level 0.4 requires an approval",
-                metadata: [
-                    "action": "\(spec.name)", "actor": "\(AdminCaller.current.account?.name ?? "")",
-                ])
-        }
-        return false
-    }
-
-    private func redirects(_ spec: CommandSpec, _ given: CommandArguments) async throws -> Bool {
         switch spec.redirection {
         case .giftShare: return try await changesShare(given)
         case .roomHost:

@@ -10,7 +10,6 @@ import Pools
 import Procedures
 import Rooms
 import StoreQueries
-import Strictness
 import Wallets
 
 /// Finds the wallet whose money a command would move, and checks that the caller may spend it.
@@ -43,20 +42,16 @@ struct AdminSpending {
     func checkDisplay(of pool: PoolName) async throws {
         guard !caller.maySpendFromAnyWallet, pool.family == .rain, let name = Text64(pool.id.utf8)
         else { return }
-        let rules = runner.shared.settings.rules
         let rain: PoolFacts
         do { rain = try await AdminPools.facts(.rain, name, runner) } catch let problem
             as AdminProblem
         {
-            guard problem.status == .notFound || !rules.has(.boundApprovals) else { throw problem }
+            guard problem.status == .notFound else { throw problem }
             return
         }
         // Any manager may take a viewer's red packet, or a rain that is over, out of a room.
         guard let funder = rain.draft.funder, rain.maker != .viewer, !rain.isClosed else { return }
-        do { try caller.requireSpending(from: funder.description) } catch {
-            let problem = "a manager without its wallet changes the title or room of rain \(name)"
-            if rules.rejects(.boundApprovals, problem) { throw error }
-        }
+        try caller.requireSpending(from: funder.description)
     }
 
     /// Moving the end of a draw's round needs the same rights as altering its pool.
@@ -67,37 +62,27 @@ struct AdminSpending {
         try await check(family == .rain ? .rainAlter : .stockAlter, altered)
     }
 
-    /// Earlier releases had one list for spending and refunding, so it may name the buyers' money.
+    /// An account's list may name the buyers' money, but only for refunds.
     func checkFunding(from wallet: String) throws {
         try caller.requireSpending(from: wallet)
-        let problem = "spending from \(wallet), which holds the buyers' money"
-        if wallet == Trade.ordersWallet, runner.shared.settings.rules.rejects(.staffLimits, problem)
-        {
-            throw caller.denial(of: problem)
-        }
+        guard wallet == Trade.ordersWallet else { return }
+        throw caller.denial(of: "spending from \(wallet), which holds the buyers' money")
     }
 
-    /// Under the strict rules, a pool without a wallet belongs to the manager who has created it.
+    /// A pool without a wallet belongs to the manager who has created it.
     /// Anyone may warm it, or pause it in an emergency.
     private func checkCreator(_ command: PoolCommand, _ pool: Text64) async throws {
         let open: [PoolCommand] = [.stockCreate, .stockWarm, .stockPause, .rainWarm, .rainPause]
         guard !open.contains(command) else { return }
-        let (isRain, rules) = (command.poolFamily == .rain, runner.shared.settings.rules)
-        let isStrict = rules.has(.staffLimits)
-        if isStrict {
-            try await AdminPools.require(pool, isRain ? .rainInfo : .stockInfo, runner)
-        }
-        guard let creator = await creator(of: pool, isRain ? .rains : .stock, waits: isStrict)
-        else {
-            guard isStrict else { return }
+        let isRain = command.poolFamily == .rain
+        try await AdminPools.require(pool, isRain ? .rainInfo : .stockInfo, runner)
+        guard let creator = await creator(of: pool, isRain ? .rains : .stock, waits: true) else {
             throw AdminJSON.problem(
                 .tryAgain,
                 "the store does not say who has created \(pool); try again, or ask an operator")
         }
-        let problem = "changing \(pool), which \(creator.debugDescription) has created"
-        if creator != caller.account?.name, rules.rejects(.staffLimits, problem) {
-            throw caller.denial(of: problem)
-        }
+        guard creator != caller.account?.name else { return }
+        throw caller.denial(of: "changing \(pool), which \(creator.debugDescription) has created")
     }
 
     /// The name under which a successor is created, so that it stays its creator's.
@@ -110,9 +95,7 @@ struct AdminSpending {
         if let name = await creator(of: pool, family, waits: hasAccounts) {
             return Text64(name.utf8)
         }
-        guard old.maker == .staff, !isFunded, hasAccounts, runner.history != nil,
-            runner.shared.settings.rules.has(.staffLimits)
-        else { return nil }
+        guard old.maker == .staff, !isFunded, hasAccounts, runner.history != nil else { return nil }
         throw AdminJSON.problem(
             .tryAgain, "the store does not say who has created \(pool); try again")
     }

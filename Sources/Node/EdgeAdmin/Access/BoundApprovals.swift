@@ -6,7 +6,6 @@ import HTTPTypes
 import NodeBasics
 import NodeRuntime
 import Pools
-import Strictness
 import Wallets
 
 /// Applies `RainJudge` to the requests of staff, with the terms and prize values that shard 0 keeps.
@@ -23,21 +22,13 @@ struct BoundApprovals {
 
     private let runner: NodeRunner
     private let limits: AdminLimits
-    private var isOn: Bool { runner.shared.settings.rules.has(.boundApprovals) }
+    private var isKept: Bool { runner.options.adminAccounts != nil }
 
     init(_ runner: NodeRunner) { (self.runner, limits) = (runner, AdminLimits(runner)) }
 
-    private func isKept() async -> Bool {
-        guard isOn, runner.options.adminAccounts != nil else { return false }
-        return await runner.loops[0].speaks(ProtocolVersion.boundApprovals)
-    }
-
     /// What a new rain counts with.
     func fen(creating draft: PoolDraft) async throws -> Fen {
-        guard draft.tiers.contains(where: { !$0.prize.isEmpty }),
-            runner.shared.settings.rules.rejects(
-                .boundApprovals, "the named prizes of rain \(draft.name) do not count")
-        else { return draft.amountFen }
+        guard draft.tiers.contains(where: { !$0.prize.isEmpty }) else { return draft.amountFen }
         return Self.fen(RainJudge.stake(of: draft, prizeFen: try await prizeFen()), countedFen: 0)
     }
 
@@ -57,16 +48,7 @@ struct BoundApprovals {
 
     /// - Returns: also the rain as it was judged. Tokens and people without a limit are not judged.
     func judge(_ change: RainJudge.Change, of name: Text64) async throws -> (Verdict, PoolFacts?) {
-        guard let person = AdminCaller.current.account?.name, await limits.limitFen() != nil else {
-            return (Verdict(), nil)
-        }
-        guard isOn else {
-            if let rain = try? await AdminPools.facts(.rain, name, runner),
-                RainJudge(rain, prizeFen: [:], nowMs: nowMs).stake(of: change) != nil
-            {
-                runner.shared.settings.rules.report(
-                    .boundApprovals, "\(person) changes who can take rain \(name), alone")
-            }
+        guard let person = AdminCaller.current.account?.name, limits.limitFen() != nil else {
             return (Verdict(), nil)
         }
         let rain = try await AdminPools.facts(.rain, name, runner)
@@ -90,13 +72,13 @@ struct BoundApprovals {
 
     /// Call it after a change of the terms. If it fails, the earlier terms go on binding the rain.
     func approve(_ rain: Text64, after verdict: Verdict) async {
-        guard verdict.approvesResult, await isKept() else { return }
+        guard verdict.approvesResult, isKept else { return }
         _ = try? await limits.ask(.staffUnbind, ["rain": "\(rain)"])
     }
 
     /// Call it before a rain is created. A replacement that has failed may have bound its name.
     func forgetTerms(ofNew name: Text64) async {
-        guard await isKept() else { return }
+        guard isKept else { return }
         do { try await AdminPools.require(name, .rainInfo, runner) } catch {
             guard (error as? AdminProblem)?.status == .notFound else { return }
             await approve(name, after: Verdict())
@@ -130,7 +112,7 @@ struct BoundApprovals {
 
     /// Returns the terms that bind the rain. These are the given ones unless it has earlier ones.
     private func bind(_ rain: Text64, fen: Fen, to terms: PoolTerms) async throws -> PoolTerms {
-        guard await isKept() else { return terms }
+        guard isKept else { return terms }
         let kept = try await limits.ask(
             .staffBind,
             [

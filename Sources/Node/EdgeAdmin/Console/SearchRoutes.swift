@@ -120,7 +120,7 @@ struct SearchRoutes: Sendable {
     private func payments(_ request: Request) async throws -> FoundPayments {
         let id = request.query("id") ?? ""
         var reply = FoundPayments(providers: runner.cashierProviders)
-        for candidate in [id] + runner.receiptIDs(ofTransaction: id) where runner.hasCashier {
+        for candidate in [id] + runner.receiptIDs(ofTransaction: id) {
             switch await AdminCommands.read(TradeCommand.info.declared, candidate, runner) {
             case .body(let trade): reply.trades.append(.init(value: trade))
             case .error(let code, let detail) where code != .noOrder && code != .badArgument:

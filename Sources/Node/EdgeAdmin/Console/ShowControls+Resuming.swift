@@ -3,15 +3,12 @@ import EdgeTypes
 import HTTPTypes
 import NodeRuntime
 import Rooms
-import Strictness
 
 /// Ends a show's pause. The room records the first request, and every request then carries that one
 /// out, so two people who resume shift the evening once.
 extension ShowControls {
     /// `isEntitled` is true if the pause lets the caller resume a pool that may be a colleague's.
     typealias Reach = (pool: ShowPlan.Pool, isEntitled: Bool)
-
-    private var isStrict: Bool { runner.shared.settings.rules.has(.showPauses) }
 
     /// How much longer than the pause a shift of a colleague's pool may be.
     private static let spareShiftMs: Int64 = 30 * 60_000
@@ -46,7 +43,7 @@ extension ShowControls {
     private func reaching(_ given: ShowPlan.Pool, in pause: ShowPause?) async -> Reach {
         var pool = given
         if let pause, !pause.isOperators, pause.hasStopped(pool) { return (pool, true) }
-        guard isStrict, !pool.isClosed else { return (pool, false) }
+        guard !pool.isClosed else { return (pool, false) }
         if pool.pausedMs == nil {
             // Without a pause, a shift would be the second one for the same break.
             pool.isInReach = pause != nil
@@ -64,8 +61,7 @@ extension ShowControls {
     func resume(_ asked: Order) async throws -> [ShowChange.Pool] {
         let members = try await show.members(of: asked.room)
         if let pause = try await show.pause(of: asked.room), pause.isOperators,
-            !AdminCaller.current.isOperator,
-            runner.shared.settings.rules.rejects(.showPauses, "a manager ends an operator's pause")
+            !AdminCaller.current.isOperator
         {
             throw AdminCaller.current.denial(of: "ending the pause of the operator \(pause.actor)")
         }
@@ -133,7 +129,7 @@ extension ShowControls {
         unread member: Member, _ problem: String, _ order: Order, in pause: ShowPause?
     ) async -> (ShowChange.Pool, isSettled: Bool) {
         guard order.shiftMs == 0, member.departure == nil,
-            pause == nil || !isStrict || AdminCaller.current.isOperator
+            pause == nil || AdminCaller.current.isOperator
         else { return (Self.failure(member.pool, problem), false) }
         do {
             try await send(.resume, to: member.pool, order)

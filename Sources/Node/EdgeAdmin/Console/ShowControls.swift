@@ -9,7 +9,6 @@ import NodeRuntime
 import Pools
 import Procedures
 import Rooms
-import Strictness
 
 /// Pauses or resumes all rains and sales of a show, and shifts their times, as `ShowPlan` says.
 ///
@@ -81,7 +80,7 @@ struct ShowControls: Sendable {
     /// True if the caller's limit does not cover resuming it. A shift may yet bring one that has not
     /// opened back to its approved time.
     private func isTooLate(_ pool: ShowPlan.Pool, _ order: Order) async -> Bool {
-        guard runner.shared.settings.rules.has(.boundApprovals), pool.isInReach, !pool.isClosed,
+        guard pool.isInReach, !pool.isClosed,
             let pausedMs = pool.pausedMs, order.shiftMs == 0 || pool.opensMs <= pausedMs
         else { return false }
         do {
@@ -183,8 +182,7 @@ struct ShowControls: Sendable {
 
     /// Call it before a pool is attached. If the show is paused, the pool then waits with the others.
     func admit(_ name: PoolName, to room: String) async throws {
-        guard runner.shared.settings.rules.has(.showPauses),
-            let pause = try await show.pause(of: room), pause.ending == nil,
+        guard let pause = try await show.pause(of: room), pause.ending == nil,
             let pool = try await show.read(Member(pool: name)), pool.pausedMs == nil,
             !pool.isClosed,
             try await AdminPools.facts(name.family, Text64(name.id), runner).maker != .viewer

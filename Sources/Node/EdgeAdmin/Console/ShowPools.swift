@@ -24,9 +24,6 @@ struct ShowPools: Sendable {
     /// The pools that a room has now.
     func attached(to id: String) async throws -> [(pool: PoolName, isViewers: Bool)] {
         let room = try Self.room(id)
-        guard await runner.loops[0].speaks(ProtocolVersion.sharedReads) else {
-            throw AdminJSON.problem(.tryAgain, "not every node has been upgraded yet; try again")
-        }
         let result = await runner.loops[0].result(of: .query(room, .summary))
         guard case .summary(let summary) = result else { throw Self.problem(result) }
         return summary.attachedPools
@@ -70,7 +67,6 @@ struct ShowPools: Sendable {
     }
 
     private func departed(from room: String) async throws -> [DepartedPool] {
-        guard await runner.loops[0].speaks(ProtocolVersion.departedPools) else { return [] }
         let command = GiftCommand.departed.declared
         let given = try CommandArguments(command.spec, named: ["room": Array(room.utf8)])
         return try await runner.loops[0].ask(command, given).items().compactMap(DepartedPool.init)
@@ -78,10 +74,9 @@ struct ShowPools: Sendable {
 
     /// Takes a step of the room's pause, or only reads it.
     ///
-    /// - Returns: nil if the show is not paused, or while some node cannot keep a pause.
+    /// - Returns: nil if the show is not paused.
     @discardableResult
     func pause(of room: String, _ step: ShowPause.Step? = nil) async throws -> ShowPause? {
-        guard await runner.loops[0].speaks(ProtocolVersion.showPauses) else { return nil }
         let command = GiftCommand.pause.declared
         var named = ["room": Array(try Self.room(room).name.utf8)]
         named["step"] = step?.bytes
@@ -128,7 +123,7 @@ struct ShowPools: Sendable {
         (pool.isClosed, pool.isDraw) = (facts.isClosing, facts.draft.draw != nil)
         pool.resumedMs = facts.pauses.compactMap(\.untilMs).last ?? 0
         if facts.isPaused {
-            // A pause that began during an upgrade may have no record.
+            // A pause that an earlier release began may have no record.
             let last = facts.pauses.last.flatMap { $0.untilMs == nil ? $0.fromMs : nil }
             pool.pausedMs = last ?? runner.shared.time.now().wallMs
         }

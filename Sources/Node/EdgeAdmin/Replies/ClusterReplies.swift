@@ -65,7 +65,6 @@ package struct ClusterReply: ReplyRecord, Decodable {
     package var removed: [Removed] = []
     /// When a node was last removed, unless a dump of the database has been recorded since.
     package var undumpedRemovalMs: Int64?
-    /// Nil from an older node.
     package var globalShard: Place?
     /// The names of the two ends of each link.
     package var brokenLinks: [[String]] = []

@@ -101,26 +101,13 @@ package struct NodeStatus: ReplyRecord, Decodable {
         package var drawnMs: Int64 = 0
     }
 
-    /// A strict rule that is off on this node.
-    package struct MissingRule: ReplyRecord, Decodable {
-        package var name = ""
-        package var level = ""
-        package var risk = ""
-        package var riskChinese = ""
-    }
-
     package var name = ""
     package var ready = false
-    /// The strict level. Releases before 0.5.0 lack this field and the next two.
-    package var strict: String?
-    package var missingRules: [MissingRule]?
-    package var extraEvents: [String]?
-    /// The settings that must be equal on all nodes. Releases before 0.7.0 lack this field.
-    package var sharedSettings: [SharedSetting]?
+    /// The settings that must be equal on all nodes.
+    package var sharedSettings: [SharedSetting] = []
     /// Absent until the node has reached its store once.
     package var installation: Installation?
-    /// What the rules of strict level 0.7 would reject: closed pools that were created again, and
-    /// groups and sinks that wait for events which this node does not write.
+    /// Such as groups that wait for events which this node does not write.
     package var warnings: [String]?
     package var unfit: Unfit?
     /// The shards that this node's disk or memory keeps from taking new work.
@@ -129,7 +116,7 @@ package struct NodeStatus: ReplyRecord, Decodable {
     package var diskReplacedMs: Int64?
     package var cores = 0
     package var connections = 0
-    /// Resident memory, and `--max-memory` unless that is off. Earlier releases lack both.
+    /// Resident memory, and `--max-memory` unless that is off.
     package var memoryBytes: Int?
     package var memoryLimitBytes: Int?
     /// In a cluster, estimates of the node's viewers, and of those whose grabs hop to another node.
@@ -217,7 +204,8 @@ package struct ClockReply: ReplyRecord, Decodable {
     package var logAheadMs: Int64 = 0
     package var shardsAhead = 0
     package var shardsAheadMs: Int64 = 0
-    package var canSetShardsBack = false
+    /// Always true. Without it, the command line of 0.8.0 asks for an upgrade.
+    package var canSetShardsBack = true
 }
 
 /// `GET /v1/journal`.

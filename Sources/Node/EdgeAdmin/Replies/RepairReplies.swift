@@ -18,7 +18,7 @@ package struct LossReport: ReplyRecord, Decodable {
     package var waiting: [Shard] = []
     /// Waiting shards of which the store has entries that it cannot give back.
     package var unrestorable: [ShardID] = []
-    /// The id of the possible losses; nil from an older node.
+    /// The id of the possible losses.
     package var report: String?
     package var possibleLosses: [Shard] = []
     /// Served shards whose wallets pay nothing until a repair or a dismissal.

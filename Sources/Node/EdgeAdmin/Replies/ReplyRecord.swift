@@ -55,7 +55,7 @@ private enum Reflection {
     }
 }
 
-/// Reads the replies of nodes of any release.
+/// Reads the replies of nodes, also of the release before this one.
 package enum RecordReader {
     /// Ignores unknown fields, and gives missing ones their defaults.
     ///
@@ -73,8 +73,6 @@ package enum RecordReader {
 
     private static func completed(_ json: Any, _ schema: Schema) -> Any {
         switch schema {
-        // Early releases wrote some of them as 0 and 1.
-        case .scalar("boolean", _): return (json as? NSNumber)?.boolValue ?? json
         case .orNull(let schema): return completed(json, schema)
         case .list(let item): return (json as? [Any])?.map { completed($0, item) } ?? json
         case .dictionary(let item):

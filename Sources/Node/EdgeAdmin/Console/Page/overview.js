@@ -10,7 +10,6 @@ import * as format from "./format.js";
 import { t, word } from "./language.js";
 import { percentile, points, sample } from "./metrics.js";
 import { overloadCard, overloadWarnings, shedByClassCard } from "./overload.js";
-import { strictCard } from "./strict.js";
 
 const OUTCOMES = [["granted", "c2"], ["reserved", "c0"], ["paid", "c4"], ["soldout", "c1"]];
 const PERCENTILES = [[t("median"), 0.5, "c2"], ["99%", 0.99, "c1"], ["99.9%", 0.999, "c3"]];
@@ -49,9 +48,7 @@ function localGrabsTile() {
   const nodes = points.filter((point) => points.at(-1).at - point.at < LOCAL_GRABS_MS)
     .flatMap((point) => [...point.nodes.values()]).filter((node) => node.grabs !== null);
   const [grabs, forwarded] = ["grabs", "forwarded"].map((field) => sum(nodes.map((node) => node[field])));
-  // A node of an earlier release does not count what it forwards.
-  const isKnown = grabs > 0 && nodes.every((node) => node.forwarded !== null);
-  return [t("Local grabs"), isKnown ? format.percent(Math.max(0, 1 - forwarded / grabs), 1) : "–", t("not forwarded, last 10 s")];
+  return [t("Local grabs"), grabs > 0 ? format.percent(Math.max(0, 1 - forwarded / grabs), 1) : "–", t("not forwarded, last 10 s")];
 }
 
 function warnings({ scrape, status, cluster }) {
@@ -139,7 +136,6 @@ export function overview() {
         shedByClassCard(last),
         overloadCard(last),
         charts(),
-        strictCard(data.status),
       ];
     },
   };

@@ -134,7 +134,6 @@ const translateDetail = translator([
   ["the host cannot be muted or banned", "不能禁言或拉黑主播。"],
   ["the room has no chat message with this id", "这条弹幕已不存在。"],
   // Any argument
-  ["not every node has been upgraded", "还有节点没有升级，请升级完成后再试。"],
   ["{} needs protocol {} on every node", "还有节点没有升级，请升级完成后再试。"],
   ["{} is required", "请填写“{0:}”。"],
   ["{} must be between {} and {}, not {}", "“{0:}”须在 {1} 到 {2} 之间，不能是 {3}。"],
