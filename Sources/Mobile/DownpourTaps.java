@@ -58,7 +58,7 @@ public final class DownpourTaps {
     private final Set<String> running = new HashSet<>();
     private volatile int turn, socketTurn, misses, errors;
     private volatile long offsetMs = wallMs() - millis(), detourAt = -DAY_MS, redialAt = -DAY_MS;
-    private volatile boolean hasList, hasDeadlines, mustRenew;
+    private volatile boolean hasList, mustRenew;
 
     /** With `balanced`, only `urls` are used. With a `region`, which may be null, no spare is outside it. */
     public DownpourTaps(List<String> urls, boolean balanced, String region, App app) {
@@ -213,7 +213,7 @@ public final class DownpourTaps {
     /** The deadline is saved first, because a restart of the app also leaves the copy unanswered. */
     private JSONObject sendCopy(JSONObject call) throws Failure, InterruptedException {
         long before = call.optLong("openUntil"), doublings = call.optLong("doublings");
-        long deadline = hasDeadlines ? now() + (DEADLINE_MS << doublings) : 0;
+        long deadline = hasList ? now() + (DEADLINE_MS << doublings) : 0;
         set(call, "openUntil", Math.max(before, deadline), "openSince", before > 0 ? call.opt("openSince") : now());
         try {
             String path = call.opt("path") + (call.has("rain") ? "/grab" : "/reserve");
@@ -318,7 +318,6 @@ public final class DownpourTaps {
         }
         bases.addAll(urls);
         if (listed.isEmpty()) bases.add(urls.get(0)); // A balancer also leads to a spare.
-        hasDeadlines = reply.optString("features").contains("\"deadlines\"");
         synchronized (this) {
             if (listed.isEmpty() && hasList && turn > 0) return reply; // It must go on avoiding the same node.
             String own = bases.remove(0) + "*" + (reply.has("route") ? "?" + reply.opt("route") : "");

@@ -59,7 +59,7 @@ public actor DownpourTaps {
     private struct Saved: Codable { var calls: [String: Call] = [:], wins: [String] = [] }
     private struct Node: Decodable { let url: String, region: String? }
     private struct Body: Decodable {
-        var nodes, spares: [Node]?, claims, orders: [Result]?, features: [String]?
+        var nodes, spares: [Node]?, claims, orders: [Result]?
         var route, node, detail: String?, now: Int64?
     }
 
@@ -72,7 +72,7 @@ public actor DownpourTaps {
     private var targets: [(base: String, query: String)]
     private var turn = 0, socketTurn = 0, misses = 0, errors = 0
     private var offsetMs: Int64?, detourAt: Int64 = -86_400_000, redialAt: Int64 = -86_400_000
-    private var hasList = false, hasDeadlines = false, mustRenew = false
+    private var hasList = false, mustRenew = false
     /// For what must outlast a reboot. `millis` cannot be set, and counts the phone's sleep.
     private var wallMs: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
     private var millis: Int64 {
@@ -243,7 +243,7 @@ public actor DownpourTaps {
 
     /// The deadline is saved first, because a restart of the app also leaves the copy unanswered.
     private func sendCopy(_ name: String, _ call: inout Call) async throws -> Result {
-        let before = call.openUntil, deadline = hasDeadlines ? now + (5_000 << call.doublings) : nil
+        let before = call.openUntil, deadline = hasList ? now + (5_000 << call.doublings) : nil
         if before == 0 { call.openSince = now }
         call.openUntil = max(before, deadline ?? 0)
         save(name, call)
@@ -346,7 +346,6 @@ public actor DownpourTaps {
 
     private func listNodes() async throws {
         let reply: Body = try await http("/v1/nodes" + (region.map { "?region=\($0)" } ?? ""))
-        hasDeadlines = reply.features?.contains("deadlines") == true
         let listed = isBalanced ? [] : reply.nodes ?? []
         // A balancer must go on avoiding the same node.
         if listed.isEmpty, hasList, turn > 0 { return }

@@ -4,13 +4,12 @@ import assert from "node:assert/strict";
 import { token } from "./phone.mjs";
 import { Edge, pass, runInTurn, sleep } from "./simulation.mjs";
 
-const FEATURES = ["deadlines", "chatKeys"];
 const EXPIRED = { code: 503, message: "the deadline has passed; nothing was applied, so retry with a later one", temporary: true };
 const NO_HOME = { code: 100, message: "the node that serves this room or user cannot be reached; try again", temporary: true };
 
 // Returns the chat and the direct messages that have reached a node too.
-async function inRoom(features = FEATURES) {
-  const [edge, arrived, shown] = [Object.assign(new Edge(), { features }), [], []];
+async function inRoom() {
+  const [edge, arrived, shown] = [new Edge(), [], []];
   let reject = () => undefined;
   edge.errorOf = (name, data) => (["publish", "dm.send"].includes(name) ? (arrived.push(data), reject(data)) : undefined);
   const { client } = edge.phone();
@@ -57,13 +56,11 @@ await runInTurn({
     assert.deepEqual(arrived.map(({ key }) => key === arrived[0].key), [...Array(count + 1).fill(true), false]);
   },
 
-  async "chat is not sent again if it was shed, or if the cluster has no keys"() {
-    for (const [features, error] of [[FEATURES, { code: 111, message: "too many chat messages; wait 900 ms", temporary: true }], [[], NO_HOME]]) {
-      const { room, arrived, rejectWith } = await inRoom(features);
-      rejectWith(() => error);
-      await Promise.all([assert.rejects(room.say("hi"), { code: error.code }), pass(12_000)]);
-      assert.equal(arrived.length, 1);
-    }
+  async "chat is not sent again if it was shed"() {
+    const { room, arrived, rejectWith } = await inRoom();
+    rejectWith(() => ({ code: 111, message: "too many chat messages; wait 900 ms", temporary: true }));
+    await Promise.all([assert.rejects(room.say("hi"), { code: 111 }), pass(12_000)]);
+    assert.equal(arrived.length, 1);
   },
 
   async "chat on a silent node goes to the next"() {
@@ -82,20 +79,9 @@ await runInTurn({
     assert.deepEqual(shown, ["a", "c", "d", "e"]);
   },
 
-  async "a cluster without deadlines gets none, and its refusal is shown at once"() {
-    const { edge, client } = await inRoom([]);
-    const calls = [];
-    edge.onCall = (data) => (calls.push(data), { outcome: "insufficient" });
-    edge.fail("mute", ["n1"]);
-    let outcome;
-    client.call("gift.send", { room: "lobby", gift: "rocket" }).then((reply) => ({ outcome } = reply));
-    await pass(3500);
-    assert.deepEqual([outcome, calls.map(({ deadline }) => deadline)], ["insufficient", [undefined, undefined]]);
-  },
-
   async "a red packet's error waits for the unanswered copy to expire, even across a reload"() {
     for (const own of [{}, { key: "mine" }]) {
-      const edge = Object.assign(new Edge(), { features: FEATURES });
+      const edge = new Edge();
       const [first, copies] = [edge.phone(), []];
       const send = ({ client }) => client.call("rain.send", { room: "lobby", amount: 888, count: 5, ...own });
       edge.errorOf = (name, data) => name === "rain.send" && copies.push({ ...data, at: Date.now() })
@@ -112,7 +98,7 @@ await runInTurn({
   },
 
   async "a list that has failed is asked for again, ever less often, until it comes"() {
-    const edge = Object.assign(new Edge(), { features: FEATURES });
+    const edge = new Edge();
     edge.errorOf = (name) => name === "/v1/nodes" && { code: 502, message: "bad gateway" };
     const phone = edge.phone();
     await pass(60_000);
@@ -127,7 +113,7 @@ await runInTurn({
 
   async "a payment without a list asks for it once, and is sent either way"() {
     for (const isMended of [true, false]) {
-      const [edge, calls] = [Object.assign(new Edge(), { features: FEATURES }), []];
+      const [edge, calls] = [new Edge(), []];
       edge.errorOf = (name) => name === "/v1/nodes" && { code: 502, message: "bad gateway" };
       edge.onCall = (data) => void calls.push(data);
       const { client } = edge.phone();

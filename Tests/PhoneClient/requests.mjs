@@ -171,7 +171,6 @@ await run({
     const { result } = await phone.enter("grab", "away");
     room.leave();
     await phone.enter("grab", "away");
-    // The client also copes with the "denied" of an older node, so this asks for the node's own reply.
     assert.equal((await phone.client.call("rain.grab", { id: "away" })).outcome, "entered");
     await backEnd("RAIN.DRAW away now");
     assert.equal((await result).amount, 888);

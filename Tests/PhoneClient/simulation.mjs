@@ -55,9 +55,7 @@ export class Edge {
   sockets = new Set();
   messages = 0;
   tokenSeconds = 0;
-  /** @type {string[] | undefined} Of the list of nodes. Release 0.7.0 has none. */
-  features = undefined;
-  /** @type {(name: string) => {region: string, zone?: string}} Without zones, the list has no spares, as in release 0.6.0. */
+  /** @type {(name: string) => {region: string, zone?: string}} Without zones, the list has no spares. */
   placeOf = () => ({ region: "here" });
   callMs = 0; // How long a node takes for a call.
   handshakeMs = 0; // How long a new connection waits at its node.
@@ -130,7 +128,7 @@ export class Edge {
     const turn = Math.floor(Math.random() * this.names.length);
     const listed = (name) => ({ url: `http://${name}`, ...this.placeOf(name) });
     const nodes = [...new Set([this.usersNode, ...this.names.slice(turn), ...this.names])].map(listed);
-    const list = { nodes, now: wallMs, features: this.features };
+    const list = { nodes, now: wallMs };
     return nodes[0].zone ? { ...list, spares: this.#sparesOf(this.usersNode).slice(0, 3).map(listed), route: "shard=1" } : list;
   }
 

@@ -129,20 +129,20 @@ await runInTurn({
     }
   },
 
-  async "chat and reads dial no spare, and without keys chat is not sent again"() {
+  async "chat and reads dial no spare, and chat is sent again with its key"() {
     const { edge, phone } = await crowd(1);
-    let said = 0;
-    edge.errorOf = (name) => void (said += name === "publish");
+    const keys = [];
+    edge.errorOf = (name, data) => void (name === "publish" && keys.push(data.key));
     const room = phone.client.join("lobby");
     await pass(500);
     edge.fail("mute", LOST);
-    const failure = assert.rejects(room.say("hello"), { temporary: true });
+    const said = room.say("hello");
     phone.client.call("wallet.info");
     await pass(5000);
     assert.deepEqual(phone.dials, []);
     await pass(10_000);
-    await failure;
-    assert.deepEqual([said, Boolean(phone.node)], [1, true]);
+    await said;
+    assert.deepEqual([keys, Boolean(phone.node)], [[keys[0], keys[0]], true]);
   },
 
   async "a phone that has changed its network returns to its own node, and so does one that was away"() {

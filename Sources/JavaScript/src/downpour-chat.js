@@ -28,12 +28,7 @@ export class Chat {
 
   /** @param {{text: string, extra?: unknown}} data */
   send(data) {
-    const { connection, room: { channel } } = this;
-    // An earlier release ignores the key, so a retry could show the message twice.
-    if (!connection.nodes.features.includes("chatKeys")) {
-      return this.retries.once("publish", () => connection.send("publish", { channel, data }));
-    }
-    return this.outboxes.run(channel, (turn) => this.deliver(data, turn));
+    return this.outboxes.run(this.room.channel, (turn) => this.deliver(data, turn));
   }
 
   /** @param {object} data @param {Promise<unknown>} [turn] */

@@ -16,8 +16,8 @@ export const isExpired = ({ message }) => message.startsWith("the deadline has p
  * @param {(deadline?: number) => Promise<any>} send
  */
 export async function sendCopy(connection, copies, save, send) {
-  const { clock, nodes, status } = connection;
-  if (status !== "live" || !nodes.features.includes("deadlines") || !clock.isSet()) return send();
+  const { clock, status } = connection;
+  if (status !== "live" || !clock.isSet()) return send();
   const { openUntil, doublings = 0 } = copies;
   const now = Math.round(clock.now());
   const deadline = now + FIRST_DEADLINE_MS * 2 ** doublings;

@@ -51,8 +51,6 @@ export class Nodes {
     this.lostZone = ""; // Until the next list.
     this.wasUnanswered = false; // The last request for a list has had no reply of any kind.
     this.excused = 0; // The failures that were the phone's own.
-    /** @type {string[]} What the cluster can do beyond release 0.7.0. */
-    this.features = [];
     this.hasList = false;
   }
 
@@ -180,8 +178,7 @@ export class Nodes {
     const query = this.region ? `?region=${encodeURIComponent(this.region)}` : "";
     const reply = this.fetch(`${asked.http}/v1/nodes${query}`, token, timeoutMs);
     this.wasUnanswered = await reply.then(() => false, ({ code }) => code === OFFLINE);
-    const { nodes, spares = [], route, node, features = [] } = await reply;
-    this.features = features;
+    const { nodes, spares = [], route, node } = await reply;
     this.hasList = true;
     this.route = route || this.route;
     this.lostZone = "";

@@ -12,7 +12,6 @@ const KEPT_WINS = 200;
 const KEPT_WIN_MS = 30 * 24 * 3600000;
 const CHECK_MS = 250;
 const POLL_MS = 30000;
-const DRAWING_MS = 10000;
 
 /** @type {(request: Partial<Types.SavedRequest>) => string} */
 const nameOf = ({ type, id, qty }) => `${type} ${id} ${qty}`;
@@ -153,15 +152,10 @@ export class Requests {
   apply(request, reply) {
     const { saved, callers } = request;
     const now = this.clock.now();
-    // Release 0.4.0 replies "denied" to an entrant who has left the pool's room, and can still win.
-    const isAway = reply.outcome === "denied" && now < Number(saved.drawsAt) + DRAWING_MS
-      && !this.owner.announcementOf(saved);
-    const isEntered = isAway || reply.outcome === "entered" || (reply.outcome === "paused" && Boolean(saved.askAt));
+    const isEntered = reply.outcome === "entered" || (reply.outcome === "paused" && Boolean(saved.askAt));
     const isNews = !(reply.waiting && saved.isOnWaitingList);
     const isOpen = isEntered || Boolean(reply.waiting);
-    if (isAway) {
-      saved.askAt = Math.min(Number(saved.drawsAt), now + POLL_MS);
-    } else if (isOpen) {
+    if (isOpen) {
       const pool = this.owner.announcementOf(saved);
       const quietUntil = saved.oneRound && pool && !pool.paused ? lastDrawAt(pool) : 0;
       saved.round = pool && pool.round;

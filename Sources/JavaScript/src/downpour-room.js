@@ -45,7 +45,7 @@ export class Room {
     const rains = [...this.pools.values()].filter((pool) => pool.type === "rain" && isAvailable(pool) && accepts(pool));
     const open = rains.filter(({ state, opensAt }) => state === "open" || opensAt <= now);
     if (!open.length) return rains.sort((one, other) => one.opensAt - other.opensAt)[0];
-    // Earlier releases give no time for a rain that opens at once. It counts by the order of the announcements.
+    // A rain that is announced without a time counts by the order of the announcements.
     return open.reduce((newest, rain) =>
       ((rain.openedAt || rain.opensAt || Infinity) < (newest.openedAt || newest.opensAt) ? newest : rain));
   }

@@ -81,8 +81,8 @@ export class Taps {
   /** @type {(tap: Types.Tap, send: Types.SendTap, lastAt: number) => Promise<any>} */
   async attempt(tap, send, lastAt) {
     const { connection } = this;
-    // Without the list, a payment would have no deadline.
-    if (tap.isPayment && !tap.wasSent && connection.status === "live" && !connection.nodes.hasList) {
+    // Without the server's time, which the list gives, a payment would have no deadline.
+    if (tap.isPayment && !tap.wasSent && connection.status === "live" && !this.clock.isSet()) {
       await connection.relist();
       if (this.clock.steady() > lastAt) throw new DownpourError({ message: "it is too late to send the payment" });
     }
