@@ -1,10 +1,10 @@
 import EdgeCore
 import EdgeMachine
 import EdgeTypes
-import Strictness
 import Testing
 
 @testable import CoreTestSupport
+@testable import Timers
 
 @Suite("Names, changed rates, retried timers and ambiguous schedules")
 struct CoordinationInputTests {
@@ -55,22 +55,23 @@ struct CoordinationInputTests {
     }
 
     @Test(
-        "the strict rule gives both readings of a numbered weekday",
+        "a numbered weekday is rejected with both of its readings, unless the timer is stored",
         arguments: [
             ("* * 5", ["* FRI", "* THU"]), ("* * 1-5/2", ["MON-FRI/2", "SUN-THU/2"]),
             ("* * 7#2", ["SUN#2", "SAT#2"]), ("? * 5", []), ("* * FRI#2", []), ("* * 1-7", []),
             ("* * 5 *", []), ("* 5", []),
         ] as [(String, [String])])
     func cron(rest: String, readings: [String]) throws {
-        let line =
-            "timer.set t cron " + "0 0 20 \(rest)".split(separator: " ").joined(separator: "\t")
-        let strict = DomainCore()
-        let lenient = DomainCore(domains: Domain.all(rules: Rules(level: .off)))
-        let (accepted, reply) = (try lenient.ask(line), try strict.ask(line))
-        #expect((reply == accepted) == readings.isEmpty)
-        for reading in readings { #expect("\(strict.answers)".contains(reading)) }
-        strict.journal = lenient.journal
-        try strict.restart(fromSnapshots: false)
-        #expect(try strict.ask(line) == accepted, "a stored timer stays")
+        let cron = "0 0 20 \(rest)".split(separator: " ").joined(separator: "\t")
+        let core = DomainCore()
+        let reply = try core.ask("timer.set t cron \(cron)")
+        #expect(reply.parts.count == (readings.isEmpty ? 1 : 0))
+        for reading in readings { #expect("\(core.answers)".contains(reading)) }
+        let stored = DomainCore()
+        let due = try stored.ask("timer.set t cron 0~20~*~*~FRI")
+        var schedules = ScheduleCache()
+        let schedule = try schedules.schedule(cron, zone: "UTC")
+        try stored.restart(changingTimers: { $0.definition.schedule = schedule })
+        #expect(try stored.ask("timer.set t cron \(cron)") == due, "a stored timer stays")
     }
 }

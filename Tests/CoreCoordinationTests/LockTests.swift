@@ -107,14 +107,6 @@ struct LockTests {
         #expect(try core.ask("lock.release l a \(first)").parts == [.text("released")])
     }
 
-    @Test("commands get TRYAGAIN until every node speaks the protocol")
-    func upgrade() throws {
-        let core = DomainCore()
-        core.step { $0.spoken = ProtocolVersion.envelopes - 1 }
-        #expect(try core.ask("lock.acquire l a 1000") == .text("tryAgain"))
-        #expect(core.journal.isEmpty)
-    }
-
     @Test("a rate limit allows its burst, then one request an interval, and forgets idle keys")
     func rates() throws {
         let core = DomainCore()

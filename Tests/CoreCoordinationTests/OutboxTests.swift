@@ -121,19 +121,17 @@ struct OutboxTests {
         #expect(try core.ask("relay.read to").parts.last == .integer(3))
     }
 
-    @Test(
-        "after a reported loss, no new record is swallowed and no old one is repeated",
-        arguments: [ProtocolVersion.wallets, ProtocolVersion.repairs])
-    func afterReportedLoss(spoken: UInt16) throws {
+    @Test("after a reported loss, no new record is swallowed and no old one is repeated")
+    func afterReportedLoss() throws {
         let core = DomainCore(shards: 64, domains: [Relay.domain])
         for number in 0..<3 { _ = try core.settled("relay.send from to \(number)") }
         let (whole, sender) = (core.journal, core.journal[0].header.shard)
         for count in 0...whole.count {
             core.journal = whole
-            try core.lose([sender], after: count, spoken: spoken)
+            try core.lose([sender], after: count)
             // These are queued before the receiver has said anything.
             for number in 3..<7 { _ = try core.ask("relay.send from to \(number)") }
-            if spoken >= ProtocolVersion.repairs { try core.restart(fromSnapshots: count % 2 == 0) }
+            try core.restart(fromSnapshots: count % 2 == 0)
             core.settle()
             #expect(try core.ask("relay.read to").parts == (0..<7).map(Value.integer), "\(count)")
         }
@@ -150,10 +148,10 @@ struct OutboxTests {
         try send(0..<2)
         let (early, sender) = (core.journal.count, core.journal[0].header.shard)
         // The receiver also has the numbers of an earlier loss, which the sender then forgets.
-        try core.lose([sender], after: early, spoken: ProtocolVersion.newest)
+        try core.lose([sender], after: early)
         try send(2..<3)
         core.settle()
-        try core.lose([sender], after: early, spoken: ProtocolVersion.newest)
+        try core.lose([sender], after: early)
         try send(3..<5)
         let held = core.journal.count
         if haveArrived { core.settle() }
@@ -162,7 +160,7 @@ struct OutboxTests {
         let whole = core.journal
         for count in (haveArrived ? held : whole.count)...whole.count {
             core.journal = whole
-            try core.lose([sender], after: count, spoken: ProtocolVersion.newest)
+            try core.lose([sender], after: count)
             try send(7..<9)
             try core.restart(fromSnapshots: fromSnapshots)
             core.settle()
@@ -176,12 +174,12 @@ struct OutboxTests {
         _ = try core.settled("relay.send from to 0")
         let (early, sender) = (core.journal.count, core.journal[0].header.shard)
         core.now.wallMs += 3_600_000
-        try core.lose([sender], after: early, spoken: ProtocolVersion.newest)
+        try core.lose([sender], after: early)
         _ = try core.settled("relay.send from to 1")
         core.now.wallMs -= 3_600_000
-        try core.lose([sender], after: early, spoken: ProtocolVersion.newest)
+        try core.lose([sender], after: early)
         _ = try core.ask("relay.send from to 2")
-        try core.lose([sender], after: core.journal.count, spoken: ProtocolVersion.newest)
+        try core.lose([sender], after: core.journal.count)
         core.settle()
         #expect(try core.ask("relay.read to").parts == (0..<3).map(Value.integer))
     }
@@ -202,13 +200,13 @@ struct OutboxTests {
         #expect(try core.ask("relay.read to").parts == (0..<3).map(Value.integer))
     }
 
-    @Test("a further loss is in the log before any new record, even if the protocol is not known")
+    @Test("a further loss is in the log before any new record")
     func recordedAtOnce() throws {
         let core = DomainCore(shards: 64, domains: [Relay.domain])
         _ = try core.settled("relay.send from to 0")
         let sender = core.journal[0].header.shard
         try core.lose([sender], after: core.journal.count)
-        try core.lose([sender], after: core.journal.count, spoken: ProtocolVersion.oldest)
+        try core.lose([sender], after: core.journal.count)
         let names = core.records.compactMap(OutboxProgress.init).filter { $0.kind == .lost }
         #expect(Set(names.map(\.number)).subtracting([0]).count == 2)
     }
@@ -297,20 +295,9 @@ struct OutboxTests {
         var sink = ByteSink()
         core.node.writeSnapshot(0, into: &sink)
         let bytes = Array(sink.bytes)
-        #expect(bytes[0] == SnapshotVersion.domains)
+        #expect(bytes[0] == SnapshotVersion.newest)
         #expect(throws: SnapshotError.self) {
             try bytes.withUnsafeBytes { try other.node.loadSnapshot(0, $0) }
         }
-    }
-
-    @Test("a shard without a domain's state keeps the older snapshot format")
-    func olderFormat() throws {
-        let core = DomainCore()
-        _ = try core.ask("lock.info l")
-        _ = try core.ask("rate.take k 1 1000")
-        var sink = ByteSink()
-        core.node.writeSnapshot(0, into: &sink)
-        let version = UInt32(sink.bytes[0])
-        #expect(version == SnapshotVersion.plain)
     }
 }

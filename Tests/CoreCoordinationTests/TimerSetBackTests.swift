@@ -3,9 +3,9 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Testing
-import Timers
 
 @testable import CoreTestSupport
+@testable import Timers
 
 private let minuteMs: Int64 = 60_000
 
@@ -43,10 +43,10 @@ struct TimerSetBackTests {
 
     @Test("a timer that an earlier release has left in the future fires again")
     func spoiled() throws {
-        core.step { $0.spoken = ProtocolVersion.clocks - 1 }
         _ = try core.ask("timer.set t cron */5~*~*~*~*")
         core.jump(byMs: 480 * minuteMs + 30_000)
         core.pass(ms: 100)
+        try core.restart(changingTimers: { $0.runs = FiredRuns() })
         try core.restart(fromSnapshots: true)
         core.correct(byMs: 480 * minuteMs)
         pass(minutes: 15)
@@ -55,11 +55,10 @@ struct TimerSetBackTests {
 
     @Test("a set-back soon after an upgrade repeats no firing of the earlier release")
     func upgraded() throws {
-        core.step { $0.spoken = ProtocolVersion.clocks - 1 }
         _ = try core.ask("timer.set t cron *~*~*~*~*")
         pass(minutes: 3)
         core.pass(ms: 10_000)
-        core.step { $0.spoken = ProtocolVersion.newest }
+        try core.restart(changingTimers: { $0.runs = FiredRuns() })
         core.correct(byMs: 3 * minuteMs)
         pass(minutes: 4)
         #expect(firings == [1, 2, 3, 4])

@@ -2,10 +2,10 @@ import EdgeCore
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
-import Rooms
 import Testing
 
 @testable import CoreTestSupport
+@testable import Rooms
 
 private let hourMs = DomainCore.hourMs
 private let yearMs = DomainCore.yearMs
@@ -50,9 +50,15 @@ struct RoomSetBackTests {
 
     @Test("a mute that an earlier release gave in the false future keeps what it had left")
     func spoiledMute() throws {
-        node.log.step { $0.spoken = ProtocolVersion.clocks - 1 }
         node.log.jump(byMs: yearMs)
         try node.ask("room.mute a loud 60")
+        // Before protocol 17, the record of a mute ended before its `sinceMs`.
+        var record = try #require(node.log.records.last)
+        #expect(try #require(RoomRecord(record)).sinceMs > 0)
+        record.bytes.removeLast(8)
+        #expect(try #require(RoomRecord(record)).sinceMs == 0)
+        node.log.journal[node.log.journal.count - 1].entry = .record(record)
+        try node.restart(fromSnapshots: false)
         try node.restart(fromSnapshots: true)
         node.log.correct(byMs: yearMs)
         node.pass(ms: 30_000, strideMs: 1_000)

@@ -1,7 +1,6 @@
 import DownpourClient
 import NodeRuntime
 import RouteTestSupport
-import Strictness
 import Testing
 
 @Suite("Pausing and resuming a show through the admin API")
@@ -44,16 +43,12 @@ struct ShowControlTests {
         }
     }
 
-    @Test(
-        "a shift moves a pool once, however often it is sent", arguments: ["pause", "resume"],
-        [true, false])
-    func shift(action: String, needsPause: Bool) async throws {
-        try await withAdmin {
-            $0.rules.set(.showPauses, isOn: needsPause)
-        } _: { admin in
+    @Test("a shift moves a pool once, however often it is sent", arguments: ["pause", "resume"])
+    func shift(action: String) async throws {
+        try await withAdmin { admin in
             try await rain("late", #","opens":"+1h","closes":"+2h""#, admin)
             let path = "/v1/shows/gala/"
-            if action == "resume", needsPause { try await admin.call("POST \(path)pause") }
+            if action == "resume" { try await admin.call("POST \(path)pause") }
             let planned = try await admin.call("GET \(path)plan?action=\(action)&shift=10m")
             #expect(column("shifted", of: planned) == [.bool(true)])
             for wrong in ["shift=10m", "shift=13h&request=a", "shift=soon&request=a"] {

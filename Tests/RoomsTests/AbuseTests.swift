@@ -1,6 +1,5 @@
 import EdgeTypes
 import RoomTypes
-import Strictness
 import Testing
 
 @testable import Rooms
@@ -47,11 +46,10 @@ struct AbuseTests {
         return Set(words.filter { $0.count == ChatRecord.idDigits })
     }
 
-    @Test("viewers are told of the deletion of exactly what they got", arguments: [false, true])
-    func deletions(isStrict: Bool) {
+    @Test("viewers are told of the deletion of exactly what they got")
+    func deletions() {
         let cluster = show {
             $0.review = ReviewPolicy()
-            $0.rules.set(.roomPrivacy, isOn: isStrict)
             $0.sampleRate = RateLimit(perSecond: 20, burst: 20)
         }
         cluster.refuses = { _ in true }
@@ -66,8 +64,7 @@ struct AbuseTests {
         #expect(ids("chat", in: sender).count == 200)
         #expect(ids("delete", in: sender) == ids("chat", in: sender))
         let events = viewer.count { $0.contains(#""type":"delete""#) }
-        #expect(isStrict ? events <= 6 : events == seen.count)
-        #expect(cluster.skippedRules == (isStrict ? [] : [.mergedDeletions]))
+        #expect(events <= 6)
     }
 
     @Test("what was delivered without a verdict is reviewed when the service is back")
@@ -136,14 +133,13 @@ struct AbuseTests {
         #expect(listed() == 0)
     }
 
-    @Test("a strict node lists a room's members only for its host", arguments: [false, true])
-    func rosters(isStrict: Bool) {
-        let cluster = show { $0.rules.set(.roomPrivacy, isOn: isStrict) }
+    @Test("a viewer cannot list a room's members, but its host can")
+    func rosters() {
+        let cluster = show()
         for command in [#""presence":{"channel":"room:a"}"#, rpc("room.members", #""room":"a""#)] {
             #expect(reply(to: command, 0, cluster).contains("u2"))
-            #expect(reply(to: command, 1, cluster).contains(isStrict ? "only moderators" : "u2"))
+            #expect(reply(to: command, 1, cluster).contains("only moderators"))
         }
-        #expect(cluster.skippedRules == (isStrict ? [] : [.privateRosters]))
     }
 
     @Test(

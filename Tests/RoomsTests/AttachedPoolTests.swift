@@ -96,16 +96,15 @@ struct AttachedPoolTests {
         }
     }
 
-    @Test("a rain's limit is announced only once every node can read it", arguments: [true, false])
-    func displayDuringUpgrade(isUpgraded: Bool) {
+    @Test("a rain's limit is announced")
+    func limit() {
         let cluster = TestCluster(nodes: 1)
-        cluster.speak(ProtocolVersion.rainDisplays - (isUpgraded ? 0 : 1))
         cluster.join(0)
         cluster.poolReports["r"] = Self.info("open", .init("limit", .integer(2)))
         cluster.call(.attach(TestCluster.room, PoolName(.rain, "r")))
         cluster.pass(ms: 2_500)
         let events = cluster.take(0).filter { $0.contains(#""type":"rain""#) }
-        #expect(events.map { $0.contains(#""limit":2,"wallet":false"#) } == [isUpgraded])
+        #expect(events.map { $0.contains(#""limit":2,"wallet":false"#) } == [true])
     }
 
     @Test("a room waits an hour for a replaced pool's successor", arguments: [true, false])

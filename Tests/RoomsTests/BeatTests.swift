@@ -173,12 +173,11 @@ struct BeatTests {
             items.contains { $0.contains("bye") } && items.contains { $0.contains(#""likes":1"#) })
     }
 
-    @Test("a beat ends with its traffic, and needs the whole cluster", arguments: [true, false])
-    func endOfBeat(isUpgraded: Bool) {
+    @Test("a beat ends with its traffic")
+    func endOfBeat() {
         var settings = RoomSettings()
         (settings.crowdScale, settings.chatRate) = (25, .off)
         let crowd = Crowd(2, settings)
-        if !isUpgraded { crowd.cluster.speak(ProtocolVersion.roomBeat - 1) }
         func turns(inMs ms: Int64) -> Int {
             crowd.cluster.turns(inMs: ms) {
                 if case .call = $0 { true } else { false }
@@ -187,7 +186,7 @@ struct BeatTests {
             }
         }
         _ = turns(inMs: 2_000)
-        #expect(turns(inMs: 600) == (isUpgraded ? 10 : 120))
+        #expect(turns(inMs: 600) == 10)
         crowd.cluster.pass(ms: 6_000)
         #expect(turns(inMs: 25) == 5)
     }

@@ -29,7 +29,6 @@ extension TestCluster {
 
     fileprivate static func joined(_ settings: RoomSettings = .init()) -> TestCluster {
         let cluster = TestCluster(nodes: 4, settings)
-        cluster.speak(ProtocolVersion.newest)
         for node in 1...3 { cluster.join(node) }
         return cluster
     }
@@ -69,14 +68,6 @@ struct ChatKeyTests {
         #expect(cluster.reply(to: "hi", key: "rude word", on: 1, afterMs: 1_500).isResult)
         let hashes = cluster.chat(3, "keyHash")
         #expect(hashes.count == 2 && Set(hashes).count == 1 && hashes[0].count == 16)
-    }
-
-    @Test("during an upgrade the key is dropped, and no node gets a message that it cannot read")
-    func upgrade() {
-        let cluster = TestCluster.joined()
-        cluster.speak(ProtocolVersion.deadlines - 1)
-        for _ in 0..<2 { #expect(cluster.reply(to: "hi", key: "k", on: 1).isResult) }
-        #expect(cluster.chat(3, "keyHash") == ["", ""])
     }
 
     @Test("retries after error 100 do not use up the sender's rate", arguments: [true, false])

@@ -15,13 +15,17 @@ struct Crowd {
 
     static let subscribe = #""subscribe":{"channel":"room:a"}"#
 
-    init(_ size: Int, hubs: Int = 1, subscribes: Bool = true, _ settings: RoomSettings = .init()) {
+    init(
+        _ size: Int, hubs: Int = 1, subscribes: Bool = true, moderates: Bool = false,
+        _ settings: RoomSettings = .init()
+    ) {
         (self.size, self.hubs) = (size, hubs)
         cluster = TestCluster(nodes: UInt16(hubs + 1), settings)
         for viewer in 0..<size {
             var identity = ViewerIdentity(user: Self.user(viewer))
             // The last viewer's token is that of a host.
             if viewer == size - 1 { identity.hosted = [TestCluster.room] }
+            if moderates { identity.moderated = [TestCluster.room] }
             cluster.connect(identity, 1 + viewer % hubs, slot: viewer / hubs)
             if subscribes { send(Self.subscribe, from: viewer) }
         }

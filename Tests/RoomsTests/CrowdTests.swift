@@ -2,7 +2,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import RoomTypes
-import Strictness
 import Testing
 import ViewerProtocol
 
@@ -18,10 +17,8 @@ struct CrowdTests {
     private func check(_ cost: CrowdCost, of command: String) {
         if case .limited(let perSecond) = cost { return checkLimit(perSecond, of: command) }
         let isJoin = command == Crowd.subscribe
-        // With this rule, a crowd may not list the members at all.
-        var settings = RoomSettings()
-        settings.rules.set(.roomPrivacy, isOn: false)
-        let crowd = Crowd(200, subscribes: !isJoin, settings)
+        let isListing = command.contains("room.members") || command.contains(#""presence":"#)
+        let crowd = Crowd(200, subscribes: !isJoin, moderates: isListing)
         crowd.sendWithinASecond(command)
         #expect(crowd.replies().count(where: \.isResult) == crowd.size)
         var byShard: [ShardID: Int] = [:]
@@ -105,12 +102,9 @@ struct CrowdTests {
         #expect(replies[0].contains(#""slow":0"#) && replies[1].contains(#""slow":700"#))
     }
 
-    @Test(
-        "bans, mutes and roles apply for each caller, also during an upgrade",
-        arguments: [true, false])
-    func eachCaller(isUpgraded: Bool) {
+    @Test("bans, mutes and roles apply for each caller")
+    func eachCaller() {
         let crowd = Crowd(4, RoomSettings())
-        if !isUpgraded { crowd.cluster.speak(ProtocolVersion.sharedReads - 1) }
         crowd.edit(.ban(Crowd.user(1), seconds: 5))
         crowd.edit(.mute(Crowd.user(2), seconds: 60))
         crowd.edit(.open(host: Crowd.user(3), title: "", cover: ""))
@@ -126,7 +120,7 @@ struct CrowdTests {
         let isShared = crowd.asked.contains {
             if case .call(_, .query(_, .shared)) = $0 { true } else { false }
         }
-        #expect(isShared == isUpgraded)
+        #expect(isShared)
     }
 
     @Test("callers behind a lost read time out by their own age, and later ones are served")

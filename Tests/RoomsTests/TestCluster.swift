@@ -62,7 +62,6 @@ final class TestCluster {
     private var reviews: [(node: Int, id: UInt64, body: [UInt8])] = []
     /// The bodies of all requests to the service.
     private(set) var reviewed: [String] = []
-    private(set) var skippedRules: Set<RoomRule> = []
     /// The calls that the cores have passed to their shells.
     private(set) var poolCalls: [RoomEffects.PoolCall] = []
 
@@ -99,10 +98,6 @@ final class TestCluster {
     func counters(_ node: Int) -> RoomCounters { nodes[node].core.counters }
 
     func waitingReaders(_ node: Int) -> Int { nodes[node].core.readCounts.waiting }
-
-    func speak(_ version: UInt16) {
-        for node in nodes { node.core.regions = KnownRegions(spoken: version) }
-    }
 
     func send(_ json: String, _ node: Int, slot: Int = 0, shed: RoomCore.Shedding = { _ in nil }) {
         let now = now
@@ -207,7 +202,6 @@ final class TestCluster {
                 pool, poolReports[pool.id] ?? .found(poolState, opensAtMs: poolOpensAtMs, terms),
                 now: now)
         }
-        skippedRules.formUnion(effects.skippedRules)
         reviews += effects.reviews.map { (number, $0.id, $0.body) }
         reviewed += effects.reviews.map { String(decoding: $0.body, as: UTF8.self) }
         while let refuses, let (node, id, body) = reviews.popLast() {

@@ -34,7 +34,7 @@ struct ViewerBalanceTests {
 
     @Test("the viewers who return show what the balancers do")
     func routing() {
-        func found(_ full: (Int?, Int?), _ empty: (Int?, Int?)) -> ViewerBalance.Routing {
+        func found(_ full: (Int, Int), _ empty: (Int, Int)) -> ViewerBalance.Routing {
             var (a, b) = (node(290, unrouted: 145), node(10, unrouted: 5))
             (a.arrived, a.strayed) = full
             (b.arrived, b.strayed) = empty
@@ -44,7 +44,6 @@ struct ViewerBalanceTests {
         #expect(found((10, 10), (10, 0)) == .blind)
         #expect(found((20, 20), (0, 0)) == .stale)
         #expect(found((3, 3), (0, 0)) == .hinted)
-        #expect(found((20, 20), (nil, nil)) == .hinted)
     }
 
     @Test(

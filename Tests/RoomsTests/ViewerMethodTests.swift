@@ -1,7 +1,6 @@
 import EdgeTypes
 import RoomTypes
 import Rooms
-import Strictness
 import Testing
 
 extension MethodSpec.Field {
@@ -46,8 +45,6 @@ private struct Session {
     init(host name: String = "u0") throws {
         var settings = RoomSettings()
         settings.callRate = .off
-        // The declared access is that without this rule, which narrows `room.members`.
-        settings.rules.set(.roomPrivacy, isOn: false)
         cluster = TestCluster(nodes: 1, settings)
         cluster.join(0)
         let host = try #require(RoomUser(Array(name.utf8)))
@@ -86,10 +83,9 @@ struct ViewerMethodTests {
         }
     }
 
-    @Test("a deadline is passed on only once every node can read it", arguments: [false, true])
-    func deadline(isUpgraded: Bool) throws {
+    @Test("a deadline is passed on")
+    func deadline() throws {
         let session = try Session()
-        session.cluster.speak(ProtocolVersion.deadlines - (isUpgraded ? 0 : 1))
         for method: ViewerMethod in [.rainGrab, .stockReserve, .giftSend, .rainSend] {
             _ = session.call(method, with: ["deadline": "77"])
         }
@@ -101,7 +97,7 @@ struct ViewerMethodTests {
             case .money: nil
             }
         }
-        #expect(given == [UnixMs?](repeating: isUpgraded ? 77 : 0, count: 4))
+        #expect(given == [UnixMs?](repeating: 77, count: 4))
     }
 
     @Test("only the required fields must be given", arguments: ViewerMethod.allCases)
