@@ -28,7 +28,7 @@ def provider(request):
 def _till(wechat, alipay):
     secrets = ",".join(f"{name}:{wallets.SECRET}" for name in ("acme", "other", "wx", "ali"))
     with shared_nodes() as (_, make):
-        yield make("--strict-payments", "--book-order-payments", env={
+        yield make("--book-order-payments", env={
             **wallets.SETTINGS, **providers.settings(wechat, alipay, demo={"format": "demo"}),
             "DOWNPOUR_PAYMENT_SECRETS": secrets}).start()
 

@@ -101,9 +101,9 @@ def test_an_order_is_booked_and_refunded(till, provider, name):
         assert provider.notify(till, provider.pay(payment["id"])).status == 200
     assert ended(till, second)["state"] == "unapplied" and info(till, shop) == (1000, 0)
     replies = at_once([till], 4, lambda node, number: wallets.attempt(
-        node, f"PAYMENT.REFUND {first['id']} r{number} 400"))
+        node, f"PAYMENT.REFUND {first['id']} r{number} 800"))
     states = [ended(till, reply)["state"] for reply in replies if isinstance(reply, dict)]
-    assert states.count("succeeded") == 2 and info(till, shop) == (200, 0)
+    assert states.count("succeeded") == 1 and info(till, shop) == (200, 0)
     assert ended(till, first)["refunded"] == command(till, "ORDER.INFO", order)["refunded"] == 800
     assert ended(till, {"id": ended(till, second)["receipt"]})["state"] == "refunded"
     assert provider.trades[second["id"]].refunded == 1000

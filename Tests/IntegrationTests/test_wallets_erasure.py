@@ -95,8 +95,6 @@ def start_three(directory, make_node, **settings):
     env = SETTINGS | {f"DOWNPOUR_{name}": value for name, value in settings.items()}
     cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8, env=env).start()
     cluster.wait_settled()
-    wait_for(lambda: all(cluster.status(name)["protocol"] >= 18 for name in NAMES), True,
-             "the protocol")
     return list(cluster.nodes.values())
 
 

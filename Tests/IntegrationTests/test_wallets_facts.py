@@ -56,13 +56,16 @@ def test_a_refund_that_the_account_cannot_cover_is_a_case(till, provider, name, 
     await_events(till, "case.closed", case["id"], 1)
 
 
-def test_a_payout_that_stays_processing_is_sent_again(till, wechat, name, monkeypatch):
-    fund(till, 500, f"user:{name}")
-    monkeypatch.setattr(wechat, "payouts", "unfunded")
-    payout = command(till, f"PAYOUT.CREATE wx p 500 WALLET user:{name} ACCOUNT o1")
-    assert "PROCESSING" in case_about(till, payout)["reason"]
-    monkeypatch.undo()
-    eventually(lambda: command(till, "PAYMENT.CHECK", payout["id"])["state"] == "succeeded")
+def test_a_payout_that_stays_processing_is_sent_again_even_if_unfunded_ones_fail(start_node):
+    with providers.WeChatPay() as wechat:
+        wechat.payouts = "unfunded"
+        settings = wechat.settings() | {"unfunded_payouts": "fail"}
+        node = start_node(env=providers.settings(wx=settings))
+        fund(node, 500, "user:ann")
+        payout = command(node, "PAYOUT.CREATE wx p 500 WALLET user:ann ACCOUNT o1")
+        assert "PROCESSING" in case_about(node, payout)["reason"]
+        wechat.payouts = "done"
+        eventually(lambda: command(node, "PAYMENT.CHECK", payout["id"])["state"] == "succeeded")
 
 
 def test_emoji_desktops_and_order_codes_are_no_obstacle(till, alipay, name, monkeypatch):

@@ -82,18 +82,18 @@ def test_alipay_may_reply_in_gbk(till, alipay, name, monkeypatch):
 
 
 def test_failing_refunds_keep_to_wechats_limit(till, wechat, name, monkeypatch):
-    paid = top_up(till, wechat, name)
+    payments = [top_up(till, wechat, f"{name}-{number}") for number in range(25)]
     monkeypatch.setattr(wechat, "refund_error", "NOT_ENOUGH")
     first, start = len(wechat.calls), time.monotonic()
-    refunds = [command(till, f"PAYMENT.REFUND {paid.id} first 1")]
+    refunds = [command(till, f"PAYMENT.REFUND {payments[-1].id} r 1")]
     refunds += at_once([till], 24, lambda node, number: command(
-        node, f"PAYMENT.REFUND {paid.id} r{number} 1"))
+        node, f"PAYMENT.REFUND {payments[number].id} r 1"))
     sent = [call for call, _ in wechat.calls[first:]].count("POST /v3/refund/domestic/refunds")
     assert sent <= 6 * (time.monotonic() - start + 1)
     monkeypatch.undo()
     for refund in refunds:
         await_success(till, refund)
-    assert paid.refunded == 25
+    assert [paid.refunded for paid in payments] == [1] * 25
 
 
 def test_a_new_certificate_of_alipay_counts_only_if_its_root_has_issued_it(start_node):

@@ -34,7 +34,7 @@ def test_grants_are_credited_and_the_rest_returns_at_closing(bank, name, shop):
     await_balances(bank[0], {**won, f"escrow:{name}": 10_000 - paid, shop: 2000})
     command(bank[2], "RAIN.CLOSE", name)
     await_balances(bank[0], {**won, f"escrow:{name}": 0, shop: 12_000 - paid})
-    assert command(bank[0], line) == "OK"
+    assert rejection(bank[0], line) == "EXISTS"
     assert info(bank[0], shop) == (12_000 - paid, 0)
     await_postings(bank[0], f"escrow:{name}", [
         ("rain_funding", 10_000), ("rain_return", paid - 10_000),
