@@ -241,7 +241,7 @@ def node_that_replies(replies):
 
 
 def test_the_command_line_reads_replies_that_lack_fields_and_keeps_unknown_ones():
-    member = {"name": "a", "state": "alive", "admin": "127.0.0.1:0", "linked": 1, "later": 1}
+    member = {"name": "a", "state": "alive", "admin": "127.0.0.1:0", "linked": True, "later": 1}
     status = {"name": "a", "lagMs": 1500, "failover": {"state": "later", "later": 2},
               "breakers": [{"target": "store", "state": "closed", "later": 2**62 + 1}]}
     replies = {

@@ -166,16 +166,6 @@ def test_a_hidden_tab_sends_no_requests(shared, open_tab):
         tab.evaluate(SET_HIDDEN, False)
 
 
-@pytest.mark.parametrize(("level", "locale", "title", "text"), [
-    ("0.4", "zh-CN", "严格级别：0.4", "可能中两次（级别 0.5）"),
-    pytest.param("0.8", "en", "Strict level: 0.8", "All rules are on.", marks=pytest.mark.long)])
-def test_the_overview_names_the_strict_level_and_the_rules_that_are_off(
-        start_node, open_tab, level, locale, title, text):
-    rules = card(open_tab(start_node(env={"DOWNPOUR_STRICT": level}), locale=locale), title)
-    expect(rules).to_contain_text(text)
-    expect(rules).not_to_contain_text("级别 0.4")
-
-
 def test_percentiles_are_interpolated_within_buckets(shared, open_tab):
     found = open_tab(shared).evaluate("""async () => {
       const { percentile } = await import("./console/metrics.js");

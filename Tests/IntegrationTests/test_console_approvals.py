@@ -33,8 +33,7 @@ def settings():
                        capture_output=True, text=True).stdout
         for name, options in STAFF.items()
     ]
-    return {"DOWNPOUR_ADMIN_ACCOUNTS": "".join(lines), "DOWNPOUR_STRICT": "true",
-            "DOWNPOUR_ADMIN_ERASE_TOKEN": ERASE}
+    return {"DOWNPOUR_ADMIN_ACCOUNTS": "".join(lines), "DOWNPOUR_ADMIN_ERASE_TOKEN": ERASE}
 
 
 def person(node, name):
@@ -101,7 +100,7 @@ def test_restocking_a_paid_order_counts_with_the_money_that_its_shop_will_refund
 
 
 def test_a_second_person_approves_a_change_of_who_gets_money(start_node):
-    node = start_node(env={**settings(), "DOWNPOUR_STRICT": "0.4"})
+    node = start_node(env=settings())
     lin, wei = person(node, "小林"), person(node, "wei")
     done = lin("gifts/rose/set", {"price": 100, "share": 3000})
     assert lin("gifts/rose/set", {"price": 200, "share": 3000}) == done != "over-limit"

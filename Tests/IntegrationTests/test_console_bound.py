@@ -26,14 +26,13 @@ RAIN = {"amount": 1_500_000, "count": 1_500, "opens": "+5h", "from": "merchant:7
 _keys = itertools.count()
 
 
-def strict():
+def staffed():
     more = {"ma": "--roles campaigns --wallets merchant:7", "op": "--roles operator --limit none"}
     lines = [subprocess.run([BINARY, "account", name, *options.split()], check=True,
                             input=PASSWORD, capture_output=True, text=True).stdout
              for name, options in more.items()]
     env = settings()
-    return env | {"DOWNPOUR_STRICT": "0.8",
-                  "DOWNPOUR_ADMIN_ACCOUNTS": env["DOWNPOUR_ADMIN_ACCOUNTS"] + "".join(lines)}
+    return env | {"DOWNPOUR_ADMIN_ACCOUNTS": env["DOWNPOUR_ADMIN_ACCOUNTS"] + "".join(lines)}
 
 
 def funded(node):
@@ -44,7 +43,7 @@ def funded(node):
 
 @pytest.fixture
 def node(start_node):
-    return funded(start_node(env=strict()))
+    return funded(start_node(env=staffed()))
 
 
 class Person:
@@ -140,7 +139,7 @@ def test_named_prizes_count_and_only_a_wallets_managers_display_its_rain(node):
 
 def test_a_manager_ends_her_pause_once_and_never_an_operators(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, replicas=2,
-                      env=strict() | {"DOWNPOUR_ADMIN_TOKEN": "a" * 32}).start()
+                      env=staffed() | {"DOWNPOUR_ADMIN_TOKEN": "a" * 32}).start()
     first, second, third = cluster.nodes.values()
     lin, ma, op = Person(funded(first), "小林"), Person(second, "ma"), Person(third, "op")
     for sku in "tea", "wrong":
@@ -173,7 +172,7 @@ def test_a_manager_ends_her_pause_once_and_never_an_operators(directory, make_no
 
 
 def test_a_file_of_pools_is_checked_against_dates_wallets_and_rooms(start_node, directory):
-    node = funded(start_node(env={"DOWNPOUR_STRICT": "0.8"}))
+    node = funded(start_node())
 
     def apply(*rains):
         file = directory / "pools.yaml"

@@ -236,15 +236,6 @@ def test_roles_and_metrics(start_node, run_tool):
     run_tool("promtool", "check", "metrics", stdin=admin(node, "GET", "/metrics").body.decode())
 
 
-def test_locks_timers_and_rate_limits_wait_for_their_protocol(start_node):
-    node = start_node(env={"DOWNPOUR_PROTOCOL": str(coordination.PROTOCOL - 1)})
-    coordination.assert_gated(node)
-    assert admin(node, "GET", "/v1/locks/gate").status == 503
-    assert node.stop() == 0
-    node.env = None
-    coordination.assert_served(node.start())
-
-
 @pytest.mark.parametrize("how", ["kill", "stop"])
 def test_a_restart_keeps_owners_and_tokens(start_node, how):
     node = start_node()

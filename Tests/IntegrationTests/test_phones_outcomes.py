@@ -40,8 +40,6 @@ def drivers(tmp_path_factory):
 def settled_cluster(directory, make_node):
     cluster = start_cluster(directory, make_node)
     eventually(lambda: all(map(is_as_planned, cluster.nodes.values())), 120)
-    eventually(lambda: all("features" in node.request("GET", "/v1/nodes").json()
-                           for node in cluster.nodes.values()))
     return cluster
 
 
@@ -83,7 +81,6 @@ def test_the_helpers_when_the_clock_is_set_or_the_phone_sleeps(app, drivers, sta
     library = tmp_path / "clocks.so"
     subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, DRIVERS / "clocks.c"], check=True)
     node = start_node(env=SIGNED)
-    eventually(lambda: "features" in node.request("GET", "/v1/nodes").json())
     play(app, [node, node], "clocks", APPS=drivers, CLOCKS=str(library))
 
 

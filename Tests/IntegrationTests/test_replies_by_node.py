@@ -185,7 +185,7 @@ def test_a_show_is_controlled_from_a_node_that_is_not_its_home(cluster, name, ch
 
 @pytest.mark.long
 def test_a_show_is_controlled_during_an_upgrade(directory, make_node):
-    cluster = make_cluster(directory, make_node, released("0.7.0"))
+    cluster = make_cluster(directory, make_node, released("0.8.0"))
     upgraded = cluster.nodes[OTHER]
     assert upgraded.stop() == 0
     upgraded.binary = None

@@ -18,10 +18,6 @@ def _site():
     with shared_nodes() as (directory, make), contextlib.ExitStack() as stack:
         directory.chmod(0o755)
         cluster = front.Cluster(directory, make).start()
-        for name in cluster.names:
-            rooms.wait_for(
-                lambda name=name: cluster.get(name, "/v1/cluster", 7603).json()["protocol"]
-                >= rooms.PROTOCOL, True, "the protocol of rooms")
         ports = free_ports(4)
         proxies = [front.Nginx(directory / "nginx", cluster.network, ports[0]),
                    front.HAProxy(directory / "haproxy", cluster.network, *ports[1:])]

@@ -208,16 +208,13 @@ def test_sanctions_survive_a_failover(directory, make_node, join):
     check_sanctions(nodes[2], join, names)
 
 
-def test_a_strict_node_keeps_members_from_strangers_and_another_warns(start_node, solo, join, room):
-    node = start_node("--strict", env=rooms.UNLIMITED)
-    join(node, "ann", room)
-    stranger, moderator = join(node, "bob"), join(node, "cai", claims={"mod": [room]})
+def test_only_moderators_list_members(solo, join, room):
+    join(solo, "ann", room)
+    stranger, moderator = join(solo, "bob"), join(solo, "cai", claims={"mod": [room]})
     assert refusal(stranger.call, "presence", channel=f"room:{room}") == 103
     assert refusal(stranger.rpc, "room.members", room=room) == 403
     assert stranger.counts(room) == (1, 1)
     assert moderator.rpc("room.members", room=room)["users"] == ["ann"]
-    assert join(solo, room).rpc("room.members", room=room)["users"] == []
-    eventually(lambda: "set --strict to stop this" in solo.log(), what="the warning")
 
 
 def test_the_shield_and_a_large_red_packet_outlast_a_restart(start_node, join):

@@ -78,7 +78,7 @@ def test_a_service_that_is_always_too_slow_still_deletes(start_node, join, servi
 
 
 def test_hidden_spam_leaves_the_history_without_an_event(start_node, join, service):
-    node = start_node("--strict", "--room-sample-rate", "1:5", env=service.env)
+    node = start_node("--room-sample-rate", "1:5", env=service.env)
     ann, bob = join(node, "ann", "a"), join(node, "bob", "a")
     ann.send(*[("publish", {"channel": "room:a", "data": {"text": "spam"}})] * 60)
 

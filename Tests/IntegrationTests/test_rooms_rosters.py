@@ -39,7 +39,8 @@ def test_likes_add_up_and_stats_come_at_most_once_a_second(trio, join, room):
 
 def test_paging_lists_each_member_once(trio, join, room):
     users = sorted(f"{room}-观众|{number}" for number in range(40))
-    viewers = [join(trio[number % 3], user, room) for number, user in enumerate(users)]
+    viewers = [join(trio[number % 3], user, room, claims={"mod": [room]})
+               for number, user in enumerate(users)]
     rooms.await_members(trio[0], room, 40)
     for node, count in zip(trio, (1, 7, 100)):
         assert sorted(rooms.all_members(node, room, count)) == users
@@ -55,7 +56,8 @@ def test_paging_lists_each_member_once(trio, join, room):
 def test_presence_lists_at_most_a_thousand(trio, join, room):
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    viewers = [join(trio[number % 3], f"{room}-{number}") for number in range(1_020)]
+    viewers = [join(trio[number % 3], f"{room}-{number}", claims={"mod": [room]})
+               for number in range(1_020)]
     pending = [viewer.send(("subscribe", {"channel": f"room:{room}"})) for viewer in viewers]
     for viewer, (command_id,) in zip(viewers, pending):
         viewer.result(command_id)

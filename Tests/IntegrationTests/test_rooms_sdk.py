@@ -41,7 +41,8 @@ def test_chat_reaches_both_encodings_on_other_nodes(trio, make_app, room, protob
 
 def test_presence_and_its_stats_cover_the_cluster(trio, make_app, room, protobuf):
     info = {"name": "安", "avatar": "https://shop.example/a.png"}
-    ann = make_app(trio[0], token=rooms.token(f"{room}-ann", info=info), protobuf=protobuf)
+    token = rooms.token(f"{room}-ann", info=info, mod=[room])
+    ann = make_app(trio[0], token=token, protobuf=protobuf)
     apps = [ann, make_app(trio[1], f"{room}-bob"), make_app(trio[1], f"{room}-bob")]
     mine, *_ = [app.connect().subscribe(room) for app in apps]
     wait_for(lambda: ann.run(mine.presence_stats()), centrifuge.PresenceStatsResult(3, 2), "stats")
@@ -104,7 +105,8 @@ def test_missed_events_are_recovered_after_a_reconnect(trio, make_app, join, roo
 def test_every_rpc_method(trio, make_app, room, protobuf):
     command(trio[0], "RAIN.CREATE", f"{room}-rain", "AMOUNT", 700, "COUNT", 1)
     command(trio[0], "STOCK.CREATE", f"{room}-sku", "UNITS", 5)
-    ann = make_app(trio[0], f"{room}-ann", protobuf=protobuf).connect()
+    token = rooms.token(f"{room}-ann", mod=[room])
+    ann = make_app(trio[0], token=token, protobuf=protobuf).connect()
     bob = make_app(trio[1], f"{room}-bob", protobuf=protobuf).connect()
     subscription = ann.subscribe(room)
     assert ann.rpc("rain.grab", id=f"{room}-rain")["amount"] == 700

@@ -8,8 +8,6 @@ import rooms
 import tokens
 from coordination import store_rows
 from node import downpour, eventually
-from releases import released
-from room_fixtures import start_cluster
 from rooms import command, wait_for
 from viewer import insisting, refusal
 from wallets import fund, retried
@@ -121,9 +119,9 @@ def test_the_live_list_has_only_the_rooms_of_the_token(solo, join, room):
         command(solo, "ROOM.CLOSE", name)
 
 
-def test_a_strict_node_cleans_texts_and_names_pass_the_filter(start_node, directory, join):
+def test_texts_are_cleaned_and_names_pass_the_filter(start_node, directory, join):
     (directory / "words").write_text("scam\n赌博\n")
-    node = start_node("--strict-rooms", "--banned-words", directory / "words", env=rooms.UNLIMITED)
+    node = start_node("--banned-words", directory / "words", env=rooms.UNLIMITED)
     ann = join(node, "ann", "a", claims={"info": {**INFO, "name": "赌博王", "nickName": "scam"}})
     for text in ("  ", "\u200b", "\n" * 400):
         assert refusal(ann.say, "a", text) == 107
@@ -132,11 +130,6 @@ def test_a_strict_node_cleans_texts_and_names_pass_the_filter(start_node, direct
     [chat] = ann.await_chat("a", 1)
     assert (chat["text"], chat["extra"]) == ("abc", {"q": "a ****"})
     assert chat["info"] == {**INFO, "name": "**王", "nickName": "****"}
-
-
-def test_a_lenient_node_delivers_blank_chat_and_warns(solo, join, room):
-    say(join(solo, room, room), room, "  ")
-    eventually(lambda: "--strict-rooms" in solo.log(), what="the warning")
 
 
 @pytest.fixture
@@ -178,30 +171,3 @@ def test_an_erasure_removes_the_name(restarted):
     assert node.stop() == 0
     audit = downpour("audit", "--data", node.data)
     assert audit.returncode == 0, audit.stdout + audit.stderr
-
-
-@pytest.mark.long
-def test_chat_goes_on_beside_an_earlier_release(directory, make_node, join):
-    def make(*options, **rest):
-        made.append(make_node(*options, **rest))
-        if len(made) == 1:
-            made[0].binary = released("0.1.0-wallets")
-        return made[-1]
-    made = []
-    cluster = start_cluster(directory, make)
-    old, new, _ = made
-    names = [f"hall-{number}" for number in range(12)]
-    ann, bob = join(new, "ann", *names, claims={**NAMED, "mod": "*"}), join(old, "bob", *names)
-    for name in names:
-        retried(new, [f"ROOM.OPEN {name} HOST ann", f"ROOM.BAN {name} x",
-                      f"ROOM.SET {name} SLOW 1"])
-        assert bob.await_message(name, "chat", **say(ann, name, "before", extra=1))
-        assert ann.rpc("dm.send", to=name, text="hi", extra=1)["outcome"] == "sent"
-        assert refusal(ann.rpc, "room.info", room=name) == 503
-    assert old.stop() == 0
-    old.binary = None
-    old.start()
-    cluster.wait_settled()
-    for name in names:
-        assert insisting(ann.rpc, "room.info", room=name)["role"] == "host"
-        assert say(ann, name, "after")["info"] == INFO

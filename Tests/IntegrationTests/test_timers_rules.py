@@ -1,4 +1,4 @@
-"""Timers and the host: its time zone rules, the warning about weekdays, and a restore."""
+"""Timers and the host: its time zone rules, numbered weekdays, and a restore."""
 
 import shutil
 from datetime import datetime
@@ -8,7 +8,6 @@ import pytest
 
 import wallets
 from coordination import pipeline, store_rows
-from node import eventually
 from rooms import command
 
 
@@ -36,14 +35,9 @@ def test_zone_files_are_read_as_python_reads_them(start_node, tmp_path):
     assert [time for time, reply in zip(times, replies) if reply != [time.timestamp() * 1000]] == []
 
 
-def test_an_ambiguous_weekday_is_logged_or_rejected(start_node):
+def test_an_ambiguous_weekday_is_rejected(start_node):
     words = ("TIMER.SET", "t", "CRON", "0 0 20 * * 5")
-    node = start_node()
-    command(node, *words)
-    eventually(lambda: "--strict-cron would reject" in node.log(), what="the warning")
-    command(node, "TIMER.CANCEL t")
-    node.stop()
-    assert "'0 0 20 * * FRI'" in str(wallets.attempt(start_node("--strict-cron"), *words))
+    assert "'0 0 20 * * FRI'" in str(wallets.attempt(start_node(), *words))
 
 
 def test_events_keep_their_keys_after_a_restore(start_node, tmp_path):
