@@ -6,14 +6,13 @@ import EdgeWire
 import Pools
 import Procedures
 import RoomTypes
-import Strictness
 import Testing
 
 @testable import CoreTestSupport
 
 @Suite("Draws")
 struct DrawTests {
-    private var core = DomainCore(shards: 4)
+    private let core = DomainCore(shards: 4)
     private let crowd = (1...120).map { $0 % 2 == 0 ? "\($0)" : "fan-\($0)" }
 
     private func create(_ line: String, beforeUpgrade: Bool) throws {
@@ -55,9 +54,7 @@ struct DrawTests {
     @Test(
         "a round has its share and what earlier rounds left; the rest goes in order of arrival",
         arguments: [false, true])
-    mutating func rounds(beforeUpgrade: Bool) throws {
-        // With this rule, the last round would wait for its first entry.
-        core = DomainCore(shards: 4) { $0.rules.set(.lateRounds, isOn: false) }
+    func rounds(beforeUpgrade: Bool) throws {
         try create(
             "RAIN.CREATE r AMOUNT 900 COUNT 9 DRAW 1 ROUNDS 3 OPENS +1s",
             beforeUpgrade: beforeUpgrade)
@@ -67,10 +64,12 @@ struct DrawTests {
         core.pass(ms: 1_000)
         for user in crowd[2...] { try core.pool("RAIN.GRAB r \(user)") }
         #expect(try core.info("RAIN.INFO r", "draws_at") == .integer(DomainCore.startMs + 3_000))
-        core.pass(ms: 2_000)
-        #expect(core.winners("r") == ["2"] + ranked(Array(crowd[2...]), round: 1)[..<5])
-        let late = try (1...4).map { try core.word("RAIN.GRAB r 90\($0)") }
-        #expect(late == ["granted", "granted", "granted", "soldout"])
+        core.pass(ms: 1_000)
+        try core.pool("RAIN.GRAB r 900")
+        core.pass(ms: 1_000)
+        #expect(core.winners("r") == ["2"] + ranked(Array(crowd[2...]), round: 1)[..<5] + ["900"])
+        let late = try (1...3).map { try core.word("RAIN.GRAB r 90\($0)") }
+        #expect(late == ["granted", "granted", "soldout"])
     }
 
     @Test("units that come back go to the next ranks", arguments: [false, true], [false, true])
@@ -230,21 +229,5 @@ struct DrawTests {
         try core.restart(fromSnapshots: true)
         #expect(try core.word("STOCK.CREATE s UNITS 9 \(option)") == "ok")
         #expect(try core.word("STOCK.CREATE s UNITS 9") == "exists")
-    }
-
-    @Test("draws, groups and releases wait for every node's upgrade")
-    func upgrade() throws {
-        core.step { $0.spoken = ProtocolVersion.draws - 1 }
-        for option in ["DRAW 5", "GROUP g", "EXCLUDE risk", "TIERS 1x1=coupon"] {
-            #expect(try core.word("RAIN.CREATE r AMOUNT 9 COUNT 3 \(option)") == "tryAgain")
-        }
-        for line in ["group.set g", "user.ban 7 release yes"] {
-            #expect(try core.delivered(line) == .text("tryAgain"))
-        }
-        core.step { $0.spoken = ProtocolVersion.draws }
-        #expect(
-            try core.word("RAIN.CREATE x AMOUNT 999 COUNT 199 DRAW 5 SLICES 2") == "badArgument")
-        #expect(try core.delivered("rain.draw x a") == .text("tryAgain"))
-        #expect(core.journal.isEmpty)
     }
 }

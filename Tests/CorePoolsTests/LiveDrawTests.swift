@@ -5,7 +5,6 @@ import EdgeTypes
 import EdgeWire
 import Pools
 import Procedures
-import Strictness
 import Testing
 
 @testable import CoreTestSupport
@@ -13,7 +12,7 @@ import Testing
 @Suite("Draws in a live show")
 struct LiveDrawTests {
     /// Some tests restart it at the moment when orders are due, and need them to expire.
-    private let core = DomainCore(shards: 16) { $0.rules.set(.outageGrace, isOn: false) }
+    private let core = DomainCore(shards: 16) { $0.outageGraceMs = 0 }
     private let startMs = DomainCore.startMs
 
     /// The outcomes of these users' grabs of the rain `r`, or of their reservations of a SKU.
@@ -93,17 +92,13 @@ struct LiveDrawTests {
         #expect(try ask("r", 1...20) == ["repeat": 5, "soldout": 15])
     }
 
-    @Test(
-        "a last round without entries begins again at its first entry", arguments: [1, 4],
-        [false, true])
-    func emptyRound(slices: Int, isStrict: Bool) throws {
-        let core = DomainCore(shards: 16) { $0.rules.set(.lateRounds, isOn: isStrict) }
+    @Test("a last round without entries begins again at its first entry", arguments: [1, 4])
+    func emptyRound(slices: Int) throws {
         func grab(_ users: ClosedRange<Int>) throws -> Set<String> {
             try Set(users.map { try core.word("RAIN.GRAB r \($0)") })
         }
         try core.pool("RAIN.CREATE r AMOUNT 500 COUNT 5 DRAW 20 SLICES \(slices)")
         core.pass(ms: 30_000, strideMs: 200)
-        guard isStrict else { return #expect(try grab(1...1) == ["granted"]) }
         try core.restart(fromSnapshots: true)
         #expect(try grab(1...5) == ["entered"])
         core.pass(ms: 19_000, strideMs: 200)

@@ -166,12 +166,9 @@ struct OperatorNodeTests {
         return rows
     }
 
-    @Test(
-        "a listing pages through names in byte order, of one family, in one state",
-        arguments: [ProtocolVersion.oldestReleased, ProtocolVersion.newest])
-    func listing(spoken: UInt16) throws {
-        let node = TestNode(cores: 2, smallRains: SmallRainSettings(protocolAtStart: spoken))
-        node.spoken = spoken
+    @Test("a listing pages through names in byte order, of one family, in one state")
+    func listing() throws {
+        let node = TestNode(cores: 2)
         let names: [Text64] = ["0", "-", "A", "a", "a1", "a.b", "b", "rain:1", "rain:2", "z"]
         for name in names.reversed() { node.send(.rain(name, fen: 10, count: 1)) }
         node.send(.stock("shoes", units: 1))

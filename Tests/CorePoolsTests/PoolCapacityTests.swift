@@ -13,8 +13,7 @@ struct PoolCapacityTests {
         let core = DomainCore(shards: 2) {
             $0.livePools = 4
             $0.archiveAfterMs = 600_000
-            $0.smallRains = SmallRainSettings(
-                protocolAtStart: ProtocolVersion.newest, openRedPackets: 1)
+            $0.smallRains = SmallRainSettings(openRedPackets: 1)
             $0.smallRains.unpacked = unpacked
         }
         for user in 1...3 {

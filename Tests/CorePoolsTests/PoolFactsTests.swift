@@ -17,14 +17,6 @@ struct PoolFactsTests {
         try #require(PoolFacts(try core.pool(info)))
     }
 
-    private var snapshotVersions: [UInt32] {
-        core.node.shardIDs.map { shard in
-            var snapshot = core.node.beginSnapshot(of: shard)
-            while !core.node.continueSnapshot(&snapshot, bytes: 1_000) {}
-            return UInt32(snapshot.content.bytes[0])
-        }
-    }
-
     private var journaledEvents: [PoolEvent.Kind] {
         core.journal.compactMap {
             if case .poolControlled(_, _, _, _, _, let event) = $0.entry {
@@ -48,19 +40,14 @@ struct PoolFactsTests {
     }
 
     @Test(
-        "only a pool that is created at protocol 25 has an option block, and each keeps its form",
+        "a new pool has an option block, and a pool of 0.7.0 keeps its form without one",
         arguments: ["RAIN.CREATE p AMOUNT 90 COUNT 9", "STOCK.CREATE p UNITS 9"], [true, false])
     func optionBlock(creation: String, fromSnapshots: Bool) throws {
         let early = creation + " SLICES 3 MAKER shop"
         let late = early.split(separator: " ").map { $0 == "p" ? "q" : String($0) }.joined(
             separator: " ")
-        core.step { $0.spoken = ProtocolVersion.optionBlock - 1 }
-        try core.pool(early)
-        #expect(snapshotVersions.max() == SnapshotVersion.ownBooks)
-
-        core.step { $0.spoken = ProtocolVersion.optionBlock }
+        try core.createStored(early) { $0.hasOptionBlock = false }
         #expect(try core.word(early) == "ok")
-        #expect(snapshotVersions.max() == SnapshotVersion.ownBooks)
         try core.pool(late)
         let blocks: [Bool] = core.journal.compactMap {
             if case .poolCreated(let pool, _) = $0.entry { pool.hasOptionBlock } else { nil }
@@ -68,7 +55,6 @@ struct PoolFactsTests {
         #expect(blocks == [false, true])
 
         try core.restart(fromSnapshots: fromSnapshots)
-        #expect(snapshotVersions.max() == SnapshotVersion.optionBlock)
         for (line, id) in [(early, "p"), (late, "q")] {
             #expect(try core.word(line) == "ok")
             let maker = try facts("\(creation.prefix { $0 != "." }).INFO \(id)").maker
@@ -87,27 +73,30 @@ struct PoolFactsTests {
         for row in table { #expect(PoolMaker(ofEarlierPool: row.id, row.family) == row.maker) }
     }
 
-    @Test("a mixed cluster stores only what 0.6 reads, and keeps it", arguments: [true, false])
-    func mixedCluster(fromSnapshots: Bool) throws {
-        core.step { $0.spoken = ProtocolVersion.poolRecords - 1 }
-        try core.pool("RAIN.CREATE rp-1 AMOUNT 90 COUNT 9 OPENS +1h MAKER shop")
+    @Test("the pauses that 0.6.0 has stored come before later ones", arguments: [true, false])
+    func earlierMarks(fromSnapshots: Bool) throws {
+        try core.createStored("RAIN.CREATE rp-1 AMOUNT 90 COUNT 9 OPENS +1h MAKER shop") {
+            ($0.recordedMaker, $0.hasOptionBlock) = (nil, false)
+        }
         for verb in ["PAUSE", "RESUME"] {
             core.pass(ms: 1_000)
             try core.pool("RAIN.\(verb) rp-1")
         }
-        #expect(journaledEvents.isEmpty)
-        #expect(!snapshotVersions.contains(SnapshotVersion.ownBooks))
-        // These are the ids that release 0.6 writes and reads.
-        let ids: [UInt64] = core.journal.compactMap {
-            if case .poolControlled(_, _, let id, _, _, _) = $0.entry { id } else { nil }
+        // Release 0.6.0 wrote these request ids in place of the events.
+        var ids: [UInt64] = [0x9e37_6d61_726b_0200, 0x9e37_6d61_726b_0301]
+        for (index, (_, entry)) in core.journal.enumerated() {
+            guard case .poolControlled(let key, let control, _, _, let actor, let event?) = entry
+            else { continue }
+            core.journal[index].entry = .poolControlled(
+                key, control, requestHash: ids.removeFirst(), value: event.timeMs, actor: actor,
+                event: nil)
         }
-        #expect(ids == [0x9e37_6d61_726b_0200, 0x9e37_6d61_726b_0301])
+        try #require(ids.isEmpty)
+        try core.restart(fromSnapshots: false)
 
-        core.step { $0.spoken = ProtocolVersion.newest }
         core.pass(ms: 1_000)
         try core.pool("RAIN.PAUSE rp-1")
         #expect(journaledEvents == [.paused])
-        #expect(snapshotVersions.contains(SnapshotVersion.ownBooks))
         try core.restart(fromSnapshots: fromSnapshots)
         let pool = try facts("RAIN.INFO rp-1")
         #expect(pool.maker == .viewer)
@@ -115,7 +104,19 @@ struct PoolFactsTests {
         #expect(pool.pauses.map(\.untilMs) == [DomainCore.startMs + 2_000, nil])
     }
 
-    @Test("a prize's name may have spaces once every node can replay it")
+    @Test(
+        "a crash quarantines a scheduled rain only if a release before 0.5.0 may have written its log",
+        arguments: [ProtocolVersion.oldest, 21, 22, ProtocolVersion.newest])
+    func earlierOpenings(remembered: UInt16) throws {
+        let core = DomainCore { $0.rememberedProtocol = remembered }
+        let rain = Ask.rain(
+            "r", fen: 90, count: 9, opens: DomainCore.startMs + 3_600_000, durability: .memory)
+        _ = core.send(rain.request, rain.payload)
+        try core.restart(fromSnapshots: false)
+        #expect(try core.info("RAIN.INFO r", "quarantined") == .integer(remembered < 22 ? 9 : 0))
+    }
+
+    @Test("a prize's name may have spaces")
     func prizeNames() throws {
         let (request, payload) = try DomainCore.parse(
             "RAIN.CREATE p AMOUNT 0 COUNT 1 TIERS 1x0=phone", isSalted: false)
@@ -123,13 +124,8 @@ struct PoolFactsTests {
             preconditionFailure("a creation without a definition")
         }
         definition.tiers = try #require(Tier.list("1x0= iPhone  16 Pro "))
-        func create(spoken: UInt16) -> Value? {
-            core.step { $0.spoken = spoken }
-            let number = core.send(request, .definition(definition, actor: actor))
-            return core.replies[number]
-        }
-        #expect(create(spoken: ProtocolVersion.poolRecords - 1) == .text("tryAgain"))
-        #expect(create(spoken: ProtocolVersion.poolRecords) == .text("ok"))
+        let number = core.send(request, .definition(definition, actor: actor))
+        #expect(core.replies[number] == .text("ok"))
         try core.restart(fromSnapshots: false)
         #expect(try facts("RAIN.INFO p").draft.tiers.map(\.prize) == ["iPhone 16 Pro"])
     }

@@ -38,11 +38,8 @@ struct PoolSetBackTests {
         for (header, entry) in core.journal { try replica.replay(entry, header) }
         var own = ByteSink()
         var other = ByteSink()
-        // The format that the core's own snapshots have.
-        let isPlain =
-            !core.node.pools.books[0].hasCorrections && !core.node.pools.books[0].hasArchived
-        core.node.pools.books[0].writeSnapshot(into: &own, isPlain: isPlain)
-        replica.pools.books[0].writeSnapshot(into: &other, isPlain: isPlain)
+        core.node.pools.books[0].writeSnapshot(into: &own)
+        replica.pools.books[0].writeSnapshot(into: &other)
         let isLevel = core.node.standing(of: 0) == replica.standing(of: 0)
         let isSame = Array(own.bytes) == Array(other.bytes)
         return isLevel && isSame

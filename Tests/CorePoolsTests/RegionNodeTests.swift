@@ -4,7 +4,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
-import Strictness
 import Testing
 
 @testable import CoreTestSupport
@@ -19,10 +18,8 @@ struct RegionNodeTests {
 
     /// Node 0 of four. Every fourth shard is one's; but those that are nobody's, and node 0 has the
     /// home of pool `a`.
-    private static func node(without: [ShardID] = [], isStrict: Bool = false) -> EdgeNode {
-        var configuration = NodeConfiguration(shards: shards, node: 0, nodes: 4)
-        configuration.rules.set(.poolRegions, isOn: isStrict)
-        var node = EdgeNode(configuration)
+    private static func node(without: [ShardID] = []) -> EdgeNode {
+        var node = EdgeNode(NodeConfiguration(shards: shards, node: 0, nodes: 4))
         for shard in 0..<ShardID(shards) { node.setOwner(of: shard, to: owner(of: shard)) }
         for shard in without { node.setOwner(of: shard, to: EdgeNode.noOwner) }
         return node
@@ -38,10 +35,9 @@ struct RegionNodeTests {
 
     /// What a creation comes to: the definition in the journal, or the error.
     private static func create(
-        _ ask: Ask, on node: inout EdgeNode, spoken: UInt16 = ProtocolVersion.newest
+        _ ask: Ask, on node: inout EdgeNode
     ) -> (made: PoolDefinition?, failure: ErrorCode?) {
         var batch = RequestBatch()
-        batch.spoken = spoken
         batch.regions = cluster
         guard let payload = ask.payload else { return (nil, nil) }
         batch.append(ask.request, payload: payload)
@@ -89,12 +85,17 @@ struct RegionNodeTests {
         let ask = Ask.rain("a", fen: 1_000, count: 10, slices: 2, regions: regions)
         let made = try #require(Self.create(ask, on: &node).made)
         let key = PoolKey.of(.rain, "a")
-        let map = SliceMap(made, pool: key)
-        #expect(map.parts[0].count == 2)
-        for user in 0..<100 as Range<UserID> {
-            for region in [0, RegionKey.of("west"), RegionKey.of("north")] {
-                let slice = try #require(map.slice(of: PoolUser(numeric: user), region: region))
-                #expect(Self.region(of: Self.placement.shard(of: key, slice: slice)) == "west")
+        var stored = made
+        stored.regionRule = .optional
+        let west = RegionKey.of("west")
+        for (pool, regions) in [(made, [west]), (stored, [0, west, RegionKey.of("north")])] {
+            let map = SliceMap(pool, pool: key)
+            #expect(map.parts[0].count == 2)
+            for user in 0..<100 as Range<UserID> {
+                for region in regions {
+                    let slice = try #require(map.slice(of: PoolUser(numeric: user), region: region))
+                    #expect(Self.region(of: Self.placement.shard(of: key, slice: slice)) == "west")
+                }
             }
         }
     }
@@ -124,12 +125,10 @@ struct RegionNodeTests {
         return .create(definition)
     }
 
-    @Test("a strict pool without REGIONS gives a user one slice, whatever the region")
+    @Test("a pool without REGIONS gives a user one slice, whatever the region")
     func ignored() throws {
-        var node = Self.node(isStrict: true)
+        var node = Self.node()
         let ask = Ask.rain("a", fen: 100_000, count: 100_000, slices: 0)
-        let early = ProtocolVersion.regionRules - 1
-        #expect(Self.create(ask, on: &node, spoken: early).failure == .tryAgain)
         let made = try #require(Self.create(ask, on: &node).made)
         let map = SliceMap(made, pool: .of(.rain, "a"))
         for user in (0..<200 as Range<UserID>).map(PoolUser.init(numeric:)) {
@@ -143,10 +142,10 @@ struct RegionNodeTests {
     }
 
     @Test(
-        "a strict pool with REGIONS, and any with REGIONS all, needs one of them",
+        "a pool with REGIONS, or with REGIONS all, needs one of them",
         arguments: [true, false])
     func required(hasAll: Bool) throws {
-        var node = Self.node(isStrict: !hasAll)
+        var node = Self.node()
         let regions = Self.regions(["north": 16, "south": 32, "west": 16])
         let plain = Ask.rain("a", fen: 100, count: 100, slices: 0, regions: hasAll ? [] : regions)
         let ask = hasAll ? Self.withAllRegions(plain) : plain
@@ -231,13 +230,11 @@ struct RegionNodeTests {
         #expect(Self.create(ask, on: &node).failure == .badArgument)
     }
 
-    @Test(
-        "slices lie in their regions, which have treasuries, also while the protocol is unknown",
-        arguments: [ProtocolVersion.oldest, ProtocolVersion.oldestReleased])
-    func branches(spoken: UInt16) throws {
+    @Test("slices lie in their regions, which have treasuries")
+    func branches() throws {
         var node = Self.node()
         let ask = Ask.rain("a", fen: 100_000, count: 100_000, slices: 0)
-        let made = try #require(Self.create(ask, on: &node, spoken: spoken).made)
+        let made = try #require(Self.create(ask, on: &node).made)
         #expect(made.hasBranches && !made.sliceRegions.isEmpty)
         #expect(Self.create(ask, on: &node).failure != .exists)
     }

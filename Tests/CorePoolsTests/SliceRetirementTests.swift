@@ -18,7 +18,6 @@ struct SliceRetirementTests {
         return StoredNode(
             TestNode(
                 cores: cores, archiveAfterMs: afterMs, archiveOrdersAfterMs: afterMs,
-                smallRains: SmallRainSettings(protocolAtStart: ProtocolVersion.newest),
                 livePools: live))
     }
 
@@ -235,28 +234,12 @@ struct SliceRetirementTests {
         #expect(replies.allSatisfy { $0.result == .reserved })
     }
 
-    @Test("SKUs stay on every core until all nodes speak the protocol")
-    func upgrade() throws {
+    @Test("a group's pools retire, and its counts stay")
+    func groupPools() throws {
         let shop = Self.shop()
-        shop.node.spoken = ProtocolVersion.wallets
-        Self.sell(shop.node)
-        shop.node.send(.stock("open", units: 1))
-        try Self.retire(shop)
-        #expect(Self.held(shop.node) == 4)
-        shop.node.spoken = ProtocolVersion.lifecycle
-        try Self.retire(shop)
-        #expect(Self.held(shop.node) == 1)
-    }
-
-    @Test("a group's pools retire once all nodes speak the protocol, and its counts stay")
-    func groupAfterUpgrade() throws {
-        let shop = Self.shop()
-        shop.node.spoken = ProtocolVersion.retiredGroupPools - 1
         let group = try Self.group(shop.node, slices: 3, apartFrom: .of(.stock, "s0"))
         for number in 0..<4 { Self.sell(shop.node, Text64("s\(number)"), slices: 3, group: group) }
-        try Self.retire(shop)
         #expect(Self.held(shop.node) == 8)
-        shop.node.spoken = ProtocolVersion.retiredGroupPools
         try Self.retire(shop)
         #expect(Self.held(shop.node) == 0)
         shop.node.send(Self.create("later", slices: 3, group: group))

@@ -69,23 +69,6 @@ struct TextUserTests {
         #expect(numbers.count == 3)
     }
 
-    @Test("before protocol 12 a text user is told to try again, and nothing new is written")
-    func earlierProtocol() throws {
-        let node = TestNode(cores: 2)
-        node.spoken = ProtocolVersion.textUsers - 1
-        node.send([Ask.rain("r", fen: 100, count: 10).with(secret: Self.secret)])
-        node.send(.stock("s", units: 5))
-        let asks = [Ask.grab("r", 0), .claims("r", 0), .reserve("s", 0), .orders("s", 0)]
-        let written = node.journal.count
-        #expect(node.send(asks.map { $0.by("alice") }).allSatisfy { $0.failure == .tryAgain })
-        #expect(node.journal.count == written)
-        for case .poolCreated(let definition, _) in try entries(node) {
-            #expect(definition.userSecret == nil)
-        }
-        node.spoken = ProtocolVersion.textUsers
-        #expect(node.send(asks[0].by("alice")).result == .granted)
-    }
-
     @Test("an order shows its text user and belongs to no other, also after a restart")
     func orders() throws {
         let node = TestNode(cores: 3)

@@ -84,9 +84,8 @@ final class AccessTests {
     func spending() {
         func allowed(_ standing: AccessStanding, ageMs: Int64, isEmpty: Bool = false) -> [Bool] {
             [(false, false), (true, false), (true, true)].map { isRegional, isStrict in
-                standing.aged(ms: ageMs).allowsSpending(isRegional: isRegional, isEmpty: isEmpty) {
-                    isStrict
-                }
+                standing.aged(ms: ageMs).allowsSpending(
+                    isRegional: isRegional, isEmpty: isEmpty, isStrict: isStrict)
             }
         }
         #expect(allowed(.current, ageMs: 9_999) == [true, true, true])

@@ -1,5 +1,6 @@
+import EdgeMemory
 import EdgeTypes
-import Strictness
+import EdgeWire
 import Testing
 
 @testable import CoreTestSupport
@@ -292,15 +293,20 @@ struct RainNodeTests {
         #expect(Books(node.send(.info("a"))).held == 0)
     }
 
-    @Test("without a region, a hash of the user over the weights chooses one for good")
-    func regionByHash() {
-        // With this rule, a rain with regions requires one in each request.
-        let node = TestNode(
-            cores: 2, rules: Rules(level: .newest, overrides: [.poolRegions: false]))
-        let regions = [
-            RegionShare(name: "east", weight: 3), RegionShare(name: "west", weight: 1),
-        ]
-        node.send(.rain("a", fen: 400_000, count: 4_000, slices: 4, regions: regions))
+    @Test("in a stored rain whose region is optional, a hash of the user chooses one for good")
+    func regionByHash() throws {
+        let core = DomainCore(shards: 8)
+        try core.createStored(
+            "RAIN.CREATE a AMOUNT 400000 COUNT 4000 SLICES 4 REGIONS east=3,west=1"
+        ) {
+            $0.regionRule = .optional
+        }
+        let journal = core.journal.map { header, entry in
+            var sink = ByteSink()
+            JournalCodec.encode(entry, header: header, into: &sink)
+            return TestNode.Entry(core: Int(header.shard) % 2, bytes: Array(sink.bytes))
+        }
+        let node = try TestNode(replaying: journal, cores: 2, nowMs: core.now.wallMs)
         let first = node.send((0..<2_000).map { .grab("a", UserID($0)) })
         #expect(first.allSatisfy { $0.result == .granted })
         // Packets 0 ..< 3000 are the east's: of 2,000 users about 1,500 (19 is a deviation).

@@ -14,7 +14,7 @@ struct RetirementTests {
     private static let afterMs: Int64 = 60_000
 
     private static func node(cores: Int = 1, unpacked: Int = 0, live: Int = 100) -> TestNode {
-        var settings = SmallRainSettings(protocolAtStart: ProtocolVersion.newest)
+        var settings = SmallRainSettings()
         settings.unpacked = unpacked
         return TestNode(
             cores: cores, archiveAfterMs: afterMs, smallRains: settings, livePools: live)
@@ -148,7 +148,7 @@ struct RetirementTests {
         #expect(other.send(.grab("b", 1)).result == .granted)
     }
 
-    @Test("other cores know a small rain only while it is hot, or the protocol is older")
+    @Test("other cores know a small rain only while it is hot")
     func sharing() {
         let node = Self.node(cores: 4, unpacked: 9)
         node.send([.rain("a", fen: 9, count: 1), .rain("b", fen: 9, count: 1)])
@@ -158,12 +158,6 @@ struct RetirementTests {
         #expect(Self.held(node) == 5)
         node.send(.on(.poolClose, "a"))
         #expect(Self.held(node) == 2)
-        for (spoken, held) in [(12, 8), (13, 2)] {
-            node.spoken = UInt16(spoken)
-            node.advance(toMs: node.nowMs + 3_000)
-            node.advance(toMs: node.nowMs + 3_000)
-            #expect(Self.held(node) == held)
-        }
     }
 
     @Test("the filter misses nothing, takes about 2 bytes a member, and has few false hits")

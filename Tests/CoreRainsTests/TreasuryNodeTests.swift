@@ -89,11 +89,9 @@ struct TreasuryNodeTests {
     }
 
     @Test(
-        "a traced reservation waits for units, and keeps its trace",
-        arguments: [ProtocolVersion.oldest, ProtocolVersion.oldestReleased], [1, 2])
-    func waitsTraced(spoken: UInt16, cores: Int) throws {
+        "a traced reservation waits for units, and keeps its trace", arguments: [1, 2])
+    func waitsTraced(cores: Int) throws {
         let node = TestNode(cores: cores, shards: 16)
-        node.spoken = spoken
         node.send(.stock("s", units: 3, limit: 9, slices: 3))
         let trace = TraceContext(traceHigh: 1, traceLow: 2, parent: 3, flags: 1)
         let asks = Self.users(3, of: "s", .stock, slices: 3, at: 0).map { user in

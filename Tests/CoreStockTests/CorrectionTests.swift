@@ -25,15 +25,6 @@ struct CorrectionTests {
         return sold
     }
 
-    private func versions(_ node: TestNode) -> Set<UInt32> {
-        Set(
-            (0..<node.shards).map { shard in
-                var sink = ByteSink()
-                node.nodes[shard % node.cores].writeSnapshot(ShardID(shard), into: &sink)
-                return UInt32(sink.bytes[0])
-            })
-    }
-
     private func reply(_ outcome: String, _ expiresMs: UnixMs) -> [Value] {
         [.text(outcome), .integer(expiresMs)]
     }
@@ -48,7 +39,6 @@ struct CorrectionTests {
         first.send(.stock("s", units: 100, slices: slices))
         for user in 0..<10 { first.send(.reserve("s", UserID(user))) }
         #expect(first.send(.withdraw("s", 70, "w")).body == .integer(70))
-        #expect(versions(first).max() == SnapshotVersion.ownBooks)
         for node in try restarts(of: first) {
             #expect(node.send(.withdraw("s", 70, "w")).body == .integer(70))
             #expect(node.send(.withdraw("s", 71, "w")).failure == .mismatch)
@@ -134,7 +124,6 @@ struct CorrectionTests {
     func altering(slices: UInt32) throws {
         let first = TestNode(cores: 2)
         first.send(.stock("s", units: 90, limit: 9, price: 100, slices: slices))
-        #expect(!versions(first).contains(SnapshotVersion.corrections))
         var orders: [(order: OrderID, priceFen: Fen)] = []
         for (turn, priceFen) in [100, 250, 0, 100, 70].enumerated() {
             let request = Text64("a\(turn)")
@@ -183,7 +172,6 @@ struct CorrectionTests {
             #expect(node.send(.order(order))["state"] == .text("reserved"))
             node.advance(toMs: t0 + 17_100)
             #expect(node.send(.extend(order, 5_000, "d")).rows == reply("expired", t0 + 17_000))
-            #expect(!versions(node).contains(SnapshotVersion.corrections))
         }
     }
 
@@ -212,23 +200,5 @@ struct CorrectionTests {
         while !node.nodes[0].continueSnapshot(&snapshot, bytes: 50) {}
         let (copied, expected) = (Array(snapshot.content.bytes), Array(before.bytes))
         #expect(copied == expected)
-    }
-
-    @Test("corrections wait until every node has their protocol")
-    func gated() {
-        let node = TestNode()
-        node.spoken = ProtocolVersion.wallets - 1
-        node.send(.stock("s", units: 5))
-        let order = node.send(.reserve("s", 1)).order
-        let asks: [Ask] = [
-            .withdraw("s", 1, "w"), .offer("s", "p", price: 1), .offer("s", "h", holdMs: 1_000),
-            .extend(order, 1_000, "e"),
-        ]
-        let length = node.journal.count
-        #expect(node.send(asks).allSatisfy { $0.failure == .tryAgain })
-        #expect(node.journal.count == length)
-        #expect(node.send(.alter("s", "l", limit: 2, family: .stock)).isOK)
-        node.spoken = ProtocolVersion.wallets
-        #expect(node.send(asks).allSatisfy { $0.failure == nil })
     }
 }

@@ -3,7 +3,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
-import Strictness
 import Testing
 
 @testable import CoreTestSupport
@@ -81,20 +80,16 @@ struct SaleBooksTests {
         #expect(try core.word("STOCK.RESERVE lot 7 1 r NOTE x") == "badArgument")
     }
 
-    @Test(
-        "the retry of an ended reservation gets `ended` only under the rule",
-        arguments: [false, true])
-    func ended(isStrict: Bool) throws {
-        let core = DomainCore { $0.rules.set(.endedReservations, isOn: isStrict) }
+    @Test("the retry of an ended reservation gets `ended`")
+    func ended() throws {
         try core.pool("STOCK.CREATE s UNITS 9 HOLD 1")
         let orders = try (1...3).map { try core.order("STOCK.RESERVE s \($0) 1 r") }
         try core.pool("ORDER.CANCEL \(orders[0])")
         try core.pool("ORDER.PAY \(orders[2]) p")
         core.pass(ms: 1_200)
-        let word = isStrict ? "ended" : "repeat"
         #expect(
             try (1...3).map { try core.word("STOCK.RESERVE s \($0) 1 r") } == [
-                word, word, "repeat",
+                "ended", "ended", "repeat",
             ])
         #expect(try core.order("STOCK.RESERVE s 1 1 r") == orders[0])
     }
@@ -109,21 +104,26 @@ struct SaleBooksTests {
         #expect(try core.word("STOCK.RESERVE s 1 1 c") == "limit")
     }
 
-    @Test("the new options wait for the upgrade")
-    func upgrade() throws {
+    @Test("a refill and a withdrawal that were stored without stamps are still recognised")
+    func unstamped() throws {
         try core.pool("STOCK.CREATE s UNITS 9 SLICES 4")
-        let order = try #require(try reserve("s", 1))
-        core.step { $0.spoken = ProtocolVersion.ownBooks - 1 }
-        for line in [
-            "STOCK.RESERVE s 2 1 r NOTE x", "ORDER.PAY \(order) p CHARGED 1",
-            "ORDER.CANCEL \(order) UNPAID no", "STOCK.WITHDRAW s 1 w PENDING yes",
-        ] { #expect(try core.word(line) == "tryAgain", "\(line)") }
         #expect(try reply("STOCK.WITHDRAW s 1 w") == .integer(1))
-        for line in ["STOCK.REFILL s 1 f", "STOCK.CLOSE s"] { try core.pool(line) }
-        for (_, entry) in core.journal {
-            if case .stockWithdrawn(let step) = entry { #expect(step.stamp == nil) }
-            if case .poolFunded(_, _, _, _, let stamp, _) = entry { #expect(stamp == nil) }
-            if case .poolControlled(_, let control, _, _, _, _) = entry { #expect(!control.drains) }
+        try core.pool("STOCK.REFILL s 3 f")
+        for (index, (_, entry)) in core.journal.enumerated() {
+            if case .stockWithdrawn(var step) = entry {
+                step.stamp = nil
+                core.journal[index].entry = .stockWithdrawn(step)
+            } else if case .poolFunded(let key, let units, let hash, let actor, _, _) = entry {
+                core.journal[index].entry = .poolFunded(
+                    key, units: units, requestHash: hash, actor: actor, stamp: nil, sku: nil)
+            }
+        }
+        for fromSnapshots in [false, true] {
+            try core.restart(fromSnapshots: fromSnapshots)
+            #expect(try reply("STOCK.WITHDRAW s 1 w") == .integer(1))
+            #expect(try core.word("STOCK.REFILL s 3 f") == "ok")
+            #expect(try core.word("STOCK.REFILL s 4 f") == "mismatch")
+            #expect(try core.info("STOCK.INFO s", "remaining") == .integer(11))
         }
     }
 

@@ -4,7 +4,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
-import Strictness
 import Testing
 
 @testable import CoreTestSupport
@@ -107,16 +106,6 @@ struct SaleEndingTests {
         #expect(expired(core) == 1)
     }
 
-    @Test("below the level, an outage postpones nothing", arguments: Outage.allCases)
-    func withoutGrace(_ outage: Outage) throws {
-        let core = DomainCore { $0.rules.set(.outageGrace, isOn: false) }
-        try core.pool("STOCK.CREATE s UNITS 9 HOLD 10")
-        _ = try reserve(1, on: core)
-        try undergo(outage, ms: 20_000, core)
-        core.pass(ms: 200)
-        #expect(expired(core) == 1)
-    }
-
     @Test("a grace that was counted from a wrong clock does not outlast the correction")
     func wrongClock() throws {
         try core.pool("STOCK.CREATE s UNITS 9 HOLD 10")
@@ -164,17 +153,23 @@ struct SaleEndingTests {
         #expect(try reply("STOCK.WITHDRAW s 1 c") == .text("badArgument"))
     }
 
-    @Test(
-        "below the level, and during an upgrade, closing ends withdrawals",
-        arguments: [false, true], [1, 4])
-    func closingEndsWithdrawals(isUpgrading: Bool, slices: Int) throws {
-        let core = DomainCore(shards: 16) { $0.rules.set(.closingWithdrawals, isOn: isUpgrading) }
-        if isUpgrading { core.step { $0.spoken = ProtocolVersion.saleEndings - 1 } }
+    @Test("a sale that an earlier release began to close takes no withdrawals", arguments: [1, 4])
+    func closingEndsWithdrawals(slices: Int) throws {
         try core.pool("STOCK.CREATE s UNITS 4 HOLD 10 SLICES \(slices)")
         let orders = try (1...4).map { try reserve($0, on: core) }
         try core.pool("ORDER.EXTEND \(orders[3]) 600 more")
         #expect(try reply("STOCK.WITHDRAW s 1 w PENDING yes", from: core) == .integer(0))
+        let first = core.journal.count
         try core.pool("STOCK.CLOSE s")
+        guard
+            case .poolControlled(let key, var control, _, _, let actor, _) = core.journal[first]
+                .entry
+        else { preconditionFailure("closing begins with another entry") }
+        (control.givesBack, control.drains) = (false, slices > 1)
+        let stored = Entry.poolControlled(
+            key, control, requestHash: 0, value: 0, actor: actor, event: nil)
+        core.journal[first...] = [(core.journal[first].header, stored)]
+        try core.restart(fromSnapshots: false)
         core.pass(ms: 11_000)
         #expect(try reply("STOCK.WITHDRAW s 1 x", from: core) == .text("badArgument"))
         #expect(try reply("ORDER.PAY \(orders[0]) p", from: core) == .text("refund"))
@@ -189,28 +184,22 @@ struct SaleEndingTests {
         ],
         [1, 4])
     func usedID(pool: (family: String, terms: String, take: String), slices: Int) throws {
-        for isStrict in [false, true] {
-            let core = DomainCore(shards: 16) { $0.rules.set(.usedPools, isOn: isStrict) }
-            let creation = "\(pool.family).CREATE p \(pool.terms) SLICES \(slices)"
-            for id in ["monday", "early"] {
-                #expect(try core.word("\(creation) REQUEST \(id)") == "ok")
-            }
-            try core.pool("\(pool.family).\(pool.take)")
-            try core.restart(fromSnapshots: true)
-            #expect(try core.word("\(creation) REQUEST tuesday") == (isStrict ? "exists" : "ok"))
-            #expect(try core.word("\(creation) REQUEST monday") == "ok")
-            #expect(try core.word(creation) == "ok")
+        let creation = "\(pool.family).CREATE p \(pool.terms) SLICES \(slices)"
+        for id in ["monday", "early"] {
+            #expect(try core.word("\(creation) REQUEST \(id)") == "ok")
         }
+        try core.pool("\(pool.family).\(pool.take)")
+        try core.restart(fromSnapshots: true)
+        #expect(try core.word("\(creation) REQUEST tuesday") == "exists")
+        #expect(try core.word("\(creation) REQUEST monday") == "ok")
+        #expect(try core.word(creation) == "ok")
     }
 
     // MARK: Events
 
-    @Test("a refill is one event, once every node can read it")
+    @Test("a refill is one event")
     func refill() throws {
         try core.pool("STOCK.CREATE s UNITS 9 SLICES 4")
-        core.step { $0.spoken = ProtocolVersion.saleEndings - 1 }
-        try core.pool("STOCK.REFILL s 2 old")
-        core.step { $0.spoken = ProtocolVersion.saleEndings }
         for _ in 0..<2 { try core.pool("STOCK.REFILL s 3 new") }
         #expect(events == [#"stock.refilled {"sku":"s","units":3,"inTotals":true}"#])
     }

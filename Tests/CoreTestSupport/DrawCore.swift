@@ -30,11 +30,22 @@ extension DomainCore {
         }
     }
 
-    /// Creates a draw that keeps only its best entries.
-    func createBeforeUpgrade(_ line: String) throws {
-        step { $0.spoken = ProtocolVersion.sealedDraws - 1 }
+    /// Restarts from a journal that ends with a pool's creation, as an earlier release stored it.
+    func createStored(_ line: String, edit: (inout PoolDefinition) -> Void) throws {
+        let first = journal.count
         try #require(try word(line) == "ok")
-        step { $0.spoken = ProtocolVersion.newest }
+        guard case .poolCreated(var definition, let actor) = journal[first].entry else {
+            preconditionFailure("a creation begins with another entry")
+        }
+        edit(&definition)
+        journal[first...] = [(journal[first].header, .poolCreated(definition, actor: actor))]
+        try restart(fromSnapshots: false)
+        step { _ in }
+    }
+
+    /// Creates a draw of release 0.3.0, which keeps only its best entries.
+    func createBeforeUpgrade(_ line: String) throws {
+        try createStored(line) { $0.draw?.keepsEveryEntry = false }
     }
 
     /// The outcome of a command, `ok`, or the code of its error.

@@ -5,7 +5,6 @@ import EdgeTypes
 import EdgeWire
 import Pools
 import Procedures
-import Strictness
 import Testing
 
 /// A store that has the node's journal so far.
@@ -127,16 +126,14 @@ final class StoredNode {
         var turns = 0
         while told.shape == .archived {
             if follows { try store.take(node) }
-            if var question = RetiredQuestion(told.body) {
-                question.saysEnded = true
+            if let question = RetiredQuestion(told.body) {
                 told = try answer(question)
                 continue
             }
-            guard case .orders(var question)? = StoreQuestion(told.body) else {
+            guard case .orders(let question)? = StoreQuestion(told.body) else {
                 Issue.record("no question: \(told)")
                 return told
             }
-            question.saysEnded = true
             let reply = Reply(
                 ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0),
                 shape: told.shape, outcome: told.outcome, waitsForJournal: told.waits)
@@ -163,7 +160,7 @@ final class StoredNode {
         else {
             return Answer(Reply(ticket: .unassigned, shape: .error, error: question.failure), .null)
         }
-        switch try question.answer(.unassigned, from: store, rules: .newest) {
+        switch try question.answer(.unassigned, from: store) {
         case .reply(let reply, let body): return Answer(reply, body ?? .null)
         case .again(let request, let payload): return node.send(Ask(request, payload))
         }

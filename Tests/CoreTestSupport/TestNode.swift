@@ -4,7 +4,6 @@ import EdgeTypes
 import EdgeWire
 import Pools
 import Procedures
-import Strictness
 
 /// One answer, with its body, as a test compares it.
 struct Answer: Equatable, CustomStringConvertible {
@@ -115,8 +114,6 @@ final class TestNode {
     var storageIsFull = false
     /// See `RequestBatch.stalledStreams`.
     var stalledStreams: UInt64?
-    /// What all nodes of the cluster speak, where the cores are told.
-    var spoken: UInt16?
     /// Whether the journal holds all that the cores asked to be durable.
     var isCaughtUp = true
     /// Most requests that a step is given.
@@ -147,7 +144,7 @@ final class TestNode {
     init(
         cores: Int = 1, shards: Int = 8, archiveAfterMs: Int64 = .max,
         archiveOrdersAfterMs: Int64 = .max, smallRains: SmallRainSettings = .init(),
-        livePools: Int = Limits.pools, rules: Rules = .newest
+        livePools: Int = Limits.pools
     ) {
         self.smallRains = smallRains
         self.archiveAfterMs = archiveAfterMs
@@ -163,7 +160,6 @@ final class TestNode {
             configuration.archiveOrdersAfterMs = archiveOrdersAfterMs
             configuration.smallRains = smallRains
             configuration.livePools = livePools
-            configuration.rules = rules
             nodes.append(EdgeNode(configuration))
             nodes[core].setBans()
         }
@@ -309,7 +305,6 @@ final class TestNode {
         batch.removeAll()
         batch.storageIsFull = storageIsFull
         batch.stalledStreams = stalledStreams
-        batch.spoken = spoken
         batch.isCaughtUp = isCaughtUp
         for shard in stored.keys.sorted() where Int(shard) % cores == core {
             batch.replicas.append(.stored(shard, stored[shard] ?? 0))

@@ -1,3 +1,4 @@
+import EdgeMemory
 import EdgeTypes
 import Pools
 import Testing
@@ -395,17 +396,22 @@ struct StockArchiveTests {
         #expect(shop.book.touchedAt(order: orders[1_029]) == UInt64(shop.journal.count))
     }
 
-    @Test("a snapshot of the release before is read, and written while nothing is archived")
+    @Test("a snapshot in the plain format of earlier releases is read")
     func plain() throws {
         let shop = StockShop()
         let slot = shop.open()
         let order = shop.order(slot)
-        let plain = shop.snapshot(isPlain: true)
-        #expect(plain != shop.snapshot() && plain[4] == 2 && shop.snapshot()[4] == 3)
-        #expect(shop.book.hasArchived == false)
+        // That format lacks the order's number, the slice's last entry, and the two numbers after
+        // the counts.
+        var plain = Array(shop.snapshot().dropLast(8 + 8))
+        plain.removeSubrange((plain.count - 33 - 16)..<(plain.count - 33))
+        let countsEnd = 4 + 4 + MemoryLayout<ShardID>.size + 8 + 3 * 4
+        plain.removeSubrange(countsEnd..<(countsEnd + 16))
+        plain[4] = 2
+        let hash = plain.withUnsafeBytes { Hash64.bytes($0, salt: 0x7374_6f63_6b73) }
+        plain += withUnsafeBytes(of: hash.littleEndian, Array.init)
         let again = StockShop()
         #expect(again.load(plain, sequence: 77) == nil)
-        #expect(again.snapshot(isPlain: true) == plain)
         #expect(again.book.info(order) == shop.book.info(order))
         // Since when nothing has happened it does not say.
         #expect(again.book.touchedAt(slot: slot) == 77)

@@ -13,10 +13,10 @@ struct StockCopyTests {
         private var sink = ByteSink()
         private(set) var progress = StockCopy.Progress.partial
 
-        init(_ shop: StockShop, isPlain: Bool = false) {
+        init(_ shop: StockShop) {
             self.shop = shop
-            expected = shop.snapshot(isPlain: isPlain)
-            copy = shop.book.beginCopy(isPlain: isPlain)
+            expected = shop.snapshot()
+            copy = shop.book.beginCopy()
         }
 
         /// - Returns: the bytes that it has grown by.
@@ -39,8 +39,8 @@ struct StockCopyTests {
         case pay, cancel, expire, payLate, withdraw, refund, restock, payTwice
     }
 
-    @Test("what becomes of an order is not in it", arguments: Change.allCases, [false, true])
-    func change(_ change: Change, isPlain: Bool) {
+    @Test("what becomes of an order is not in it", arguments: Change.allCases)
+    func change(_ change: Change) {
         let shop = StockShop()
         let slot = shop.open()
         let expired = shop.order(slot, 1)
@@ -48,7 +48,7 @@ struct StockCopyTests {
         shop.expire()
         let (open, paid) = (shop.order(slot, 2), shop.order(slot, 3))
         _ = shop.pay(paid, "first")
-        let reader = Reader(shop, isPlain: isPlain)
+        let reader = Reader(shop)
         let entries = shop.journal.count
         switch change {
         case .pay: _ = shop.pay(open, "p")

@@ -266,9 +266,9 @@ final class StockShop {
 
     func sealing(slot: Int) -> UnitTransfer? { book.sealing(slot: slot) }
 
-    func snapshot(isPlain: Bool = false) -> [UInt8] {
+    func snapshot() -> [UInt8] {
         var sink = ByteSink()
-        book.writeSnapshot(into: &sink, isPlain: isPlain)
+        book.writeSnapshot(into: &sink)
         return Array(sink.bytes)
     }
 

@@ -45,31 +45,6 @@ extension PoolMachine {
         return false
     }
 
-    /// Rejects a request that names a wallet while some node could not read it.
-    func rejectsWallet(
-        _ request: Request, _ payload: Payload?, _ log: borrowing ShardLog,
-        into effects: inout EffectBuffer
-    ) -> Bool {
-        if case .walletPayment(_, _, .some)? = payload, log.spoken < ProtocolVersion.liveShop {
-            effects.fail(
-                request.ticket, .tryAgain,
-                "FEE needs protocol \(ProtocolVersion.liveShop) on every node; finish the upgrade",
-                waits: false)
-            return true
-        }
-        guard log.spoken < ProtocolVersion.wallets else { return false }
-        switch payload {
-        case .walletPayment: break
-        case .definition(let definition, _) where definition.funder != nil: break
-        default: return false
-        }
-        effects.fail(
-            request.ticket, .tryAgain,
-            "wallets need protocol \(ProtocolVersion.wallets) on every node; finish the upgrade",
-            waits: false)
-        return true
-    }
-
     // MARK: Orders
 
     private static func subject(_ order: OrderID, _ id: Text64, isRefund: Bool) -> UInt64 {

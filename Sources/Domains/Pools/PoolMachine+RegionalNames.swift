@@ -11,10 +11,6 @@ extension PoolMachine {
     ) -> Bool {
         var rejection: KnownRegions.Rejection?
         switch payload {
-        case .definition(let definition, _)
-        where definition.needsRegionRules && log.spoken < ProtocolVersion.regionRules:
-            effects.fail(request.ticket, .tryAgain, PoolTexts.regionsTooEarly, waits: false)
-            return true
         case .definition(let definition, _):
             let known = log.knownRegions
             rejection =
@@ -23,7 +19,6 @@ extension PoolMachine {
         case .walletPayment(_, let payee, let fee):
             let known = log.knownRegions
             rejection = known.rejection(of: payee.region) ?? known.rejection(of: fee?.wallet.region)
-            if request.walletRegion != 0 { rejection = rejection ?? known.tooEarly }
         case .text where request.walletRegion != 0:
             effects.fail(request.ticket, .badArgument, "WALLET_REGION needs WALLET", waits: false)
             return true

@@ -51,29 +51,10 @@ extension PoolMachine {
         var request = request
         if request.family == .rain { unpackServed(request.pool, log) }
         if request.userText >= 0 {
-            guard acceptsTextUsers(log) else {
-                return rejectTextUser(request.ticket, &log, into: &effects)
-            }
             request.user = number(of: batch.userTexts[Int(request.userText)], in: request.pool)
         }
-        if rejectsWallet(request, payload, log, into: &effects) { return }
         if request.operation == .poolCreate || request.operation == .orderPay,
             rejectsRegion(request, payload, log, into: &effects)
-        {
-            return
-        }
-        if log.spoken < ProtocolVersion.ownBooks,
-            UpgradeChecks.rejectsOwnBooks(request, payload, into: &effects)
-        {
-            return
-        }
-        if log.spoken < ProtocolVersion.newest, case .definition(let pool, _) = payload,
-            let text = UpgradeChecks.problem(creating: pool, spoken: log.spoken)
-        {
-            return effects.fail(request.ticket, .tryAgain, text, waits: false)
-        }
-        if log.spoken < ProtocolVersion.wallets,
-            UpgradeChecks.rejectsCorrection(request, into: &effects)
         {
             return
         }
@@ -90,7 +71,7 @@ extension PoolMachine {
             order(request, payload, &log, into: &effects)
         case .poolCreate, .poolInfo, .poolWarm, .poolAlter, .poolPause, .poolResume, .poolClose,
             .poolRefill, .poolWithdraw, .poolResolve:
-            pool(request, readableByAll(payload, log), batch, &log, into: &effects)
+            pool(request, payload, batch, &log, into: &effects)
         case .poolList: list(request, payload, &log, into: &effects)
         }
     }

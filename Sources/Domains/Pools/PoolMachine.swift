@@ -2,7 +2,6 @@ import EdgeCluster
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
-import Strictness
 
 /// The state machine of rains and stock, for all shards of one core.
 ///
@@ -49,8 +48,6 @@ public struct PoolMachine: ~Copyable {
     var treasuries: Treasuries
     var queues = WaitQueues()
     var commands: PendingCommands
-    /// The `PoolRecord.doubted` that wait for the cluster's protocol, one a treasury and loss.
-    var unrecordedDoubts: [(pool: PoolKey, seat: UInt32, units: Int64)] = []
     let planner: SlicePlanner
     var rejections: RejectionFilters
     var winners: WinnersFilters
@@ -86,7 +83,7 @@ public struct PoolMachine: ~Copyable {
         configuration = settings
         placement = log.placement
         messenger = PoolMessenger(settings, log.placement)
-        outages = Outages(shards: count, isOn: settings.rules.has(.outageGrace))
+        outages = Outages(shards: count)
         treasuries = Treasuries(settings, log.placement)
         commands = PendingCommands(settings)
         planner = SlicePlanner(settings)

@@ -1,6 +1,5 @@
 import EdgeMachine
 import EdgeTypes
-import Strictness
 
 /// The part of a core's configuration that pools need. `NodeConfiguration` describes the fields.
 package struct PoolSettings: Sendable {
@@ -13,9 +12,11 @@ package struct PoolSettings: Sendable {
     package var smallRains = SmallRainSettings()
     package var livePools = Limits.pools
     package var touchedOrders = Limits.touchedOrders
+    package var outageGraceMs: Int64 = 30_000
     package var orderSalt: UInt64 = 0
     package var groupSecret = Bits256.zero
-    package var rules = Rules.newest
+    /// The protocol under which this node's logs were written, as its directory remembers it.
+    package var rememberedProtocol = ProtocolVersion.newest
     package var takesLayoutAtAnySize = false
     package var warn: @Sendable (String) -> Void = { _ in }
     package var zoneOffsetSeconds: @Sendable (String, UnixMs) -> Int? = { _, _ in nil }
@@ -32,8 +33,6 @@ package struct PoolSettings: Sendable {
 
 /// How a core treats small rains, and rains that leave memory.
 public struct SmallRainSettings: Sendable {
-    /// The cluster's protocol version, as far as it is known when the node starts.
-    public var protocolAtStart: UInt16
     /// How many small rains a core keeps unpacked.
     public var unpacked = 1_024
     /// After this many `soldout` replies a small rain is announced to all nodes.
@@ -41,8 +40,7 @@ public struct SmallRainSettings: Sendable {
     /// The most open rains from one user's wallet on a core; nil for no limit.
     public var openRedPackets: Int?
 
-    public init(protocolAtStart: UInt16 = ProtocolVersion.newest, openRedPackets: Int? = nil) {
-        self.protocolAtStart = protocolAtStart
+    public init(openRedPackets: Int? = 100) {
         self.openRedPackets = openRedPackets
     }
 }

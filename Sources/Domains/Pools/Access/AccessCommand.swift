@@ -19,7 +19,6 @@ public enum AccessCommand: UInt8, CaseIterable, Sendable {
     fileprivate var spec: CommandSpec {
         var spec = declaration
         if [.revoke, .ban, .unban].contains(self) { spec.staff = [.moderator] }
-        spec.protocolVersion = ProtocolVersion.liveShop
         spec.isInternal = self == .changes
         spec.locate = { _, _ in Self.shard }
         return spec
@@ -28,10 +27,9 @@ public enum AccessCommand: UInt8, CaseIterable, Sendable {
     private var declaration: CommandSpec {
         let user = CommandSpec.Argument("user", .user, help: "The user's id.")
         let version = CommandSpec.Argument.Kind.number(0...(1 << 62))
-        var release = CommandSpec.Argument(
+        let release = CommandSpec.Argument(
             "release", .choice(["yes", "no"]), .option,
             help: "yes also cancels the user's unpaid orders.")
-        release.protocolVersion = ProtocolVersion.draws
         return switch self {
         case .revoke:
             CommandSpec(

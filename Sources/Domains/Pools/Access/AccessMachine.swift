@@ -29,12 +29,10 @@ public struct AccessMachine: ShardStateMachine, ~Copyable {
     public init() {}
 
     public var status: MachineStatus {
-        var status = MachineStatus(
+        MachineStatus(
             items: rows.count,
             timeMs: sweep == nil ? forgetting.wakeupMs(dueMs: sweepDueMs) : .max,
             monotonicMs: sweep?.dueMs ?? forgetting.retryMs)
-        if lastVersion > 0 { status.snapshotVersion = SnapshotVersion.liveShop }
-        return status
     }
 
     // MARK: Commands

@@ -18,12 +18,12 @@ public enum AccessStanding: Sendable {
 
     /// True if a token may debit its user's wallet.
     ///
-    /// - Parameter isStrict: asked about a stale copy where the operator decides: regional wallets
-    ///   are meant to outlast the other regions, and a cluster with an empty list may never revoke.
-    public func allowsSpending(isRegional: Bool, isEmpty: Bool, isStrict: () -> Bool) -> Bool {
+    /// - Parameter isStrict: the setting `strict-revocations`. Without it, a stale copy suffices for
+    ///   regional wallets, which are meant to outlast the other regions, and for an empty list.
+    public func allowsSpending(isRegional: Bool, isEmpty: Bool, isStrict: Bool) -> Bool {
         switch self {
         case .missing, .saved: false
-        case .stale: (isRegional || isEmpty) && !isStrict()
+        case .stale: (isRegional || isEmpty) && !isStrict
         case .current: true
         }
     }

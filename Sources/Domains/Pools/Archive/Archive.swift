@@ -138,7 +138,7 @@ struct Archive: ~Copyable {
     ///
     /// - Returns: true if the scan of all slices is complete.
     mutating func scanRains(
-        _ slices: inout SlotArray<RainSlice>, _ pools: borrowing PoolTable, retiresSmallRains: Bool,
+        _ slices: inout SlotArray<RainSlice>, _ pools: borrowing PoolTable,
         _ unconfirmed: inout Unconfirmed, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> Bool {
         guard settings.archiveAfterMs != .max else { return true }
@@ -151,7 +151,7 @@ struct Archive: ~Copyable {
             let slot = cursor
             cursor += 1
             looked += 1
-            guard isReady(slot, slices, pools, retiresSmallRains, log) else { continue }
+            guard isReady(slot, slices, pools, log) else { continue }
             archived += 1
             log.append(
                 .sliceArchived(
@@ -165,16 +165,14 @@ struct Archive: ~Copyable {
 
     private func isReady(
         _ slot: Int, _ slices: borrowing SlotArray<RainSlice>, _ pools: borrowing PoolTable,
-        _ retiresSmallRains: Bool, _ log: borrowing ShardLog
+        _ log: borrowing ShardLog
     ) -> Bool {
         let local = slices[slot].localShard
         guard local >= 0, !slices[slot].isArchived, log.shards[local].isServing,
             log.isLeased(log.shards[local].id)
         else { return false }
         // A small rain retires with its claims.
-        if retiresSmallRains, slices[slot].isSealed,
-            pools[slices[slot].poolIndex].definition.isSmallRain
-        {
+        if slices[slot].isSealed, pools[slices[slot].poolIndex].definition.isSmallRain {
             return false
         }
         guard slices[slot].canArchive,

@@ -43,8 +43,7 @@ extension PoolMachine {
         -> Bool
     {
         var isComplete = archive.scanRains(
-            &slices, pools, retiresSmallRains: small.isOn, &messenger.unconfirmed, &log,
-            into: &effects)
+            &slices, pools, &messenger.unconfirmed, &log, into: &effects)
         if !retireSome(&log, into: &effects) { isComplete = false }
         if messenger.hasLocalFrames { settle(&log, into: &effects) }
         if !archive.scanOrders(&books, pools, &messenger.unconfirmed, &log, into: &effects) {

@@ -18,11 +18,10 @@ extension PoolMachine {
     ///
     /// - Returns: true if all pools were looked at.
     mutating func retireSome(_ log: inout ShardLog, into effects: inout EffectBuffer) -> Bool {
-        guard small.isOn else { return true }
         let scansPacked = small.packed.closedCount > 0 || hasTooManySpent
         let slicesEnd = slices.count
         let packedEnd = slicesEnd + (scansPacked ? small.packed.items.count : 0)
-        let end = packedEnd + (small.includesSales ? pools.places : 0)
+        let end = packedEnd + pools.places
         let lastEntry = log.counters.entries &+ UInt64(RetiredPools.entriesPerStep)
         var looked = 0
         while retired.continuesScan(below: end) {

@@ -10,9 +10,7 @@ extension PoolMachine {
     /// - Returns: the number of reports that it has sent.
     mutating func retire(pool: Int, _ log: inout ShardLog, into effects: inout EffectBuffer) -> Int
     {
-        guard !pools[pool].isFree, pools[pool].definition.retiresBySlice,
-            pools[pool].groupGeneration == 0 || log.spoken >= ProtocolVersion.retiredGroupPools
-        else { return 0 }
+        guard !pools[pool].isFree, pools[pool].definition.retiresBySlice else { return 0 }
         let (key, treasury) = (pools[pool].key, pools[pool].treasury)
         guard pools[pool].archivedSlices.count == pools[pool].slots.count, treasury >= 0,
             treasuries.isServedHere(treasury, pools, log)
@@ -36,11 +34,6 @@ extension PoolMachine {
                 .retirement(key, holder: .home, .forget), from: home, pools, log, into: &effects)
         }
         return 0
-    }
-
-    /// False only if the cluster is known to be too old for that.
-    func mayHaveRetiredGroupPools(_ log: borrowing ShardLog) -> Bool {
-        log.spoken >= ProtocolVersion.retiredGroupPools || log.spoken == ProtocolVersion.oldest
     }
 
     mutating func receive(

@@ -55,9 +55,9 @@ struct RetiredShard: Sendable {
         max(others.recordedAt, family == .rain ? rains.recordedAt : 0)
     }
 
-    func write(version: UInt32, into sink: inout ByteSink) {
-        if version >= SnapshotVersion.retiredRains { rains.write(into: &sink) }
-        if version >= SnapshotVersion.lifecycle { others.write(into: &sink) }
+    func write(into sink: inout ByteSink) {
+        rains.write(into: &sink)
+        others.write(into: &sink)
     }
 
     init(reading reader: inout SnapshotReader, version: UInt32, sequence: UInt64)
@@ -197,9 +197,7 @@ struct RetiredPools: ~Copyable {
         }
         log.counters.archivedQuestions &+= 1
         // Only the long form has the request's region, which a rain of one slice may require too.
-        let hasOldReaders = (ProtocolVersion.retiredPools..<ProtocolVersion.lifecycle)
-            .contains(log.spoken)
-        let isLong = isOther || (request.region != 0 && !hasOldReaders)
+        let isLong = isOther || request.region != 0
         let question = RetiredQuestion(
             request, payload, last: EntryID.of(shard: shard, sequence: last),
             shards: isLong ? log.placement.shards : nil, isFromHome: shard == home)

@@ -4,7 +4,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
-import Strictness
 
 /// The replies of a retired pool.
 extension RetiredQuestion {
@@ -18,9 +17,7 @@ extension RetiredQuestion {
 
     /// - Parameter store: a store that has the entry `last`.
     /// - Throws: the store's errors.
-    public func answer(
-        _ ticket: Ticket, from store: some RetiredRows, rules: Rules
-    ) throws -> Answer {
+    public func answer(_ ticket: Ticket, from store: some RetiredRows) throws -> Answer {
         guard let record = try store.record(of: pool) else {
             return try answerUnknown(ticket, store)
         }
@@ -30,7 +27,7 @@ extension RetiredQuestion {
         case .grab, .claims: return try answerClaims(ticket, record, store)
         case .reserve, .orders: return try answerOrders(ticket, record, store)
         case .poolWarm, .poolClose: return ok(ticket)
-        case .poolCreate: return answerCreation(ticket, record, rules)
+        case .poolCreate: return answerCreation(ticket, record)
         case .poolResolve: return try resolve(ticket, record, seen: seen, store)
         case .poolInfo:
             if let next = nextLook(ticket, record) { return next }
@@ -67,9 +64,7 @@ extension RetiredQuestion {
         return .again(request, .definition(definition, actor: actor))
     }
 
-    private func answerCreation(_ ticket: Ticket, _ record: RetiredPool, _ rules: Rules)
-        -> Answer
-    {
+    private func answerCreation(_ ticket: Ticket, _ record: RetiredPool) -> Answer {
         guard case .poolCreated(var wanted, _) = creation else {
             return error(ticket, .tryAgain, "the command was damaged; send it again")
         }
@@ -80,7 +75,7 @@ extension RetiredQuestion {
         }
         let mark = record.requests.first { $0.hash == RepeatedCreation.markHash }
         let problem = RepeatedCreation.problem(
-            closed: record.definition, mark: mark?.value, requestHash: requestHash, rules)
+            closed: record.definition, mark: mark?.value, requestHash: requestHash)
         return problem.map { error(ticket, .exists, $0) } ?? ok(ticket)
     }
 
@@ -163,10 +158,9 @@ extension RetiredQuestion {
             return send(SliceVisit(.look, slice: number, of: record), ticket)
         }
         guard try store.has(slice) else { return behind(ticket) }
-        var question = ArchivedOrders(
+        let question = ArchivedOrders(
             request(ticket), sku: record.definition.name, slice: number, userText: user.text,
             last: last)
-        question.saysEnded = saysEnded
         let orders = operation == .reserve && requestHash == 0 ? [] : try store.orders(question)
         switch question.answer(Reply(ticket: ticket, shape: .archived), orders, asOf: 0) {
         case .reply(let reply, let body): return .reply(reply, body)

@@ -20,8 +20,7 @@ public struct RetiredQuestion: Sendable {
     let creation: Entry?
 
     /// The cluster's number of shards; nil if the pool can only be a rain of one slice, and the
-    /// request names no region. This and the following fields are not sent then, so that earlier
-    /// releases can read the query.
+    /// request names no region. This and the following fields are not sent then.
     private(set) var shards: Int?
     private(set) var family = PoolFamily.rain
     private(set) var region: UInt32 = 0
@@ -32,8 +31,6 @@ public struct RetiredQuestion: Sendable {
     private(set) var visit: SliceVisit?
     /// The replies to `survey`, which the store must have too; nil if there was no survey.
     public var marks: [Int64]?
-    /// As in `ArchivedOrders`. The shell sets it.
-    public var saysEnded = false
 
     init(_ request: Request, _ payload: Payload?, last: Int64, shards: Int?, isFromHome: Bool) {
         pool = request.pool

@@ -135,17 +135,15 @@ struct SliceRetirement: ~Copyable {
 
     // MARK: At the home
 
-    /// Journals the final state of a pool whose slices have all reported. A state that needs several
-    /// entries waits until every node can read them.
+    /// Journals the final state of a pool whose slices have all reported.
     func record(
         _ pool: inout KnownPool, _ treasury: Treasury, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
         var record = RetiredPool(treasury)
         record.slices = pool.archivedSlices.sorted { $0.key < $1.key }.map(\.value)
-        let (steps, home) = (record.steps, placement.home(of: pool.key))
-        guard steps.count == 1 || log.spoken >= ProtocolVersion.layouts else { return }
-        for step in steps {
+        let home = placement.home(of: pool.key)
+        for step in record.steps {
             pool.recordedAt =
                 log.append(.retirement(pool.key, step), to: home, into: &effects).sequence
         }

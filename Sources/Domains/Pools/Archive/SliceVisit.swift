@@ -152,8 +152,8 @@ extension PoolMachine {
         if case .actor(let name) = payload { actor = name }
         if case .resolved(let units, let name) = payload { (resolved, actor) = (units, name) }
         if visit.purpose == .resolve {
-            // The client's node has yet to learn of the upgrade. A retry brings the event's fields.
-            guard resolved != nil || log.spoken < ProtocolVersion.saleEndings else { return false }
+            // A node of 0.8.0 omits the event's fields while it starts. A retry brings them.
+            guard let resolved else { return false }
             let entry = Entry.sliceResolved(
                 request.pool, slice: visit.slice, .retire, actor: actor, resolved: resolved)
             apply(entry, local, &log, into: &effects)

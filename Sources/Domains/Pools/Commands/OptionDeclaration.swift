@@ -15,17 +15,13 @@ struct OptionDeclaration: Sendable {
     private(set) var argument: PoolArgument
     let field: DraftField
     let replacement: Replacement
-    /// The cluster protocol that a pool with this option needs, where `UpgradeChecks` has no
-    /// wording of its own for it.
-    let since: UInt16
 
     private init(
         _ option: PoolOption, _ type: PoolArgument.ValueType, _ field: DraftField,
-        _ replacement: Replacement = .changes, since: UInt16 = ProtocolVersion.oldest,
+        _ replacement: Replacement = .changes,
         value: String? = nil, help: String, manual: (default: String, help: String)?
     ) {
         (self.option, self.field, self.replacement) = (option, field, replacement)
-        self.since = since
         // An option without a default is required.
         argument = PoolArgument(
             option.rawValue, type, manual == nil ? .keyword : .option, value: value, help: help,
@@ -38,7 +34,7 @@ struct OptionDeclaration: Sendable {
     private static let ofRain: [Self] =
         ownOfRain + terms + [slices, durability, regions] + shared + [maker]
     private static let ofStock: [Self] =
-        ownOfStock + terms + [slices, stockDurability, regions] + shared + [drawSeed, maker]
+        ownOfStock + terms + [slices, stockDurability, regions] + shared + [maker]
 
     private static let ownOfRain: [Self] = [
         Self(
@@ -58,7 +54,8 @@ struct OptionDeclaration: Sendable {
             .max, .fen(.maxFen), .numberOrNone(\.maxFen), value: "fen",
             help: "The largest amount of a packet.", manual: ("none", "The largest packet.")),
         Self(
-            .seed, .seed, seedField, .keeps, value: "hex",
+            .seed, .seed, .spelled(\.seedText, take: { $0.seed = $1.seed ?? $0.seed }), .keeps,
+            value: "hex",
             help: "64 hexadecimal digits; random by default.",
             manual: (
                 "random", "64 hexadecimal digits. Anyone who knows the seed knows all amounts."
@@ -73,7 +70,7 @@ struct OptionDeclaration: Sendable {
         Self(
             .tiers, .tiers,
             .spelled(\.tiersText, take: { if !$1.tiers.isEmpty { $0.tiers = $1.tiers } }),
-            .removes, since: ProtocolVersion.liveShop, value: "1x202500,100x8800",
+            .removes, value: "1x202500,100x8800",
             help: "Fixed prizes within the total and the count: 1x202500,100x8800.",
             manual: (
                 "none", "Fixed [prizes](../guides/Rain.md#prizes) within the total and the count."
@@ -114,14 +111,14 @@ struct OptionDeclaration: Sendable {
     private static let shared: [Self] = [
         Self(
             .require, .tag(.require), .text(\.eligibility.tag), .removes,
-            since: ProtocolVersion.liveShop, value: "tag",
+            value: "tag",
             help: "A tag that users need in their token.",
             manual: (
                 "none", "A tag that users [need in their token](../guides/Access.md#who-may-win)."
             )),
         Self(
             .room, .name(.room), .text(\.eligibility.room), .removes,
-            since: ProtocolVersion.liveShop, help: "A room that users must be subscribed to.",
+            help: "A room that users must be subscribed to.",
             manual: (
                 "none",
                 "A room that users [must be subscribed to](../guides/Access.md#who-may-win)."
@@ -169,14 +166,6 @@ struct OptionDeclaration: Sendable {
         .regions, .regions, .spelled(\.regionsText, take: { $0.takeRegions(from: $1) }), .keeps,
         value: "a=60,b=40", help: "Shares of regions: a=60,b=40, or all.",
         manual: ("the cluster's", "Each region's share, or `all`."))
-
-    private static let seedField = DraftField.spelled(
-        \.seedText, take: { $0.seed = $1.seed ?? $0.seed })
-
-    private static let drawSeed = Self(
-        .seed, .seed, seedField, .keeps, value: "hex",
-        help: "The draw's seed: 64 hexadecimal digits; random by default.",
-        manual: ("random", "The draw's seed. Anyone who knows it knows every user's rank."))
 
     private static let maker = Self(
         .maker, .choice(.maker), .spelled(\.makerWord, take: { $0.maker = $1.maker ?? $0.maker }),

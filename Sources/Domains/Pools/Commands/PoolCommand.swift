@@ -229,9 +229,9 @@ private struct Family {
         PoolDeclaration(
             "\(group).create", arguments, role: .operator, reply: .ok, route: .post(path),
             effect: .control, help: "Creates a \(noun).",
-            replyHelp: "`OK`, also if the same \(noun) exists. `-EXISTS` if its values differ, or "
-                + "at [strict level](StrictRules.md) 0.7 if it is closed. At 0.8 also if it has given "
-                + "anything, and `REQUEST` is another id than that of its creation.",
+            replyHelp: "`OK`, also if the same \(noun) exists. `-EXISTS` if its values differ, if "
+                + "it is closed and `REQUEST` is not the id of its creation, or if it has given "
+                + "anything and `REQUEST` is another id.",
             subcommand: ("create", "Create a \(noun)."), otherKeys: ["dryRun", "title", "attach"])
     }
 

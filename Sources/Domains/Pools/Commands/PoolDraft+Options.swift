@@ -57,8 +57,7 @@ extension PoolDraft {
         }
     }
 
-    /// Reads the definition in an INFO, which may come from a node of an earlier release. The slices
-    /// and the seed are left for a creation to choose.
+    /// Reads the definition in an INFO. The slices and the seed are left for a creation to choose.
     init?(_ info: InfoReader) {
         guard let name = Text64(info.text(PoolOption.id).utf8),
             let kind = PoolKind.allCases.first(where: { "\($0)" == info.text(PoolOption.kind) })

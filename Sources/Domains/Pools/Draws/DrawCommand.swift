@@ -43,7 +43,6 @@ struct DrawCommand {
                 : "Ends the open round of a \(noun)'s draw now.",
             replyHelp: "`OK`, once every slice has the new time.")
         (spec.spending, spec.staff, spec.recordsActor) = (.nothing, [.campaigns], true)
-        spec.protocolVersion = ProtocolVersion.sealedDraws
         (spec.alteredPool, spec.mayLackRequestID) = (family, true)
         spec.locate = { [family] given, shards in
             Placement(shards: shards, cores: 1).home(of: PoolKey.of(family, given.name("id")))

@@ -2,7 +2,6 @@ import EdgeCluster
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
-import Strictness
 
 /// Leads the draws of one core's treasuries: it polls their slices, makes each round's salt, and
 /// shares out the units. `Treasury+Draws.swift` decides which of these steps comes next.
@@ -13,12 +12,10 @@ struct DrawLeader: ~Copyable {
     private var randomUses: UInt64 = 0
     private let secret: Bits256
     private let coreID: UInt64
-    private let rules: Rules
 
     init(_ settings: PoolSettings) {
         secret = settings.groupSecret
         coreID = settings.coreID
-        rules = settings.rules
     }
 
     // MARK: Time
@@ -169,22 +166,16 @@ struct DrawLeader: ~Copyable {
         _ pools: borrowing PoolTable, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         let progress = treasuries[treasury].draws[part].progress
-        let problem =
-            "no user entered the last round of '\(treasuries[treasury].definition.name)', "
-            + "so its units are served in order of arrival"
-        if wasEmpty, rules.rejects(.lateRounds, problem) {
+        if wasEmpty {
             return advance(
                 part, treasury, to: progress.with(.awaitingExtraRound), &treasuries, pools, &log,
                 into: &effects)
         }
-        if log.spoken >= ProtocolVersion.drawLots {
-            let lot = treasuries[treasury].nextLot(part)
-            let round = RoundName(
-                pool: treasuries[treasury].pool, slice: lot.part, number: progress.round)
-            let shard = treasuries.shard(of: treasury)
-            let record = PoolRecord.shared(round, eligible: 0, units: 0, lot)
-            log.append(.record(record.record), to: shard, into: &effects)
-        }
+        let lot = treasuries[treasury].nextLot(part)
+        let round = RoundName(
+            pool: treasuries[treasury].pool, slice: lot.part, number: progress.round)
+        let record = PoolRecord.shared(round, eligible: 0, units: 0, lot)
+        log.append(.record(record.record), to: treasuries.shard(of: treasury), into: &effects)
         advance(
             part, treasury, to: progress.with(.inOrderOfArrival), &treasuries, pools, &log,
             into: &effects)
@@ -208,11 +199,10 @@ struct DrawLeader: ~Copyable {
             salt: progress.salt)
         // The records come first, so that a lot is complete before any of it takes effect.
         let shard = treasuries.shard(of: treasury)
-        let recorded = log.spoken >= ProtocolVersion.drawLots ? lot : nil
         for (index, share) in shares.enumerated() where counts[index] > 0 {
             let round = RoundName(
                 pool: treasuries[treasury].pool, slice: holders[index], number: progress.round)
-            let record = PoolRecord.shared(round, eligible: counts[index], units: share, recorded)
+            let record = PoolRecord.shared(round, eligible: counts[index], units: share, lot)
             log.append(.record(record.record), to: shard, into: &effects)
         }
         for (slice, share) in zip(holders, shares) where share > 0 {

@@ -32,7 +32,7 @@ struct DrawPage: Sendable {
                 route: .get("/v1/\(path)/{id}/\(list)"),
                 help: "Lists a page of the \(list) of a \(noun)'s draw, from the store.",
                 replyHelp: "`[cursor, \(list)]`: maps of \(fields)")
-            (spec.protocolVersion, spec.inListener) = (ProtocolVersion.draws, kind)
+            spec.inListener = kind
             return spec
         }
     }

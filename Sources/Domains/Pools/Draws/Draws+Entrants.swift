@@ -133,10 +133,10 @@ extension Draws {
     /// The `Reply.spreadMs` of an entrant of a slice's newest round.
     func spreadMs(
         _ name: SliceName, _ place: SlicePlace, _ pool: borrowing KnownPool,
-        _ books: borrowing SlotArray<StockBook>, _ log: borrowing ShardLog
+        _ books: borrowing SlotArray<StockBook>
     ) -> Int64 {
-        guard log.spoken >= ProtocolVersion.drawLots, let rule = pool.draw,
-            let index = find(name), let last = items[index].rounds.indices.last
+        guard let rule = pool.draw, let index = find(name),
+            let last = items[index].rounds.indices.last
         else { return 0 }
         return ResultWindow.spreadMs(
             entrants: items[index].rounds[last].entries.count,

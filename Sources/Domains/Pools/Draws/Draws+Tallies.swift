@@ -160,8 +160,7 @@ extension Draws {
         guard let poll = self[work: index].poll else { preconditionFailure("a reply to no poll") }
         self[work: index].owesTally = false
         var tally = DrawTally(poll: poll.id, progress: progress(of: index))
-        tally.wasEmpty =
-            items[index].sealedCount == 0 && log.spoken >= ProtocolVersion.drawLots
+        tally.wasEmpty = items[index].sealedCount == 0
         if tally.progress.phase == .awaitingExtraRound {
             tally.entrants = UInt32(items[index].entryCount)
         } else if !slice.place.isQuarantined(slices, books) {

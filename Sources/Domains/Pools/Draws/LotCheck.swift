@@ -10,7 +10,7 @@ public struct LotCheck: Sendable {
         /// 0 if the region has no eligible entrant left, and serves in order of arrival.
         public let eligible: Int64
         public let units: Int64
-        /// Nil if it was recorded before `ProtocolVersion.drawLots`.
+        /// Nil if it was recorded before release 0.5.0.
         public let lot: DrawLot?
         public let salt: Bits256?
 

@@ -68,7 +68,7 @@ extension PoolMachine {
         case .reply(let outcome, let timeMs):
             (reply.outcome, reply.timeMs) = (outcome, timeMs)
             if outcome == .entered {
-                reply.spreadMs = draws.spreadMs(name, place, pools[pool], books, log)
+                reply.spreadMs = draws.spreadMs(name, place, pools[pool], books)
             }
             log.counters.grabs[Int(outcome.rawValue)] &+= 1
             effects.replies.append(reply)
@@ -165,7 +165,7 @@ extension PoolMachine {
             var reply = Reply(
                 ticket: request.ticket, shape: .reserve, outcome: outcome, timeMs: timeMs)
             if outcome == .entered {
-                reply.spreadMs = draws.spreadMs(name, place, pools[pool], books, log)
+                reply.spreadMs = draws.spreadMs(name, place, pools[pool], books)
             }
             effects.replies.append(reply)
         case .fail(let code, let text):

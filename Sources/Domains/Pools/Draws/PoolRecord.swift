@@ -1,7 +1,7 @@
 import EdgeMachine
 import EdgeTypes
 
-/// The log's records of draws, named prizes and groups. They need `ProtocolVersion.draws`.
+/// The log's records of draws, named prizes and groups.
 ///
 /// A win itself is an ordinary claim or order. Its record comes first and changes nothing that the
 /// claim does not, so a new primary that finds only the record completes the win.
@@ -24,7 +24,7 @@ public enum PoolRecord: Sendable {
     case released(UserName)
     case roomBan(RoomBan)
 
-    // These need `ProtocolVersion.sealedDraws`.
+    // These are for draws that keep every entry.
     /// Users have entered a round.
     case entries(RoundName, EntryPack)
     /// Entrants join the shortlist, which is then complete up to a rank.
@@ -34,19 +34,19 @@ public enum PoolRecord: Sendable {
     /// A slice has followed its treasury.
     case sliceAdvanced(PoolKey, slice: UInt32, DrawProgress)
     /// On a treasury's shard, for the store: what a slice has reported, and its share.
-    /// The lot needs `ProtocolVersion.drawLots`. A share without entrants ends the region's draw.
+    /// Release 0.4.0 recorded no lot. A share without entrants ends the region's draw.
     case shared(RoundName, eligible: Int64, units: Int64, DrawLot?)
     /// A winner has seen the order, whose expiry now counts as unpaid.
     case offerSeen(OrderID)
 
-    // These need `ProtocolVersion.ownBooks`, and are on a pool's home shard.
+    // These are on a pool's home shard.
     /// The id of the request that has just created the pool.
     case created(PoolKey, requestHash: UInt64)
     /// The pool is about to close, and its totals must follow.
     case totalsOwed(PoolKey)
     case settled(PoolTotals)
     /// A treasury's log has lost its end, and may have allotted these units there. The record of a
-    /// branch is on that branch's shard, and needs `ProtocolVersion.saleEndings`.
+    /// branch is on that branch's shard.
     case doubted(PoolKey, seat: UInt32, units: Int64)
 
     public static let domain = RoomBan.domain

@@ -6,7 +6,7 @@ import EdgeTypes
 /// The draws, groups, releases and unclaimed prize of a snapshot: read, but not part of a core yet.
 ///
 /// The format is a length of 8 bytes, the prize behind a flag, the released orders behind their
-/// count, the groups, and the draws behind their count. Ranks follow from the seed. A `SealedDrawsImage`
+/// count, the groups, and the bounded draws behind their count. Ranks follow from the seed. A `SealedDrawsImage`
 /// follows unless it is empty.
 struct RulesImage {
     fileprivate var prize: PrizeGrant?
@@ -26,7 +26,7 @@ struct RulesImage {
         }
         groups = ShardGroups(reading: &reader)
         for _ in 0..<reader.integer(in: 0...Int64(length)) where reader.isIntact {
-            draws.append(Self.draw(&reader))
+            draws.append(Self.boundedDraw(&reader))
         }
         if reader.hasMore { sealed = SealedDrawsImage(reading: &reader) }
         draws += sealed.draws
@@ -34,30 +34,6 @@ struct RulesImage {
         guard reader.isComplete, Set(draws.map(\.name)).count == draws.count else {
             throw SnapshotError(shard: shard, reason: "its draws or groups are malformed")
         }
-    }
-
-    private static func draw(_ reader: inout FieldReader) -> SliceDraw {
-        let first = RoundName(reading: &reader)
-        var draw = SliceDraw(
-            name: first.sliceName, local: -1, startMs: reader.integer(in: 0...EntryHeader.latestMs))
-        draw.firstOpenRound = first.number
-        draw.hadLosers = reader.flag()
-        let seed = reader.bits256()
-        for _ in 0..<reader.integer(in: 0...DrawRule.mostRounds) {
-            let least = (draw.rounds.last?.number ?? -1) + 1
-            var round = DrawRound(
-                number: reader.integer(in: least...max(least, DrawRule.roundLimit)),
-                drawMs: reader.integer(), capacity: Int(reader.integer(in: 1...(1 << 32))))
-            let order = DrawOrder(seed: seed, round: round.number)
-            for _ in 0..<reader.integer(in: 0...Int64(round.capacity)) {
-                var entrant = Entrant(reading: &reader)
-                guard reader.isIntact else { return draw }
-                entrant.rank = order.rank(of: entrant.name)
-                round.shortlist.insert(entrant)
-            }
-            draw.rounds.append(round)
-        }
-        return draw
     }
 }
 
@@ -76,31 +52,7 @@ extension PoolMachine {
             .sorted {
                 ($0.name.pool.rawValue, $0.name.slice) < ($1.name.pool.rawValue, $1.name.slice)
             }
-        let bounded = own.filter { $0.progress == nil }
-        sections.append(Self.section(Int64(bounded.count)))
-        for draw in bounded {
-            let name = draw.name
-            let pool = pools.find(name.pool, slice: name.slice)?.pool
-            let seed = pool.map { pools[$0].definition.seed } ?? .zero
-            head.removeAll()
-            RoundName(pool: name.pool, slice: name.slice, number: draw.firstOpenRound).write(
-                to: &head)
-            head.put(draw.startMs)
-            head.put(flag: draw.hadLosers)
-            head.put(seed)
-            head.put(Int64(draw.rounds.count))
-            sections.append(ByteSection(bytes: head.bytes))
-            for round in draw.rounds {
-                let (capacity, count) = (Int64(round.capacity), Int64(round.shortlist.count))
-                sections.append(Self.section(round.number, round.drawMs, capacity, count))
-                sections.append(
-                    PagesSection(
-                        totalBytes: round.shortlist.encodedBytes, pages: round.shortlist.pages[...]
-                    ) { page, fields in
-                        for entrant in page { entrant.write(to: &fields) }
-                    })
-            }
-        }
+        sections += boundedSections(own.filter { $0.progress == nil })
         sections += SealedDrawsImage.sections(
             own.filter { $0.progress != nil }, offers: groups[local].offers, homes: homes,
             treasuries, pools)
@@ -108,7 +60,7 @@ extension PoolMachine {
         return JoinedSections([Self.section(Int64(length))] + sections)
     }
 
-    private static func section(_ numbers: Int64...) -> any SnapshotSection {
+    static func section(_ numbers: Int64...) -> any SnapshotSection {
         var fields = FieldWriter(capacity: 32)
         for number in numbers { fields.put(number) }
         return ByteSection(bytes: fields.bytes)

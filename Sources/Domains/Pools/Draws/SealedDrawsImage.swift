@@ -3,7 +3,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// The part of a snapshot that needs `SnapshotVersion.sealedDraws`: the unseen orders, the progress of
+/// The part of a snapshot for draws that keep every entry: the unseen orders, the progress of
 /// treasuries, and the draws of slices, each behind their count. Shortlists follow from the entries.
 struct SealedDrawsImage {
     private(set) var offers: Set<OrderID> = []

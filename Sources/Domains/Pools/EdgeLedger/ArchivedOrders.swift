@@ -55,8 +55,6 @@ public struct ArchivedOrders: Hashable, Sendable {
     /// `orderPay` from the buyer's wallet: the wallet that is paid.
     public var payee: WalletName?
     public var last: Int64
-    /// True if a `reserve` whose order is cancelled or expired gets `ended`. The shell sets it.
-    public var saysEnded = false
 
     public init(
         _ request: Request, sku: Text64 = Text64(), slice: UInt32 = 0, text: Text64 = Text64(),
@@ -175,7 +173,7 @@ public struct ArchivedOrders: Hashable, Sendable {
             guard Int64(order.record.quantity) == quantity else {
                 return error(reply, .mismatch, "the same request id came with other values before")
             }
-            let hasEnded = saysEnded && [.cancelled, .expired].contains(order.record.state)
+            let hasEnded = [.cancelled, .expired].contains(order.record.state)
             return .reply(
                 Reply(
                     ticket: reply.ticket, shape: .reserve, outcome: hasEnded ? .ended : .repeat,

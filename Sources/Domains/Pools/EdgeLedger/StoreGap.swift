@@ -11,9 +11,6 @@ public struct StoreGap: Hashable, Sendable {
         case retiredPools = "retired_rains"
     }
 
-    /// Nodes of an earlier cluster protocol would take missing rows for rows that never existed.
-    public static let protocolVersion: UInt16 = 21
-
     public let shard: ShardID
     public let sequences: ClosedRange<UInt64>
     /// From the last entry before the gap to the last one in it.

@@ -10,7 +10,6 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
     var spec: CommandSpec {
         var spec = declaration
         spec.spending = .nothing
-        spec.protocolVersion = ProtocolVersion.draws
         spec.locate = { given, shards in
             Placement(shards: shards, cores: 1).home(of: GroupLink.key(of: given.name("name")))
         }
@@ -43,10 +42,6 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
 
     private static var options: [CommandSpec.Argument] {
         let counts = CommandSpec.Argument.Kind.number(1...UInt64(Limits.unitsPerPool))
-        var layout = CommandSpec.Argument(
-            "layout", .choice(["current"]), .option,
-            help: "Give its pools a slice on each event loop, in place of SLICES.")
-        layout.protocolVersion = ProtocolVersion.layouts
         return [
             .init(
                 "wins", counts, .option, value: "n", help: "The most packets and units of a user."),
@@ -62,13 +57,13 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
                 help: "The time zone of PER, such as Asia/Shanghai (UTC)."),
             .init(
                 "slices", .number(1...UInt64(Limits.groupSlices)), .option, value: "n",
-                help:
-                    "The slices of each of its pools (1 a region; at strict level 0.5, a layout)."
-            ),
+                help: "The slices of each of its pools (the cluster's layout)."),
             .init(
                 "regions", .text, .option, value: "a=60,b=40",
                 help: "Each region's share of its pools, or all."),
-            layout,
+            .init(
+                "layout", .choice(["current"]), .option,
+                help: "Give its pools a slice on each event loop, in place of SLICES."),
         ]
     }
 }

@@ -11,7 +11,7 @@ public enum GroupListing {
     static var spec: CommandSpec {
         var spec = CommandSpec(
             listing: "group.list", role: .operator, route: .get("/v1/search/groups"), help: "")
-        (spec.isInternal, spec.protocolVersion) = (true, ProtocolVersion.retiredGroupPools)
+        spec.isInternal = true
         return spec
     }
 }

@@ -12,7 +12,6 @@ public struct GroupedCreation: Sendable {
     public let request: Request
     public let payload: Payload
 
-    /// Earlier releases send no request id with a creation, and read only the first two items.
     static func value(_ definition: PoolDefinition, actor: Text64, requestHash: UInt64) -> Value {
         let entry = Value.text(JournalCodec.text(of: .poolCreated(definition, actor: actor)))
         let id: [Value] = requestHash == 0 ? [] : [.integer(Int64(bitPattern: requestHash))]

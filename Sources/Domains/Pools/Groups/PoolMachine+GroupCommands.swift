@@ -4,7 +4,6 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Quantities
-import Strictness
 
 /// The commands that run on a group's home shard, which is the shard of its first slice.
 extension PoolMachine {
@@ -151,9 +150,7 @@ extension PoolMachine {
         (group.slices, group.regions) = (draft.slices, draft.regions)
         if draft.hasAllRegions { group.regionRule = .required }
         let placed = try placeSlices(of: group.template, wantsLayout: wantsLayout, &log)
-        do { group.regionRule = try planner.regionRule(of: placed, log) } catch {
-            throw GroupError(code: .tryAgain, text: error.text)
-        }
+        group.regionRule = planner.regionRule(of: placed)
         (group.slices, group.sliceRegions, group.layout) = (
             placed.slices, placed.sliceRegions, placed.layout
         )
@@ -171,29 +168,22 @@ extension PoolMachine {
         throws(GroupError) -> PoolDefinition
     {
         if let text = planner.unknownRegion(asked, log) { throw GroupError(text: text) }
-        let mayTakeLayout = asked.slices == 0 && log.spoken >= ProtocolVersion.layouts
-        let prefersLayout = log.hasPeak || configuration.rules.has(.groupLayouts)
-        if log.layout == nil, wantsLayout || (mayTakeLayout && prefersLayout) {
-            throw GroupError(code: .tryAgain, text: SlicePlanner.startingText)
-        }
-        if mayTakeLayout, let placed = planner.withPeakLayout(asked, log) { return placed }
-        if wantsLayout {
-            guard let placed = planner.withLayout(asked, log) else {
-                throw GroupError(
-                    text:
-                        "LAYOUT needs a name without @, and only REGIONS that have shards in the topology"
-                )
+        if asked.slices == 0 {
+            guard log.layout != nil else {
+                throw GroupError(code: .tryAgain, text: SlicePlanner.startingText)
             }
-            return placed
+            if let placed = planner.withPeakLayout(asked, log) { return placed }
+            if let placed = planner.withLayout(asked, log),
+                wantsLayout || placed.servingSlices.count > 1
+            {
+                return placed
+            }
         }
-        if mayTakeLayout, let placed = planner.withLayout(asked, log),
-            placed.servingSlices.count > 1,
-            configuration.rules.rejects(
-                .groupLayouts,
-                "group '\(asked.name)' has no layout, so few event loops serve all its pools; "
-                    + "give LAYOUT current or SLICES")
-        {
-            return placed
+        guard !wantsLayout else {
+            throw GroupError(
+                text:
+                    "LAYOUT needs a name without @, and only REGIONS that have shards in the topology"
+            )
         }
         var placed: PoolDefinition
         do {

@@ -95,11 +95,7 @@ struct ShardGroups: Sendable {
 
     init() {}
 
-    var isEmpty: Bool { generations.isEmpty }
     var count: Int { tallies.count }
-    var needsRegionRules: Bool { tallies.values.contains { $0.group.regionRule != .optional } }
-    var hasPeakLayouts: Bool { tallies.values.contains { $0.group.layout?.isPeak == true } }
-    var hasLayouts: Bool { tallies.values.contains { $0.group.layout != nil } }
     var mostUsers: Int { tallies.values.map(\.users.count).max() ?? 0 }
 
     /// In an order that is the same in every process.

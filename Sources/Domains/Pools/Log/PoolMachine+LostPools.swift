@@ -64,8 +64,7 @@ extension PoolMachine {
         guard control.terms.opensMs > max(log.now.wallMs, log.shards[local].timeMs) + marginMs
         else { return false }
         guard missing == .everything else {
-            let version = max(log.spoken, configuration.smallRains.protocolAtStart)
-            return version >= ProtocolVersion.durableOpenings && !log.shards[local].mayLackEntries
+            return configuration.logsPersistOpenings && !log.shards[local].mayLackEntries
         }
         guard pools[pool].control.version <= control.version else { return false }
         let home = pools[pool].treasury

@@ -50,7 +50,7 @@ extension PoolMachine {
     {
         if case .claim(let claim) = entry { return try replay(claim, header, &log) }
         let local = try log.follow(header, with: entry)
-        if small.isOn { unpack(forReplayOf: entry, log) }
+        unpack(forReplayOf: entry, log)
         switch entry {
         case .retirement(let key, let step): try replay(step, key, header, &log)
         case .claim: preconditionFailure("handled above")

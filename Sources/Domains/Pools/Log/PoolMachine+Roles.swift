@@ -100,10 +100,10 @@ extension PoolMachine {
         // Credits at the end of the log have been applied here but may not be committed yet.
         if log.shards[local].sequence > 0 { awaitDurability(local, &log, into: &effects) }
         for treasury in treasuries.indices where treasuries.lies(treasury, on: shard, pools) {
-            if missing == .everything { doubtUnallotted(treasury, local, log) }
+            let doubt = missing == .everything ? doubt(treasury, local, log) : nil
             if treasuries[treasury].isBranch {
                 // Resuming can close the branch, which then records nothing.
-                recordDoubts(&log, into: &effects)
+                if let doubt { commit(doubt, local, &log, into: &effects) }
                 treasuries.resumeBranch(treasury, pools, &messenger, &log, into: &effects)
                 continue
             }
@@ -120,8 +120,8 @@ extension PoolMachine {
                 treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
             }
             watchClosing(treasury, log)
+            if let doubt { commit(doubt, local, &log, into: &effects) }
         }
-        recordDoubts(&log, into: &effects)
         closings.insertAll(of: small.packed, local)
         for pool in remade {
             let key = PoolKey.of(pool.kind.family, pool.name)

@@ -8,44 +8,6 @@ import EdgeWire
 ///
 /// Definitions and controls use the journal's encoding; the rest is flat arrays.
 extension PoolMachine {
-    /// True if the shard's snapshot fits the plain format, which omits archived orders and slices'
-    /// closing times, among other things. Earlier releases can read only that format; no such
-    /// release is in the cluster by the time the other formats are needed.
-    private func isPlain(_ local: Int) -> Bool {
-        !books[local].hasArchived && !books[local].hasTextUsers && !books[local].hasSettlements
-            && !books[local].hasCorrections
-            && !configuration.archivesOrders
-    }
-
-    /// The oldest snapshot format that can represent the shard. O(pools and slices of the core).
-    private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
-        let local = placement.localIndex(of: shard)
-        var version = isPlain ? SnapshotVersion.plain : SnapshotVersion.archivedOrders
-        func need(_ format: UInt32, if isNeeded: Bool = true) {
-            if isNeeded { version = max(version, format) }
-        }
-        for home in homes { need(treasuries[home].snapshotVersion) }
-        for index in small.packed.sorted[local] {
-            need(small.packed.items[Int(index)].snapshotVersion)
-        }
-        for slot in 0..<slices.count where slices[slot].localShard == local {
-            need(SnapshotVersion.oldest(for: pools[slices[slot].poolIndex].definition))
-        }
-        for sku in books[local].definitions.joined() { need(SnapshotVersion.oldest(for: sku)) }
-        need(SnapshotVersion.saleEndings, if: books[local].needsSaleEndings)
-        need(SnapshotVersion.ownBooks, if: books[local].needsOwnBooks)
-        need(SnapshotVersion.peakLayouts, if: groups[local].hasPeakLayouts)
-        need(SnapshotVersion.regionRules, if: groups[local].needsRegionRules)
-        need(SnapshotVersion.layouts, if: groups[local].hasLayouts)
-        need(SnapshotVersion.draws, if: !groups[local].isEmpty || !openReleases(local).isEmpty)
-        need(SnapshotVersion.lifecycle, if: !retired.shards[local].others.isEmpty)
-        need(SnapshotVersion.corrections, if: books[local].hasCorrections)
-        need(SnapshotVersion.retiredRains, if: !retired.shards[local].rains.isEmpty)
-        need(SnapshotVersion.retiredRains, if: books[local].hasSettlements)
-        need(SnapshotVersion.textUsers, if: books[local].hasTextUsers)
-        return version
-    }
-
     /// The approximate size in bytes of the pools of all served shards in snapshots.
     ///
     /// Complexity: O(shards and slices of the core).
@@ -68,23 +30,18 @@ extension PoolMachine {
     ///
     /// Complexity: O(pools and slices of the shard); its claims and orders are left to
     /// `continueSnapshot`.
-    ///
-    /// - Parameter oldest: the oldest format that the rest of the snapshot can be written in.
-    package mutating func beginSnapshot(
-        of shard: ShardID, oldest: UInt32, _ log: borrowing ShardLog
-    ) -> PoolSnapshot {
+    package mutating func beginSnapshot(of shard: ShardID, _ log: borrowing ShardLog)
+        -> PoolSnapshot
+    {
         let local = placement.localIndex(of: shard)
         var sink = ByteSink()
-        var parts: [PoolSnapshot.Part] = []
-        let isPlain = isPlain(local)
+        var parts: [PoolSnapshot.Part] = [.rules]
         var homes: [Int] = []
         for index in treasuries.indices where treasuries.lies(index, on: shard, pools) {
             homes.append(index)
         }
-        let version = max(oldest, version(of: shard, homes: homes, isPlain: isPlain))
-        let rules = version >= SnapshotVersion.draws ? beginRulesSnapshot(local, homes: homes) : nil
-        if rules != nil { parts.append(.rules) }
-        retired.shards[local].write(version: version, into: &sink)
+        let rules = beginRulesSnapshot(local, homes: homes)
+        retired.shards[local].write(into: &sink)
         let packed = small.packed.sorted[local].map(Int.init)
         sink.append(integer: UInt32(homes.count + packed.count))
         for index in packed { small.packed.items[index].writeTreasury(into: &sink) }
@@ -118,10 +75,8 @@ extension PoolMachine {
             }
         }
         parts += [.fixed(end: sink.count), .book]
-        let book = books[local].beginCopy(
-            isPlain: isPlain)
-        return PoolSnapshot(
-            local: local, version: version, fixed: sink, parts: parts, book: book, rules: rules)
+        let book = books[local].beginCopy()
+        return PoolSnapshot(local: local, fixed: sink, parts: parts, book: book, rules: rules)
     }
 
     /// Copies the next piece of a snapshot. Entries applied since it began are not included.

@@ -6,8 +6,6 @@ import EdgeTypes
 /// and orders follow piece by piece.
 package struct PoolSnapshot: ~Copyable, Sendable {
     let local: Int
-    /// The oldest `SnapshotVersion` that can represent this snapshot.
-    package let version: UInt32
     package let totalBytes: Int
     let parts: [Part]
     private let fixed: ByteSink
@@ -38,13 +36,12 @@ package struct PoolSnapshot: ~Copyable, Sendable {
     }
 
     init(
-        local: Int, version: UInt32, fixed: consuming ByteSink, parts: [Part],
-        book: consuming StockCopy, rules: (any SnapshotSection)?
+        local: Int, fixed: consuming ByteSink, parts: [Part],
+        book: consuming StockCopy, rules: any SnapshotSection
     ) {
         self.local = local
-        self.version = version
         self.rules = rules
-        totalBytes = parts.reduce(fixed.count + book.totalBytes + (rules?.totalBytes ?? 0)) {
+        totalBytes = parts.reduce(fixed.count + book.totalBytes + rules.totalBytes) {
             $0 + $1.logBytes
         }
         self.parts = parts

@@ -19,7 +19,6 @@ extension PoolMachine {
         if let shard = messenger.shard(of: frame, pools), !log.isLocal(shard) { return }
         if small.packed.count > 0 { unpack(frame.poolKey, log) }
         if case .open(let definition, let holder, _) = frame,
-            definition.group == nil || mayHaveRetiredGroupPools(log),
             !retirement.mayOpen(
                 frame.poolKey, placement.address(of: holder, in: definition), retired, pools,
                 &messenger, log, into: &effects)

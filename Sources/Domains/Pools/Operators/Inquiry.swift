@@ -13,8 +13,8 @@ struct Inquiry: Sendable {
     enum Purpose: Sendable {
         case info
         case resolve(Ticket, Decision)
-        /// A creation with another request id. The ticket is nil if the query is only for a warning.
-        case creation(Ticket?)
+        /// A creation with another request id.
+        case creation(Ticket)
         /// A closed pool's `PoolTotals`. No command waits for this query, and it never gives up.
         case totals
     }

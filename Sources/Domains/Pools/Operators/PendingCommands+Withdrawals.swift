@@ -97,8 +97,7 @@ extension PendingCommands {
             )
         }
         guard !isKnown else { return nil }
-        let stamp = treasuries.stamp(for: treasury, log)
-        return treasuries[treasury].correctionProblem(stamp).map { (.full, $0) }
+        return treasuries[treasury].correctionProblem(CorrectionStamp(log)).map { (.full, $0) }
     }
 
     /// True while a draw's units lie with slices or branches, which do not give them back.

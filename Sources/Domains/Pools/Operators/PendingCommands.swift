@@ -190,7 +190,7 @@ struct PendingCommands: ~Copyable {
             sinceNs: oldest?.sinceNs ?? log.now.monotonicNs)
         inquiry.purpose = purpose
         nextInquiry += 1
-        if slices > Inquiry.mostSingleSlices, log.spoken >= ProtocolVersion.sharedReads {
+        if slices > Inquiry.mostSingleSlices {
             inquiry.resendFromNs = log.now.monotonicNs + Inquiry.subtotalsNs
             messenger.sendSubtotals(
                 treasuries[treasury].pool, slices: slices, inquiry: inquiry.id, pools, log,
@@ -268,8 +268,7 @@ struct PendingCommands: ~Copyable {
         let key = treasuries[pending.treasury].pool
         let hasTotals =
             treasuries[pending.treasury].isClosed && !treasuries[pending.treasury].owesTotals
-        let isEvent = log.spoken >= ProtocolVersion.saleEndings
-        if isEvent, !hasTotals, treasuries[pending.treasury].control.seals,
+        if !hasTotals, treasuries[pending.treasury].control.seals,
             !treasuries[pending.treasury].definition.liesAtHome
         {
             return
@@ -278,7 +277,7 @@ struct PendingCommands: ~Copyable {
             var told = Resolve(
                 inquiry: pending.id, quarantines: target.quarantines,
                 resolution: pending.decision.resolution, actor: pending.decision.actor)
-            told.followsTotals = hasTotals && isEvent
+            told.followsTotals = hasTotals
             messenger.send(
                 .resolve(key, slice: target.slice, told),
                 to: log.placement.shard(of: key, slice: target.slice, pools), pools, log,
@@ -355,13 +354,11 @@ struct PendingCommands: ~Copyable {
         var step = StockWithdrawal(
             pool: treasuries[treasury].pool, units: units, wanted: pending.progress.wanted,
             isDone: isDone, requestHash: pending.requestHash, actor: pending.actor)
-        if let stamp = treasuries.stamp(for: treasury, log) {
-            (step.stamp, step.leavesPending) = (stamp, pending.progress.leavesPending)
-            guard let pendingUnits = treasuries[treasury].pendingUnits(after: step) else {
-                preconditionFailure("a withdrawal's step does not continue it")
-            }
-            step.pendingUnits = pendingUnits
+        (step.stamp, step.leavesPending) = (CorrectionStamp(log), pending.progress.leavesPending)
+        guard let pendingUnits = treasuries[treasury].pendingUnits(after: step) else {
+            preconditionFailure("a withdrawal's step does not continue it")
         }
+        step.pendingUnits = pendingUnits
         log.append(.stockWithdrawn(step), to: log.placement.home(of: step.pool), into: &effects)
         treasuries[treasury].apply(step)
         withdrawals[index].progress.taken += units

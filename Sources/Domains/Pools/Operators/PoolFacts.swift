@@ -43,7 +43,7 @@ public struct PoolFacts: Sendable {
         successor = named.isEmpty ? nil : Text64(named.utf8)
         let taken: [PoolStatus] = [.granted, .sold, .pending, .quarantined, .lost]
         hasGiven = taken.contains { info.number($0) > 0 }
-        // A draw from before `ProtocolVersion.sealedDraws` does not count its entrants.
+        // A draw of release 0.3.0 does not count its entrants.
         let mayHaveSome = draft.draw != nil && (state == .open || state == .paused)
         hasEntrants = number(.entrants).map { $0 > 0 } ?? mayHaveSome
         round = number(.drawsAt).map { (info.number(PoolStatus.round), $0) }

@@ -4,7 +4,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// A listing of rains or SKUs for a cluster in which no core knows them all.
+/// A listing of rains or SKUs. No core knows them all.
 ///
 /// A core sends it as a reply of shape `archived`. The shell at the client's node queries the
 /// primary of every shard for its names, then the store for closed pools, and merges the results.
@@ -111,26 +111,8 @@ public struct PoolListing: Sendable {
         return Self.reply(names.map(Value.text), last: hasMore ? names.last : nil)
     }
 
-    /// The reply to the client from a core that knows every pool.
-    func page(of pools: borrowing PoolTable, nowMs: UnixMs) -> Value {
-        let order = pools.sorted[Int(family.rawValue)]
-        var place = after.isEmpty ? 0 : pools.position(after: after, family: family)
-        var names: [Value] = []
-        var last = Text64()
-        while place < order.count && names.count < count {
-            let pool = Int(order[place])
-            place += 1
-            let actual =
-                pools[pool].isClosed ? .closed : pools[pool].control.state(nowMs: nowMs)
-            last = pools[pool].definition.name
-            if let state, state != actual { continue }
-            names.append(.text(last.description))
-        }
-        return Self.reply(names, last: place < order.count ? last.description : nil)
-    }
-
     /// - Parameter last: the name after which the listing goes on; nil at its end.
-    static func reply(_ names: [Value], last: String?) -> Value {
+    private static func reply(_ names: [Value], last: String?) -> Value {
         // The cursor "0" ends a listing, so a pool named "0" gets the cursor "0+". Names cannot
         // contain "+", and it sorts before every character that they can contain.
         .array([.text(last == "0" ? "0+" : last ?? "0"), .array(names)])
@@ -138,14 +120,6 @@ public struct PoolListing: Sendable {
 }
 
 extension PoolMachine {
-    /// True if this core may not know every pool. A node assumes the oldest protocol until it has
-    /// the versions of all peers, but those may already keep pools on their home shards.
-    func listsByShard(_ family: PoolFamily, _ log: borrowing ShardLog) -> Bool {
-        let isUnknown = log.spoken == ProtocolVersion.oldest
-        return family == .rain
-            ? small.isOn || isUnknown : small.includesSales || (isUnknown && small.hasIncludedSales)
-    }
-
     /// Replies with one shard's part of a listing. O(log rains + names that are looked at).
     mutating func listShard(
         _ request: Request, _ listing: PoolListing, _ log: inout ShardLog,

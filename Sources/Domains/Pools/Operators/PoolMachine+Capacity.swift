@@ -50,10 +50,7 @@ extension PoolMachine {
     /// How many pools this core has in memory, in any form.
     public var heldPools: Int { pools.count + small.packed.count }
 
-    /// A node of a release before small rains counts every pool.
-    private var liveCount: Int {
-        small.isOn ? pools.live.count + small.packed.live.count : heldPools
-    }
+    private var liveCount: Int { pools.live.count + small.packed.live.count }
 
     /// Complexity: O(shards of the core).
     public var usage: PoolUsage {

@@ -3,7 +3,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
-import Strictness
 
 /// Creating a pool, and placing its treasury.
 extension PoolMachine {
@@ -42,13 +41,11 @@ extension PoolMachine {
         let createdMs = max(log.now.wallMs, log.shards[placement.localIndex(of: home)].timeMs)
         definition.initial = wanted.initial.resolved(from: createdMs)
         definition.draw?.createdMs = createdMs
-        definition.draw?.keepsEveryEntry = log.spoken >= ProtocolVersion.sealedDraws
+        definition.draw?.keepsEveryEntry = true
         do { definition = try planner.plan(definition, request.pool, &log) } catch {
             return error.reply(to: request.ticket, &log, into: &effects)
         }
-        definition.hasLocalWins =
-            definition.funder != nil && !definition.liesAtHome
-            && log.spoken >= ProtocolVersion.localWins
+        definition.hasLocalWins = definition.funder != nil && !definition.liesAtHome
         guard isFunded(wanted, actor, request, &log, into: &effects) else { return }
         let header = log.append(
             .poolCreated(definition, actor: actor), to: home, into: &effects)
@@ -61,9 +58,7 @@ extension PoolMachine {
         {
             configuration.warn(text)
         }
-        if ![0, RepeatedCreation.knownRetry].contains(request.requestHash),
-            log.spoken >= ProtocolVersion.ownBooks
-        {
+        if ![0, RepeatedCreation.knownRetry].contains(request.requestHash) {
             let record = PoolRecord.created(request.pool, requestHash: request.requestHash)
             commit(record, placement.localIndex(of: home), &log, into: &effects)
         }
@@ -84,33 +79,28 @@ extension PoolMachine {
         let mark = home.request(RepeatedCreation.markHash)?.value
         if [.closing, .closed].contains(home.state(nowMs: log.now.wallMs)),
             let problem = RepeatedCreation.problem(
-                closed: home.definition, mark: mark, requestHash: request.requestHash,
-                configuration.rules)
+                closed: home.definition, mark: mark, requestHash: request.requestHash)
         {
             log.counters.errors &+= 1
             return effects.fail(request.ticket, .exists, problem)
         }
-        // Before this protocol, a pool does not keep the id of its creation.
         if RepeatedCreation.isOther(mark: mark, requestHash: request.requestHash),
-            !home.control.closing, log.spoken >= ProtocolVersion.ownBooks
+            !home.control.closing
         {
-            let waits = configuration.rules.has(.usedPools)
-            commands.inquire(
-                treasury, for: .creation(waits ? request.ticket : nil), treasuries, pools,
-                &messenger, log, into: &effects)
-            if waits { return }
+            return commands.inquire(
+                treasury, for: .creation(request.ticket), treasuries, pools, &messenger, log,
+                into: &effects)
         }
         commands.awaitSettled(request.ticket, treasury, &messenger, log)
     }
 
     /// Continues a creation with another request id, once the slices have reported what they gave.
     mutating func judgeCreation(
-        _ ticket: Ticket?, _ inquiry: Inquiry, _ log: inout ShardLog,
+        _ ticket: Ticket, _ inquiry: Inquiry, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
         let problem = RepeatedCreation.problem(
-            open: treasuries[inquiry.treasury].definition, inquiry.totals, configuration.rules)
-        guard let ticket else { return }
+            open: treasuries[inquiry.treasury].definition, inquiry.totals)
         guard let problem else {
             return commands.awaitSettled(ticket, inquiry.treasury, &messenger, log)
         }

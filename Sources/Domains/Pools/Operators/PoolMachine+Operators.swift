@@ -13,7 +13,11 @@ extension PoolMachine {
         _ request: Request, _ payload: Payload?, _ batch: borrowing RequestBatch,
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if UpgradeChecks.rejectsRelativeTime(request, payload, log, into: &effects) { return }
+        var payload = payload
+        if case .definition(var definition, let actor) = payload {
+            definition.hasOptionBlock = !OptionBlock.bytes(of: definition).isEmpty
+            payload = .definition(definition, actor: actor)
+        }
         if let visit = SliceVisit(request) {
             return serve(visit, request, payload, &log, into: &effects)
         }

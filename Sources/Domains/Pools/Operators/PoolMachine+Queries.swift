@@ -20,9 +20,6 @@ extension PoolMachine {
         let most = Int(min(max(request.quantity, 1), Int64(PoolListing.mostNames)))
         let listing = PoolListing(request.family, after: after, state: state, count: most)
         if request.user != 0 { return listShard(request, listing, &log, into: &effects) }
-        if listsByShard(request.family, log) {
-            return effects.passToShell(request.ticket, listing.value)
-        }
-        effects.answer(request.ticket, listing.page(of: pools, nowMs: log.now.wallMs))
+        effects.passToShell(request.ticket, listing.value)
     }
 }

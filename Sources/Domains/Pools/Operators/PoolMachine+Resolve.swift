@@ -12,7 +12,6 @@ extension PoolMachine {
     ) {
         guard let place = place(key, slice, log) else { return }
         if canResolve(place, told) {
-            let isEvent = told.followsTotals || log.spoken >= ProtocolVersion.saleEndings
             let shard = placement.shard(of: key, slice: slice, pools)
             let totals = place.totals(slices, books)
             let resolved = ResolvedUnits(
@@ -21,7 +20,7 @@ extension PoolMachine {
                 isInTotals: !told.followsTotals)
             let entry = Entry.sliceResolved(
                 key, slice: slice, told.resolution, actor: told.actor,
-                resolved: isEvent ? resolved : nil)
+                resolved: resolved)
             if place.isStock {
                 let header = log.append(entry, to: shard, into: &effects)
                 let applied = books[place.local].apply(entry, header)

@@ -26,10 +26,8 @@ extension PoolMachine {
         _ next: TermsRules.Change, requestHash: UInt64, _ treasury: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        let event =
-            log.spoken < ProtocolVersion.runningOrder
-            ? nil
-            : PoolTimeline.event(of: next.control, treasuries[treasury], nowMs: log.now.wallMs)
+        let event = PoolTimeline.event(
+            of: next.control, treasuries[treasury], nowMs: log.now.wallMs)
         var control = next.control
         if requestHash != 0 || event == nil {
             change(
@@ -41,21 +39,13 @@ extension PoolMachine {
         change(treasury, to: control, event, actor: next.actor, &log, into: &effects)
     }
 
-    /// Journals a new control with its event, in a form that every node can read.
+    /// Journals a new control with its event.
     private mutating func change(
         _ treasury: Int, to control: PoolControl, _ event: PoolEvent, actor: Text64,
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        guard log.spoken < ProtocolVersion.poolRecords else {
-            return change(
-                treasury, to: control, requestHash: 0, value: 0, event: event, actor: actor, &log,
-                into: &effects)
-        }
-        let hasRoom = treasuries[treasury].operatorRequests.count < Limits.operatorRequestsPerPool
-        let number = PoolTimeline(treasuries[treasury]).events.count
-        let hash = hasRoom ? EarlierMarks.requestHash(of: event, number: number) : 0
         change(
-            treasury, to: control, requestHash: hash, value: event.timeMs, actor: actor, &log,
+            treasury, to: control, requestHash: 0, value: 0, event: event, actor: actor, &log,
             into: &effects)
     }
 
@@ -96,10 +86,10 @@ extension PoolMachine {
         control.version += 1
         if control.closing, !treasuries[treasury].control.closing {
             control.givesBack = givesBackWhileClosing(treasury, log)
-            control.drains = control.givesBack || needsDrain(treasury, log)
+            control.drains = control.givesBack || needsDrain(treasury)
         }
         if !control.takesWithdrawals, treasuries[treasury].control.takesWithdrawals {
-            control.withholds = isOversold(treasury, log)
+            control.withholds = isOversold(treasury)
         }
         let key = treasuries[treasury].pool
         log.append(
@@ -141,7 +131,7 @@ extension PoolMachine {
         _ request: Request, _ payload: Payload?, _ treasury: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        let stamp = treasuries.stamp(for: treasury, log)
+        let stamp = CorrectionStamp(log)
         do {
             guard
                 try TermsRules.isNewRefill(
@@ -153,11 +143,11 @@ extension PoolMachine {
         var actor = Text64()
         if case .actor(let name) = payload { actor = name }
         let home = placement.home(of: request.pool)
-        let sku = log.spoken >= ProtocolVersion.saleEndings ? treasuries.name(of: treasury) : nil
         log.append(
             .poolFunded(
                 request.pool, units: request.quantity, requestHash: request.requestHash,
-                actor: actor, stamp: stamp, sku: sku), to: home, into: &effects)
+                actor: actor, stamp: stamp, sku: treasuries.name(of: treasury)), to: home,
+            into: &effects)
         treasuries[treasury].applyFunding(
             request.quantity, requestHash: request.requestHash, stamp: stamp)
         takePending(treasury, &log, into: &effects)

@@ -15,9 +15,7 @@ extension PoolMachine {
     ) {
         guard !treasuries[treasury].isBranch, treasuries[treasury].canClose else { return }
         let key = treasuries[treasury].pool
-        if log.spoken >= ProtocolVersion.ownBooks,
-            !treasuries[treasury].owesTotals
-        {
+        if !treasuries[treasury].owesTotals {
             let local = placement.localIndex(of: placement.home(of: key))
             commit(.totalsOwed(key), local, &log, into: &effects)
         }
@@ -84,39 +82,22 @@ extension PoolMachine {
 
     // MARK: After a loss
 
-    /// Notes the units that a treasury may have allotted or withdrawn in the lost end of its log.
-    mutating func doubtUnallotted(_ treasury: Int, _ local: Int, _ log: borrowing ShardLog) {
+    /// The record of the units that a treasury may have allotted or withdrawn in the lost end of its
+    /// log; nil if there are none.
+    func doubt(_ treasury: Int, _ local: Int, _ log: borrowing ShardLog) -> PoolRecord? {
         let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
         let (units, control) = (treasuries[treasury].unallotted, treasuries[treasury].control)
-        guard units > 0, !control.seals, let (pool, _) = pools.treasury(key, seat: seat),
+        guard units > 0, !control.seals, !treasuries[treasury].isClosed,
+            let (pool, _) = pools.treasury(key, seat: seat),
             !isYetToOpen(pool, control, local, .everything, log)
-        else { return }
-        unrecordedDoubts.append((key, seat, units))
-    }
-
-    /// Journals the doubts of the treasuries that are served here, once the cluster's protocol allows it.
-    mutating func recordDoubts(_ log: inout ShardLog, into effects: inout EffectBuffer) {
-        let doubts = unrecordedDoubts
-        unrecordedDoubts = []
-        for (key, seat, units) in doubts {
-            guard log.spoken >= (seat == 0 ? ProtocolVersion.ownBooks : ProtocolVersion.saleEndings)
-            else {
-                unrecordedDoubts.append((key, seat, units))
-                continue
-            }
-            guard let (_, treasury) = pools.treasury(key, seat: seat),
-                !treasuries[treasury].isClosed,
-                treasuries.isServedHere(treasury, pools, log)
-            else { continue }
-            let local = placement.localIndex(of: treasuries.shard(of: treasury))
-            commit(.doubted(key, seat: seat, units: units), local, &log, into: &effects)
-        }
+        else { return nil }
+        return .doubted(key, seat: seat, units: units)
     }
 
     /// - Returns: false if the treasury is not here.
     mutating func applyDoubt(of key: PoolKey, seat: UInt32, units: Int64) -> Bool {
         guard let (_, treasury) = pools.treasury(key, seat: seat) else {
-            // While the record waited for the protocol, a replay may have packed the rain.
+            // Releases 0.7 and 0.8 could write the record late, so a replay may have packed the rain.
             return small.packed.count > 0 && small.packed.find(key) != nil
         }
         let doubtful = treasuries[treasury].doubtfulUnits + units

@@ -7,10 +7,6 @@ extension PoolProblem {
     /// Staff may give an opening time that is this far past, since filling in a form takes time.
     public static let lateOpeningMs: Int64 = 60_000
 
-    public static let prizeNamesNeedUpgrade =
-        "a prize's name with a space needs protocol \(ProtocolVersion.poolRecords) on every node; "
-        + "finish the upgrade"
-
     public static func missing(group: String) -> Self {
         Self(.group, .missing, "group '\(group)' does not exist; create it with GROUP.SET")
     }

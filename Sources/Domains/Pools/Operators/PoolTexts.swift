@@ -10,10 +10,6 @@ enum PoolTexts {
                 + "give REGION, or a token with the claim reg"
     }
 
-    static let regionsTooEarly =
-        "REGIONS all and the regions of strict level 0.5 need protocol "
-        + "\(ProtocolVersion.regionRules) on every node; finish the upgrade"
-
     static func closed(_ name: Text64) -> String {
         "the pool is closed, so '\(name)' cannot be changed; create another"
     }

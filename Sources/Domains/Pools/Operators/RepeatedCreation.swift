@@ -1,6 +1,5 @@
 import EdgeMachine
 import EdgeTypes
-import Strictness
 
 /// Tells the retry of a creation from an attempt to use a pool's id again.
 ///
@@ -14,13 +13,10 @@ public enum RepeatedCreation {
     /// Why a creation with the same values as a closed pool must fail; nil if it gets `OK`.
     ///
     /// - Parameter mark: the value that the pool has under `markHash`.
-    static func problem(
-        closed pool: PoolDefinition, mark: Int64?, requestHash: UInt64, _ rules: Rules
-    ) -> String? {
+    static func problem(closed pool: PoolDefinition, mark: Int64?, requestHash: UInt64) -> String? {
         if isRetry(mark: mark, requestHash: requestHash) { return nil }
         let noun = pool.kind == .stock ? "SKU" : "rain"
-        let text = "\(noun) '\(pool.name)' is closed, and cannot open again; use another id"
-        return rules.rejects(.closedPools, text) ? text : nil
+        return "\(noun) '\(pool.name)' is closed, and cannot open again; use another id"
     }
 
     /// True if a creation has a request id, and not the one that created the pool.
@@ -31,16 +27,13 @@ public enum RepeatedCreation {
     /// Why such a creation must fail although the pool is not closed; nil if it gets `OK`.
     ///
     /// - Parameter slices: the sum of all slices' reports.
-    static func problem(open pool: PoolDefinition, _ slices: SliceTotals, _ rules: Rules) -> String?
-    {
+    static func problem(open pool: PoolDefinition, _ slices: SliceTotals) -> String? {
         guard slices.granted + slices.pending + slices.quarantined + slices.retired > 0 else {
             return nil
         }
         let (noun, units) = pool.kind == .stock ? ("SKU", "units") : ("rain", "packets")
-        let text =
-            "\(noun) '\(pool.name)' was created by another request, and has given \(units); "
+        return "\(noun) '\(pool.name)' was created by another request, and has given \(units); "
             + "use another id"
-        return rules.rejects(.usedPools, text) ? text : nil
     }
 
     private static func isRetry(mark: Int64?, requestHash: UInt64) -> Bool {

@@ -23,7 +23,6 @@ public enum ReplaceCommand {
                 .init("kind", .choice(["rain", "stock"])), .init("revision", .number(numbers)),
             ], role: .operator, reply: .ok, route: .custom, help: "", replyHelp: "")
         (spec.isInternal, spec.recordsActor) = (true, true)
-        spec.protocolVersion = ProtocolVersion.runningOrder
         spec.locate = { given, shards in Placement(shards: shards, cores: 1).home(of: pool(given)) }
         return spec
     }

@@ -3,14 +3,12 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
-import Strictness
 
 /// Decides the slices of a new pool or group: how many there are, on which shards they lie, and
 /// which regions they serve. It reads only the definition and the cluster's topology.
 struct SlicePlanner {
     private let isReplicated: Bool
     private let takesLayoutAtAnySize: Bool
-    private let rules: Rules
 
     /// A smaller pool has one slice, or one for each region.
     private static let leastLayoutUnits: Int64 = 20_000
@@ -23,7 +21,6 @@ struct SlicePlanner {
     init(_ settings: PoolSettings) {
         isReplicated = settings.isReplicated
         takesLayoutAtAnySize = settings.takesLayoutAtAnySize
-        rules = settings.rules
     }
 
     /// Validates a new pool's definition, and fills in its slices, layout and regions.
@@ -44,7 +41,7 @@ struct SlicePlanner {
         } else if definition.group == nil {
             definition = try shareAmongRegions(definition, key, &log)
         }
-        if definition.group == nil { definition.regionRule = try regionRule(of: definition, log) }
+        if definition.group == nil { definition.regionRule = regionRule(of: definition) }
         return definition
     }
 
@@ -63,23 +60,13 @@ struct SlicePlanner {
             regions: definition.regions.count)
     }
 
-    /// The rule of a new pool or group whose slices have been placed.
-    func regionRule(of placed: PoolDefinition, _ log: borrowing ShardLog) throws(CommandError)
-        -> RegionRule
-    {
-        var rule = placed.regionRule
-        if rule == .optional, !placed.regions.isEmpty,
-            rules.rejects(
-                .poolRegions,
-                "'\(placed.name)' has regions, and takes requests both with and without one, "
-                    + "so a user may win twice")
-        {
-            rule = placed.hasDefaultRegions ? .ignored : .required
+    /// The rule of a new pool or group whose slices have been placed. One with regions never takes
+    /// requests both with and without a region, because a user could then win twice.
+    func regionRule(of placed: PoolDefinition) -> RegionRule {
+        guard placed.regionRule == .optional, !placed.regions.isEmpty else {
+            return placed.regionRule
         }
-        guard rule == .optional || log.spoken >= ProtocolVersion.regionRules else {
-            throw CommandError(code: .tryAgain, text: PoolTexts.regionsTooEarly)
-        }
-        return rule
+        return placed.hasDefaultRegions ? .ignored : .required
     }
 
     // MARK: Layouts
@@ -107,7 +94,7 @@ struct SlicePlanner {
 
     /// Returns nil if the topology names no peak, and where `withLayout` does.
     func withPeakLayout(_ wanted: PoolDefinition, _ log: borrowing ShardLog) -> PoolDefinition? {
-        guard log.hasPeak, log.spoken >= ProtocolVersion.peakLayouts else { return nil }
+        guard log.hasPeak else { return nil }
         return with(log.layout?.peak, wanted, log)
     }
 
@@ -118,8 +105,7 @@ struct SlicePlanner {
         -> PoolDefinition?
     {
         let anySize = takesLayoutAtAnySize
-        guard log.spoken >= ProtocolVersion.layouts,
-            anySize || hashed.units >= Self.leastLayoutUnits,
+        guard anySize || hashed.units >= Self.leastLayoutUnits,
             let placed = withLayout(hashed, log), PoolRules.drawSlicesProblem(placed) == nil
         else { return nil }
         let count = Int64(placed.servingSlices.count)

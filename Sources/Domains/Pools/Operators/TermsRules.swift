@@ -153,7 +153,7 @@ enum TermsRules {
     ///
     /// - Returns: false if it is a retry.
     static func isNewRefill(
-        _ request: Request, _ home: Treasury, stamp: CorrectionStamp?, nowMs: UnixMs
+        _ request: Request, _ home: Treasury, stamp: CorrectionStamp, nowMs: UnixMs
     )
         throws(CommandError) -> Bool
     {

@@ -3,7 +3,7 @@ import JSON
 
 extension Entry {
     /// The event of a refill or a resolution, from the entry alone. It is nil for other entries, and
-    /// for those that were written before `ProtocolVersion.saleEndings`.
+    /// for those that were written before release 0.8.0.
     public var unitsEvent: (type: EventType, subject: Text64, data: String)? {
         switch self {
         case .poolFunded(_, let units, _, _, _, let sku?):

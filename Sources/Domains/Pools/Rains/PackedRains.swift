@@ -21,7 +21,6 @@ struct PackedRain: Sendable {
     let isClosed: Bool
     let isArchived: Bool
     let quarantined: Int32
-    let snapshotVersion: UInt32
     /// See `KnownPool.isLive`.
     let isLive: Bool
     let claimCount: Int32
@@ -50,7 +49,6 @@ struct PackedRain: Sendable {
         isClosed = treasury.isClosed
         isArchived = slice.isArchived
         quarantined = Int32(slice.books.quarantined)
-        snapshotVersion = treasury.snapshotVersion
         claimCount = Int32(slice.claimCount)
         sender = treasury.definition.sender
         isLive = !treasury.isClosed && !treasury.definition.isSpent(granted: slice.books.granted)

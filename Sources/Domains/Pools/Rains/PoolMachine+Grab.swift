@@ -18,10 +18,8 @@ struct GrabPlan {
         static let unknownPool: Int32 = -1
         static let notOpened: Int32 = -2
         static let unknownRegion: Int32 = -3
-        /// The user's id is text, and some node runs a protocol without text users.
-        static let textTooEarly: Int32 = -4
         /// The listener has to check the pool's `Eligibility` first.
-        static let unchecked: Int32 = -5
+        static let unchecked: Int32 = -4
         /// Another core or node serves the slice.
         static let elsewhere: Int32 = -16
     }
@@ -62,14 +60,9 @@ extension PoolMachine {
         let pool = batch.requests[index].pool
         var user = PoolUser(numeric: batch.requests[index].user)
         let text = batch.requests[index].userText
-        if text >= 0 {
-            guard acceptsTextUsers(log) else {
-                return GrabPlan(slot: GrabPlan.Miss.textTooEarly, hash: 0)
-            }
-            if lookUp(pool, log) {
-                let number = pools[lastPoolIndex].userKey.number(of: batch.userTexts[Int(text)])
-                user = PoolUser(text: batch.userTexts[Int(text)], number: number)
-            }
+        if text >= 0, lookUp(pool, log) {
+            let number = pools[lastPoolIndex].userKey.number(of: batch.userTexts[Int(text)])
+            user = PoolUser(text: batch.userTexts[Int(text)], number: number)
         }
         if batch.requests[index].ownOnly, lookUp(pool, log), pools[lastPoolIndex].isRestricted,
             batch.requests[index].mayWin == nil
@@ -282,12 +275,7 @@ extension PoolMachine {
         _ request: Request, _ payload: Payload?, _ plan: GrabPlan, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        // A primary of an earlier release would ignore the region, and pay another wallet.
-        if request.walletRegion != 0, let early = log.knownRegions.tooEarly {
-            return effects.fail(request.ticket, early.code, early.text, waits: false)
-        }
         switch plan.slot {
-        case GrabPlan.Miss.textTooEarly: rejectTextUser(request.ticket, &log, into: &effects)
         case GrabPlan.Miss.unchecked:
             askListener(request, payload, pool: Int(plan.hash), into: &effects)
         case GrabPlan.Miss.unknownPool:

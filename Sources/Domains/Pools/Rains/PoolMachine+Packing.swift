@@ -5,12 +5,6 @@ import EdgeTypes
 
 /// A core's state for small rains.
 struct SmallRains: ~Copyable {
-    /// True while small rains are packed, and are known only to their own shard's nodes.
-    var isOn: Bool
-    /// True while SKUs of one slice are not announced either, and all kinds of pools retire.
-    var includesSales: Bool
-    /// True if that has ever been so, as far as this process knows.
-    var hasIncludedSales: Bool
     /// The keys of unpacked small rains from `first` on, oldest first. Some may be gone.
     private var queue: [PoolKey] = []
     private var first = 0
@@ -22,15 +16,12 @@ struct SmallRains: ~Copyable {
     var scratch = ByteSink(capacity: 1)
 
     init(_ settings: SmallRainSettings, shards: Int) {
-        isOn = settings.protocolAtStart >= ProtocolVersion.retiredPools
-        includesSales = settings.protocolAtStart >= ProtocolVersion.lifecycle
-        hasIncludedSales = includesSales
         mostUnpacked = settings.unpacked
         packed = PackedRains(shards: shards)
     }
 
     /// How many rains are due to be packed.
-    var excess: Int { isOn ? queue.count - first - mostUnpacked : 0 }
+    var excess: Int { queue.count - first - mostUnpacked }
 
     mutating func push(_ key: PoolKey) { queue.append(key) }
 

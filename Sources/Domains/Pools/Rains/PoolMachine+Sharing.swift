@@ -13,44 +13,15 @@ extension PoolMachine {
     private static let sweepDelayNs: UInt64 = 1_000_000_000
     private static let announceAgainNs: UInt64 = 250_000_000
 
-    /// True while a core that does not know a rain must ask its home shard whether it exists.
-    public var keepsSmallRainsAtHome: Bool { small.isOn }
-
     /// True if the pool is announced only once it has a sold-out certificate.
     private func staysHome(_ definition: PoolDefinition) -> Bool {
-        definition.kind == .stock
-            ? small.includesSales && definition.liesAtHome : small.isOn && definition.isSmallRain
+        definition.kind == .stock ? definition.liesAtHome : definition.isSmallRain
     }
 
     /// True if the pool is announced to every node.
     func isShared(_ treasury: Int) -> Bool {
         !staysHome(treasuries[treasury].definition)
             || treasuries[treasury].parts[0].soldOut.generation > 0
-    }
-
-    /// Follows a change of the cluster's protocol, in either direction.
-    package mutating func noteProtocol(_ log: inout ShardLog, into effects: inout EffectBuffer) {
-        recordDoubts(&log, into: &effects)
-        let isOn = log.spoken >= ProtocolVersion.retiredPools
-        let includesSales = isOn && log.spoken >= ProtocolVersion.lifecycle
-        guard isOn != small.isOn || includesSales != small.includesSales else { return }
-        let sharesRains = small.isOn && !isOn
-        let sharesSales = small.includesSales && !includesSales
-        small.isOn = isOn
-        small.includesSales = includesSales
-        if includesSales { small.hasIncludedSales = true }
-        guard sharesRains || sharesSales else { return scheduleSweep(log) }
-        for index in small.packed.items.indices
-        where sharesRains && !small.packed.items[index].isFree {
-            unpack(at: index, log)
-        }
-        for treasury in treasuries.indices
-        where treasuries.isServedHere(treasury, pools, log)
-            && treasuries[treasury].definition.liesAtHome
-            && (treasuries[treasury].definition.kind == .stock ? sharesSales : sharesRains)
-        {
-            announce(treasury, log, into: &effects)
-        }
     }
 
     /// Counts a `soldout` reply of a pool that stays at its home.
@@ -78,7 +49,7 @@ extension PoolMachine {
     /// Forgets an announced pool if it is closed. One that stays at its home is kept only if a
     /// certificate follows.
     mutating func noteAnnounced(_ pool: Int, _ log: borrowing ShardLog) {
-        guard small.isOn, isOnlyKnown(pool) else { return }
+        guard isOnlyKnown(pool) else { return }
         if pools[pool].isClosed { return forget(pool) }
         if staysHome(pools[pool].definition) { scheduleSweep(log) }
     }
@@ -86,11 +57,9 @@ extension PoolMachine {
     /// True for a pool of one slice of which this core holds nothing but the definition.
     func isOnlyKnown(_ pool: Int) -> Bool {
         pools[pool].definition.liesAtHome && pools[pool].treasury < 0 && !pools[pool].hasSlices
-            && (small.includesSales || pools[pool].definition.kind != .stock)
     }
 
     mutating func scheduleSweep(_ log: borrowing ShardLog) {
-        guard small.isOn else { return }
         // A sweep that has begun starts over, so that it sees every pool.
         small.sweepCursor = 0
         small.sweepNs = min(small.sweepNs, log.now.monotonicNs &+ Self.sweepDelayNs)
@@ -100,8 +69,7 @@ extension PoolMachine {
     @inline(never)
     mutating func sweepSome() {
         let end = min(pools.places, small.sweepCursor + Archive.looksPerStep)
-        for pool in small.sweepCursor..<end
-        where small.isOn && !pools[pool].isFree && isOnlyKnown(pool) {
+        for pool in small.sweepCursor..<end where !pools[pool].isFree && isOnlyKnown(pool) {
             let isCold =
                 staysHome(pools[pool].definition) && pools[pool].soldOut[0].generation == 0
             if isCold || pools[pool].isClosed { forget(pool) }

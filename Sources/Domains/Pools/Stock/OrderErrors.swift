@@ -13,10 +13,6 @@ struct OrderErrors {
     private let refundableFen: Fen
     private let soldUnits: Int64
 
-    static let needsProtocol =
-        "a refund with PAYMENT needs protocol \(ProtocolVersion.namedRefunds) on every node; "
-        + "finish the upgrade"
-
     /// Returns nil if there is no such order.
     init?(_ request: Request, _ info: OrderInfo?) {
         guard let info else { return nil }

@@ -2,18 +2,16 @@ import EdgeTypes
 
 /// When each shard of a core last came back from an outage, in which it could take no payment.
 ///
-/// An order that fell due before that moment expires `graceMs` after it, so that the payments which
-/// were made meanwhile can be reported. An outage is a restart, a change of primary, a time without the
+/// An order that fell due before that moment expires `outageGraceMs` after it, so that the payments
+/// which were made meanwhile can be reported. An outage is a restart, a change of primary, a time without the
 /// lease (silent replicas or a stalled disk), or a pause of the process. Nothing here is journaled: a
 /// new primary gives its own grace.
 struct Outages: Sendable {
-    static let graceMs: Int64 = 30_000
     /// A step that comes later than this after its deadline shows that the process was paused.
     static let pauseMs: Int64 = 1_000
     /// How often a shard without its lease is checked while some of its orders are due.
     static let checkMs: Int64 = 100
 
-    private let isOn: Bool
     /// By local shard.
     private var endsMs: [UnixMs]
     private var latestEndMs: UnixMs = 0
@@ -21,8 +19,7 @@ struct Outages: Sendable {
     private var checksMs: [UnixMs?]
     private var lastStep: Instant?
 
-    init(shards: Int, isOn: Bool) {
-        self.isOn = isOn
+    init(shards: Int) {
         endsMs = Array(repeating: 0, count: shards)
         checksMs = Array(repeating: nil, count: shards)
     }
@@ -35,7 +32,6 @@ struct Outages: Sendable {
 
     /// Records that a shard serves again.
     mutating func end(_ local: Int, at now: Instant) {
-        guard isOn else { return }
         (endsMs[local], checksMs[local]) = (now.wallMs, nil)
         latestEndMs = max(latestEndMs, now.wallMs)
         lastStep = now
@@ -45,7 +41,6 @@ struct Outages: Sendable {
     ///
     /// - Returns: false if its orders must wait.
     mutating func mayExpire(_ local: Int, isLeased: Bool, at now: Instant) -> Bool {
-        guard isOn else { return true }
         if !isLeased {
             checksMs[local] = now.wallMs + Self.checkMs
         } else if checksMs[local] != nil {
@@ -59,7 +54,6 @@ struct Outages: Sendable {
     /// - Returns: true if the clock has gone back beyond the end of an outage. The caller must then
     ///   take back the graces, which were counted from a wrong time.
     mutating func beginStep(at now: Instant, deadlineMs: UnixMs) -> Bool {
-        guard isOn else { return false }
         let last = lastStep ?? now
         lastStep = now
         // The monotonic clock measures the pause, because a jump of the wall clock is no outage.

@@ -2,25 +2,20 @@ import EdgeCluster
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
-import Strictness
 
 /// The steps of a drain that journal or send. `PendingCommands+Drains.swift` describes it.
 extension PoolMachine {
     /// True if the pool drains before it seals. A draw's slices seal when their rounds have ended.
-    func needsDrain(_ treasury: Int, _ log: borrowing ShardLog) -> Bool {
+    func needsDrain(_ treasury: Int) -> Bool {
         let definition = treasuries[treasury].definition
-        return log.spoken >= ProtocolVersion.ownBooks && definition.kind == .stock
-            && !definition.liesAtHome && definition.draw == nil
+        return definition.kind == .stock && !definition.liesAtHome && definition.draw == nil
     }
 
     /// True if a SKU that closes now takes withdrawals until its last unpaid order ends. It drains for
     /// that, even with one slice.
     func givesBackWhileClosing(_ treasury: Int, _ log: borrowing ShardLog) -> Bool {
         let definition = treasuries[treasury].definition
-        guard configuration.rules.has(.closingWithdrawals),
-            log.spoken >= ProtocolVersion.saleEndings, definition.kind == .stock,
-            definition.draw == nil
-        else { return false }
+        guard definition.kind == .stock, definition.draw == nil else { return false }
         guard definition.liesAtHome else { return true }
         guard let place = place(treasuries[treasury].pool, 0, log) else { return false }
         return books[place.local].openOrders(slot: place.slot) > 0

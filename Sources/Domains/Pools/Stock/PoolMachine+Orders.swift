@@ -4,7 +4,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
-import Strictness
 
 extension PoolMachine {
     /// Executes one reservation: decides, journals, applies and replies.
@@ -34,9 +33,7 @@ extension PoolMachine {
                 request, payload, units: request.quantity, stock: slot, local, &log, into: &effects)
         case .reserve(var entry):
             if isFull { return refuseFull(request.ticket, true, &log, into: &effects) }
-            if books[local].awaitsFirstOrder, let first = firstOrder(local, nowMs: nowMs, log) {
-                entry.order = first
-            }
+            if books[local].awaitsFirstOrder { entry.order = firstOrder(local, nowMs: nowMs, log) }
             entry.trace = payload?.trace
             entry.userText = payload?.userText
             winners.forget(local, slot)
@@ -52,7 +49,11 @@ extension PoolMachine {
             queue(
                 request, payload, units: request.quantity, stock: slot, local, &log, into: &effects)
         case .answer(var outcome, let order, let timeMs):
-            if outcome == .repeat, saysEnded(order, local, log) { outcome = .ended }
+            if outcome == .repeat, let state = books[local].state(of: order),
+                state == .cancelled || state == .expired
+            {
+                outcome = .ended
+            }
             log.counters.orders[Int(outcome.rawValue)] &+= 1
             effects.replies.append(
                 Reply(
@@ -64,20 +65,8 @@ extension PoolMachine {
         }
     }
 
-    /// True if the retry of this order's reservation gets `ended`, which earlier nodes cannot read.
-    private func saysEnded(_ order: OrderID, _ local: Int, _ log: borrowing ShardLog) -> Bool {
-        let state = books[local].state(of: order)
-        guard state == .cancelled || state == .expired, log.spoken >= ProtocolVersion.ownBooks
-        else { return false }
-        return configuration.rules.rejects(
-            .endedReservations,
-            "a reservation was retried after its order had ended, and got the reply of a live one")
-    }
-
-    /// The id of a shard's first order; nil if orders count from 0. Replicas learn it from the
-    /// entry.
-    func firstOrder(_ local: Int, nowMs: UnixMs, _ log: borrowing ShardLog) -> OrderID? {
-        guard log.spoken >= ProtocolVersion.randomOrderNumbers else { return nil }
+    /// The id of a shard's first order. Replicas learn it from the entry.
+    func firstOrder(_ local: Int, nowMs: UnixMs, _ log: borrowing ShardLog) -> OrderID {
         let ofShard = Hash64.keyed(UInt64(log.shards[local].id), salt: configuration.orderSalt)
         let random = Hash64.keyed(UInt64(bitPattern: nowMs), salt: ofShard)
         return books[local].firstOrder(random: random)
@@ -137,9 +126,6 @@ extension PoolMachine {
         let shard = request.order.shard
         guard request.order.isWellFormed, Int(shard) < placement.shards else {
             return fail(request, .noOrder, &log, into: &effects)
-        }
-        if case .namedRefund = payload, log.spoken < ProtocolVersion.namedRefunds {
-            return fail(request, .tryAgain, OrderErrors.needsProtocol, &log, into: &effects)
         }
         guard log.isLocal(shard) else {
             return log.forward(request, payload, to: shard, into: &effects)
@@ -338,7 +324,11 @@ extension PoolMachine {
         let (nowMs, outageEndMs) = (log.now.wallMs, outages.endMs(local))
         for _ in 0..<Self.expiriesPerStep {
             guard let order = books[local].nextExpired(nowMs: nowMs) else { return }
-            if books[local].postpone(order, outageEndMs: outageEndMs, nowMs: nowMs) { continue }
+            if books[local].postpone(
+                order, outageEndMs: outageEndMs, graceMs: configuration.outageGraceMs, nowMs: nowMs)
+            {
+                continue
+            }
             apply(.orderExpired(order), local, &log, into: &effects)
             log.counters.expiredOrders &+= 1
             sealIfDone(local, order, &log, into: &effects)

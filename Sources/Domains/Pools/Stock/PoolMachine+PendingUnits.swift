@@ -13,9 +13,8 @@ import EdgeTypes
 /// a unit that the team has sold elsewhere.
 extension PoolMachine {
     /// True if units are pending, or a request that would leave them pending still lacks some.
-    func isOversold(_ treasury: Int, _ log: borrowing ShardLog) -> Bool {
-        treasuries[treasury].pendingUnits > 0
-            || (log.spoken >= ProtocolVersion.ownBooks && commands.leavesPending(treasury))
+    func isOversold(_ treasury: Int) -> Bool {
+        treasuries[treasury].pendingUnits > 0 || commands.leavesPending(treasury)
     }
 
     /// Gives the home's units to the pending withdrawals first, and then to a waiting request.
@@ -32,10 +31,8 @@ extension PoolMachine {
     mutating func takePending(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        guard treasuries[treasury].needsOwnBooks, !treasuries[treasury].isBranch else { return }
-        if let stamp = treasuries.stamp(for: treasury, log),
-            let step = treasuries[treasury].pendingStep(stamp)
-        {
+        guard !treasuries[treasury].isBranch else { return }
+        if let step = treasuries[treasury].pendingStep(CorrectionStamp(log)) {
             log.append(.stockWithdrawn(step), to: placement.home(of: step.pool), into: &effects)
             treasuries[treasury].apply(step)
         }

@@ -56,7 +56,6 @@ public struct StockCopy: ~Copyable, Sendable {
 
     /// The size of the complete snapshot.
     public let totalBytes: Int
-    let isPlain: Bool
     /// The bytes that precede the orders.
     let head: ByteSink
     let before: BeforeImages
@@ -81,24 +80,13 @@ extension StockBook {
     /// Begins a snapshot of the book's current state. The same entries give the same bytes.
     ///
     /// Complexity: O(slices + extended orders), plus one word per 128 orders.
-    ///
-    /// - Parameter isPlain: true for the format that predates the archiving of orders. Earlier releases can
-    ///     read it, but it omits when each slice last changed.
-    /// - Precondition: if `isPlain`, the book has no archived orders, text users, settlements or
-    ///   corrections.
-    public mutating func beginCopy(
-        isPlain: Bool = false
-    ) -> StockCopy {
-        precondition(!isPlain || !hasArchived)
-        precondition(!isPlain || !hasTextUsers)
-        precondition(!isPlain || !hasSettlements)
-        precondition(!isPlain || !hasCorrections)
+    public mutating func beginCopy() -> StockCopy {
         var head = ByteSink()
         let slots = heldSlots
         var sliceIndices = [UInt32](repeating: 0, count: slices.count)
         for (index, slot) in slots.enumerated() { sliceIndices[slot] = UInt32(index) }
-        writeHead(slots: slots, isPlain: isPlain, into: &head)
-        var bodyBytes = head.count + liveOrders * StockSnapshot.orderBytes(isPlain: isPlain)
+        writeHead(slots: slots, into: &head)
+        var bodyBytes = head.count + liveOrders * StockSnapshot.orderBytes
         bodyBytes += (ledger.count - archivedLedger) * StockSnapshot.ledgerBytes
         var wasArchived: [Bool] = []
         for slot in 0..<slices.count {
@@ -109,7 +97,7 @@ extension StockBook {
         copies.removeAll { $0.before == nil }
         copies.append(OpenCopy(before: before))
         return StockCopy(
-            totalBytes: bodyBytes + MemoryLayout<UInt64>.size, isPlain: isPlain, head: head,
+            totalBytes: bodyBytes + MemoryLayout<UInt64>.size, head: head,
             before: before, unreadLedger: 0..<ledger.count, wasArchived: wasArchived,
             sliceIndices: sliceIndices,
             hash: Hash64.Running(count: bodyBytes, salt: StockSnapshot.salt))
@@ -130,14 +118,13 @@ extension StockBook {
         if copy.writtenBytes == 0 { sink.append(copy.head.bytes) }
         var room = max(1, bytes)
         while room > 0, let position = before.unread.popFirst() {
-            room -= StockSnapshot.orderBytes(isPlain: copy.isPlain)
+            room -= StockSnapshot.orderBytes
             guard copy.placeOrder(of: orders[position].slot) else { continue }
-            let end = sink.count + StockSnapshot.orderBytes(isPlain: copy.isPlain)
+            let end = sink.count + StockSnapshot.orderBytes
             write(
                 order: position, slot: copy.sliceIndices[Int(orders[position].slot)],
                 before[position] ?? status(position),
                 expiresMs: before.expiriesMs[position] ?? orders[position].expiresMs,
-                isPlain: copy.isPlain,
                 into: &sink)
             // A text user's id follows the fixed-size record.
             room -= sink.count - end
@@ -157,8 +144,8 @@ extension StockBook {
     }
 
     /// Appends a complete snapshot at once. O(book).
-    public mutating func writeSnapshot(into sink: inout ByteSink, isPlain: Bool = false) {
-        var copy = beginCopy(isPlain: isPlain)
+    public mutating func writeSnapshot(into sink: inout ByteSink) {
+        var copy = beginCopy()
         let progress = continueCopy(&copy, bytes: .max, into: &sink)
         precondition(progress == .whole)
     }

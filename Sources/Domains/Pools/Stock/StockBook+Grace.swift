@@ -7,12 +7,14 @@ extension StockBook {
     /// Postpones an open order's expiry if it was due by the end of the outage, and the grace lasts.
     ///
     /// - Returns: false if the order must expire now.
-    mutating func postpone(_ order: OrderID, outageEndMs: UnixMs, nowMs: UnixMs) -> Bool {
+    mutating func postpone(_ order: OrderID, outageEndMs: UnixMs, graceMs: Int64, nowMs: UnixMs)
+        -> Bool
+    {
         guard let position = position(order).map({ UInt32($0) }),
-            holds.deadlineMs(of: position) <= outageEndMs, nowMs < outageEndMs + Outages.graceMs
+            holds.deadlineMs(of: position) <= outageEndMs, nowMs < outageEndMs + graceMs
         else { return false }
         holds.remove(position)
-        holds.insert(position, deadlineMs: outageEndMs + Outages.graceMs)
+        holds.insert(position, deadlineMs: outageEndMs + graceMs)
         return true
     }
 

@@ -33,10 +33,9 @@ public enum StockSnapshotError: Error, Equatable {
 ///     hash of all bytes before
 ///
 /// Version 6 adds altered prices and extended holds, version 5 adds settlements of refused
-/// payments, and version 4 adds orders of text users. Each is
-/// written only if the book has such records. Version 3 is written once all nodes can read it. No
-/// version stores archived orders, and a ledger record names its order by the index among the
-/// stored orders.
+/// payments, and version 4 adds orders of text users. Each is written only if the book has such
+/// records. Version 2 is only read. No version stores archived orders, and a ledger record names its
+/// order by the index among the stored orders.
 enum StockSnapshot {
     static let magic: UInt32 = 0x4253_5044  // "DPSB"
     static let version: UInt32 = 3
@@ -57,56 +56,39 @@ enum StockSnapshot {
     /// The size of a ledger record without its id.
     static let ledgerBytes = 16
 
-    static func orderBytes(isPlain: Bool) -> Int { isPlain ? 33 : 41 }
+    /// The size of an order without its user's text.
+    static let orderBytes = 41
 }
 
 extension StockBook {
-    /// True if orders were archived or numbers skipped. The plain format cannot store such a book.
-    public var hasArchived: Bool { archivedCount > 0 || base > 0 || snapshotFloor > 0 }
-
     /// True if a slice's price or hold was altered, or an open order was extended. O(slices).
     public var hasCorrections: Bool {
         !extensions.isEmpty || (0..<slices.count).contains { slices[$0].hasOffer }
     }
 
-    /// True if only `SnapshotVersion.ownBooks` can store the book. O(slices).
-    var needsOwnBooks: Bool {
-        (0..<slices.count).contains {
-            slices[$0].drains || slices[$0].withholds
-                || (slices[$0].hasCharges && !slices[$0].isArchived)
-        }
-    }
-
-    /// True if only `SnapshotVersion.saleEndings` can store the book. O(slices).
-    var needsSaleEndings: Bool { (0..<slices.count).contains { slices[$0].givesBack } }
-
     /// Appends the part of the snapshot that precedes the orders. O(slices).
-    func writeHead(slots: [Int], isPlain: Bool, into sink: inout ByteSink) {
+    func writeHead(slots: [Int], into sink: inout ByteSink) {
         sink.append(integer: StockSnapshot.magic)
         var version = hasTextUsers ? StockSnapshot.textUsersVersion : StockSnapshot.version
         if hasSettlements { version = StockSnapshot.settlementsVersion }
         let hasCorrections = hasCorrections
         if hasCorrections { version = StockSnapshot.correctionsVersion }
-        sink.append(integer: isPlain ? StockSnapshot.plainVersion : version)
+        sink.append(integer: version)
         sink.append(integer: shard)
         sink.append(integer: timeMs)
         sink.append(integer: UInt32(slots.count))
         sink.append(integer: UInt32(orders.count - archivedCount))
         sink.append(integer: UInt32(ledger.count - archivedLedger))
-        if !isPlain {
-            sink.append(integer: nextNumber)
-            sink.append(integer: snapshotFloor)
-        }
+        sink.append(integer: nextNumber)
+        sink.append(integer: snapshotFloor)
         for slot in slots {
-            write(slice: slot, isPlain: isPlain, into: &sink)
+            write(slice: slot, into: &sink)
             if hasCorrections { writeOffer(of: slot, into: &sink) }
         }
         if hasCorrections { writeExtensions(into: &sink) }
     }
 
-    private func write(
-        slice slot: Int, isPlain: Bool, into sink: inout ByteSink
-    ) {
+    private func write(slice slot: Int, into sink: inout ByteSink) {
         let slice = slices[slot]
         Self.write(definition(slot: slot), into: &sink)
         sink.append(integer: slice.slice)
@@ -141,7 +123,6 @@ extension StockBook {
             flags |= StockSnapshot.archivedFlag
         }
         sink.append(integer: flags)
-        if isPlain { return }
         sink.append(integer: slice.touchedAt)
         sink.append(integer: slice.touchedMs)
         guard flags & StockSnapshot.archivedFlag != 0 else { return }
@@ -220,11 +201,11 @@ extension StockBook {
     }
 
     func write(
-        order position: Int, slot: UInt32, _ status: OrderStatus, expiresMs: UnixMs, isPlain: Bool,
+        order position: Int, slot: UInt32, _ status: OrderStatus, expiresMs: UnixMs,
         into sink: inout ByteSink
     ) {
         let record = orders[position]
-        let region = sink.extend(by: StockSnapshot.orderBytes(isPlain: isPlain))
+        let region = sink.extend(by: StockSnapshot.orderBytes)
         region.storeBytes(of: record.user.littleEndian, toByteOffset: 0, as: UInt64.self)
         region.storeBytes(of: expiresMs.littleEndian, toByteOffset: 8, as: Int64.self)
         region.storeBytes(of: record.requestHash.littleEndian, toByteOffset: 16, as: UInt64.self)
@@ -233,7 +214,6 @@ extension StockBook {
         region.storeBytes(of: status.restocked.littleEndian, toByteOffset: 30, as: UInt16.self)
         let state = status.state.rawValue | (record.hasUserText ? StockSnapshot.userTextFlag : 0)
         region.storeBytes(of: state, toByteOffset: 32, as: UInt8.self)
-        if isPlain { return }
         region.storeBytes(of: number(position).littleEndian, toByteOffset: 33, as: UInt64.self)
         guard let text = userText(position) else { return }
         sink.append(integer: UInt8(text.count))

@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
@@ -91,5 +92,14 @@ struct CorrectionLog: Sendable {
             }
             put(hash, value: value, CorrectionStamp(timeMs: timeMs, forgets: false))
         }
+    }
+}
+
+extension CorrectionStamp {
+    /// The stamp for a refill or a withdrawal in the current step.
+    init(_ log: borrowing ShardLog) {
+        let isTrusted = log.time.mayForget(
+            retentionMs: CorrectionLog.retentionMs, monotonicNs: log.now.monotonicNs)
+        self.init(timeMs: max(0, log.now.wallMs), forgets: isTrusted)
     }
 }

@@ -73,16 +73,6 @@ struct Treasuries: ~Copyable {
         return log.isLocal(shard) && lies(treasury, on: shard, pools)
     }
 
-    /// The stamp for a refill or a withdrawal; nil while it must have the form of earlier releases.
-    func stamp(for treasury: Int, _ log: borrowing ShardLog) -> CorrectionStamp? {
-        guard log.spoken >= ProtocolVersion.ownBooks || list[treasury].needsOwnBooks else {
-            return nil
-        }
-        let isTrusted = log.time.mayForget(
-            retentionMs: CorrectionLog.retentionMs, monotonicNs: log.now.monotonicNs)
-        return CorrectionStamp(timeMs: max(0, log.now.wallMs), forgets: isTrusted)
-    }
-
     /// The epoch of the pool's home shard.
     func epoch(ofHome treasury: Int, _ log: borrowing ShardLog) -> UInt32 {
         log.shards[placement.localIndex(of: placement.home(of: list[treasury].pool))].epoch

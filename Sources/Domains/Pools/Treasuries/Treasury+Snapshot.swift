@@ -6,24 +6,6 @@ import EdgeTypes
 /// Encodes and decodes a treasury, little-endian. The caller stores the definition, the control and
 /// the seat separately.
 extension Treasury {
-    /// True if only `SnapshotVersion.corrections` can store this treasury.
-    var hasCorrections: Bool { control.offer != nil || (!isBranch && funded < definition.units) }
-
-    /// True if only `SnapshotVersion.ownBooks` can store this treasury.
-    var needsOwnBooks: Bool {
-        hasCorrectionLog || control.drains || control.withholds || doubtfulUnits > 0
-    }
-
-    /// The oldest format of a snapshot that can store this treasury.
-    var snapshotVersion: UInt32 {
-        let version = SnapshotVersion.oldest(for: definition)
-        if control.givesBack { return max(version, SnapshotVersion.saleEndings) }
-        if needsOwnBooks || owesTotals || !events.isEmpty {
-            return max(version, SnapshotVersion.ownBooks)
-        }
-        return hasCorrections ? max(version, SnapshotVersion.corrections) : version
-    }
-
     /// In the byte of flags: the events follow it.
     private static let eventsFlag: UInt8 = 4
     /// In the byte of flags: the doubtful units follow the events.

@@ -114,11 +114,7 @@ extension Treasury {
     }
 
     /// Why the SKU has no room for the id of another refill or withdrawal; nil if it has.
-    func correctionProblem(_ stamp: CorrectionStamp?) -> String? {
-        guard let stamp else {
-            let isFull = operatorRequests.count >= Limits.operatorRequestsPerPool
-            return isFull ? PoolTexts.tooManyChanges(definition.name) : nil
-        }
+    func correctionProblem(_ stamp: CorrectionStamp) -> String? {
         guard !corrections.hasRoom(stamp) else { return nil }
         return "SKU '\(definition.name)' has had \(Limits.correctionsPerDay) REFILL and WITHDRAW "
             + "commands within a day, which is the limit; send fewer and larger ones"

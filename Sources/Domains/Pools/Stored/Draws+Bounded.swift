@@ -3,7 +3,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Draws that were created before `ProtocolVersion.sealedDraws`, whose records older nodes must apply.
+/// Draws that were created by release 0.3.0.
 ///
 /// They have no salt, so an entry goes straight to a shortlist of bounded length. Each slice ends its
 /// rounds by its own clock. Winners are taken from the shortlist as in every draw.
