@@ -18,13 +18,11 @@ package final class EventConnections: Sendable {
     private static let idleTime = Duration.seconds(30)
 
     private let store: StoreURL
-    private let deadLimit: Int
     private let threads: NIOThreadPool
     private let idle = Mutex<[Idle]>([])
 
-    package init(_ store: StoreURL, deadLimit: Int, threads count: Int) {
+    package init(_ store: StoreURL, threads count: Int) {
         self.store = store
-        self.deadLimit = deadLimit
         threads = NIOThreadPool(numberOfThreads: count)
         threads._start(threadNamePrefix: "events-")
     }
@@ -49,9 +47,7 @@ package final class EventConnections: Sendable {
             guard ContinuousClock.now - queuedAt < Self.queueTimeout else {
                 throw StoreError.locked("earlier EVENTS commands are taking too long")
             }
-            let groups =
-                try idle.withLock { $0.popLast() }?.groups
-                ?? EventGroups(store, deadLimit: deadLimit)
+            let groups = try idle.withLock { $0.popLast() }?.groups ?? EventGroups(store)
             // After an error, the connection is not used again.
             let result = try body(groups)
             let used = Idle(groups: groups)

@@ -19,8 +19,6 @@ package final class EventService: EventHost, @unchecked Sendable {
 
     /// The rest of the node. The closures may be called on any thread.
     package struct Node: Sendable {
-        /// True once the cluster delivers events from memory.
-        package var isInMemory: @Sendable () -> Bool = { false }
         package var installation: @Sendable () -> Installation? = { nil }
         package var peers: @Sendable () -> [Int] = { [] }
         package var holders: @Sendable (ShardID) -> [Int] = { _ in [] }
@@ -43,7 +41,6 @@ package final class EventService: EventHost, @unchecked Sendable {
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     private let eventLoop: any EventLoop
     private let connections: EventConnections
-    private let wiring = Mutex(Node())
     private let isOpen = Mutex(true)
     private let wantsMarks = Atomic(false)
     private let figures = Mutex((ringBytes: 0, evictedCount: UInt64(0)))
@@ -67,23 +64,21 @@ package final class EventService: EventHost, @unchecked Sendable {
         self.time = time
         self.log = log
         eventLoop = group.next()
-        connections = EventConnections(store, deadLimit: settings.deadLimit, threads: 3)
+        connections = EventConnections(store, threads: 3)
         eventLoop.execute { ThreadName.set("event-hub") }
     }
 
-    package var isInMemory: Bool { wiring.withLock { $0.isInMemory }() }
+    /// True if each node of the cluster has a store of its own, so that they share no queue.
+    package var isAlone: Bool { settings.ownShards != nil }
     package var ringLimitBytes: Int { settings.ringBytes }
     package var ringFigures: (ringBytes: Int, evictedCount: UInt64) { figures.withLock { $0 } }
 
     /// As `EventHub.terms`, without a call of the hub.
     package func terms(of name: QueueName) -> QueueTerms? { knownTerms.withLock { $0[name] } }
 
-    package func attach(_ node: Node) {
-        wiring.withLock { $0 = node }
-        post { [self] _ in self.node = node }
-    }
+    package func attach(_ node: Node) { post { [self] _ in self.node = node } }
 
-    /// Lets the hub look for queues in the store, once the cluster delivers events from memory.
+    /// Lets the hub look for queues in the store.
     package func start() { post { [self] _ in isStarted = true } }
 
     /// Saves the queues' progress, if the store takes it soon, and ends the thread.
@@ -174,6 +169,7 @@ package final class EventService: EventHost, @unchecked Sendable {
     }
 
     package func receive(_ bytes: [UInt8], from node: Int) {
+        guard !isAlone else { return }
         post { [self] hub in
             guard let message = EventMessage(bytes, shards: settings.shards) else {
                 return warn("another node has sent a malformed message about events", [:])
@@ -210,13 +206,11 @@ package final class EventService: EventHost, @unchecked Sendable {
     }
 
     private var deadlineMs: Int64? {
-        guard isStarted || hub.hasQueues || hub.hasCalls else { return nil }
-        guard hub.hasQueues || node.isInMemory() else { return nowMs + Self.upkeepMs }
-        return hub.deadlineMs
+        isStarted || hub.hasQueues || hub.hasCalls ? hub.deadlineMs : nil
     }
 
     private func tick(_ hub: EventHub) {
-        guard hub.hasQueues || node.isInMemory(), isOpen.withLock({ $0 }) else { return }
+        guard isOpen.withLock({ $0 }) else { return }
         hub.tick()
         figures.withLock { $0 = (hub.ringBytes, hub.evictedCount) }
         guard nowMs >= upkeepAtMs, let status = node.reconciler?.status else { return }
@@ -236,9 +230,11 @@ package final class EventService: EventHost, @unchecked Sendable {
     package var nowMs: Int64 { Int64(time.now().monotonicNs / 1_000_000) }
     package var wallMs: UnixMs { time.now().wallMs }
     package var installation: Installation? { node.installation() }
-    package var peers: [Int] { node.peers() }
+    package var peers: [Int] { isAlone ? [] : node.peers() }
 
-    package func holders(of shard: ShardID) -> [Int] { node.holders(shard) }
+    package func holders(of shard: ShardID) -> [Int] {
+        isAlone ? [settings.node] : node.holders(shard)
+    }
 
     package func send(_ message: EventMessage, to peer: Int) { node.send(message.bytes, peer) }
 

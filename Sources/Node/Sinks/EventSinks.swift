@@ -5,7 +5,6 @@ import EventDelivery
 import EventRuntime
 import Logging
 import NodeBasics
-import Strictness
 
 /// The workers of a node's sinks, and its watch over consumer groups.
 package struct EventSinks: Sendable {
@@ -18,14 +17,13 @@ package struct EventSinks: Sendable {
     package init(
         _ options: SinkOptions, store url: StoreURL?, service: EventService?,
         _ reconciler: Reconciler?, node: String,
-        isInCluster: Bool, time: NodeTime, startedMs: UnixMs, rules: Rules, log: Logger
+        isInCluster: Bool, time: NodeTime, startedMs: UnixMs, log: Logger
     ) throws {
         guard let url, let service else { return }
         groups = GroupWatch(url, service, reconciler, time: time)
         var sinks: [(name: String, sink: any EventSink, filter: EventFilter, isEarly: Bool)] = []
         if let kafka = options.kafka {
-            let sink = KafkaSink(
-                kafka, timeoutMs: options.timeoutMs, rules: rules, log: log)
+            let sink = KafkaSink(kafka, timeoutMs: options.timeoutMs, log: log)
             self.kafka = sink
             sinks.append(("kafka", sink, kafka.filter, kafka.isEarly))
         }
@@ -34,32 +32,24 @@ package struct EventSinks: Sendable {
             webhooks.append(sink)
             sinks.append(("webhook:" + webhook.name, sink, webhook.filter, webhook.isEarly))
         }
+        let hasPeers = isInCluster && !service.isAlone
         for (name, sink, filter, isEarly) in sinks {
-            let store = {
-                SinkStore(url, sink: name, node: node, reconciler: reconciler, isUrgent: $0)
-            }
-            let (pages, seats) = (store(false), store(true))
-            let inSQL = SQLSinkDesk(
-                store: pages, seatStore: seats, filter: filter, deadLimit: options.deadLimit)
-            let inMemory = MemorySinkDesk(
+            let desk = SinkDesk(
                 SinkSender(sink: name, node: node), filter: filter, isEarly: isEarly,
                 service: service,
-                store: seats, isInCluster: isInCluster, startedMs: startedMs)
+                store: SinkStore(url, sink: name, node: node, reconciler: reconciler),
+                isInCluster: hasPeers, startedMs: startedMs)
             workers.append(
                 SinkWorker(
-                    name: name, sink: sink, filter: filter, desk: inSQL,
-                    nextDesk: (inMemory, { service.isInMemory }), options: options,
-                    node: node, isInCluster: isInCluster, time: time, startedMs: startedMs, log: log
-                ))
+                    name: name, sink: sink, filter: filter, desk: desk, options: options,
+                    node: node, isInCluster: hasPeers, time: time, startedMs: startedMs, log: log))
         }
     }
 
     /// Starts the workers, and waits briefly until the store has every sink. A sink that is not
     /// there when the node crashes would start anew, behind the events of this run.
-    ///
-    /// - Parameter isUpgraded: says whether every node of the cluster knows partitions.
-    package func start(isUpgraded: @escaping @Sendable () -> Bool) async {
-        for worker in workers { Task { await worker.run(isUpgraded: isUpgraded) } }
+    package func start() async {
+        for worker in workers { Task { await worker.run() } }
         await wait(atMost: .seconds(3)) { await $0.isRegistered }
     }
 

@@ -45,8 +45,7 @@ package actor GroupWatch {
 
     private func measure() async {
         let start = ContinuousClock.now
-        var groups: [QueueStanding]?
-        if service.isInMemory { groups = await service.call { $0.measure(nil, then: $1) } ?? nil }
+        var groups: [QueueStanding]? = await service.call { $0.measure(nil, then: $1) } ?? nil
         if groups == nil {
             groups = try? await BackgroundThread.run { [store, reconciler, time] in
                 try reconciler?.checkBreaker()

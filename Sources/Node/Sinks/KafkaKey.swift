@@ -3,13 +3,10 @@ import EventDelivery
 import Foundation
 
 extension QueuedEvent {
-    var isClaim: Bool { type == EventType.rainClaimed.rawValue }
-
-    /// The key of the event's record in Kafka, which chooses its partition.
-    ///
-    /// - Parameter claimsByUser: spreads a rain's claims, which all have the same subject.
-    func kafkaKey(claimsByUser: Bool) -> String {
-        guard claimsByUser, isClaim else { return subject }
+    /// The key of the event's record in Kafka, which chooses its partition. A claim's is its user,
+    /// because all claims of a rain have the same subject.
+    var kafkaKey: String {
+        guard type == EventType.rainClaimed.rawValue else { return subject }
         // Decoding the whole event would cost more than producing it. A rain's name has no comma,
         // so the field cannot occur earlier.
         let (bytes, field) = (Array(json.utf8), Array(#","user":""#.utf8))

@@ -3,7 +3,6 @@ import EdgeTypes
 import EventDelivery
 import Logging
 import NIOPosix
-import Strictness
 import Synchronization
 
 /// Produces events to Kafka, on a thread of its own.
@@ -30,14 +29,12 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
     package let senderLimit = Partitions.count
     private var options: KafkaOptions
     private let timeoutMs: Int64
-    private let rules: Rules
     private let log: Logger
     private let thread = NIOThreadPool(numberOfThreads: 1)
     private let isInterrupted = Atomic(false)
     private var producer: KafkaProducer?
 
-    init(_ options: KafkaOptions, timeoutMs: Int64, rules: Rules, log: Logger) {
-        self.rules = rules
+    init(_ options: KafkaOptions, timeoutMs: Int64, log: Logger) {
         self.log = log
         self.options = options
         self.timeoutMs = timeoutMs
@@ -61,15 +58,11 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
     private func deliver(_ events: [QueuedEvent]) -> SinkReport {
         var report = SinkReport(count: events.count)
         let deadline = ContinuousClock.now + Self.roundTime
-        if !rules.has(.claimKeys), events.contains(where: \.isClaim) {
-            rules.report(
-                .claimKeys, "all rain.claimed events of a rain go to one partition of Kafka")
-        }
         repeat {
             var keys: Set<String> = []
             let batch = events.indices.filter {
                 guard case .unsent = report.outcomes[$0] else { return false }
-                return options.isIdempotent || keys.insert(key(of: events[$0])).inserted
+                return options.isIdempotent || keys.insert(events[$0].kafkaKey).inserted
             }
             if batch.isEmpty { break }
             if attempt(batch, of: events, &report) != nil {
@@ -78,10 +71,6 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
             }
         } while mayContinue(report, until: deadline)
         return report
-    }
-
-    private func key(of event: QueuedEvent) -> String {
-        event.kafkaKey(claimsByUser: rules.has(.claimKeys))
     }
 
     /// Sends the rest one event at a time, because a broker rejects a whole batch for one record.
@@ -146,8 +135,8 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
             return true
         }
         for index in indices {
-            let produce = { [self] in
-                open.produce(key: key(of: events[index]), value: events[index].json, tag: index)
+            let produce = {
+                open.produce(key: events[index].kafkaKey, value: events[index].json, tag: index)
             }
             var code = produce()
             while code == Self.queueFull, awaitReports(), errors.isEmpty { code = produce() }

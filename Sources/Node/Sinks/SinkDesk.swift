@@ -1,79 +1,201 @@
 import EdgeTypes
 import EventDelivery
 import EventQueues
+import EventRuntime
 
-/// Where a sink's worker finds its seat and its events: in the nodes' memory, or in SQL.
-protocol SinkDesk: Sendable {
-    /// All seats, in order. A sink that the store does not have is created first.
+/// Gets a sink's events from the shards' primaries. The senders tell each other of their seats and
+/// partitions, so neither needs the store.
+actor SinkDesk {
+    private typealias Settings = (filter: EventFilter, isEarly: Bool)
+
+    /// A new sender waits this long, so that it and the others receive each other's announcements.
+    private static let settlingTime = Duration.milliseconds(600)
+    /// How often `downpour outbox` is shown figures that have not changed.
+    private static let showingTime = Duration.seconds(10)
+
+    private let service: EventService
+    private let store: SinkStore
+    private let filter: EventFilter
+    private let isEarly: Bool
+    private let isInCluster: Bool
+    private let startedMs: UnixMs
+    private var own: SinkSender
+    private var seatedAt = ContinuousClock.now
+    /// True once the store has had this node's settings. Another node's may replace them.
+    private var hasRegistered = false
+    /// The work in the store that nothing waits for.
+    private var background: Task<Void, Never>?
+    private var shown: (health: SinkHealth, at: ContinuousClock.Instant)?
+
+    init(
+        _ own: SinkSender, filter: EventFilter, isEarly: Bool, service: EventService,
+        store: SinkStore, isInCluster: Bool, startedMs: UnixMs
+    ) {
+        self.own = own
+        self.filter = filter
+        self.isEarly = isEarly
+        self.service = service
+        self.store = store
+        self.isInCluster = isInCluster
+        self.startedMs = startedMs
+    }
+
+    // MARK: Seats
+
+    /// The nodes that have a seat. A sink that the store does not have is created first.
     ///
     /// - Parameter startMs: a new sink skips the events before this time.
-    /// - Throws: `SinkLedger.Moved` while the nodes change from SQL to memory.
-    func seats(startMs: UnixMs, nowMs: UnixMs) async throws -> [SinkRow]
-    /// Gives a seat to `sender`, or frees it, unless it has changed since it was read.
-    func assign(_ seen: SinkRow, to sender: String?, nowMs: UnixMs) async throws -> Bool
+    func seats(startMs: UnixMs, nowMs: UnixMs) async throws -> [SinkSender] {
+        if let terms = service.terms(of: .sink(own.sink)) {
+            if terms.filterText == filter.text, terms.isEarly == isEarly { hasRegistered = true }
+            let wanted: Settings? = hasRegistered ? widened(terms) : (filter, isEarly)
+            if let wanted {
+                inBackground { try await $0.register(wanted, startMs: startMs, nowMs: nowMs) }
+            }
+        } else {
+            try await register((filter, isEarly), startMs: startMs, nowMs: nowMs)
+        }
+        if own.seat != nil { announce() }
+        return await senders()
+    }
+
+    /// The terms with what this node wants and they lack, which another node's start or a restore
+    /// can cause; nil if they lack nothing. So a type goes only once no running node wants it.
+    private func widened(_ terms: QueueTerms) -> Settings? {
+        let lacksWins = isEarly && filter.namesWins && !terms.takesWins
+        guard lacksWins || !filter.types.isSubset(of: terms.types) else { return nil }
+        return (filter.union(EventFilter(unchecked: terms.filterText)), isEarly || terms.isEarly)
+    }
+
+    private func register(_ wanted: Settings, startMs: UnixMs, nowMs: UnixMs) async throws {
+        try await store.run { [startedMs] in
+            try $0.register(
+                wanted.filter, isEarly: wanted.isEarly, startMs: startMs, winsSinceMs: startedMs,
+                nowMs: nowMs)
+        }
+        hasRegistered = true
+        _ = await service.call { [own] hub, done in hub.announce([.sink(own.sink)], then: done) }
+        await store.close()
+    }
+
+    /// The nodes that have a seat. Of two that have taken the same one, the first by name has it.
+    private func senders() async -> [SinkSender] {
+        let others = await service.call { [own] hub, done in done(hub.senders(of: own.sink)) } ?? []
+        var seats: Set<Int?> = [nil]
+        return (others + [own]).sorted { $0.node < $1.node }.filter {
+            seats.insert($0.seat).inserted
+        }
+    }
+
+    private func announce() {
+        own.beat += 1
+        service.post { [own] in $0.announce(own) }
+    }
+
+    /// Takes a seat, in place of any that this node has.
+    func take(seat: Int, nowMs: UnixMs) async {
+        if seat == 0 {
+            // `downpour outbox drop` must see a sender, but a store that hangs must not stop one.
+            await show(own.health, isSending: true, nowMs: nowMs)
+            for _ in 0..<50 where background != nil {
+                try? await Task.sleep(for: .milliseconds(10))
+            }
+        }
+        if own.seat == nil { (seatedAt, own.partitions) = (.now, []) }
+        own.seat = seat
+        announce()
+    }
+
     /// Shares `health`, and renews or frees the seat. Returns false if this node does not have it.
-    func report(_ health: SinkHealth, seat: Int, releases: Bool, nowMs: UnixMs) async throws -> Bool
+    @discardableResult
+    func report(_ health: SinkHealth, seat: Int, releases: Bool, nowMs: UnixMs) async -> Bool {
+        let hasSeat = await senders().contains { $0.node == own.node && $0.seat == seat }
+        guard own.seat == seat else { return false }
+        own.health = health
+        if releases || !hasSeat { (own.seat, own.partitions) = (nil, []) }
+        announce()
+        if seat == 0, hasSeat { await show(health, isSending: !releases, nowMs: nowMs) }
+        return hasSeat
+    }
+
+    private func show(_ health: SinkHealth, isSending: Bool, nowMs: UnixMs) async {
+        var steady = health
+        steady.lagMs = 0
+        if isSending, let shown, shown.health == steady, shown.at + Self.showingTime > .now {
+            return
+        }
+        if !isSending { await background?.value }
+        guard background == nil else { return }
+        shown = isSending ? (steady, .now) : nil
+        inBackground { [store] _ in
+            try await store.run { try $0.show(health, isSending: isSending, nowMs: nowMs) }
+        }
+    }
+
+    /// Does nothing while earlier work goes on. The reconciler warns of a store that fails.
+    private func inBackground(_ work: @escaping @Sendable (SinkDesk) async throws -> Void) {
+        guard background == nil else { return }
+        background = Task {
+            try? await work(self)
+            background = nil
+        }
+    }
+
     /// Nil if the figures are not known at the moment.
-    func measure(nowMs: UnixMs) async throws -> QueueStanding?
+    func measure() async -> QueueStanding? {
+        await service.call { [own] hub, done in hub.measure(.sink(own.sink), then: done) }??.first
+    }
+
+    // MARK: Events
 
     /// Takes and gives up partitions, and reads the next events of those that this node then holds.
     ///
     /// - Parameter busy: the partitions that have requests in progress.
-    func page(_ request: SinkRequest, busy: Partitions) async throws -> SinkPage
+    func page(_ request: SinkRequest, busy: Partitions) async -> SinkPage {
+        let next = partitions(among: await senders(), busy: busy)
+        var skipped = SinkPage(keepsOrder: request.keepsOrder, partitions: next)
+        if next != own.partitions {
+            own.partitions = next
+            announce()
+            skipped.isSkipped = true
+        }
+        guard !skipped.isSkipped, !next.isEmpty else { return skipped }
+        let page = await service.call { [own] hub, done in
+            hub.page(of: own.sink, next, request, then: done)
+        }
+        return (page ?? nil) ?? skipped
+    }
+
+    private func partitions(among senders: [SinkSender], busy: Partitions) -> Partitions {
+        guard !isInCluster || seatedAt + Self.settlingTime <= .now else { return [] }
+        var holders = Dictionary(uniqueKeysWithValues: Partitions.all.numbers.map { ($0, "") })
+        for sender in senders.filter({ $0.node != own.node }) + [own] {
+            for number in sender.partitions.numbers { holders[number] = sender.node }
+        }
+        return Partitions.next(
+            for: own.node, senders: Set(senders.map(\.node)), holders: holders, busy: busy)
+    }
+
     /// Returns once there may be new events, and after `ms` at the latest.
-    func awaitEvents(ms: Int) async
+    func awaitEvents(ms: Int) async {
+        let (start, held) = (ContinuousClock.now, own.partitions)
+        let isKnown = await service.call { [own] hub, done in
+            guard !held.isEmpty, hub.terms(of: .sink(own.sink)) != nil else { return done(false) }
+            hub.awaitEvents(of: own.sink, held, waitMs: Int64(ms)) { done(true) }
+        }
+        if isKnown != true { try? await Task.sleep(until: start + .milliseconds(ms)) }
+    }
+
     /// - Returns: the number of new dead letters; nil if some of the progress may not have been taken.
-    func commit(_ progress: QueueProgress, of page: SinkPage, nowMs: UnixMs) async throws -> Int?
-
-    func close() async
-}
-
-/// For a cluster that cannot deliver events from memory.
-struct SQLSinkDesk: SinkDesk {
-    let store: SinkStore
-    /// A connection of its own, so that no page delays a renewal.
-    let seatStore: SinkStore
-    let filter: EventFilter
-    let deadLimit: Int
-
-    func seats(startMs: UnixMs, nowMs: UnixMs) async throws -> [SinkRow] {
-        try await seatStore.run { try $0.seats(startMs: startMs) }
-    }
-
-    func assign(_ seen: SinkRow, to sender: String?, nowMs: UnixMs) async throws -> Bool {
-        try await seatStore.run { try $0.assign(seen, to: sender, nowMs: nowMs) }
-    }
-
-    func report(_ health: SinkHealth, seat: Int, releases: Bool, nowMs: UnixMs) async throws -> Bool
-    {
-        defer { if releases { Task { await store.close() } } }
-        return try await seatStore.run {
-            try $0.report(health, seat: seat, releases: releases, nowMs: nowMs)
+    func commit(_ progress: QueueProgress, of page: SinkPage) async -> Int? {
+        let result = await service.call { [own] hub, done in
+            hub.commit(progress, of: page, sink: own.sink, then: done)
         }
-    }
-
-    func measure(nowMs: UnixMs) async throws -> QueueStanding? {
-        try await store.run { try $0.measure(nowMs: nowMs) }
-    }
-
-    func page(_ request: SinkRequest, busy: Partitions) async throws -> SinkPage {
-        try await store.run {
-            try $0.page(
-                count: request.count, filter: filter, dueMs: request.dueMs,
-                horizonMs: request.horizonMs, keepsOrder: request.keepsOrder, busy: busy)
-        }
-    }
-
-    func awaitEvents(ms: Int) async { try? await Task.sleep(for: .milliseconds(ms)) }
-
-    func commit(_ progress: QueueProgress, of page: SinkPage, nowMs: UnixMs) async throws -> Int? {
-        try await store.run {
-            try $0.commit(progress, of: page, deadLimit: deadLimit, nowMs: nowMs)
-        }
+        return (result ?? nil).flatMap { $0.isRefused ? nil : $0.newDeadLetters }
     }
 
     func close() async {
+        await background?.value
         await store.close()
-        await seatStore.close()
     }
 }

@@ -58,10 +58,10 @@ struct SinkJudge: Sendable {
         breaker = CircuitBreaker(firstWaitMs: rules.firstMs, longestWaitMs: rules.longestMs)
     }
 
-    /// Continues from the state that the sender has stored.
-    mutating func adopt(_ health: SinkHealth) {
-        breaker.reset(failures: health.failures)
-        error = health.error
+    /// Forgets the failures, whose events are now another sender's.
+    mutating func reset() {
+        breaker.recordSuccess()
+        error = nil
         (isDown, suspects, pending) = (false, [], [])
     }
 

@@ -10,14 +10,11 @@ final class SinkStore: @unchecked Sendable {
     private let sink: String
     private let node: String
     private let reconciler: Reconciler?
-    private let isUrgent: Bool
     private let thread = NIOThreadPool(numberOfThreads: 1)
     /// Opened at the first query, and again after an error.
     private var ledger: SinkLedger?
 
-    /// - Parameter isUrgent: false lets the thread give way to those that serve clients.
-    init(_ url: StoreURL, sink: String, node: String, reconciler: Reconciler?, isUrgent: Bool) {
-        self.isUrgent = isUrgent
+    init(_ url: StoreURL, sink: String, node: String, reconciler: Reconciler?) {
         self.url = url
         self.sink = sink
         self.node = node
@@ -30,7 +27,6 @@ final class SinkStore: @unchecked Sendable {
     ) async throws -> Result {
         try reconciler?.checkBreaker()
         return try await thread.runIfActive { [self] in
-            if ledger == nil, !isUrgent { BackgroundPriority.take() }
             let open = try ledger.take() ?? SinkLedger(url, sink: sink, node: node)
             let result = try body(open)
             ledger = open

@@ -1,7 +1,6 @@
 import EdgeReconciler
 import EdgeTypes
 import EventDelivery
-import EventQueues
 import Logging
 import NodeBasics
 
@@ -9,20 +8,18 @@ import NodeBasics
 ///
 /// Every node runs a worker for each sink. Those that have one of its seats share its partitions.
 package actor SinkWorker {
-    private enum StoreUse: CaseIterable { case seat, page, commit, measure }
-
     private static let pollMs = 100
     private static let tickMs = 500
-
+    private static let renewalTime = Duration.seconds(2)
+    /// A sender starts nothing this long after its last renewal.
+    private static let sendingTime = Duration.seconds(5)
     /// The sink's connections are closed after this long without an event.
     private static let restTime = Duration.seconds(300)
 
     private let name: String
     private let node: String
     private let sink: any EventSink
-    private var desk: any SinkDesk
-    /// Takes the place of `desk` once the cluster delivers events from memory.
-    private var nextDesk: (desk: any SinkDesk, isDue: @Sendable () -> Bool)?
+    private let desk: SinkDesk
     private let time: NodeTime
     private let log: Logger
     /// In a cluster, a sender whose breaker has been open this long lets another node try, since
@@ -33,7 +30,8 @@ package actor SinkWorker {
 
     private var judge: SinkJudge
     private var health = SinkHealth()
-    private var seats: SinkSeats
+    /// The other nodes that have a seat, in the order of their seats.
+    private var others: [SinkSender] = []
     /// Set while this node is a sender.
     private var seat: (number: Int, renewedAt: ContinuousClock.Instant)?
     private var releasedAt: ContinuousClock.Instant?
@@ -41,8 +39,8 @@ package actor SinkWorker {
     private var random = SystemRandomNumberGenerator()
     private var openSince: ContinuousClock.Instant?
     private var lastSend: ContinuousClock.Instant?
-    /// The failures in a row of each use of the store. One can keep failing while the others work.
-    private var storeFailures: [StoreUse: (count: Int, error: String)] = [:]
+    /// The failures in a row to register the sink in the store.
+    private var storeFailures: (count: Int, error: String)?
     private var deliveredCount: UInt64 = 0
     private var deadCount: UInt64 = 0
     private var isStopping = false
@@ -52,17 +50,13 @@ package actor SinkWorker {
     private(set) var hasEnded = false
 
     init(
-        name: String, sink: any EventSink, filter: EventFilter, desk: any SinkDesk,
-        nextDesk: (desk: any SinkDesk, isDue: @Sendable () -> Bool), options: SinkOptions,
-        node: String, isInCluster: Bool, time: NodeTime,
-        startedMs: UnixMs,
+        name: String, sink: any EventSink, filter: EventFilter, desk: SinkDesk,
+        options: SinkOptions, node: String, isInCluster: Bool, time: NodeTime, startedMs: UnixMs,
         log: Logger
     ) {
         self.name = name
         self.sink = sink
         self.desk = desk
-        self.nextDesk = nextDesk
-        seats = SinkSeats(node: node)
         self.time = time
         self.log = log
         self.node = node
@@ -76,12 +70,12 @@ package actor SinkWorker {
             target: name, state: judge.breaker.state, failures: judge.breaker.failures,
             error: judge.error ?? storeError,
             lagMs: health.lagMs)
-        for other in seats.others.map(\.health) where other.failures > status.failures {
+        for other in others.map(\.health) where other.failures > status.failures {
             (status.failures, status.error) = (other.failures, other.error)
             status.state = CircuitBreaker.State(failures: other.failures)
         }
-        var senders = seats.others.compactMap(\.sender)
-        if let seat { senders.insert(node, at: seats.others.count { $0.seat < seat.number }) }
+        var senders = others.map(\.node)
+        if let seat { senders.insert(node, at: others.count { ($0.seat ?? 0) < seat.number }) }
         status.sink = BreakerStatus.Sink(
             sender: senders.first, retrying: health.retrying, deadLetters: health.deadLetters,
             deliveredCount: deliveredCount, deadCount: deadCount)
@@ -90,9 +84,8 @@ package actor SinkWorker {
     }
 
     /// Runs until `stop`, and then gives up the seat.
-    func run(isUpgraded: @escaping @Sendable () -> Bool) async {
-        await changeDesk()
-        async let sitting: Void = keepSeat(isUpgraded: isUpgraded)
+    func run() async {
+        async let sitting: Void = keepSeat()
         async let measuring: Void = measure()
         await deliver()
         await sitting
@@ -101,16 +94,6 @@ package actor SinkWorker {
         await sink.rest()
         await desk.close()
         hasEnded = true
-    }
-
-    /// Call it between two pages.
-    private func changeDesk() async {
-        guard let next = nextDesk, next.isDue() else { return }
-        nextDesk = nil
-        await release()
-        let former = exchange(&desk, with: next.desk)
-        (seat, releasedAt, seats) = (nil, nil, SinkSeats(node: node))
-        Task { await former.close() }
     }
 
     func stop() { isStopping = true }
@@ -133,41 +116,36 @@ package actor SinkWorker {
 
     /// A few failures are usual while another thread or node creates the store's tables.
     private var storeError: String? {
-        StoreUse.allCases.compactMap { storeFailures[$0] }.first {
-            $0.count >= CircuitBreaker.threshold
-        }?.error
+        storeFailures.flatMap { $0.count >= CircuitBreaker.threshold ? $0.error : nil }
     }
 
-    private func note(_ error: any Error, of use: StoreUse) {
-        let wasKnown = storeError != nil
-        storeFailures[use] = ((storeFailures[use]?.count ?? 0) + 1, "\(error)")
-        guard !wasKnown, storeError != nil else { return }
+    private func note(_ error: any Error) {
+        storeFailures = ((storeFailures?.count ?? 0) + 1, "\(error)")
+        guard storeFailures?.count == CircuitBreaker.threshold else { return }
         log.warning(
             "a sink waits for the store", metadata: ["sink": "\(name)", "error": "\(error)"])
     }
 
     // MARK: The seat
 
-    private func keepSeat(isUpgraded: @Sendable () -> Bool) async {
+    private func keepSeat() async {
         while !isStopping {
+            await renew()
             do {
-                try await renew()
                 try await watch()
-                try await claim(limit: isUpgraded() ? sink.senderLimit : 1)
-                storeFailures[.seat] = nil
-            } catch is SinkLedger.Moved {
-                (isRegistered, seat) = (true, nil)
+                storeFailures = nil
+                await claim()
             } catch {
-                note(error, of: .seat)
+                note(error)
             }
             await pause(Self.tickMs)
         }
     }
 
-    private func renew() async throws {
+    private func renew() async {
         let now = ContinuousClock.now
-        guard let held = seat, now - held.renewedAt >= SinkSeats.renewalTime else { return }
-        if try await report(seat: held.number, releases: false) {
+        guard let held = seat, now - held.renewedAt >= Self.renewalTime else { return }
+        if await report(seat: held.number, releases: false) {
             seat?.renewedAt = now
         } else {
             seat = nil
@@ -177,65 +155,53 @@ package actor SinkWorker {
     private func watch() async throws {
         // A sink that was dropped while this node runs starts again from the present.
         if isRegistered { startMs = self.nowMs }
-        let rows = try await desk.seats(startMs: startMs, nowMs: nowMs)
+        let senders = try await desk.seats(startMs: startMs, nowMs: nowMs)
         isRegistered = true
-        if let held = seat, rows[held.number].sender != node {
-            _ = try await report(seat: held.number, releases: true)
+        if let held = seat, senders.first(where: { $0.seat == held.number })?.node != node {
+            await report(seat: held.number, releases: true)
             seat = nil
         }
-        seats.observe(rows, at: .now)
-        if seat?.number != 0 { health = rows[0].health }
-        guard seat == nil else { return }
-        judge.adopt(seats.others.isEmpty ? rows[0].health : SinkHealth())
-        storeFailures = storeFailures.filter { $0.key == .seat }
+        others = senders.filter { $0.node != node }.sorted { $0.seat ?? 0 < $1.seat ?? 0 }
+        if seat?.number != 0 { health = senders.first { $0.seat == 0 }?.health ?? SinkHealth() }
+        if seat == nil { judge.reset() }
     }
 
-    private func claim(limit: Int) async throws {
+    /// A sender moves only to seat 0, whose holder measures the sink for all.
+    private func claim() async {
         let now = ContinuousClock.now
         // A node that could not reach the sink waits longer if another node is sending.
-        let absence = seats.others.isEmpty ? SinkSeats.renewalTime : (patience ?? .zero) * 10
-        if releasedAt.map({ now - $0 >= absence }) ?? true,
-            let row = seats.vacancy(holding: seat?.number, limit: limit),
-            try await desk.assign(row, to: node, nowMs: nowMs)
-        {
-            let former = seat
-            (seat, openSince, releasedAt) = ((row.seat, now), nil, nil)
-            log.info("this node sends a sink's events", metadata: ["sink": "\(name)"])
-            if let former { _ = try await report(seat: former.number, releases: true) }
-        }
-        // That frees their partitions too.
-        for row in seats.abandoned {
-            _ = try await desk.assign(row, to: nil, nowMs: nowMs)
-        }
+        let absence = others.isEmpty ? Self.renewalTime : (patience ?? .zero) * 10
+        let wanted = 0..<(seat == nil ? min(sink.senderLimit, Partitions.count) : 1)
+        let taken = others.map(\.seat) + [seat?.number]
+        guard releasedAt.map({ now - $0 >= absence }) ?? true,
+            let number = wanted.first(where: { !taken.contains($0) })
+        else { return }
+        await desk.take(seat: number, nowMs: nowMs)
+        (seat, openSince, releasedAt) = ((number, now), nil, nil)
+        log.info("this node sends a sink's events", metadata: ["sink": "\(name)"])
     }
 
     private func release() async {
         guard let held = seat.take() else { return }
         releasedAt = .now
-        _ = try? await report(seat: held.number, releases: true)
+        await report(seat: held.number, releases: true)
     }
 
-    private func report(seat: Int, releases: Bool) async throws -> Bool {
+    @discardableResult
+    private func report(seat: Int, releases: Bool) async -> Bool {
         health.failures = judge.breaker.failures
         health.error = judge.error
-        return try await desk.report(health, seat: seat, releases: releases, nowMs: nowMs)
+        return await desk.report(health, seat: seat, releases: releases, nowMs: nowMs)
     }
 
-    /// Takes about a tenth of the connection's time at most.
+    /// Takes about a tenth of the time at most.
     private func measure() async {
         while !isStopping {
             let start = ContinuousClock.now
-            if seat?.number == 0 {
-                do {
-                    if let standing = try await desk.measure(nowMs: nowMs) {
-                        health.lagMs = standing.lagMs
-                        health.retrying = Int64(standing.retrying)
-                        health.deadLetters = Int64(standing.deadLetters)
-                    }
-                    storeFailures[.measure] = nil
-                } catch {
-                    note(error, of: .measure)
-                }
+            if seat?.number == 0, let standing = await desk.measure() {
+                health.lagMs = standing.lagMs
+                health.retrying = Int64(standing.retrying)
+                health.deadLetters = Int64(standing.deadLetters)
             }
             await pause(
                 min(Self.tickMs + Int(start.duration(to: .now) / .microseconds(100)), 5_000))
@@ -246,10 +212,9 @@ package actor SinkWorker {
 
     private func deliver() async {
         while !isStopping {
-            await changeDesk()
             let now = ContinuousClock.now
             var waitMs: Int? = Self.pollMs
-            if let seat, now - seat.renewedAt < SinkSeats.sendingTime { waitMs = await sendPage() }
+            if let seat, now - seat.renewedAt < Self.sendingTime { waitMs = await sendPage() }
             if let last = lastSend, seat == nil || now - last >= Self.restTime {
                 lastSend = nil
                 await sink.rest()
@@ -272,22 +237,13 @@ package actor SinkWorker {
             !wasClosed && retriesFrom > .now && !sink.keepsOrder && judge.pending.isEmpty
         let dueMs = wasClosed ? self.nowMs : skipsRetries ? 0 : UnixMs.max
         let horizonMs = self.nowMs + judge.longestWaitMs + TimeVerdict.toleranceMs
-        let page: SinkPage
-        do {
-            let request = SinkRequest(
-                count: sink.pageCount, dueMs: dueMs, horizonMs: horizonMs,
-                keepsOrder: sink.keepsOrder)
-            page = try await desk.page(request, busy: Partitions(entries: judge.pending))
-        } catch {
-            note(error, of: .page)
-            return Self.tickMs
-        }
-        storeFailures[.page] = nil
+        let request = SinkRequest(
+            count: sink.pageCount, dueMs: dueMs, horizonMs: horizonMs, keepsOrder: sink.keepsOrder)
+        let page = await desk.page(request, busy: Partitions(entries: judge.pending))
         if page.fresh.isEmpty, page.retries.isEmpty {
-            storeFailures[.commit] = nil
             // The events that this node has failed on are now another sender's.
-            if !wasClosed, !skipsRetries, !seats.others.isEmpty, !page.isSkipped, !page.isPartial {
-                judge.adopt(SinkHealth())
+            if !wasClosed, !skipsRetries, !others.isEmpty, !page.isSkipped, !page.isPartial {
+                judge.reset()
                 openSince = nil
             }
             return page.isSkipped ? 0 : nil
@@ -311,22 +267,15 @@ package actor SinkWorker {
 
     private func commit(_ progress: QueueProgress, of page: SinkPage) async -> Bool {
         if progress.isEmpty { return true }
-        do {
-            let buried = try await desk.commit(progress, of: page, nowMs: nowMs)
-            storeFailures[.commit] = nil
-            guard let buried else { return false }
-            judge.stored(progress, of: page)
-            deadCount += UInt64(buried)
-            if buried > 0 {
-                log.warning(
-                    "events became dead letters; see `downpour outbox list`",
-                    metadata: ["sink": "\(name)", "count": "\(buried)"])
-            }
-            return true
-        } catch {
-            note(error, of: .commit)
-            return false
+        guard let buried = await desk.commit(progress, of: page) else { return false }
+        judge.stored(progress, of: page)
+        deadCount += UInt64(buried)
+        if buried > 0 {
+            log.warning(
+                "events became dead letters; see `downpour outbox list`",
+                metadata: ["sink": "\(name)", "count": "\(buried)"])
         }
+        return true
     }
 
     private func noteBreaker(wasClosed: Bool) {

@@ -4,17 +4,12 @@ import EdgeStores
 import EdgeTypes
 import EventDelivery
 
-/// The consumer groups in the store: their options, and the leasing in SQL for a cluster that cannot
-/// deliver events from memory. Any number of nodes can serve one group.
+/// Creates, changes and drops the consumer groups of a store.
 ///
 /// Used from one thread at a time. Its methods block.
 package final class EventGroups {
     /// The group does not exist, and the store has `groupLimit` others.
     package struct TooManyGroups: Error {}
-    /// Older nodes would ignore a group's options.
-    package struct UpgradeInProgress: Error {
-        package init() {}
-    }
 
     /// The new filter would make a group pass over events that its other readers may need.
     package struct WouldNarrow: Error {
@@ -22,6 +17,19 @@ package final class EventGroups {
         package let type: String
 
         package init(type: String) { self.type = type }
+    }
+
+    /// What a reader expects of its group. A restored store may lack the group, or its newer types.
+    package struct Reader: Sendable {
+        /// The types that it takes; nil for all of the group's.
+        package var filter: EventFilter?
+        package var attemptLimit: Int?
+        /// True for `AFTER commit`.
+        package var isEarly: Bool?
+        /// A new group skips exactly the events before this time.
+        package var sinceMs: UnixMs?
+
+        package init() {}
     }
 
     struct Options {
@@ -32,25 +40,13 @@ package final class EventGroups {
 
     package static let groupLimit = 1_024
 
-    /// True once no node before cluster protocol 21 can serve a group.
-    package var isUpgraded = true
-    /// True if the cluster delivers events from memory, so that groups need their terms.
-    package var isInMemory = false
-
     let connection: QueueConnection
-    let scanner: OutboxScanner
-    let deadLimit: Int
 
-    /// - Parameter deadLimit: the most dead letters of one group.
-    package convenience init(_ store: StoreURL, deadLimit: Int = .max) throws(StoreError) {
-        self.init(try store.openForWriting(), deadLimit: deadLimit)
+    package convenience init(_ store: StoreURL) throws(StoreError) {
+        self.init(try store.openForWriting())
     }
 
-    init(_ engine: any SQLEngine, deadLimit: Int) {
-        connection = QueueConnection(engine)
-        scanner = OutboxScanner(connection)
-        self.deadLimit = deadLimit
-    }
+    init(_ engine: any SQLEngine) { connection = QueueConnection(engine) }
 
     /// The entry of an event's id, which is `shard-sequence`; nil if the text is no such id.
     package static func entry(of id: Substring) -> Int64? {
@@ -77,29 +73,27 @@ package final class EventGroups {
         return EntryID.of(shard: shard, sequence: sequence)
     }
 
-    /// - Returns: how many of the events were delivered and not acknowledged yet.
-    package func acknowledge(_ group: String, entries: [Int64]) throws -> Int {
-        try setLeases(queue(group), entries, toMs: nil, nowMs: 0)
-    }
-
-    /// - Returns: how many of the events a reader had.
-    package func extend(_ group: String, entries: [Int64], leaseMs: Int64, nowMs: UnixMs) throws
-        -> Int
+    /// Creates the group with the reader's options, or adds the reader's types to it.
+    package func prepare(_ group: String, for reader: Reader, skipsHistory: Bool, nowMs: UnixMs)
+        throws
     {
-        try setLeases(queue(group), entries, toMs: leaseMs, nowMs: nowMs)
-    }
-
-    /// - Parameter failure: the reason; nil if the reader has not tried the events.
-    /// - Returns: how many of the events a reader had.
-    package func giveBack(
-        _ group: String, entries: [Int64], delayMs: Int64, failure: String?, nowMs: UnixMs
-    ) throws -> Int {
         let queue = queue(group)
-        return try takeTurn(queue, Partitions(entries: entries), nowMs: nowMs) {
-            try [scanner.events(entries), queue.copies(of: entries)]
-        } then: { turn, events in
-            events.flatMap(\.all).count { turn.giveBack($0, delayMs: delayMs, failure: failure) }
-        } ?? 0
+        let hasOptions = reader.filter != nil || reader.attemptLimit != nil || reader.isEarly != nil
+        let first = Options(
+            filter: reader.filter ?? EventFilter(), attemptLimit: reader.attemptLimit,
+            isEarly: reader.isEarly ?? false)
+        let isNew = try prepare(
+            queue, options: hasOptions ? first : nil,
+            startMs: reader.sinceMs ?? (skipsHistory ? .max : 0), nowMs: nowMs)
+        guard !isNew, let filter = reader.filter else { return }
+        try changeOptions(of: queue, winsSinceMs: reader.sinceMs ?? .max, nowMs: nowMs) {
+            let addsWins = $0.isEarly && filter.namesWins && !$0.filter.namesWins
+            guard addsWins || !filter.types(missingFrom: $0.filter).isEmpty else { return $0 }
+            return Options(
+                filter: $0.filter.union(filter),
+                attemptLimit: reader.attemptLimit ?? $0.attemptLimit,
+                isEarly: $0.isEarly || reader.isEarly == true)
+        }
     }
 
     /// Changes the options that are not nil. `attempts` of 0 mean no limit.
@@ -111,7 +105,6 @@ package final class EventGroups {
         skipsHistory: Bool, nowMs: UnixMs
     ) throws -> Bool {
         let hasOptions = filter != nil || attempts != nil || isEarly != nil
-        guard isUpgraded || !hasOptions else { throw UpgradeInProgress() }
         let queue = queue(group)
         let first = Options(
             filter: filter ?? EventFilter(), attemptLimit: attempts, isEarly: isEarly ?? false)
@@ -140,7 +133,7 @@ package final class EventGroups {
     }
 
     /// - Parameter winsSinceMs: if the group begins to take wins, it gets those from this time on.
-    func changeOptions(
+    private func changeOptions(
         of queue: EventQueue, winsSinceMs: UnixMs, nowMs: UnixMs,
         _ change: (Options) throws -> Options
     ) throws {
@@ -175,9 +168,8 @@ package final class EventGroups {
         EventQueue(connection: connection, tables: .groups, name: group)
     }
 
-    /// Creates the group and its partitions, as far as they are missing. Returns true if it is new.
-    @discardableResult
-    func prepare(_ queue: EventQueue, options: Options? = nil, startMs: UnixMs, nowMs: UnixMs)
+    /// Creates the group if it is missing. Returns true if it is new.
+    private func prepare(_ queue: EventQueue, options: Options?, startMs: UnixMs, nowMs: UnixMs)
         throws -> Bool
     {
         let creation = try queue.create(startMs: startMs, limit: Self.groupLimit) {
@@ -185,7 +177,6 @@ package final class EventGroups {
                 "INSERT INTO event_groups (name, created_at) VALUES (?, ?)",
                 queue.key + [.integer(nowMs)])
             if let options { try queue.store(options: options) }
-            guard isInMemory else { return }
             try queue.markMoved()
             try queue.storeTerms(
                 after: nil, filter: options?.filter ?? EventFilter(),
@@ -193,70 +184,8 @@ package final class EventGroups {
                 winsSinceMs: startMs, nowMs: nowMs)
         }
         if creation == .tooMany { throw TooManyGroups() }
-        if isInMemory {
-            if creation == .existed { try queue.moveToMemory(nowMs: nowMs) }
-        } else if isUpgraded {
-            try connection.change {
-                let (group, stored) = try connection.fetch {
-                    try (queue.registration(locking: true), StoredLeases(queue))
-                }
-                if !group.all.isEmpty, !stored.isSplit { try stored.split() }
-            }
-        }
+        if creation == .existed { try queue.importLeases(nowMs: nowMs) }
         return creation == .created
-    }
-
-    private func setLeases(
-        _ queue: EventQueue, _ entries: [Int64], toMs leaseMs: Int64?, nowMs: UnixMs
-    ) throws -> Int {
-        let partitions = Partitions(entries: entries)
-        return try takeTurn(queue, partitions, nowMs: nowMs, failsEvents: false, fetching: {}) {
-            turn, _ in
-            let sorted = entries.sorted()
-            let entries = sorted.indices.compactMap {
-                $0 > 0 && sorted[$0 - 1] == sorted[$0] ? nil : sorted[$0]
-            }
-            let others = entries.filter { !turn.setLease(of: $0, toMs: leaseMs) }
-            let retries = try connection.fetch { try queue.copies(of: others) }.all
-            return entries.count - others.count
-                + retries.count { turn.setLease(of: $0, toMs: leaseMs) }
-        } ?? 0
-    }
-
-    /// Locks some partitions, lets `body` apply the rules, and stores the result.
-    ///
-    /// - Parameters:
-    ///   - failsEvents: false if `body` fails no delivery, and so needs no limit of attempts.
-    ///   - queries: they share the round trip that takes the locks.
-    /// - Returns: nil if there is no such group.
-    func takeTurn<Fetched, Result>(
-        _ queue: EventQueue, _ partitions: Partitions, nowMs: UnixMs, failsEvents: Bool = true,
-        fetching queries: () throws -> Fetched,
-        then body: (inout GroupTurn, Fetched) throws -> Result
-    ) throws -> Result? {
-        // The group may have no partitions yet, and may get them between two attempts.
-        for isSplit in isUpgraded ? [true, false, true] : [false, true] {
-            let result = try connection.change { () -> Result? in
-                let (stored, options, fetched) = try connection.fetch {
-                    if !isSplit { _ = try queue.registration(locking: true) }
-                    let stored =
-                        try isSplit ? StoredLeases(queue, locking: partitions) : StoredLeases(queue)
-                    // A group that has partitions exists.
-                    let options = try failsEvents || !isSplit ? queue.options() : nil
-                    return try (stored, options, queries())
-                }
-                guard options?.all.isEmpty != true, stored.isSplit == isSplit else { return nil }
-                var turn = GroupTurn(
-                    leases: try stored.leases(), attemptLimit: options?.all.first?.attemptLimit,
-                    keepsRetries: isSplit, nowMs: nowMs)
-                let result = try body(&turn, fetched)
-                try stored.store(turn.leases)
-                try queue.store(turn.progress, deadLimit: deadLimit, nowMs: nowMs)
-                return result
-            }
-            if let result { return result }
-        }
-        return nil
     }
 }
 

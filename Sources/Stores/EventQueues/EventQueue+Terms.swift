@@ -3,7 +3,7 @@ import EdgeStores
 import EdgeTypes
 import EventDelivery
 
-/// The row that says that a queue's events are delivered from memory, and on which terms.
+/// The row that says on which terms a queue's events are delivered.
 extension EventQueue {
     struct StoredTerms {
         let incarnation: Int64
@@ -13,7 +13,7 @@ extension EventQueue {
         let types: String?
     }
 
-    /// No row if the queue is leased in SQL, or does not exist.
+    /// No row if the queue does not exist, or is still as an earlier release left it.
     func storedTerms(locking: Bool = false) throws -> Rows<StoredTerms> {
         try connection.rows(
             "SELECT incarnation, revision, after_commit, takes_wins, types FROM \(tables.terms.name) "
@@ -25,9 +25,9 @@ extension EventQueue {
         }
     }
 
-    func positions(in table: SQLTable? = nil) throws -> Rows<(ShardID, UInt64)> {
+    func positions() throws -> Rows<(ShardID, UInt64)> {
         try connection.rows(
-            "SELECT shard, sequence FROM \((table ?? tables.positions).name) WHERE name = ?", key
+            "SELECT shard, sequence FROM \(tables.positions.name) WHERE name = ?", key
         ) { (ShardID(clamping: $0.integer(0)), UInt64(clamping: $0.integer(1))) }
     }
 
@@ -70,42 +70,5 @@ extension EventQueue {
     func raiseRevision() throws {
         try engine.queue(
             "UPDATE \(tables.terms.name) SET revision = revision + 1 WHERE name = ?", key)
-    }
-
-    /// Makes every later turn of a group in SQL fail.
-    func markMoved() throws {
-        try store(partitions: Partitions.all.numbers.map { ($0, EventLeases.movedText) })
-    }
-
-    /// Ends a group's leasing in SQL. Its leases become rows of the retries, with the same ends.
-    func moveToMemory(nowMs: UnixMs) throws {
-        try connection.change {
-            let (group, _, terms, stored, options) = try connection.fetch {
-                try (
-                    registration(locking: true), partitions(locking: true),
-                    storedTerms(locking: true),
-                    StoredLeases(self), self.options()
-                )
-            }
-            guard !group.all.isEmpty, terms.all.isEmpty else { return }
-            let leases = stored.isMoved ? EventLeases() : try stored.leases()
-            let events = try connection.fetch {
-                try OutboxScanner(connection).events(leases.runs.flatMap(\.entries))
-            }
-            var progress = QueueProgress()
-            for var event in events.all {
-                event.attempts = 1
-                progress.failures.append(
-                    .init(
-                        event, reason: QueuedEvent.leasedReason, dueMs: leases[event.entry] ?? 0,
-                        isFinal: false))
-            }
-            try store(progress, nowMs: nowMs)
-            try engine.queue("DELETE FROM event_deliveries WHERE name = ?", key)
-            try markMoved()
-            try storeTerms(
-                after: nil, filter: options.all.first?.filter ?? EventFilter(), isEarly: false,
-                winsSinceMs: .max, nowMs: nowMs)
-        }
     }
 }

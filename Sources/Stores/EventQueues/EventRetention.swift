@@ -57,20 +57,15 @@ public enum EventRetention {
     private static func passed(_ shards: Set<ShardID>, _ connection: QueueConnection) throws
         -> [OutboxRange]
     {
-        let (needed, partitions) = try connection.fetch {
-            let unread = [QueueTables.sinks, .groups].map(\.selectFirstUnread)
-            return try (
-                (unread + ["SELECT entry_id FROM event_deliveries"]).map {
-                    try connection.rows($0) { $0.integer(0) }
-                },
-                connection.rows("SELECT leases FROM event_partitions") { $0.text(0) }
+        let (unread, stored) = try connection.fetch {
+            try (
+                [QueueTables.sinks, .groups].map {
+                    try connection.rows($0.selectFirstUnread) { $0.integer(0) }
+                }, StoredLeases(connection)
             )
         }
         var ends: [ShardID: UInt64] = [:]
-        for entry in try needed.flatMap(\.all)
-            + EventLeases(texts: partitions.all.filter { $0 != EventLeases.movedText }).runs.map(
-                \.first)
-        {
+        for entry in try unread.flatMap(\.all) + stored.ends().keys {
             let shard = EntryID.shard(of: entry)
             ends[shard] = min(ends[shard] ?? .max, EntryID.sequence(of: entry - 1))
         }

@@ -18,8 +18,7 @@ package final class QueueCatalog {
     }
 
     package func sinks() throws -> [SinkRow] {
-        try reading.fetch { try reading.rows(SinkRow.select + " ORDER BY name") { SinkRow($0) } }
-            .all
+        try reading.fetch { try reading.rows(SinkRow.selectAll) { SinkRow($0) } }.all
     }
 
     package func groups(nowMs: UnixMs) throws -> [QueueStanding] {
@@ -27,7 +26,7 @@ package final class QueueCatalog {
             try reading.rows("SELECT name FROM event_groups ORDER BY name") { $0.text(0) }
         }
         return try names.all.map { EventQueue(connection: reading, tables: .groups, name: $0) }
-            .chunks(of: 32).flatMap { try QueueStanding.measure($0, areGroups: true, nowMs: nowMs) }
+            .chunks(of: 32).flatMap { try QueueStanding.measure($0, nowMs: nowMs) }
     }
 
     /// Oldest first.
@@ -97,12 +96,8 @@ package final class QueueCatalog {
             // Short transactions, because the reconciler waits for SQLite's write lock.
             for entries in left.sorted().chunks(of: 500) {
                 try connection.change {
-                    let (_, _, copies) = try connection.fetch {
-                        try (
-                            queue.partitions(Partitions(entries: entries), locking: true),
-                            queue.storedTerms(locking: true),
-                            queue.copies(of: entries)
-                        )
+                    let (_, copies) = try connection.fetch {
+                        try (queue.storedTerms(locking: true), queue.copies(of: entries))
                     }
                     var progress = QueueProgress()
                     progress[keyPath: list] = copies.all.filter(applies).map(\.entry)

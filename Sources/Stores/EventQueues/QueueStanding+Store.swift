@@ -3,53 +3,46 @@ import EdgeStores
 import EdgeTypes
 import EventDelivery
 
-/// The figures that the store alone can give. Where events are delivered from memory, they lack the
-/// last moments' progress, and the events that are not stored yet.
+/// The figures that the store alone can give. They lack the last moments' progress, and the events
+/// that are not stored yet.
 extension QueueStanding {
     /// Beyond this, `waiting` is not counted.
     private static let countLimit: Int64 = 1_000
 
-    /// Takes at most four round trips, whatever the number of queues and shards.
-    static func measure(_ queues: [EventQueue], areGroups: Bool, nowMs: UnixMs) throws -> [Self] {
-        guard let connection = queues.first?.connection else { return [] }
+    /// Takes at most three round trips, whatever the number of groups and shards.
+    static func measure(_ groups: [EventQueue], nowMs: UnixMs) throws -> [Self] {
+        guard let connection = groups.first?.connection else { return [] }
         let states = try connection.fetch {
-            try queues.map { queue in
-                let rows = "SELECT COUNT(*), MIN(happened_at) FROM \(queue.tables.retries.name) "
-                func count(_ relation: String) throws -> EventQueue.Rows<Tally> {
+            try groups.map { group in
+                func count(_ condition: String, _ values: [SQLValue] = []) throws
+                    -> EventQueue.Rows<Tally>
+                {
                     try connection.rows(
-                        rows + "WHERE name = ? AND due_at >= 0 AND reason \(relation) ?",
-                        queue.key + [.text(QueuedEvent.leasedReason)], tally)
+                        "SELECT COUNT(*), MIN(happened_at) FROM \(group.tables.retries.name) "
+                            + "WHERE name = ? AND " + condition, group.key + values, tally)
                 }
+                let leased: [SQLValue] = [.text(QueuedEvent.leasedReason)]
                 return try (
-                    backlog: queue.backlog(), stored: areGroups ? StoredLeases(queue) : nil,
-                    dead: queue.deadCount(), options: areGroups ? queue.options() : nil,
-                    terms: queue.storedTerms(), retries: count("<>"), leased: count("=")
+                    backlog: group.backlog(), options: group.options(), terms: group.storedTerms(),
+                    dead: count("due_at IS NULL"),
+                    retries: count("due_at >= 0 AND reason <> ?", leased),
+                    leased: count("due_at >= 0 AND reason = ?", leased)
                 )
             }
         }
         var standings = try unread(
             states.map { (.outbox, $0.backlog.all) }, connection, nowMs: nowMs)
-        let firsts = try connection.fetch {
-            try states.enumerated().map { index, state in
-                let leases = try state.stored.flatMap { $0.isMoved ? nil : try $0.leases() }
-                standings[index].name = queues[index].name
-                standings[index].leased = (leases?.count ?? 0) + state.leased.all[0].count
-                standings[index].retrying = state.retries.all[0].count
-                standings[index].deadLetters = state.dead.all[0]
-                for rows in [state.retries, state.leased] {
-                    standings[index].note(rows.all[0].oldestMs, nowMs: nowMs)
-                }
-                standings[index].types = state.options?.all.first?.filter.text ?? "*"
-                standings[index].attemptLimit = state.options?.all.first?.attemptLimit
-                standings[index].isEarly = state.terms.all.first?.isEarly ?? false
-                return try connection.rows(
-                    "SELECT time FROM outbox\(connection.engine.byKey) WHERE entry_id",
-                    in: leases?.runs.map(\.first) ?? []
-                ) { $0.integer(0) }
+        for (index, state) in states.enumerated() {
+            standings[index].name = groups[index].name
+            standings[index].leased = state.leased.all[0].count
+            standings[index].retrying = state.retries.all[0].count
+            standings[index].deadLetters = state.dead.all[0].count
+            for rows in [state.retries, state.leased] {
+                standings[index].note(rows.all[0].oldestMs, nowMs: nowMs)
             }
-        }
-        for index in standings.indices {
-            standings[index].note(firsts[index].all.min(), nowMs: nowMs)
+            standings[index].types = state.options.all.first?.filter.text ?? "*"
+            standings[index].attemptLimit = state.options.all.first?.attemptLimit
+            standings[index].isEarly = state.terms.all.first?.isEarly ?? false
         }
         return standings
     }

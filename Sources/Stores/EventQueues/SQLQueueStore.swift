@@ -4,7 +4,7 @@ import EdgeStores
 import EdgeTypes
 import EventDelivery
 
-/// The queues' rows, for the delivery of events from memory.
+/// The queues' rows, as an `EventHub` reads and writes them.
 ///
 /// Used from one thread at a time. Its methods block.
 package final class SQLQueueStore: QueueStore {
@@ -23,25 +23,28 @@ package final class SQLQueueStore: QueueStore {
         EventQueue(connection: connection, tables: name.isSink ? .sinks : .groups, name: name.text)
     }
 
-    /// Takes one statement, unless a group is still leased in SQL. That leasing ends here.
+    /// Takes one statement, unless a group has leases of an earlier release, which it imports.
     package func catalog() throws -> [QueueTerms] {
         let rows = try catalogRows()
-        let unmoved = rows.filter { $0.terms == nil }
-        for row in unmoved { try queue(row.name).moveToMemory(nowMs: nowMs) }
-        return try (unmoved.isEmpty ? rows : catalogRows()).compactMap(\.terms)
+        let stored = rows.filter(\.needsImport)
+        for row in stored { try queue(row.name).importLeases(nowMs: nowMs) }
+        return try (stored.isEmpty ? rows : catalogRows()).compactMap(\.terms)
     }
 
-    private func catalogRows() throws -> [(name: QueueName, terms: QueueTerms?)] {
+    private typealias CatalogRow = (name: QueueName, terms: QueueTerms?, needsImport: Bool)
+
+    private func catalogRows() throws -> [CatalogRow] {
         try connection.fetch {
             try connection.rows(
                 """
-                SELECT 0, g.name, t.incarnation, t.revision, t.after_commit, o.types, o.attempts
+                SELECT 0, g.name, t.incarnation, t.revision, t.after_commit, o.types, o.attempts,
+                    (SELECT COUNT(*) FROM event_deliveries d WHERE d.name = g.name)
                 FROM event_groups g LEFT JOIN event_terms t ON t.name = g.name
                 LEFT JOIN event_options o ON o.name = g.name
-                UNION ALL SELECT 1, name, incarnation, revision, after_commit, types, NULL
+                UNION ALL SELECT 1, name, incarnation, revision, after_commit, types, NULL, 0
                 FROM sink_terms
                 """
-            ) { row -> (name: QueueName, terms: QueueTerms?) in
+            ) { row -> CatalogRow in
                 let name: QueueName = row.integer(0) == 0 ? .group(row.text(1)) : .sink(row.text(1))
                 let terms = row.integerOrNil(2).map {
                     QueueTerms(
@@ -50,7 +53,7 @@ package final class SQLQueueStore: QueueStore {
                         attemptLimit: row.integerOrNil(6).map { Int($0) },
                         isEarly: row.integer(4) != 0)
                 }
-                return (name, terms)
+                return (name, terms, terms == nil || row.integer(7) > 0)
             }
         }.all
     }

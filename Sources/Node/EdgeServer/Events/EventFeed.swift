@@ -7,7 +7,6 @@ import EventDelivery
 import EventQueues
 import EventRuntime
 import NodeBasics
-import Strictness
 import Synchronization
 
 /// Runs the `EVENTS` commands.
@@ -16,38 +15,23 @@ public final class EventFeed: Sendable {
     static let commandLimit = 256
 
     package let service: EventService
-    private let store: GroupStore
-    private let inMemory: MemoryGroups
-    private let inSQL: SQLGroups
+    private let groups: ConsumerGroups
     private let commandCount = Atomic(0)
 
-    /// - Parameter deadLimit: the most dead letters of one group.
-    package init(
-        _ url: StoreURL, service: EventService, isStoreShared: Bool, deadLimit: Int, time: NodeTime,
-        written: ExtraEvents, rules: Rules
-    ) {
+    package init(_ url: StoreURL, service: EventService, time: NodeTime, written: ExtraEvents) {
         self.service = service
-        store = GroupStore(url, deadLimit: deadLimit, time: time, written: written, rules: rules)
-        inMemory = MemoryGroups(store, service)
-        inSQL = SQLGroups(store, isStoreShared: isStoreShared)
+        groups = ConsumerGroups(url, service, time: time, written: written)
     }
 
-    /// - Parameters:
-    ///   - reconciler: commands that need the store fail at once while its breaker is open.
-    ///   - spoken: gives the cluster's protocol.
-    package func attach(_ reconciler: Reconciler?, spoken: @escaping @Sendable () -> UInt16) {
-        store.node.withLock { $0 = (reconciler, spoken) }
+    /// - Parameter reconciler: commands that need the store fail at once while its breaker is open.
+    package func attach(_ reconciler: Reconciler?) {
+        groups.reconciler.withLock { $0 = reconciler }
     }
 
     /// Makes reads that wait reply now, so that their connections can close.
-    package func endWaits() {
-        inMemory.endWaits()
-        inSQL.endWaits()
-    }
+    package func endWaits() { groups.endWaits() }
 
-    package func stop() async { await store.connections.stop() }
-
-    private var backend: any GroupBackend { service.isInMemory ? inMemory : inSQL }
+    package func stop() async { await groups.connections.stop() }
 
     /// `EVENTS.READ`. Cancelling the task ends its wait.
     package func read(_ given: CommandArguments) async -> CoreAnswer { await run(.read, given) }
@@ -60,8 +44,6 @@ public final class EventFeed: Sendable {
         }
         do {
             return .body(try await reply(to: command, given))
-        } catch is EventGroups.UpgradeInProgress {
-            return .error(.tryAgain, "a group can have these options once every node is upgraded")
         } catch let error as EventGroups.WouldNarrow {
             // The clients' consumers recognise this error by the word NARROW.
             return .error(
@@ -75,7 +57,7 @@ public final class EventFeed: Sendable {
         } catch is EventGroups.TooManyGroups {
             let limit = EventGroups.groupLimit
             return .error(.full, "the store has \(limit) groups; remove one with EVENTS.DROP")
-        } catch is MemoryGroups.ShardUnserved {
+        } catch is ConsumerGroups.ShardUnserved {
             return .error(.tryAgain, "the shard of some of these events has no primary; try again")
         } catch StoreError.unknownOutcome {
             return .error(.unknown, "the connection to the store broke while it was committing")
@@ -94,7 +76,7 @@ public final class EventFeed: Sendable {
             return EventGroups.entry(of: id[...])
         }
         // If this fails, the events come again when their lease ends.
-        _ = try? await backend.settle(.giveBack(delayMs: 0, failure: nil), entries, of: group)
+        _ = try? await groups.settle(.giveBack(delayMs: 0, failure: nil), entries, of: group)
     }
 
     private func reply(to command: EventCommand, _ given: CommandArguments) async throws -> Value {
@@ -103,10 +85,14 @@ public final class EventFeed: Sendable {
         let filter = try given.text("types").map { try EventFilter($0) }
         let attempts = given.number("attempts").map { Int($0) }
         let isEarly = given.text("after").map { $0 == "commit" }
+        guard isEarly != true || !service.isAlone else {
+            throw ArgumentError(
+                "AFTER commit needs one store for all nodes; set DOWNPOUR_STORE_URL")
+        }
         let skipsHistory = given.text("start") == "next"
         func settle(_ verdict: ReaderVerdict, _ ids: String) async throws -> Value {
             let entries = try Self.entries(given.text(ids) ?? "")
-            return .integer(Int64(try await backend.settle(verdict, entries, of: group)))
+            return .integer(Int64(try await groups.settle(verdict, entries, of: group)))
         }
         switch command {
         case .read:
@@ -117,7 +103,8 @@ public final class EventFeed: Sendable {
             (read.reader.filter, read.reader.attemptLimit) = (filter, attempts)
             read.reader.isEarly = isEarly
             read.reader.sinceMs = given.number("since").map { UnixMs($0) }
-            return Self.reply(try await self.read(read), isCounted: given.text("counted") == "yes")
+            return Self.reply(
+                try await groups.read(read), isCounted: given.text("counted") == "yes")
         case .ack: return try await settle(.acknowledge, "id")
         case .extend: return try await settle(.extend(leaseMs: leaseMs), "ids")
         case .nack:
@@ -130,17 +117,8 @@ public final class EventFeed: Sendable {
             let change = GroupChange(
                 group: group, filter: filter, attempts: attempts, isEarly: isEarly,
                 mayNarrow: given.text("narrow") == "yes", skipsHistory: skipsHistory)
-            return .integer(try await backend.set(change) ? 1 : 0)
-        case .drop: return .integer(try await backend.drop(group) ? 1 : 0)
-        }
-    }
-
-    private func read(_ read: GroupRead) async throws -> [DeliveredEvent] {
-        guard !service.isInMemory else { return try await inMemory.read(read) }
-        do { return try await inSQL.read(read) } catch {
-            // The upgrade has ended while the read was waiting.
-            guard service.isInMemory else { throw error }
-            return try await inMemory.read(read)
+            return .integer(try await groups.set(change) ? 1 : 0)
+        case .drop: return .integer(try await groups.drop(group) ? 1 : 0)
         }
     }
 

@@ -11,11 +11,9 @@ package struct QueueTables: Sendable {
     package let positions: SQLTable
     /// Copies of events that have failed. A row without `due_at` is a dead letter.
     package let retries: SQLTable
-    /// The rows that are locked to change the positions and retries of their shards.
+    /// Where earlier releases kept the leases of a group, and the senders of a sink.
     package let partitions: SQLTable
-    /// The column in which a partition says who is working on its events.
-    package let leaseColumn: String
-    /// One row for each reader whose events are delivered from memory. Its changes lock that row.
+    /// One row for each reader. Its changes lock that row.
     package let terms: SQLTable
     /// For each shard, the entry after which a reader that takes wins gets them from `claims`.
     package let winStarts: SQLTable
@@ -25,7 +23,6 @@ package struct QueueTables: Sendable {
     package static let groups = Self(groupTables, groupPartitions)
     package static let sinks = Self(sinkTables, sinkPartitions)
     package static let groupOptions = SQLTable(StoreTable(groupTables[3]), .replace)
-    package static let unsplitLeases = SQLTable(StoreTable(groupTables[4]), .replace)
 
     package static let declared = groupTables + sinkTables
     static let partitionTables = [groupPartitions, sinkPartitions]
@@ -38,7 +35,7 @@ package struct QueueTables: Sendable {
         positions("event_positions", schema: 13), retries("event_retries", schema: 18),
         Projection.Table(
             "event_options", schema: 18, [("name", .id), ("types", .text), ("attempts", .integer)]),
-        // The leases of a group that has no partitions yet, where older nodes look for them.
+        // The leases that releases up to 0.3.0 stored.
         Projection.Table(
             "event_deliveries", schema: 13, keyColumns: 2,
             [("name", .id), ("entry_id", .integer), ("due_at", .integer)]),
@@ -46,8 +43,7 @@ package struct QueueTables: Sendable {
     ]
 
     private static let sinkTables = [
-        // The row is also the sink's seat 0. `sender` is the node that holds the seat, or empty. It
-        // increments `beat` to keep it.
+        // `sender` is the node that holds the sink's first seat, or empty.
         Projection.Table(
             "sinks", schema: 14,
             [
@@ -72,7 +68,6 @@ package struct QueueTables: Sendable {
         terms = SQLTable(StoreTable(tables[tables.count - 2]), .replace)
         winStarts = SQLTable(StoreTable(tables[tables.count - 1]), .replace)
         self.partitions = SQLTable(partitions, .replace)
-        leaseColumn = partitions.columns[2].name
         names = [registry, partitions.name] + tables.dropFirst().map(\.name)
     }
 

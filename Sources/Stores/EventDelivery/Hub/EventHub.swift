@@ -14,6 +14,8 @@ package final class EventHub {
         package var shards: Int
         package var cores: Int
         package var isReplicated = false
+        /// The shards of a node whose store has no others. Its hub then works alone.
+        package var ownShards: Set<ShardID>?
         /// The extra types that this node writes to the outbox.
         package var written: ExtraEvents = []
         package var ringBytes = 64 << 20
@@ -23,6 +25,11 @@ package final class EventHub {
         package init(shards: Int, cores: Int) {
             self.shards = shards
             self.cores = cores
+        }
+
+        /// True if this hub or its peers deliver the shard's events.
+        func covers(_ shard: ShardID) -> Bool {
+            ownShards?.contains(shard) ?? (Int(shard) < shards)
         }
     }
 
@@ -167,9 +174,7 @@ package final class EventHub {
         _ verdict: ReaderVerdict, _ entries: [Int64], of terms: QueueTerms,
         then: @escaping (SettledEvents?) -> Void
     ) {
-        let parts = ShardVerdict.all(of: entries).filter {
-            Int($0.shard) < dispatcher.settings.shards
-        }
+        let parts = ShardVerdict.all(of: entries).filter { dispatcher.settings.covers($0.shard) }
         post.run { [self] in EventSettlement(post, terms, verdict, then: then).send(parts) }
     }
 
@@ -199,11 +204,9 @@ package final class EventHub {
             }
         }
         var standings: [QueueStanding] = []
+        let shards = dispatcher.settings.ownShards?.count ?? dispatcher.settings.shards
         for terms in all {
-            guard let total = found[terms.name.text], total.shards >= dispatcher.settings.shards
-            else {
-                return nil
-            }
+            guard let total = found[terms.name.text], total.shards >= shards else { return nil }
             var standing = total.standing
             (standing.types, standing.attemptLimit) = (terms.filterText, terms.attemptLimit)
             standing.isEarly = terms.isEarly

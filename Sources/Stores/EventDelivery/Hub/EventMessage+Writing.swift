@@ -1,7 +1,7 @@
 import EdgeTypes
 
 extension EventMessage {
-    /// The form on the bus, which needs `ProtocolVersion.eventsFromMemory`.
+    /// The form on the bus.
     package var bytes: [UInt8] {
         var writer = EventWriter()
         writer.put(id)

@@ -1,9 +1,9 @@
 import EdgeLedger
 import EdgeTypes
 
-/// Some of the partitions of a group or sink. A shard's partition is its number modulo `count`.
+/// Some of the partitions of a sink. A shard's partition is its number modulo `count`.
 package struct Partitions: OptionSet, Hashable, Sendable {
-    /// Stored rows depend on it.
+    /// Nodes must agree on it.
     package static let count = 16
     package static let all = Partitions(rawValue: .max)
 

@@ -6,7 +6,7 @@ import EdgeTypes
 /// except those that have a row among the retries. Each transaction keeps that true, so it also holds
 /// in every backup and replica of the store.
 package protocol QueueStore: AnyObject {
-    /// All queues that are delivered from memory.
+    /// All groups, and the sinks that have terms.
     func catalog() throws -> [QueueTerms]
 
     /// Reads the shards' cursors as of one moment; nil if the queue's terms are no longer these.

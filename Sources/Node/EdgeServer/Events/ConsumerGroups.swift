@@ -1,22 +1,31 @@
+import EdgeMachine
 import EdgeReconciler
+import EdgeStores
 import EdgeTypes
 import EventDelivery
 import EventQueues
 import EventRuntime
+import NodeBasics
 import Synchronization
 
 /// Gets events from the shards' primaries. Only creating, changing and dropping a group need the store.
-final class MemoryGroups: GroupBackend {
+final class ConsumerGroups: Sendable {
     /// Some events' shard has had no primary for a few seconds.
     struct ShardUnserved: Error {}
 
-    private let store: GroupStore
+    let connections: EventConnections
+    /// Changes fail at once while its breaker is open.
+    let reconciler = Mutex<Reconciler?>(nil)
     private let service: EventService
+    private let time: NodeTime
+    private let written: ExtraEvents
     private let isStopping = Atomic(false)
 
-    init(_ store: GroupStore, _ service: EventService) {
-        self.store = store
-        self.service = service
+    init(_ store: StoreURL, _ service: EventService, time: NodeTime, written: ExtraEvents) {
+        (self.service, self.time, self.written) = (service, time, written)
+        // SQLite has one writer at a time.
+        let threads = if case .sqlite = store { 1 } else { 8 }
+        connections = EventConnections(store, threads: threads)
     }
 
     func endWaits() {
@@ -24,6 +33,7 @@ final class MemoryGroups: GroupBackend {
         service.post { $0.endWaits() }
     }
 
+    /// Cancelling the task ends the wait.
     func read(_ read: GroupRead) async throws -> [DeliveredEvent] {
         var terms = try await terms(of: read.group)
         // The group can be dropped or narrowed while the read waits.
@@ -53,13 +63,14 @@ final class MemoryGroups: GroupBackend {
         }
         // A read never makes a group wait for the store again, which would end its wins.
         let isEarly = terms?.isEarly == true || (isChange != false && reader.isEarly == true)
-        try store.check(filter, of: read.group, isEarly: isEarly)
+        try check(filter, of: read.group, isEarly: isEarly)
         guard isChange != false else { return }
         try await change(read.group) {
             try $0.prepare(read.group, for: reader, skipsHistory: read.skipsHistory, nowMs: $1)
         }
     }
 
+    /// - Returns: the number of events to which the verdict applied.
     func settle(_ verdict: ReaderVerdict, _ entries: [Int64], of group: String) async throws -> Int
     {
         guard let terms = try await terms(of: group) else { return 0 }
@@ -68,6 +79,7 @@ final class MemoryGroups: GroupBackend {
         return settled.count
     }
 
+    /// - Returns: true if the group is new.
     func set(_ change: GroupChange) async throws -> Bool {
         let terms = try await terms(of: change.group)
         let filter =
@@ -75,7 +87,7 @@ final class MemoryGroups: GroupBackend {
             ?? terms.flatMap {
                 $0.isEarly && change.isEarly == false ? EventFilter(unchecked: $0.filterText) : nil
             }
-        try store.check(
+        try check(
             filter, of: change.group, isEarly: change.isEarly ?? terms?.isEarly ?? false)
         // Consumers set their options whenever they start, which must work while the store is down.
         if let terms, change.filter?.text ?? terms.filterText == terms.filterText,
@@ -89,12 +101,25 @@ final class MemoryGroups: GroupBackend {
         {
             throw EventGroups.WouldNarrow(type: lost)
         }
-        return try await self.change(change.group) { try change.apply(to: $0, nowMs: $1) }
+        return try await self.change(change.group) {
+            try $0.configure(
+                change.group, filter: change.filter, attempts: change.attempts,
+                isEarly: change.isEarly, mayNarrow: change.mayNarrow,
+                skipsHistory: change.skipsHistory, nowMs: $1)
+        }
     }
 
+    /// - Returns: false if there is no such group.
     func drop(_ group: String) async throws -> Bool {
         _ = try await terms(of: group)
         return try await change(group) { groups, _ in try groups.drop(group) }
+    }
+
+    /// Rejects types that a group would wait for in vain.
+    private func check(_ filter: EventFilter?, of group: String, isEarly: Bool) throws {
+        if let problem = filter?.problem(of: "group \(group)", written, isEarly: isEarly) {
+            throw ArgumentError(problem)
+        }
     }
 
     /// Nil if the store has no such group either.
@@ -112,8 +137,9 @@ final class MemoryGroups: GroupBackend {
     private func change<Result: Sendable>(
         _ group: String, _ body: @escaping @Sendable (EventGroups, UnixMs) throws -> Result
     ) async throws -> Result {
-        let result = try await store.run(isInMemory: true, body)
-        store.connections.closeIdle()
+        try reconciler.withLock { $0 }?.checkBreaker()
+        let result = try await connections.run { [time] in try body($0, time.now().wallMs) }
+        connections.closeIdle()
         let isKnown = await service.call { $0.announce([.group(group)], then: $1) }
         guard isKnown == true else {
             throw StoreError.unknownOutcome("the change cannot be read back")
