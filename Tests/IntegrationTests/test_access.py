@@ -132,7 +132,8 @@ def test_a_restarted_node_never_accepts_a_revoked_token(start_node):
 
 
 def test_a_node_without_shard_0_accepts_no_revoked_token(directory, make_node, join):
-    cluster = Cluster(directory, make_node, cores=1, arbiter="store", env=rooms.UNLIMITED).start()
+    env = {**rooms.UNLIMITED, "DOWNPOUR_STRICT_REVOCATIONS": "false"}
+    cluster = Cluster(directory, make_node, cores=1, arbiter="store", env=env).start()
     nodes, revoked, good = list(cluster.nodes.values()), rooms.token("1"), rooms.token("2")
     command(nodes[0], "USER.REVOKE", 1)
     for node in nodes:
@@ -141,7 +142,6 @@ def test_a_node_without_shard_0_accepts_no_revoked_token(directory, make_node, j
     viewer = join(node, "2")
     eventually(lambda: cannot_spend(viewer), 30, "a stale list")
     assert not cannot_spend(join(node, "2", claims={"wallet_region": "here"}))
-    eventually(lambda: "--strict-revocations" in node.log(), what="the warning")
 
     node.kill()
     node.start()
@@ -165,9 +165,8 @@ def test_a_node_without_shard_0_accepts_no_revoked_token(directory, make_node, j
 
 
 @pytest.mark.long
-def test_a_strict_node_spends_nothing_on_a_stale_empty_list(directory, make_node, join):
-    env = {**rooms.UNLIMITED, "DOWNPOUR_STRICT_REVOCATIONS": "true"}
-    cluster = Cluster(directory, make_node, cores=1, arbiter="store", env=env).start()
+def test_a_node_spends_nothing_on_a_stale_empty_list(directory, make_node, join):
+    cluster = Cluster(directory, make_node, cores=1, arbiter="store", env=rooms.UNLIMITED).start()
     _, node = kill_holder_of_list(list(cluster.nodes.values()))
     for claims in ({}, {"wallet_region": "here"}):
         viewer = join(node, "2", claims=claims)

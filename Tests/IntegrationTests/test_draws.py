@@ -204,14 +204,13 @@ def test_draws_outlast_a_crash_and_verify_checks_their_winners(start_node, direc
 
 
 def test_a_prize_keeps_its_name_after_the_rain_has_left_memory(start_node):
-    node = start_node("--archive-after", "1s", "--protocol", 23)
+    node = start_node("--archive-after", "1s")
     command(node, "GROUP.SET", "g")
-    # Below protocol 24, a group's rain is only archived. The other one retires.
-    for rain, options in (("archived", ["GROUP", "g"]), ("retired", [])):
+    for rain, options in (("grouped", ["GROUP", "g"]), ("alone", [])):
         command(node, "RAIN.CREATE", rain, "AMOUNT", 5, "COUNT", 1, "TIERS", "1x5=cup", *options)
         assert command(node, "RAIN.GRAB", rain, "ann")[4] == "cup"
         command(node, "RAIN.CLOSE", rain)
-    for rain in ("archived", "retired"):
+    for rain in ("grouped", "alone"):
         eventually(lambda rain=rain: command(node, "RAIN.INFO", rain)["archived"] == 1)
         assert command(node, "RAIN.GRAB", rain, "ann")[::4] == ["repeat", "cup"]
         assert command(node, "RAIN.CLAIMS", rain, "ann")[0][3] == "cup"

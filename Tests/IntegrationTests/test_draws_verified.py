@@ -79,22 +79,22 @@ def test_the_manual_gives_every_amount(shared, manual, kind, prizes):
     assert won == dict(enumerate(amounts))
 
 
-@pytest.mark.parametrize("seeded", [[], ["SEED", "5a" * 31 + "01", "SLICES", 4]])
-def test_the_manual_and_verify_give_every_rank(trio, room, manual, seeded):
+@pytest.mark.parametrize("options", [[], ["SLICES", 4]])
+def test_the_manual_and_verify_give_every_rank(trio, room, manual, options):
     node = trio[0]
-    command(node, "RAIN.CREATE", room, "AMOUNT", 900, "COUNT", 12, "DRAW", 600, *seeded)
+    command(node, "RAIN.CREATE", room, "AMOUNT", 900, "COUNT", 12, "DRAW", 600, *options)
     assert {reply[0] for reply in grab(node, room, USERS * 2)} == {"entered"}
     draw_now(node, "RAIN", room)
     seed = reveal(node, room)
     wait_for_lag(trio)
     found = verdict(node, "rain", "verify", room, "--user", "张三")
-    assert (found["winners"], found["undrawn"], found["salted"]) == (12, 0, not seeded)
-    assert ("could know the result" in cli(node, "rain", "verify", room)) == bool(seeded)
+    assert (found["winners"], found["undrawn"], found["salted"]) == (12, 0, True)
+    assert "could know the result" not in cli(node, "rain", "verify", room)
 
     entries = entries_of(node, "RAIN", room, count=7)
     assert sorted(entry["user"] for entry in entries) == sorted(USERS)
     [salt] = {bytes.fromhex(entry["salt"]) for entry in entries}
-    assert any(salt) != bool(seeded)
+    assert any(salt)
     ranks = {user: manual["rank"](seed, salt, 1, user) for user in USERS}
     slices = {}
     for entry in sorted(entries, key=lambda entry: ranks[entry["user"]]):
@@ -173,22 +173,17 @@ def test_verify_finds_a_packet_that_was_given_to_an_outsider(start_node, slices)
             assert "not checked: 40 of the 40 entries" in cli(node, "rain", "verify", "r")
 
 
-@pytest.mark.parametrize("level", ["0.4", "0.5"])
-def test_an_empty_round_begins_again_and_its_crowd_gets_a_spread(start_node, level):
-    node = start_node(env={"DOWNPOUR_STRICT": level})
+def test_an_empty_round_begins_again_and_its_crowd_gets_a_spread(start_node):
+    node = start_node()
     command(node, "RAIN.CREATE", "r", "AMOUNT", 50, "COUNT", 50, "DRAW", 600, "SLICES", 1)
     draw_now(node, "RAIN", "r")
     replies = grab(node, "r", range(1, 1501))
-    if level == "0.4":
-        assert replies[0][0] == "granted"
-        eventually(lambda: "no user entered the last round" in node.log())
-    else:
-        assert {tuple(reply[:3]) for reply in replies} == {("entered", 0, None)}
-        assert node.request("POST", "/v1/rains/r/grab", {"X-User": "1"}).json()["spreadMs"] == 150
-        draw_now(node, "RAIN", "r", "again")
+    assert {tuple(reply[:3]) for reply in replies} == {("entered", 0, None)}
+    assert node.request("POST", "/v1/rains/r/grab", {"X-User": "1"}).json()["spreadMs"] == 150
+    draw_now(node, "RAIN", "r", "again")
     reveal(node, "r")
     wait_for_lag([node])
-    assert verdict(node, "rain", "verify", "r")["undrawn"] == (50 if level == "0.4" else 0)
+    assert verdict(node, "rain", "verify", "r")["undrawn"] == 0
 
 
 @pytest.fixture(params=["sqlite", pytest.param("mariadb", marks=pytest.mark.long)])
@@ -220,17 +215,14 @@ def test_an_export_and_an_erasure_touch_only_their_user_in_a_pack(start_node, st
     eventually(lambda: cli(node, "audit"))
 
 
-@pytest.mark.parametrize("level", ["true", "0.4"])
-def test_the_newest_strict_level_rejects_a_draw_with_a_seed(start_node, level):
-    node = start_node(env={"DOWNPOUR_STRICT": level})
+def test_a_draw_takes_no_seed(start_node):
+    node = start_node()
     terms = ["--amount", "5", "--count", "1", "--seed", "ab" * 32]
     cli(node, "rain", "create", "plain", *terms)
     result = downpour("rain", "create", "r", *terms, "--draw", "9s", "--admin", node.ready["admin"])
     reply = wallets.attempt(node, "STOCK.CREATE", "s", "UNITS", 1, "DRAW", 9, "SEED", "ab" * 32)
-    for text in (result.stderr, str(reply)):
-        assert ("leave SEED out" in text) == (level == "0.4")
-    if level == "true":
-        eventually(lambda: "at level 0.4 would reject" in node.log())
+    assert "leave SEED out" in result.stderr
+    assert "SEED" in str(reply) and reply != "OK"
 
 
 @pytest.mark.long
@@ -252,10 +244,8 @@ def test_draws_of_0_3_0_finish_and_verify_after_an_upgrade(directory, make_node)
     for node in nodes:
         assert node.stop() == 0
         node.binary = None
-        node.start()
-        cluster.wait_linked()
-        cluster.wait_settled()
-    eventually(lambda: all(cluster.status(name)["protocol"] >= 21 for name in cluster.names), 60)
+    cluster.start()
+    cluster.wait_settled()
     assert wallets.attempt(first, "RAIN.EXTEND", "held", "k", 60).code == "BADARG"
     command(first, "RAIN.RESUME", "held")
     wait_for(lambda: command(first, "RAIN.INFO", "held")["granted"], 9, "the draw")

@@ -189,7 +189,7 @@ def test_a_cluster_settles_orders_in_memory_and_archived_ones(request, directory
     assert result.returncode == 0 and json.loads(result.stdout)["refunds"] == 24, result
 
 
-def test_new_installations_give_other_order_ids_once_they_use_protocol_13(start_node):
+def test_new_installations_give_other_order_ids(start_node):
     def first_orders(node):
         with node.resp() as resp:
             resp.call("STOCK.CREATE sku UNITS 5 SLICES 1")
@@ -197,10 +197,3 @@ def test_new_installations_give_other_order_ids_once_they_use_protocol_13(start_
 
     one, other = (first_orders(start_node(name=name)) for name in ("one", "other"))
     assert len({*one, *other}) == 4 and {len(order) for order in one + other} == {13}
-    held_back = start_node("--protocol", 12, name="former")
-    first, _ = first_orders(held_back)
-    assert first.endswith("00000000")
-    with held_back.resp() as resp:
-        assert [resp.call("ORDER.PAY", first, one)[0] for one in ("p1", "p2")] == ["paid", "refund"]
-        with pytest.raises(Failure, match="TRYAGAIN .* needs protocol 13"):
-            resp.call("ORDER.REFUND", first, "r", 0, "PAYMENT", "p2")

@@ -23,7 +23,6 @@ from test_retired import metric, pipe
 
 maria = test_retired.maria
 CLAIMS = {"DOWNPOUR_EXTRA_EVENTS": "rain.claimed"}
-STRICT = {"DOWNPOUR_STRICT": "0.7"}
 RAIN = "RAIN.CREATE r AMOUNT 1000 COUNT 10 SLICES 4"
 
 
@@ -66,7 +65,7 @@ def remove_store(node):
 def test_two_installations_share_no_key_and_each_keeps_its_own_in_a_new_store(make_node):
     seen = []
     for name in "pilot", "real":
-        node = make_node(name=name, env=CLAIMS | STRICT).start()
+        node = make_node(name=name, env=CLAIMS).start()
         win(node)
         found = events(node)
         source = "/downpour/" + status(node)["installation"]["id"]
@@ -83,9 +82,8 @@ def test_two_installations_share_no_key_and_each_keeps_its_own_in_a_new_store(ma
         seen += [source, *keys(found).values()]
     assert len(set(seen)) == 6
 
-    # Neither the level nor the loss of one copy of the id changes an event.
+    # The loss of one copy of the id changes no event.
     remove_store(node)
-    node.env = CLAIMS
     node.start()
     eventually(lambda: events(node) == found)
     assert node.stop() == 0
@@ -94,20 +92,22 @@ def test_two_installations_share_no_key_and_each_keeps_its_own_in_a_new_store(ma
     eventually(lambda: [event["source"] for event in events(node)] == [source] * 3)
 
 
-def test_an_installation_from_below_the_level_keeps_the_plain_source(make_node):
+def test_an_installation_of_an_earlier_release_keeps_the_plain_source(make_node):
     node = make_node(env=CLAIMS).start()
-    win(node)
+    remove_store(node)
+    # Release 0.7.0 wrote this for an installation whose id is not in its events.
+    (node.data / "installation").write_text("1 4611686018427387905 0 1700000000000 1\n")
+    win(node.start())
     found = events(node)
     assert {event["source"] for event in found} == {"/downpour"} and len(keys(found)) == 2
     remove_store(node)
-    node.env = CLAIMS | STRICT
     node.start()
     eventually(lambda: events(node) == found)
 
 
 @pytest.mark.long
 def test_a_restore_keeps_the_id_and_issues_no_key_again(directory, make_node):
-    node = make_node(env=CLAIMS | STRICT).start()
+    node = make_node(env=CLAIMS).start()
     win(node, ["ann"])
     wait_for_lag([node])
     back_up(node, directory / "backup")
@@ -198,10 +198,8 @@ def test_totals_do_not_return_what_a_slice_may_have_given_before_its_disk_was_lo
     assert (rain["returned"], rain["returnedFen"], sale["returned"]) == (0, 0, 0)
 
 
-@pytest.mark.parametrize("is_strict", [True, False])
-def test_a_closed_pool_is_not_created_again(start_node, is_strict):
-    node = start_node(env={"DOWNPOUR_ARCHIVE_AFTER": "1s", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "1s"}
-                      | (STRICT if is_strict else {}))
+def test_a_closed_pool_is_not_created_again(start_node):
+    node = start_node(env={"DOWNPOUR_ARCHIVE_AFTER": "1s", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "1s"})
     command(node, "GROUP.SET g WINS 5")
     creations = [RAIN, "RAIN.CREATE small AMOUNT 5 COUNT 1", "STOCK.CREATE 1001 UNITS 5",
                  "RAIN.CREATE grouped AMOUNT 5 COUNT 1 GROUP g"]
@@ -216,20 +214,13 @@ def test_a_closed_pool_is_not_created_again(start_node, is_strict):
         for line in creations:
             assert command(node, line + " REQUEST first") == "OK"
             for request in " REQUEST second", "":
-                if not is_strict:
-                    assert command(node, line + request) == "OK"
-                    continue
                 with pytest.raises(Failure, match=f"EXISTS .* '{line.split()[1]}' is closed"):
                     command(node, line + request)
-        for request, code in ("first", 200), ("second", 409 if is_strict else 200):
+        for request, code in ("first", 200), ("second", 409):
             body = json.dumps({"sku": "1001", "units": 5, "request": request})
             assert node.request("POST", "/v1/stock", body=body, listener="admin").status == code
 
     check()
-    if not is_strict:
-        assert "SKU '1001' is closed" in status(node)["warnings"][0]
-        eventually(lambda: "is closed, and cannot open again" in node.log())
-        return
     eventually(lambda: [metric([node], f"downpour_retired_{kind}_total")
                         for kind in ("rains", "skus")] == [3, 1], 40)
     check()
@@ -238,27 +229,25 @@ def test_a_closed_pool_is_not_created_again(start_node, is_strict):
     check()
 
 
-def test_groups_and_sinks_that_name_unwritten_events_are_rejected_or_warned_of(make_node, receiver):
+def test_groups_and_sinks_that_name_unwritten_events_are_rejected(make_node, receiver):
     hook = {"DOWNPOUR_WEBHOOKS": f"a {receiver.url} {receiver.secret} events=gift.sent"}
-    node = make_node(env=hook).start()
+    node = make_node(env=CLAIMS).start()
     assert command(node, "EVENTS.SET pay TYPES rain.claimed") == 1
-    eventually(lambda: len(status(node)["warnings"]) == 2)
-    assert [line.split(",")[0] for line in status(node)["warnings"]] == [
-        "webhook a names gift.sent", "group pay names rain.claimed"]
-    eventually(lambda: node.log().count("start the nodes with --extra-events") == 2)
     assert node.stop() == 0
 
-    node.env = hook | STRICT
+    node.env = hook
     node.launch()
     assert node.wait() == 78 and "--extra-events gift.sent" in node.log()
-    node.env = STRICT
+    node.env = {}
     node.start()
+    [warning] = eventually(lambda: status(node).get("warnings"))
+    assert warning.startswith("group pay names rain.claimed")
     for line in "EVENTS.SET new TYPES order.paid,chat.*", "EVENTS.READ pay TYPES rain.claimed":
         with pytest.raises(Failure, match=r"BADARG .* start the nodes with --extra-events"):
             command(node, line)
     assert command(node, "EVENTS.SET new TYPES rain.*,rain.settled,stock.closed") == 1
     assert node.stop() == 0
-    node.env = STRICT | CLAIMS
+    node.env = CLAIMS
     assert command(node.start(), "EVENTS.READ pay TYPES rain.claimed") == []
     assert "warnings" not in status(node)
 
@@ -281,7 +270,7 @@ def test_the_manuals_queries_of_one_day_scan_no_table(start_node):
 @pytest.mark.long
 def test_nodes_agree_on_the_id_in_mariadb(directory, make_node, maria):
     cluster = Cluster(directory, make_node, replicas=2, cores=1, shards=8,
-                      env=CLAIMS | STRICT | {"DOWNPOUR_STORE_URL": maria.url}).start()
+                      env=CLAIMS | {"DOWNPOUR_STORE_URL": maria.url}).start()
     nodes = [cluster.nodes[name] for name in NAMES]
     pipe(nodes[0], [RAIN.split()])
     won = pipe(nodes[1], [("RAIN.GRAB", "r", user) for user in range(6)])
@@ -316,7 +305,7 @@ def test_nodes_agree_on_the_id_in_mariadb(directory, make_node, maria):
 
 @pytest.mark.long
 @pytest.mark.parametrize("engine", ["sqlite", "mariadb"])
-def test_a_rolling_upgrade_keeps_the_source_and_then_gives_wins_their_keys(
+def test_an_upgrade_from_0_6_0_keeps_the_source_and_then_gives_wins_their_keys(
         request, directory, make_node, engine):
     server = request.getfixturevalue("maria") if engine == "mariadb" else None
     url = server.url if server else f"sqlite:{directory}/shared.sqlite"
@@ -336,14 +325,13 @@ def test_a_rolling_upgrade_keeps_the_source_and_then_gives_wins_their_keys(
     eventually(lambda: schema() == 18)
     pipe(nodes[0], [RAIN.split(), ("RAIN.GRAB", "r", "before")])
     for number, node in enumerate(nodes):
-        assert schema() == 18
-        pipe(node, [("RAIN.GRAB", "r", f"during-{number}")])
-        wait_for_lag(nodes)
+        pipe(node, [("RAIN.GRAB", "r", f"before-{number}")])
+    wait_for_lag(nodes)
+    for node in nodes:
         assert node.stop(60) == 0
-        node.binary, node.env = None, node.env | STRICT
-        node.start()
-        cluster.wait_settled()
-    eventually(lambda: schema() == 20, 60)
+        node.binary = None
+    cluster.start().wait_settled()
+    eventually(lambda: schema() >= 20, 60)
     pipe(nodes[0], [("RAIN.GRAB", "r", "after"), ("RAIN.CLOSE", "r")])
     eventually(lambda: rows("SELECT 1 FROM outbox WHERE type = 'rain.settled'"))
     wait_for_lag(nodes)

@@ -47,7 +47,7 @@ def kind(reply):
 def node(start_node):
     boss = subprocess.run([BINARY, "account", "boss", "--roles", "operator"], check=True,
                           input=PASSWORD, capture_output=True, text=True).stdout
-    env = settings() | {"DOWNPOUR_STRICT": "0.7"}
+    env = settings()
     node = start_node(env=env | {"DOWNPOUR_ADMIN_ACCOUNTS": env["DOWNPOUR_ADMIN_ACCOUNTS"] + boss})
     command(node, "WALLET.TRANSFER external:bank merchant:7 3000000 funds")
     eventually(lambda: command(node, "WALLET.INFO merchant:7")["balance"])
@@ -148,23 +148,15 @@ stock:
 
 
 @pytest.mark.long
-def test_pools_of_the_previous_release_are_paused_and_replaced_through_an_upgrade(
-        directory, make_node):
+def test_pools_of_0_6_0_keep_their_pauses_and_successors_after_an_upgrade(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, replicas=2)
     nodes = list(cluster.nodes.values())
     for one in nodes:
         one.binary = released("0.6.0")
     cluster.start()
 
-    def restart(one, binary=None):
-        assert one.stop() == 0
-        one.binary = binary
-        one.start()
-        cluster.wait_linked()
-        cluster.wait_settled()
-
     def make_and_replace(through, prefix):
-        """Twelve pools have their homes on old and on new nodes."""
+        """Twelve pools have their homes on all nodes."""
         send = caller(through)
         for name in (f"{prefix}{number}" for number in range(12)):
             eventually(lambda name=name: send("rains", RAIN | {"id": name}).get("ok"), 60)
@@ -181,21 +173,19 @@ def test_pools_of_the_previous_release_are_paused_and_replaced_through_an_upgrad
     make_and_replace(nodes[0], "old")
     command(nodes[0], "STOCK.CREATE market:sale:1:1 UNITS 1 OPENS +1h")
     command(nodes[0], "RAIN.CREATE rp-1 AMOUNT 9 COUNT 9")
-    restart(nodes[0])
-    restart(nodes[1])
-    make_and_replace(nodes[0], "mixed")
+    for one in nodes:
+        assert one.stop() == 0
+        one.binary = None
+    cluster.start().wait_settled()
     send = caller(nodes[0])
     assert fault(send("stock/market:sale:1:1/replace", {"units": 2})) == ("id", "shop")
-    assert kind(send("rains", RAIN | {"tiers": "1x0=iPhone 16"})) == "try-again"
-    # The previous release reads all that the new one has stored.
-    restart(nodes[1], released("0.6.0"))
-    check(nodes[1], "mixed")
-    restart(nodes[1])
-    restart(nodes[2])
     eventually(lambda: send("rains", RAIN | {"id": "rp-2", "tiers": "1x0=iPhone 16"}).get("ok"), 90)
     make_and_replace(nodes[0], "new")
-    restart(nodes[1])
-    for prefix in "old", "mixed", "new":
+    assert nodes[1].stop() == 0
+    nodes[1].start()
+    cluster.wait_linked()
+    cluster.wait_settled()
+    for prefix in "old", "new":
         check(nodes[1], prefix)
     assert [send(path)["maker"] for path in ("rains/rp-1", "rains/rp-2", "stock/market:sale:1:1")
             ] == ["viewer", "backend", "shop"]

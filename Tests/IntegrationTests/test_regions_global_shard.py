@@ -15,9 +15,8 @@ from wallets import fund
 
 @pytest.mark.long
 def test_gifts_go_on_in_the_arbiters_region_while_the_other_is_down(directory, make_node, join):
-    env = {**rooms.UNLIMITED, "DOWNPOUR_STRICT_REVOCATIONS": "true"}
     cluster = Cluster(directory, make_node, cores=1, shards=32, arbiter="store",
-                      regions={"n2": "east"}, env=env)
+                      regions={"n2": "east"}, env=rooms.UNLIMITED)
     text = cluster.file.read_text().replace("- name: here\n", "- name: here\n    homes: [here]\n")
     cluster.file.write_text(text)
     near, *far = cluster.start().nodes.values()

@@ -1,4 +1,4 @@
-"""At strict level 0.5 a pool requires regions or ignores them. Three nodes are in two regions."""
+"""A pool requires regions or ignores them. Three nodes are in two regions."""
 
 import json
 
@@ -12,7 +12,7 @@ from node import downpour, eventually
 from resp import Failure
 from rooms import metric
 
-SETTINGS = {**rooms.UNLIMITED, "DOWNPOUR_STRICT": "0.5", "DOWNPOUR_ARCHIVE_AFTER": "1s"}
+SETTINGS = {**rooms.UNLIMITED, "DOWNPOUR_ARCHIVE_AFTER": "1s"}
 LARGE = "AMOUNT 1000000 COUNT 100000"
 USERS = {user: ("here", "east")[number % 2]
          for number, user in enumerate([*range(12), *(f"user-{one}" for one in range(12))])}

@@ -22,7 +22,6 @@ from wallets import rejection
 SMALL_SEGMENTS = {"DOWNPOUR_SEGMENT_BYTES": "262144"}
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "100ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "100ms",
            "DOWNPOUR_CHECKPOINT_INTERVAL": "1s", **SMALL_SEGMENTS}
-STRICT = {"DOWNPOUR_STRICT": "0.8"}
 NOTE = '北京 "朝阳"\\\n\'; -- 🧧'
 
 
@@ -75,7 +74,7 @@ def test_events_views_and_refunds_follow_what_was_charged(start_node):
 
 
 def test_a_note_comes_from_each_entrance_and_an_ended_retry_says_so(start_node, join):
-    node = start_node(env={**rooms.UNLIMITED, "DOWNPOUR_STRICT": "0.7"})
+    node = start_node(env=rooms.UNLIMITED)
     command(node, "STOCK.CREATE s UNITS 9 SLICES 4")
     viewer = join(node, "cai")
     for bad in ("址" * 86, 7, {"a": 1}):
@@ -104,7 +103,7 @@ def test_a_note_comes_from_each_entrance_and_an_ended_retry_says_so(start_node, 
 
 
 def test_an_archived_order_keeps_its_charge_and_loses_its_note_with_its_user(start_node):
-    node = start_node("--shards", "4", env={**ARCHIVE, "DOWNPOUR_STRICT": "0.7"})
+    node = start_node("--shards", "4", env=ARCHIVE)
     command(node, "STOCK.CREATE s UNITS 9 PRICE 990 SLICES 2")
     paid, ended = (reserve(node, user, "NOTE", f"{NOTE} {user}")[1] for user in ("ann", "bob"))
     command(node, f"ORDER.PAY {paid} p CHARGED 1590")
@@ -160,7 +159,7 @@ def test_events_account_for_every_unit_that_was_lent(start_node):
 
 @pytest.mark.parametrize("outage", ["restart", "freeze"])
 def test_a_payment_that_was_made_during_an_outage_still_buys(start_node, outage):
-    node = start_node(env=STRICT)
+    node = start_node()
     command(node, "STOCK.CREATE s UNITS 50 HOLD 5")
     _, order, expires = reserve(node, 1)
     command(node, "STOCK.CLOSE s")
@@ -177,7 +176,7 @@ def test_a_payment_that_was_made_during_an_outage_still_buys(start_node, outage)
 
 
 def test_events_account_for_every_unit_of_a_sale(directory, make_node):
-    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8, env=STRICT).start()
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8).start()
     first, second, third = cluster.nodes.values()
     eventually(lambda: all(cluster.status(name)["protocol"] >= 25 for name in cluster.names))
     command(first, "STOCK.CREATE s UNITS 100 PRICE 5 SLICES 4 REQUEST monday")

@@ -8,9 +8,9 @@ from urllib.parse import quote
 import pytest
 
 import tokens
-from cluster import NAMES, Cluster, free_ports
+from cluster import Cluster, free_ports
 from node import downpour, eventually
-from releases import find_release
+from releases import released
 from resp import Failure
 from servers import MariaDB, Redis
 
@@ -21,8 +21,6 @@ USERS = [
     "🧧" * 32, "u" * 128, "a", "a ", "a\0", "\ufeffa", "\u00e9", "e\u0301", "+7", "7",
     "18446744073709551616", "o'; DROP TABLE claims; --", 'q"\\\r\n/%41&user=+']
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "200ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "200ms"}
-# An executable that speaks protocol 11 and writes schema 6.
-RELEASE_0_1_0 = find_release("0.1.0")
 
 
 class Store:
@@ -280,58 +278,21 @@ def test_text_users_survive_a_failover(directory, make_node, store):
     assert result.returncode == 0, result.stdout
 
 
-def hold_back(node):
-    """Makes a node one of the release before: its executable if there is one, else its protocol."""
-    node.binary = RELEASE_0_1_0
-    node.env = {**node.env, "DOWNPOUR_PROTOCOL": "11"}
-
-
-def upgrade(node):
-    assert node.stop() == 0
-    node.binary = None
-    del node.env["DOWNPOUR_PROTOCOL"]
-    node.start()
-
-
-def test_a_lone_node_of_protocol_11_is_upgraded_with_its_pools(make_node, store):
+@pytest.mark.long
+def test_the_pools_of_0_1_0_take_text_users_after_an_upgrade(make_node, store):
     node = make_node(env={"DOWNPOUR_STORE_URL": store.url})
-    hold_back(node)
+    node.binary = released("0.1.0")
     with node.start().resp() as connection:
         create(connection, 3 + len(USERS))
         won = take(connection, ["1", "2", "18446744073709551615"])
-        with pytest.raises(Failure, match="BADARG" if RELEASE_0_1_0 else "TRYAGAIN.*protocol 12"):
+        with pytest.raises(Failure, match="BADARG"):
             connection.call("RAIN.GRAB", "rain", OPENID)
-    upgrade(node)
+    assert node.stop() == 0
+    node.binary = None
+    node.start()
     won |= take(node.resp(), USERS)
     node.kill()
     check(node.start(), won)
     store.wait_for(won)
     assert set(store.users("v1_users", "claims")) == set(won)
     assert audit(store, node).returncode == 0
-
-
-@pytest.mark.long
-def test_text_users_wait_for_the_last_node_of_a_rolling_upgrade(directory, make_node, store):
-    cluster = Cluster(directory, make_node, replicas=2, shards=16, store=store.url)
-    for node in cluster.nodes.values():
-        hold_back(node)
-    cluster.start().wait_settled()
-    with cluster.nodes["n1"].resp() as connection:
-        create(connection, 100)
-    won = {}
-    for number, name in enumerate(NAMES):
-        with cluster.nodes["n1"].resp() as connection:
-            won |= take(connection, [str(100 * (number + 1) + user) for user in range(10)])
-            ask(connection, f"RAIN.CREATE during-{name} AMOUNT 1600 COUNT 16 SLICES 16")
-            if number > 0:
-                with pytest.raises(Failure, match="TRYAGAIN.*protocol 12 on every node"):
-                    connection.call("RAIN.GRAB", "rain", OPENID)
-        upgrade(cluster.nodes[name])
-        cluster.wait_linked()
-        cluster.wait_settled()
-    won |= take(cluster.nodes["n2"].resp(), USERS)
-    check(cluster.nodes["n3"], won)
-    store.wait_for(won)
-    assert set(store.users("v1_users", "claims")) == set(won)
-    result = audit(store, *cluster.nodes.values())
-    assert result.returncode == 0, result.stdout

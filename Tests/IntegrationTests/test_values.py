@@ -159,12 +159,6 @@ def test_a_relative_time_may_be_retried_through_any_node(trio, name):
     assert info["closes"] >= info["created"] + 7200000
 
 
-def test_a_relative_time_waits_for_the_upgrade(start_node):
-    with start_node("--protocol", "12").resp() as connection:
-        assert "protocol 13" in fails(connection, "RAIN.CREATE r AMOUNT 9 COUNT 3 OPENS +5m")
-        connection.call("RAIN.CREATE r AMOUNT 9元 COUNT 3 OPENS 2036-12-31T20:00+08:00")
-
-
 def test_an_alteration_in_seconds_closes_nothing(shared, resp, name):
     resp.call(f"RAIN.CREATE {name} AMOUNT 100 COUNT 10")
     reply = shared.request(
