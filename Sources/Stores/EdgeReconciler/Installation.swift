@@ -11,7 +11,7 @@ public struct Installation: Hashable, Sendable {
     public static let ids: Range<Int64> = (1 << 60)..<(7 << 60)
 
     public let id: Int64
-    /// True if the installation was founded at strict level 0.7. It never changes, because a consumer
+    /// False for most installations that earlier releases founded. It never changes, because a consumer
     /// would take a redelivery with another `source` for a new event.
     public let isInSource: Bool
     public let drawnMs: UnixMs

@@ -53,7 +53,7 @@ public struct ReconcilerStatus: Sendable {
     public var replicationWarnings: [String] = []
     /// How long the reconciler's current step has been running; 0 between steps.
     public var stepMs: Int64 = 0
-    /// Nil for SQLite, and until all nodes of the cluster are of a release that proves the store.
+    /// Nil for SQLite, and until the first proof has begun.
     public var proof: StoreProofStatus?
 
     public init() {}

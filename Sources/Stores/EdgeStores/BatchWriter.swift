@@ -1,4 +1,3 @@
-import EdgeJournal
 import EdgeLedger
 import EdgeReconciler
 import Foundation
@@ -9,8 +8,6 @@ final class BatchWriter {
     let engine: any SQLEngine
     private let extraEvents: ExtraEvents
     private var writer: LedgerWriter
-    private let compressor = BlockCompressor()
-    var packsLog = false
     var installation: Installation?
     var source: StoreFence.Writer?
 
@@ -26,8 +23,7 @@ final class BatchWriter {
     ) throws(StoreError) -> StoreChanges {
         try write { writer in
             writer.installation = installation
-            let changes = try writer.apply(
-                batch, from: source, compressor: packsLog ? compressor : nil)
+            let changes = try writer.apply(batch, from: source)
             try writer.keep(cursors)
             return changes
         }

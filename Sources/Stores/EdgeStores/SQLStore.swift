@@ -17,14 +17,8 @@ public final class SQLStore: LedgerStore {
     /// Connections for a large batch, and the entries that are worth one.
     private let writers: Int
     private let partEntries: Int
-    /// Asked before each batch. True once every node of the cluster reads `log_batches`.
-    public var packsLog: () -> Bool = { false }
     /// Nil for a node that cannot be forgotten, because it has no arbiter.
     public var source: StoreFence.Writer?
-
-    /// Asked before each batch until rows get the store's `Installation`: true once the cluster has
-    /// protocol `ownBooks`. Nil if rows are never to get it.
-    public var keysWins: (() -> Bool)?
 
     private var engine: any SQLEngine { writer.engine }
     private var reader: LedgerReader { LedgerReader(engine: engine) }
@@ -119,11 +113,9 @@ public final class SQLStore: LedgerStore {
         _ batch: EntryBatch, cursors: [(lane: String, cursor: SourceCursor)]
     ) throws(StoreError) -> StoreChanges {
         guard !batch.isEmpty else { return StoreChanges() }
-        (writer.packsLog, writer.source) = (packsLog(), source)
-        if writer.installation == nil, let isUpgraded = keysWins?() {
-            writer.installation = try run {
-                try StoredInstallation.usable(engine, isUpgraded: isUpgraded)
-            }
+        writer.source = source
+        if writer.installation == nil {
+            writer.installation = try run { try StoredInstallation.read(engine) }
         }
         (engine as? SQLiteEngine)?.setBacklog(batch.others.count >= partEntries)
         let count = min(writers, batch.count / partEntries)
@@ -152,8 +144,9 @@ public final class SQLStore: LedgerStore {
     ) throws(StoreError) -> StoreChanges {
         main.reconnects = false
         defer { main.reconnects = true }
-        for helper in helpers { (helper.packsLog, helper.source) = (writer.packsLog, source) }
-        for helper in helpers { helper.installation = writer.installation }
+        for helper in helpers {
+            (helper.source, helper.installation) = (source, writer.installation)
+        }
         let parts = batch.parts(helpers.count + 1) { $0.changesPool }
         let others = zip(helpers, parts.dropFirst()).map { ConcurrentPart($0, $1) }
         let first = Result { () throws(StoreError) in try writer.apply(parts[0], cursors: []) }

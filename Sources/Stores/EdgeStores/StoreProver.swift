@@ -63,19 +63,14 @@ package final class StoreProver: Sendable {
     /// Why the arbiter's connection stays at a server to which the address no longer leads.
     package var arbiterProblem: String? { state.withLock { $0.arbiterProblem } }
 
-    /// - Parameters:
-    ///   - isOn: true once all nodes take part.
-    ///   - followAddress: is given the server of an undisputed proof, and returns `arbiterProblem`.
-    ///     It may block.
-    package func start(
-        _ peers: Peers, isOn: @escaping @Sendable () -> Bool,
-        followAddress: @escaping @Sendable (UInt64) -> String?
-    ) {
+    /// - Parameter followAddress: is given the server of an undisputed proof, and returns
+    ///   `arbiterProblem`. It may block.
+    package func start(_ peers: Peers, followAddress: @escaping @Sendable (UInt64) -> String?) {
         state.withLock { $0.peers = peers }
         Thread { [self] in
             ThreadName.set("store-proof")
             while !state.withLock({ $0.isStopped }) {
-                if isOn() { step(peers) }
+                step(peers)
                 if let server = state.withLock({ $0.server.take() }) {
                     let problem = followAddress(server)
                     state.withLock { $0.arbiterProblem = problem }

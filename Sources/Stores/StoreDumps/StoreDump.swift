@@ -23,7 +23,7 @@ public final class StoreDump: @unchecked Sendable {
     /// The store's schema version in this release.
     public static var schema: Int { StorePart.store.version(.sqlite) }
 
-    /// The version of the rows that `write` hands over: see `DeferredSchema`.
+    /// The version of the rows that `write` hands over.
     public var schema: Int { sources[0].version }
 
     /// Connects, so that `freeze` is quick.
@@ -90,7 +90,6 @@ public final class StoreDump: @unchecked Sendable {
         _ part: StorePart, _ engine: StoreEngine, _ version: [String], at place: String
     ) throws -> Int {
         let (found, known) = (version.first.flatMap { Int($0) } ?? 0, part.version(engine))
-        if part == .store, DeferredSchema.mayHide(behind: found) { return found }
         if found > known { throw StoreError.newerSchema(found: found, known: known, path: place) }
         if found < known { throw StoreError.olderSchema(found: found, known: known, path: place) }
         return found
@@ -112,7 +111,6 @@ public final class StoreDump: @unchecked Sendable {
                 try source.connection.execute("SELECT count(*) FROM schema_migrations")
             }
         }
-        try DeferredSchema.requireUnused(after: schema, sources[0].connection)
         guard let arbiter = sources.first(where: { $0.part == .arbiter })?.connection else {
             return []
         }
@@ -140,12 +138,7 @@ public final class StoreDump: @unchecked Sendable {
                 if withoutStore, source.part == .store, !SeparateStore.tables.contains(table) {
                     continue
                 }
-                let later = StoreSchema.columns(of: table, after: schema)
-                var columns = try columns(of: table, source.connection)
-                for column in columns where later.contains(column.name) {
-                    try DeferredSchema.requireUnused(column.name, of: table, source.connection)
-                }
-                columns.removeAll { later.contains($0.name) }
+                let columns = try columns(of: table, source.connection)
                 writer.begin(table: table, columns)
                 try source.connection.query("SELECT \(RowsFile.list(columns)) FROM `\(table)`") {
                     try writer.add($0, columns)

@@ -4,7 +4,7 @@ import EdgeStores
 import Foundation
 import MySQLClient
 
-/// Brings a store's schema up to date ahead of an upgrade. Nodes of earlier releases go on writing.
+/// Brings a store's schema up to date ahead of an upgrade. Nodes of the previous release go on writing.
 ///
 /// All calls block, and throw `StoreError`.
 public enum StoreMigration {
@@ -25,9 +25,10 @@ public enum StoreMigration {
             let dialect = try MySQLDialect(connection)
             var statements: [String] = []
             for schema in try schemas(connection, address) {
-                for (migration, number) in try schema.pending(connection, address) {
-                    statements += try schema.statements(
-                        migration, as: number, dialect, connection)
+                let pending = try schema.pending(connection, address)
+                statements += pending.first
+                for migration in pending.migrations {
+                    statements += try schema.statements(migration, dialect, connection)
                 }
             }
             if statements.isEmpty { return "" }
@@ -37,7 +38,7 @@ public enum StoreMigration {
     }
 
     /// What a session needs before it changes the schema.
-    static func settings(_ flavor: MySQLFlavor, lockWaitSeconds: Int) -> [String] {
+    private static func settings(_ flavor: MySQLFlavor, lockWaitSeconds: Int) -> [String] {
         [
             "SET SESSION sql_mode = 'STRICT_ALL_TABLES,PIPES_AS_CONCAT'",
             "SET NAMES utf8mb4",

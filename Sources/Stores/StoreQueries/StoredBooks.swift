@@ -14,7 +14,7 @@ public struct StoredBooks: RepairStore {
     /// Makes the plan for a cut, in one transaction that changes nothing. Blocks.
     ///
     /// - Throws: `RepairError`, `StoreError`.
-    public static func plan(_ cut: BooksCut, store: StoreURL, spoken: UInt16) throws -> RepairPlan {
+    public static func plan(_ cut: BooksCut, store: StoreURL) throws -> RepairPlan {
         let engine = try store.openForReading()
         // It closes the connection, which must outlast the transaction.
         var log: StoredLog?
@@ -26,8 +26,7 @@ public struct StoredBooks: RepairStore {
             guard gaps.allSatisfy(\.isBalanced) else {
                 throw RepairError("a gap lacks its postings; run `downpour store feed` again")
             }
-            return try RepairPlan(
-                cut, StoredBooks(engine: engine, log: opened, gaps: gaps), spoken: spoken)
+            return try RepairPlan(cut, StoredBooks(engine: engine, log: opened, gaps: gaps))
         }
     }
 

@@ -37,21 +37,17 @@ extension MySQLSchema {
     }
 
     private static let pauseSeconds = 3.0
+    private static let now = "floor(unix_timestamp(now(3)) * 1000)"
 
-    /// The migrations that the database lacks, under the numbers that are to be recorded.
+    /// The migrations that the database lacks, and the statements that must precede them.
     package func pending(_ connection: MySQLConnection, _ address: MySQLAddress) throws
-        -> [(migration: MySQLMigration, recorded: Int)]
+        -> (first: [String], migrations: [MySQLMigration])
     {
-        let done = try reached(connection, address)
-        var shown = done
-        if done > DeferredSchema.earlier, done < migrations.count {
-            try connection.readPrimary("SELECT max(number) FROM `\(ledger)`") {
-                shown = Int($0.integer(0))
-            }
-        }
-        return migrations.filter { $0.number > done }.map {
-            ($0, DeferredSchema.recorded($0.number, found: shown))
-        }
+        let (done, shown) = try versions(connection, address)
+        return (
+            shown < done ? DeferredSchema.publishing(upTo: done, .mysql, now: Self.now) : [],
+            migrations.filter { $0.number > done }
+        )
     }
 
     /// Applies the pending migrations. The caller holds the schema's lock.
@@ -59,11 +55,13 @@ extension MySQLSchema {
         throws
     {
         let dialect = try MySQLDialect(connection)
-        for (migration, number) in try pending(connection, address) {
+        let pending = try pending(connection, address)
+        for statement in pending.first { try connection.execute(statement) }
+        for migration in pending.migrations {
             var firstWait: ContinuousClock.Instant?
             while true {
                 do {
-                    let list = try statements(migration, as: number, dialect, connection)
+                    let list = try statements(migration, dialect, connection)
                     try run(list, of: migration, connection, address, patience)
                     break
                 } catch StoreError.locked(let reason) where !connection.isLost {
@@ -149,7 +147,7 @@ extension MySQLSchema {
 
     /// What is left to do of a migration. The last statement records it.
     package func statements(
-        _ migration: MySQLMigration, as number: Int, _ dialect: MySQLDialect,
+        _ migration: MySQLMigration, _ dialect: MySQLDialect,
         _ connection: MySQLConnection
     ) throws -> [String] {
         var list = [
@@ -186,8 +184,7 @@ extension MySQLSchema {
         let name = (migration.isAdditive ? "+" : "") + migration.name
         list += migration.tables.map { $0.sql(dialect.flavor) } + migration.statements
         return list.map(dialect.fill) + [
-            DeferredSchema.recording(
-                number, in: "`\(ledger)`", name: name, now: "floor(unix_timestamp(now(3)) * 1000)")
+            "INSERT INTO `\(ledger)` VALUES (\(migration.number), '\(name)', \(Self.now))"
         ]
     }
 }

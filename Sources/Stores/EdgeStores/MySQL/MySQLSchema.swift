@@ -80,7 +80,7 @@ package struct MySQLSchema: Sendable {
         options.timeoutSeconds = max(address.timeoutSeconds, patience.replySeconds)
         let connection = try MySQLConnection.open(address, options)
         do {
-            guard try reached(connection, address) < migrations.count else { return }
+            guard try versions(connection, address).shown < migrations.count else { return }
             try locked(connection) { try migrate(connection, address, patience) }
         } catch {
             throw StoreError.of(error)
@@ -103,11 +103,16 @@ package struct MySQLSchema: Sendable {
     }
 
     /// - Returns: the latest version that is complete; 0: none.
-    func reached(
-        _ connection: MySQLConnection, _ address: MySQLAddress
-    ) throws -> Int {
+    func reached(_ connection: MySQLConnection, _ address: MySQLAddress) throws -> Int {
+        try versions(connection, address).reached
+    }
+
+    /// As `reached`, and the version that the ledger shows, which is lower with a `DeferredSchema`.
+    func versions(_ connection: MySQLConnection, _ address: MySQLAddress) throws
+        -> (reached: Int, shown: Int)
+    {
         // The number first: whoever makes the tables writes it last.
-        var (found, adding) = (0, 0)
+        var (found, adding, shown) = (0, 0, 0)
         let pipeline = MySQLPipeline()
         if let columns = try columns(of: [ledger], connection)[ledger] {
             guard columns.isSuperset(of: ["number", "name", "applied_at"]) else {
@@ -116,11 +121,13 @@ package struct MySQLSchema: Sendable {
             pipeline.query(
                 """
                 SELECT coalesce(max(\(DeferredSchema.version)), 0),
-                    coalesce(sum(number > \(migrations.count) AND name LIKE '+%'), 0)
+                    coalesce(sum(number > \(migrations.count) AND name LIKE '+%'), 0),
+                    coalesce(max(number), 0)
                 FROM `\(ledger)`
                 """
             ) { row in
                 (found, adding) = (Int(row.integer(0)), Int(row.integer(1)))
+                shown = Int(row.integer(2))
             }
             // A transaction that has read a table does not wait for another node's change of the
             // schema: MariaDB's catalog leaves the changing table out instead.
@@ -143,7 +150,7 @@ package struct MySQLSchema: Sendable {
         guard found == 0 || missing == nil else {
             throw StoreError.foreign(path: "\(address) (table \(missing?.name ?? "") is gone)")
         }
-        return found
+        return (found, shown)
     }
 
     /// The columns of each of these tables that is there.

@@ -11,6 +11,7 @@ import EdgeTypes
 final class LedgerWriter {
     private let engine: any SQLEngine
     private let books: BatchBooks
+    private let compressor = BlockCompressor()
 
     init(_ engine: any SQLEngine, _ extraEvents: ExtraEvents = []) {
         self.engine = engine
@@ -23,12 +24,8 @@ final class LedgerWriter {
         set { books.installation = newValue }
     }
 
-    /// - Parameter compressor: packs the copy of the log; nil for the format of earlier releases.
     /// - Returns: what is in the store once the transaction is committed.
-    func apply(
-        _ batch: EntryBatch, from writer: StoreFence.Writer? = nil,
-        compressor: BlockCompressor? = nil
-    ) throws -> StoreChanges {
+    func apply(_ batch: EntryBatch, from writer: StoreFence.Writer? = nil) throws -> StoreChanges {
         do {
             try BatchReader(engine, into: books).read(batch, from: writer)
             try books.fold(batch)

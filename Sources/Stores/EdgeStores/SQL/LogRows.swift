@@ -10,12 +10,11 @@ import Foundation
 /// The rows that hold entries other than claims.
 ///
 /// A row holds consecutive such entries of one shard in the journal's encoding, under the id of the
-/// last. It is compressed in `log_batches`, and Base64 in `log_entries`, which earlier releases read.
-/// While a cluster changes its protocol, a shard's rows may alternate between the two.
+/// last. It is compressed in `log_batches`, and Base64 in `log_entries`, which only earlier releases wrote.
+/// A shard's rows from the time of an upgrade may alternate between the two.
 package enum LogRows {
-    package static let tables = [plain.name, packed.name]
+    package static let tables = [StoreTable.logEntries.name, packed.name]
 
-    private static let plain = SQLTable(.logEntries, .replace)
     private static let packed = SQLTable(LogTables.batches, .replace)
     /// A row is ended once it holds this many bytes before compression.
     private static let rowBytes = 32 << 10
@@ -23,19 +22,10 @@ package enum LogRows {
     private static let rowsAtOnce = 8
 
     /// Writes a batch's entries, inside the batch's transaction.
-    ///
-    /// - Parameter compressor: nil while a node of an earlier release may have to read them.
     static func write(
-        _ batch: EntryBatch, compressor: BlockCompressor?, to engine: any SQLEngine
+        _ batch: EntryBatch, compressor: BlockCompressor, to engine: any SQLEngine
     ) throws {
-        guard let compressor else {
-            let rows = rows(of: batch) { Data($0).base64EncodedString() }
-            return try engine.write(plain, rows: rows.count) { index, sink in
-                sink.put(rows[index].id)
-                sink.put(rows[index].content)
-            }
-        }
-        let rows = rows(of: batch, compressor.compress)
+        let rows = rows(of: batch, compressor)
         try engine.write(packed, rows: rows.count) { index, sink in
             sink.put(rows[index].id)
             rows[index].content.withUnsafeBytes { sink.put(blob: $0) }
@@ -46,15 +36,15 @@ package enum LogRows {
 
     /// In the order of their ids. It takes the entries in the batch's order, which is that of their
     /// memory: one shard's entries lie too far apart to be read quickly.
-    private static func rows<Content>(
-        of batch: EntryBatch, _ encode: (UnsafeRawBufferPointer) -> Content
-    ) -> [(id: Int64, content: Content)] {
+    private static func rows(of batch: EntryBatch, _ compressor: BlockCompressor)
+        -> [(id: Int64, content: [UInt8])]
+    {
         guard !batch.others.isEmpty, let highest = batch.ranges.map(\.shard).max() else {
             return []
         }
         var frames = [[UInt8]](repeating: [], count: Int(highest) + 1)
         var lastIDs = [Int64](repeating: 0, count: frames.count)
-        var rows: [(id: Int64, content: Content)] = []
+        var rows: [(id: Int64, content: [UInt8])] = []
         var sink = ByteSink()
         for other in batch.others {
             let shard = Int(other.header.shard)
@@ -63,11 +53,11 @@ package enum LogRows {
             frames[shard].append(contentsOf: sink.bytes)
             lastIDs[shard] = EntryID.of(shard: other.header.shard, sequence: other.header.sequence)
             guard frames[shard].count >= rowBytes else { continue }
-            rows.append((lastIDs[shard], frames[shard].withUnsafeBytes(encode)))
+            rows.append((lastIDs[shard], frames[shard].withUnsafeBytes(compressor.compress)))
             frames[shard].removeAll(keepingCapacity: true)
         }
         for (id, rest) in zip(lastIDs, frames) where !rest.isEmpty {
-            rows.append((id, rest.withUnsafeBytes(encode)))
+            rows.append((id, rest.withUnsafeBytes(compressor.compress)))
         }
         return rows.sorted { $0.id < $1.id }
     }

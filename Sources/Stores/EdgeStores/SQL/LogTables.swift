@@ -1,6 +1,6 @@
 import EdgeLedger
 
-/// The tables of the store's copy of the log. Nodes write them from cluster protocol 18 on.
+/// The tables of the store's copy of the log.
 package enum LogTables {
     static let all = [batches, checkpoints, pieces, cuts, requests] + StoredGaps.tables
 

@@ -35,17 +35,8 @@ enum StoredInstallation {
         return stored
     }
 
-    /// The installation for new rows; nil while earlier releases may still write to the store.
-    static func usable(_ engine: any SQLEngine, isUpgraded: Bool) throws -> Installation? {
-        guard let found = try read(engine) else { return nil }
-        if isUpgraded || found.isInSource { return found }
-        let shown = try engine.integers(
-            "SELECT number FROM schema_migrations WHERE number = \(DeferredSchema.ownBooks)", [])
-        return shown.isEmpty ? nil : found
-    }
-
     /// It reads in a transaction, which a proxy sends to the primary.
-    private static func read(_ engine: any SQLEngine) throws -> Installation? {
+    static func read(_ engine: any SQLEngine) throws -> Installation? {
         let row = try engine.transaction(.snapshot) {
             try LedgerReader(engine: engine).cursor(lane: lane)
         }

@@ -61,8 +61,7 @@ package enum SQLiteFile {
                     // Before anything is written: a file of another program stays as it is.
                     try identify(database, path, migrations, applicationID)
                     try database.execute(sql: "PRAGMA journal_mode = WAL")
-                    let found = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
-                    try migrate(database, migrations, found: found, applicationID)
+                    try migrate(database, migrations, applicationID)
                     let pageBytes = try Int.fetchOne(database, sql: "PRAGMA page_size") ?? 4_096
                     try database.execute(
                         sql: "PRAGMA wal_autocheckpoint = \(options.checkpointBytes / pageBytes)")
@@ -210,47 +209,51 @@ package enum SQLiteFile {
     /// The last migration that the file has, even if its number is deferred.
     private static func applied(_ database: Database) throws -> Int {
         let version = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
-        guard DeferredSchema.mayHide(behind: version) else { return version }
+        guard DeferredSchema.shown.contains(version) else { return version }
         return try Int.fetchOne(
             database, sql: "SELECT max(\(DeferredSchema.version)) FROM schema_migrations")
             ?? version
     }
 
+    private static let now = "strftime('%s', 'now') * 1000"
+
+    /// The statements that show the deferred migrations; nil if the file has none.
+    private static func publishing(_ database: Database) throws -> String? {
+        let applied = try applied(database)
+        guard try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0 < applied else {
+            return nil
+        }
+        return
+            (DeferredSchema.publishing(upTo: applied, .sqlite, now: now)
+            + ["PRAGMA user_version = \(applied)"]).map { $0 + ";\n" }.joined()
+    }
+
     /// Applies the migrations that are missing, each in its own transaction with its number.
-    ///
-    /// - Parameter found: the version that the file showed when it was opened.
     static func migrate(
-        _ database: Database, _ migrations: [SchemaMigration], found: Int, _ applicationID: Int32
+        _ database: Database, _ migrations: [SchemaMigration], _ applicationID: Int32
     ) throws {
-        var mayHide = DeferredSchema.mayHide(behind: found)
+        // A store that is up to date opens without the write lock. Each check is repeated under the
+        // lock, because another process may be migrating too.
+        if try publishing(database) != nil {
+            try database.inTransaction(.immediate) {
+                if let sql = try publishing(database) { try database.execute(sql: sql) }
+                return .commit
+            }
+        }
         for (index, migration) in migrations.enumerated() {
             precondition(migration.number == index + 1, "migrations are numbered from 1")
-            // A store that is up to date opens without the write lock.
-            let reached = try applied(database)
-            if reached >= migration.number { continue }
+            guard try applied(database) < migration.number else { continue }
             try database.inTransaction(.immediate) {
-                // Read again under the lock: another process may be migrating too.
-                let version = try applied(database)
-                guard version < migration.number else { return .commit }
-                // Another connection that is making the file passes through the versions behind
-                // which migrations hide. What counts is the version that the file shows now.
-                let shown = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
-                mayHide = version > shown || (mayHide && shown == found)
-                try database.execute(
-                    sql: script(migration, found: mayHide ? shown : 0, applicationID))
+                guard try applied(database) < migration.number else { return .commit }
+                try database.execute(sql: script(migration, applicationID))
                 return .commit
             }
         }
     }
 
-    /// The statements that apply and record a migration of a file that showed version `found`.
-    private static func script(_ migration: SchemaMigration, found: Int, _ applicationID: Int32)
-        -> String
-    {
-        let number = DeferredSchema.recorded(migration.number, found: found)
+    /// The statements that apply and record a migration.
+    private static func script(_ migration: SchemaMigration, _ applicationID: Int32) -> String {
         let name = (migration.isAdditive ? "+" : "") + migration.name.replacing("'", with: "''")
-        let record = DeferredSchema.recording(
-            number, in: "schema_migrations", name: name, now: "strftime('%s', 'now') * 1000")
         let sql = migration.sql.trimmingCharacters(in: CharacterSet(charactersIn: "; \n"))
         return """
             PRAGMA application_id = \(applicationID);
@@ -259,9 +262,10 @@ package enum SQLiteFile {
                 applied_at INTEGER NOT NULL
             ) STRICT;
             \(sql);
-            \(record);
+            INSERT INTO schema_migrations VALUES (\(migration.number), '\(name)', \(now));
+            PRAGMA user_version = \(migration.number);
 
-            """ + (number > 0 ? "PRAGMA user_version = \(number);\n" : "")
+            """
     }
 
     /// The statements of each migration that a store lacks. The file must exist, and is not changed.
@@ -277,10 +281,8 @@ package enum SQLiteFile {
         do {
             return try queue.inDatabase { database in
                 try identify(database, path, migrations, id)
-                let found = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
-                return try migrations.dropFirst(applied(database)).map {
-                    script($0, found: found, id)
-                }
+                return try [publishing(database)].compactMap { $0 }
+                    + migrations.dropFirst(applied(database)).map { script($0, id) }
             }
         } catch { throw StoreError.of(error) }
     }

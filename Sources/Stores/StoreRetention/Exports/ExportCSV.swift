@@ -30,10 +30,10 @@ enum ExportCSV {
         case stored(Int, isNumber: Bool)
     }
 
-    /// The stored columns that come first. Those of later schemas go to the end of a line, so that no
+    /// The stored columns that come first. Those after schema 18 go to the end of a line, so that no
     /// released column moves.
     private static func leading(_ table: StoreTable) -> [StoreTable.Column] {
-        table.columns.filter { $0.expression == nil && $0.schema ?? 0 <= DeferredSchema.current }
+        table.columns.filter { $0.expression == nil && $0.schema ?? 0 <= 18 }
     }
 
     private static func trailing(_ table: StoreTable) -> [(name: String, column: Readable)] {
