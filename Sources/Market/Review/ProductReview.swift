@@ -55,7 +55,7 @@ struct ProductReview: Encodable, Sendable {
         guard old.state == .rejected || held != review.edit || (isChanged && !isHeld) else {
             return
         }
-        // A rejected product waits even without the rule, or its seller could undo the rejection.
+        // A rejected product always waits, or its seller could undo the rejection.
         let state: Product.State = old.state == .published ? .published : .pending
         let stored = try held.map { try StoredJSON.text(of: $0) }
         try db.execute(

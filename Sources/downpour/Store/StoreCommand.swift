@@ -1,6 +1,5 @@
 import ArgumentParser
 import Audit
-import CLISettings
 import CLIShared
 import EdgeAdmin
 import EdgeJournal
