@@ -13,14 +13,10 @@ import Testing
     }
 
     /// Delivers one page, and then leaves reads waiting.
-    private func node(_ page: LeasedPage.Delivery..., isOld: Bool = false) async throws -> FakeNode
-    {
+    private func node(_ page: LeasedPage.Delivery...) async throws -> FakeNode {
         let rows = page.map { "\r\n*2\r\n+\($0.id)\r\n$\($0.json.utf8.count)\r\n\($0.json)" }
         let isRead = Mutex(false)
         return try await FakeNode { words, _ in
-            if isOld, words.contains("COUNTED") || words[0] == "EVENTS.NACK" {
-                return .send("-ERR syntax error")
-            }
             guard words[0] == "EVENTS.READ" else { return .send(":1") }
             return isRead.withLock { exchange(&$0, with: true) }
                 ? .stayQuiet : .send("*\(rows.count)" + rows.joined())
@@ -89,10 +85,10 @@ import Testing
         #expect(node.received.map { $0[0] } == ["EVENTS.READ", "EVENTS.READ"])
     }
 
-    @Test("a batch that throws is tried one by one", arguments: [false, true])
-    func batches(isOld: Bool) async throws {
+    @Test("a batch that throws is tried one by one")
+    func batches() async throws {
         let node = try await node(
-            Self.event("a"), Self.event("b", type: "x"), Self.event("c"), isOld: isOld)
+            Self.event("a"), Self.event("b", type: "x"), Self.event("c"))
         let consumer = try consumer(of: node)
         let task = Task {
             var seen: [[String]] = []

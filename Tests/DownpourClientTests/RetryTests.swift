@@ -31,14 +31,13 @@ import Testing
         #expect(node.received.count == 2)
     }
 
-    @Test("a creation keeps its request id, and drops it for a node that lacks the option")
+    @Test("a creation keeps its request id")
     func creationID() async throws {
-        let node = try await FakeNode(Self.unknown, .send("-ERR syntax error"), .send("+OK"))
+        let node = try await FakeNode(Self.unknown, .send("+OK"))
         let command = Command.stockCreate("s", units: 2)
         try await node.client().call(command)
-        let plain = ["STOCK.CREATE", "s", "UNITS", "2"]
-        let sent = plain + ["REQUEST", try #require(command.requestID)]
-        #expect(node.received == [sent, sent, plain])
+        let sent = ["STOCK.CREATE", "s", "UNITS", "2", "REQUEST", try #require(command.requestID)]
+        #expect(node.received == [sent, sent])
     }
 
     @Test("a rejection is final, and does not erase the doubt about an earlier attempt")

@@ -31,7 +31,6 @@ public final class Consumers {
             stopsWithItsClient(arguments, edge, orders, true);
             keepsWhatIsNotItsOwn();
             getsWinsAfterTheirCommit(shop, edge);
-            readsFromOlderNodes();
             isRolledBack(shop, edge);
             losesItsGroup(shop, edge);
             Expect.failure("BADARG", () -> edge.consumer("g").types("order.payed").start(e -> { }));
@@ -154,19 +153,6 @@ public final class Consumers {
             Expect.eventually("the win", () -> !wins.isEmpty() && consumer.isHealthy());
         }
         Expect.equal(((Events.RainClaimed) wins.get(0).typed()).fen(), 700L);
-    }
-
-    private static void readsFromOlderNodes() throws Exception {
-        try (ScriptedNode node =
-                new ScriptedNode(":1|", "-ERR syntax error|", "-BADARG no such option|");
-                Downpour edge = Downpour.builder(node.address()).build()) {
-            edge.consumer("g").types("order.*").start(event -> { });
-            Expect.eventually("three reads", () -> node.commands.size() >= 4);
-            Expect.equal(
-                    node.commands.stream().skip(1).limit(3).map(read -> read.get(read.size() - 2))
-                            .collect(toList()),
-                    asList("TYPES", "COUNTED", "LEASE"));
-        }
     }
 
     /** Sets a timer, and returns once the store has its event. */

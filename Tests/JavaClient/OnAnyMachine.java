@@ -31,7 +31,7 @@ public final class OnAnyMachine {
         expectFailure("shards", () -> TestNode.start(singletonMap("DOWNPOUR_SHARDS", "x")));
         expectFailure("unable to find image", () -> TestNode.startContainer("other", emptyMap()));
         // The JVM's exit has to remove this one.
-        System.out.println(TestNode.start(singletonMap("DOWNPOUR_STRICT", "0.7")).address());
+        System.out.println(TestNode.start(singletonMap("DOWNPOUR_SHARDS", "4")).address());
     }
 
     private static void running() throws Exception {

@@ -228,15 +228,14 @@ public final class WithScripts {
         Expect.equal(event.factKey(), "/downpour/1f/1-2/noon");
     }
 
-    public void aCreationKeepsItsRequestIdUnlessTheNodeRejectsIt() throws Exception {
-        try (ScriptedNode node = new ScriptedNode(
-                        "-UNKNOWN lost|", "-ERR syntax error|", "+OK|", "-BADARG a|", "-BADARG b|");
+    public void aCreationKeepsItsRequestId() throws Exception {
+        try (ScriptedNode node = new ScriptedNode("-UNKNOWN lost|", "+OK|", "-BADARG b|");
                 Downpour edge = client(node.address()).build()) {
             Call<Void> create = stockCreate("s", 1);
             edge.call(create);
             List<String> words =
                     asList("STOCK.CREATE", "s", "UNITS", "1", "REQUEST", create.requestId());
-            Expect.equal(node.commands, asList(words, words, words.subList(0, 4)));
+            Expect.equal(node.commands, asList(words, words));
             DownpourException error =
                     Expect.failure("BADARG", () -> edge.call(rainCreate("r", 1, 2)));
             Expect.that(error.detail().equals("b") && !error.mayHaveApplied(), error);

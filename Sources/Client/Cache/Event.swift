@@ -2,7 +2,7 @@
 public struct Event: Decodable, Hashable, Sendable {
     /// The same whenever this event is delivered again.
     public let id: String
-    /// `/downpour`, and the installation's id if it was founded at strict level 0.7.
+    /// `/downpour`, and the installation's id unless an early release founded it without one.
     public var source: String { givenSource ?? "/downpour" }
     /// For example `order.paid`.
     public let type: String

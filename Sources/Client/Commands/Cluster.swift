@@ -57,7 +57,7 @@ public struct NodeInfo: Hashable, Sendable {
     public let region: String?
     /// The node's address for phones, as `GET /v1/nodes` lists it.
     public let publicURL: String?
-    /// True if the node should get traffic. For an earlier release: if it is alive.
+    /// True if the node should get traffic. For a node that is not part of a cluster: if it is alive.
     public let isServing: Bool
     /// The complete reply, for the fields that have no property.
     public let reply: Reply

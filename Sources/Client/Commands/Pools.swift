@@ -75,10 +75,10 @@ public struct PoolOptions: Sendable {
     public var draw: Draw?
     /// The group whose limits the pool shares.
     public var group: String?
-    /// Nil for a back end's own pool. Nodes of release 0.6 and earlier reject any other value.
+    /// Nil for a back end's own pool.
     public var maker: Maker?
-    /// The creation's request id; a new one by default. At strict level 0.7, only a creation with the
-    /// same id succeeds once the pool is closed.
+    /// The creation's request id; a new one by default. Only a creation with the same id succeeds
+    /// once the pool has given anything or is closed.
     public var request: String?
 
     public init(

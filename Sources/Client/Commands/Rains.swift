@@ -1,6 +1,6 @@
 extension Command<Void> {
-    /// `RAIN.CREATE`: creates a rain. It also succeeds if the same rain exists; at strict level 0.7,
-    /// only until that is closed.
+    /// `RAIN.CREATE`: creates a rain. It also succeeds if the same rain exists, until that has
+    /// given anything or is closed.
     ///
     /// - Parameter wallet: the wallet that pays the amount, if the packets are to be credited.
     public static func rainCreate(

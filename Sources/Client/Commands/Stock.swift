@@ -1,6 +1,6 @@
 extension Command<Void> {
-    /// `STOCK.CREATE`: creates a SKU. It also succeeds if the same SKU exists; at strict level 0.7,
-    /// only until that is closed.
+    /// `STOCK.CREATE`: creates a SKU. It also succeeds if the same SKU exists, until that has
+    /// given anything or is closed.
     ///
     /// - Parameter hold: how long an unpaid order holds its units; 30 minutes by default.
     public static func stockCreate(
@@ -110,7 +110,7 @@ extension Word<Reservation> {
     public static let reserved = Self("reserved")
     /// The request reserved earlier, perhaps in an earlier attempt of this call. This is that order.
     public static let repeated = Self("repeat")
-    /// At strict level 0.7: the request reserved earlier, and that order is cancelled or expired.
+    /// The request reserved earlier, and that order is cancelled or expired.
     public static let ended = Self("ended")
     public static let soldOut = Self("soldout")
     /// The pool is not open yet.

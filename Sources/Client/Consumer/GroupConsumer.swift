@@ -126,25 +126,12 @@ public struct GroupConsumer: Sendable {
     private func read(_ size: Int, sinceMs: Int64?) async throws(DownpourError) -> [LeasedPage
         .Delivery]
     {
-        // On a node of release 0.7, a read goes on waiting after its client has gone.
-        let plain = Command.eventsRead(
+        let request = Command.eventsRead(
             group, count: size, wait: .seconds(1), lease: lease, start: start, after: after
-        ).request
-        let counted = plain.option("COUNTED", "yes")
-        let complete = counted.option("TYPES", types?.joined(separator: ","))
+        ).request.option("COUNTED", "yes").option("TYPES", types?.joined(separator: ","))
             .option("ATTEMPTS", attempts).option("SINCE", sinceMs)
-        func command(_ request: Request) -> Command<[LeasedPage.Delivery]> {
-            Command(request) { try $0.array().map { (try $0[0].text(), try $0[1].text()) } }
-        }
-        for request in [complete, counted] {
-            do {
-                return try await persist(command(request))
-            } catch {
-                // Nodes of earlier releases know fewer options.
-                guard error.code == .syntax || error.code == .badArgument else { throw error }
-            }
-        }
-        return try await persist(command(plain))
+        return try await persist(
+            Command(request) { try $0.array().map { (try $0[0].text(), try $0[1].text()) } })
     }
 
     private func validate() throws(DownpourError) {

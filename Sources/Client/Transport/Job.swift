@@ -12,7 +12,7 @@ final class Job: @unchecked Sendable {
         case released
     }
 
-    private(set) var requests: [Request]
+    let requests: [Request]
     let byteCount: Int
     let lane: Lane
     /// How long the node may hold replies back on purpose.
@@ -115,7 +115,6 @@ final class Job: @unchecked Sendable {
         case .unknown, .connectionLost:
             inDoubt.insert(index)
             if requests[index].safety != .atMostOnce { toRetry.append(index) }
-        case .syntax: if requests[index].dropCreationID() { toRetry.append(index) }
         default: break
         }
         record(error, at: index)

@@ -40,8 +40,6 @@ struct Request: Sendable {
     private(set) var userKey: UInt64?
     private(set) var userRegion: String?
     private var isRouted: Bool
-    /// Where the option of `creationID` begins in `bytes`.
-    private var creationIDStart: Int?
 
     init(_ name: String, _ safety: RetrySafety) {
         self.safety = safety
@@ -128,19 +126,8 @@ struct Request: Sendable {
 
     /// Ends a `CREATE` with the option `REQUEST`.
     consuming func creationID(_ given: String?) -> Request {
-        creationIDStart = bytes.count
         add("REQUEST")
         return requestID(given)
-    }
-
-    /// Takes that option off again, for a node of a release before 0.7.0.
-    ///
-    /// - Returns: false if the command does not have it.
-    mutating func dropCreationID() -> Bool {
-        guard let start = creationIDStart.take() else { return false }
-        bytes.removeSubrange(start...)
-        argumentCount -= 2
-        return true
     }
 
     consuming func waiting(_ duration: Duration?) -> Request {

@@ -111,14 +111,6 @@ public class Call<T> {
         return signature.name.equalsIgnoreCase("USER.REVOKE") ? values[0] : null;
     }
 
-    /** For a creation with a request id, the same without it, as nodes before 0.7 need; or null. */
-    final Call<T> forOlderNode() {
-        boolean isCreation =
-                signature.name.equals("RAIN.CREATE") || signature.name.equals("STOCK.CREATE");
-        return isCreation && requestId() != null
-                ? new Call<>(signature, with(signature.request, (String) null)) : null;
-    }
-
     final String region() {
         int place = Arrays.asList(signature.keywords).indexOf("REGION");
         return place < 0 ? null : values[place];

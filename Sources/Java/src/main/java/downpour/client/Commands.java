@@ -483,7 +483,7 @@ public final class Commands {
             return new GroupSetCall(with(5, Check.label("GROUP.SET", "zone", zone)));
         }
 
-        /** The slices of each of its pools (1 a region; at strict level 0.5, a layout). */
+        /** The slices of each of its pools (the cluster's layout). */
         public GroupSetCall slices(long slices) {
             return new GroupSetCall(with(6, Check.number("GROUP.SET", "slices", slices, 1, 256L)));
         }

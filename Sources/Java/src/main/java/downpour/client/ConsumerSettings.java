@@ -3,7 +3,6 @@ package downpour.client;
 import downpour.client.Commands.EventsReadCall;
 import downpour.client.Commands.EventsSetCall;
 import java.util.List;
-import java.util.stream.Stream;
 
 /**
  * The checked settings of a {@link GroupConsumer}.
@@ -47,20 +46,17 @@ record ConsumerSettings(
     }
 
     /**
-     * A read for the nodes of this release, and then those for earlier ones, which know fewer
-     * options. The first carries the group's options, because a restored store may have lost them.
+     * Each read carries the group's options, because a restored store may have lost them.
      *
      * @param sinceMs where the group begins if the read has to create it again, or null
      */
-    List<EventsReadCall> reads(long size, Long sinceMs) {
-        EventsReadCall plain =
-                Commands.eventsRead(group).count(size).waitMs(WAIT_MS).lease(leaseMs);
-        plain = startsAtNext ? plain.start(EventsReadCall.Start.NEXT) : plain;
-        EventsReadCall counted = plain.counted(EventsReadCall.Counted.YES);
-        EventsReadCall complete = types == null ? counted : counted.types(String.join(",", types));
-        complete = attempts == null ? complete : complete.attempts(attempts);
-        complete = isAfterCommit ? complete.after(EventsReadCall.After.COMMIT) : complete;
-        complete = sinceMs == null ? complete : complete.since(sinceMs);
-        return Lists.from(Stream.of(complete, counted, plain).distinct());
+    EventsReadCall read(long size, Long sinceMs) {
+        EventsReadCall call = Commands.eventsRead(group).count(size).waitMs(WAIT_MS).lease(leaseMs)
+                .counted(EventsReadCall.Counted.YES);
+        call = startsAtNext ? call.start(EventsReadCall.Start.NEXT) : call;
+        call = types == null ? call : call.types(String.join(",", types));
+        call = attempts == null ? call : call.attempts(attempts);
+        call = isAfterCommit ? call.after(EventsReadCall.After.COMMIT) : call;
+        return sinceMs == null ? call : call.since(sinceMs);
     }
 }

@@ -149,9 +149,7 @@ final class Dispatcher {
     <T> void replied(Job<T> job, Object reply) {
         if (reply instanceof Failure) {
             Failure failure = (Failure) reply;
-            if (!retriesForOlderNode(job, failure)) {
-                attemptFailed(job, failure, failure.code().equals("UNKNOWN"));
-            }
+            attemptFailed(job, failure, failure.code().equals("UNKNOWN"));
             return;
         }
         T value;
@@ -167,22 +165,6 @@ final class Dispatcher {
         }
         release(job);
         settle(job, value, null);
-    }
-
-    /** If the fault is in another argument, the second attempt gets the same error. */
-    private boolean retriesForOlderNode(Job<?> job, Failure failure) {
-        boolean isRejected = failure.code().equals("BADARG") || failure.code().equals("ERR");
-        Call<?> plain = isRejected && !job.isForOlderNode ? job.call.forOlderNode() : null;
-        if (plain == null) {
-            return false;
-        }
-        byte[] bytes = plain.encode();
-        pendingBytes.addAndGet(bytes.length - job.bytes.length);
-        job.bytes = bytes;
-        job.isForOlderNode = true;
-        job.isSent = false;
-        backOff(job, failure);
-        return true;
     }
 
     void attemptFailed(Job<?> job, Failure failure, boolean mayHaveApplied) {

@@ -30,7 +30,7 @@ public record Event(String id, String type, String subject, String time, Reply d
         return Events.of(type, data);
     }
 
-    /** {@code /downpour}, followed by the installation's id if it was founded at level 0.7. */
+    /** {@code /downpour}, followed by the installation's id unless an early release founded it. */
     public String source() {
         Reply source = new Reply(Json.parse(json)).get("source");
         return source.isNull() ? "/downpour" : source.text();

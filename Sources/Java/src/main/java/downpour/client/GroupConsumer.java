@@ -88,8 +88,7 @@ public final class GroupConsumer implements AutoCloseable {
             setOptions();
             return true;
         } catch (DownpourException error) {
-            // ERR comes from a node that has yet to be upgraded.
-            if (error.isTemporary() || error.code().equals("ERR")) {
+            if (error.isTemporary()) {
                 return false;
             }
             throw error;
@@ -122,9 +121,9 @@ public final class GroupConsumer implements AutoCloseable {
             // attempts of others.
             long size = 1;
             while (!run.isStopping()) {
-                List<Commands.EventsReadCall> calls = settings.reads(size, sinceMs);
+                Commands.EventsReadCall read = settings.read(size, sinceMs);
                 List<Delivery> deliveries =
-                        persist(() -> run.read(ConsumerSettings.WAIT_MS, () -> read(calls)));
+                        persist(() -> run.read(ConsumerSettings.WAIT_MS, () -> client.call(read)));
                 // If a restore loses the group, it must not skip what has happened meanwhile.
                 sinceMs = settings.startsAtNext() ? startedMs : null;
                 if (deliveries != null && !deliveries.isEmpty()) {
@@ -136,18 +135,6 @@ public final class GroupConsumer implements AutoCloseable {
             keeper.shutdown();
             client.consumers.remove(run);
             run.end();
-        }
-    }
-
-    /** Sends the first of the calls whose options the node knows. */
-    private List<Delivery> read(List<Commands.EventsReadCall> calls) {
-        try {
-            return client.call(calls.get(0));
-        } catch (DownpourException error) {
-            if (calls.size() > 1 && (error.code().equals("ERR") || error.code().equals("BADARG"))) {
-                return read(calls.subList(1, calls.size()));
-            }
-            throw error;
         }
     }
 

@@ -24,8 +24,7 @@ final class Job<T> {
     private final AtomicBoolean isSettled = new AtomicBoolean();
 
     /** The command as it is sent. */
-    byte[] bytes;
-    boolean isForOlderNode;
+    final byte[] bytes;
     int attempts;
     /** The node of the latest attempt, which a retry avoids. */
     Node lastNode;

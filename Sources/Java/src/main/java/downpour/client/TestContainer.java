@@ -7,7 +7,6 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -24,9 +23,6 @@ final class TestContainer extends TestProcess {
     private static final int RESP_PORT = 7601;
     private static final long COMMAND_SECONDS = 30;
     private static final int PROBE_MS = 2000;
-    /** The image turns these on. Without a strict level, a test gets the program's defaults. */
-    private static final List<String> IMAGE_SETTINGS =
-            Arrays.asList("DOWNPOUR_OPEN_RED_PACKETS", "DOWNPOUR_STRICT");
 
     private final List<String> engine;
     private final String image;
@@ -44,11 +40,6 @@ final class TestContainer extends TestProcess {
     List<String> command(Map<String, String> settings) {
         List<String> command = engine("run", "--rm", "--name", name,
                 "-p", LOOPBACK + "::" + HTTP_PORT, "-p", LOOPBACK + "::" + RESP_PORT);
-        for (String variable : IMAGE_SETTINGS) {
-            if (!settings.containsKey(variable) && !settings.containsKey("DOWNPOUR_STRICT")) {
-                Collections.addAll(command, "-e", variable + "=off");
-            }
-        }
         // The values come from the environment, so they need no quoting, and stay out of `ps`.
         for (String variable : new TreeSet<>(settings.keySet())) {
             Collections.addAll(command, "-e", variable);
