@@ -64,7 +64,7 @@ extension MoneyCall {
     fileprivate var spends: Bool {
         switch self {
         case .sendGift, .sendRain: true
-        case .wallet, .catalogue, .top, .winners: false
+        case .wallet, .catalogue, .winners: false
         }
     }
 }
