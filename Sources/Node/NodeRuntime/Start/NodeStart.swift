@@ -90,7 +90,9 @@ final class NodeStart: RecoveryHost {
     ) -> NodeRecovery {
         let cluster = options.cluster
         let hasClusterLogs = cluster != nil && (try? directory.lanes().isEmpty) != true
-        let remembered = hasClusterLogs ? directory.spoken : ProtocolVersion.newest
+        // Without an arbiter, a directory records only the floor.
+        let recorded = max(directory.spoken, directory.protocolFloor)
+        let remembered = hasClusterLogs ? recorded : ProtocolVersion.newest
         return NodeRecovery(
             shards: options.shards, cores: options.cores, node: cluster?.own ?? 0,
             nodes: cluster?.nodes.count ?? 1, owners: cluster?.owners ?? [],
