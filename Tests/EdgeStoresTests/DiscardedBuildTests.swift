@@ -65,7 +65,7 @@ struct DiscardedBuildTests {
     func openAlready() throws {
         let step = try #require(MySQLSchema.store.migrations.first { $0.number == 17 })
         let report = try MySQLConnection.open(server.root(database))
-        let pending = try MySQLSchema.store.statements(step, as: 1, MySQLDialect(report), report)
+        let pending = try MySQLSchema.store.statements(step, MySQLDialect(report), report)
         let sql = try #require(pending.first { $0.contains("ADD KEY") })
         let waits = (0..<5).map { _ in
             defer { DiscardedBuilds.shared.note("\(address) \(sql)") }

@@ -30,216 +30,209 @@ struct EventQueueTests {
         return store
     }
 
-    @Test(
-        "two readers get each event once, in full pages and in its shard's order", arguments: kinds)
+    /// A hub whose group has these options.
+    private func hub(
+        _ store: RetentionStore, types: String? = nil, attempts: Int? = nil,
+        deadLimit: Int = 100_000
+    ) throws -> LoneHub {
+        let hub = try LoneHub(store, deadLimit: deadLimit)
+        let isNew = try hub.groups.configure(
+            "g", filter: types.map { try EventFilter($0) }, attempts: attempts, skipsHistory: false,
+            nowMs: 0)
+        #expect(isNew)
+        return hub
+    }
+
+    @Test("a reader gets each event once, in full pages and in its shard's order", arguments: kinds)
     func manyShards(_ kind: RetentionStore.Kind) throws {
         let store = try store(kind, shards: 300, events: 5)
-        let readers = try [EventGroups(store.url), EventGroups(store.url)]
+        let hub = try hub(store)
         var seen: [Int64] = []
-        for turn in 0..<15 {
-            let entries = try readers[turn % 2].take(100).entries
-            #expect(try readers[0].acknowledge("g", entries: entries + entries) == 100)
+        for _ in 0..<15 {
+            let entries = try hub.page(100).map(\.entry)
+            #expect(try hub.settle(.acknowledge, entries + entries) == 100)
             seen += entries
         }
         #expect(Set(seen).count == 1_500)
         #expect(Dictionary(grouping: seen) { $0 >> 48 }.values.allSatisfy { $0 == $0.sorted() })
-        #expect(try readers[0].take(100, atMs: 999).entries == [])
-    }
-
-    @Test("leases stay in the fewest runs, in whatever order they change")
-    func leaseRuns() throws {
-        var (leases, ends) = (EventLeases(), [Int64: UnixMs]())
-        var state: UInt64 = 1
-        for _ in 0..<2_000 {
-            state = state &* 6_364_136_223_846_793_005 &+ 1
-            let (entry, endMs) = (Int64(state >> 60), UnixMs((state >> 40) % 3))
-            ends[entry] = endMs == 0 ? nil : endMs
-            leases[entry] = ends[entry]
-            let singles = ends.map { EventLeases.Run(first: $0.key, endMs: $0.value) }
-            try #require(leases.runs == EventLeases(joining: singles).runs)
-            try #require((Int64(0)...16).allSatisfy { leases[$0] == ends[$0] })
-        }
-        #expect(try EventLeases(texts: [leases.text(ofPartition: 0)]).runs == leases.runs)
+        #expect(try hub.take(100, atMs: 999).isEmpty && store.count("outbox") == 1_500)
     }
 
     @Test("an event is extended, given back, set aside and replayed by itself", arguments: kinds)
     func oneEvent(_ kind: RetentionStore.Kind) throws {
         let store = try store(kind, shards: 1, events: 3)
-        let (groups, catalog) = try (EventGroups(store.url, deadLimit: 1), QueueCatalog(store.url))
-        #expect(try groups.configure("g", filter: nil, attempts: 2, skipsHistory: false, nowMs: 0))
-        #expect(try groups.take(3).numbers == [2: 1, 4: 1, 6: 1])
-        #expect(try groups.extend("g", entries: [2, 8], leaseMs: 500, nowMs: 0) == 1)
+        let (hub, catalog) = try (hub(store, attempts: 2, deadLimit: 1), QueueCatalog(store.url))
+        #expect(try hub.take(3) == [2: 1, 4: 1, 6: 1])
+        #expect(try hub.settle(.extend(leaseMs: 500), [2, 8]) == 1)
         for count in [1, 0] {
-            #expect(
-                try groups.giveBack("g", entries: [4], delayMs: 50, failure: "no", nowMs: 0)
-                    == count)
-            #expect(
-                try groups.giveBack("g", entries: [6], delayMs: 0, failure: nil, nowMs: 0) == count)
+            #expect(try hub.settle(.giveBack(delayMs: 50, failure: "no"), [4]) == count)
+            #expect(try hub.settle(.giveBack(delayMs: 0, failure: nil), [6]) == count)
         }
-        #expect(try groups.extend("g", entries: [4], leaseMs: 500, nowMs: 0) == 0)
-        #expect(try groups.take(3, atMs: 49).numbers == [6: 1])
+        #expect(try hub.settle(.extend(leaseMs: 500), [4]) == 0)
+        #expect(try hub.take(3, atMs: 49) == [6: 1])
         // After a lease has ended, the last attempt comes alone.
-        for page: [Int64: Int] in [[6: 2], [4: 2]] {
-            #expect(try groups.take(3, atMs: 150).numbers == page)
-        }
-        #expect(try groups.giveBack("g", entries: [4], delayMs: 0, failure: "不行", nowMs: 150) == 1)
+        for page: [Int64: Int] in [[6: 2], [4: 2]] { #expect(try hub.take(3, atMs: 150) == page) }
+        #expect(try hub.settle(.giveBack(delayMs: 0, failure: "不行"), [4]) == 1)
+        hub.save()
         let standing = try catalog.groups(nowMs: 200)[0]
-        #expect(
-            [standing.waiting, standing.leased, standing.retrying, standing.deadLetters] == [
-                0, 1, 1, 1,
-            ])
+        let counts = [standing.waiting, standing.leased, standing.retrying, standing.deadLetters]
+        #expect(counts == [0, 1, 1, 1])
         #expect(standing.lagMs == 198 && standing.attemptLimit == 2)
 
         // There is no room for a second dead letter, so that event goes on.
-        #expect(try groups.take(3, atMs: 300).entries == [])
-        for page: [Int64: Int] in [[2: 2], [6: 3]] {
-            #expect(try groups.take(3, atMs: 500).numbers == page)
-        }
+        #expect(try hub.take(3, atMs: 300) == [6: 3])
         try EventRetention.prune(store.url, retentionMs: 1, keepsOutbox: false) { 9_999 }
         let letters = try catalog.deadLetters()
         #expect(letters.map { "\($0.id) \($0.deliveries) \($0.reason)" } == ["0-4 2 不行"])
         #expect(try [catalog.replay(letters), catalog.replay(letters)] == [1, 0])
-        #expect(try groups.take(3, atMs: 500).numbers == [4: 1])
-        #expect(try groups.acknowledge("g", entries: [2, 4, 6]) == 3)
+        #expect(try hub.take(3, atMs: 300) == [4: 1])
+        #expect(try hub.settle(.acknowledge, [2, 4, 6]) == 3)
+        hub.save()
         #expect(try store.count("event_retries") == 0)
     }
 
     @Test("an event that is always given back at once lets the others through")
     func alwaysFailing() throws {
         let store = try store(.sqlite, shards: 1, events: 4)
-        let groups = try EventGroups(store.url)
+        let hub = try hub(store)
         var seen: Set<Int64> = []
-        for _ in 0..<100 where seen.count < 4 {
-            seen.formUnion(try groups.take(1).entries)
-            _ = try groups.giveBack("g", entries: [2], delayMs: 0, failure: "", nowMs: 0)
+        for _ in 0..<10 {
+            seen.formUnion(try hub.take(1).keys)
+            try hub.settle(.giveBack(delayMs: 0, failure: ""), [2])
         }
-        #expect(try seen.count == 4 && store.count("event_retries") == 1)
+        #expect(try seen.count == 4 && hub.settle(.acknowledge, [4, 6, 8]) == 3)
+        hub.save()
+        #expect(try store.count("event_retries") == 1)
     }
 
     @Test("a group passes over a rain to the types that it wants", arguments: kinds)
     func types(_ kind: RetentionStore.Kind) throws {
         let store = try store(kind, shards: 3, events: 2_000)
-        let (groups, catalog) = try (EventGroups(store.url), QueueCatalog(store.url))
-        _ = try groups.configure(
-            "g", filter: EventFilter("order.*"), attempts: nil, skipsHistory: false, nowMs: 0)
+        let (hub, catalog) = try (hub(store, types: "order.*"), QueueCatalog(store.url))
         #expect(
             try catalog.groups(nowMs: 10).map { $0.waiting >= 6_000 && $0.lagMs == 8 } == [true])
-        let entries = try (0..<5).flatMap { _ in try groups.take(10).entries }
+        let entries = try (0..<5).flatMap { _ in try hub.take(10).keys }
         #expect(entries.map { EntryID.sequence(of: $0) } == [4_000, 4_000, 4_000])
+        hub.save()
         #expect(try catalog.groups(nowMs: 10).map(\.waiting) == [0])
     }
 
     @Test("a reader brings back the options that a restore has lost", arguments: kinds)
     func restored(_ kind: RetentionStore.Kind) throws {
         let store = try store(kind, shards: 1, events: 4)
-        let (groups, catalog) = try (EventGroups(store.url), QueueCatalog(store.url))
+        let (hub, catalog) = try (LoneHub(store), QueueCatalog(store.url))
         var reader = EventGroups.Reader()
         (reader.filter, reader.attemptLimit, reader.sinceMs) = (try EventFilter("rain.*"), 7, 4)
-        #expect(try groups.take(1, as: reader).entries == [4])
+        try hub.groups.prepare("g", for: reader, skipsHistory: false, nowMs: 0)
+        #expect(try hub.take(1) == [4: 1])
         #expect(try catalog.groups(nowMs: 0).map(\.attemptLimit) == [7])
         reader.filter = try EventFilter("rain.*,order.paid")
-        #expect(try groups.take(9, as: reader).entries == [6, 8])
+        try hub.groups.prepare("g", for: reader, skipsHistory: false, nowMs: 0)
+        #expect(try hub.take(9) == [6: 1, 8: 1])
     }
 
     @Test("events of a type that a reader does not take wait for one that does", arguments: kinds)
     func rolledBack(_ kind: RetentionStore.Kind) throws {
         let claims = QueueLimits.open + 10
         let store = try store(kind, shards: 1, events: claims + 1)
-        let groups = try EventGroups(store.url)
-        _ = try groups.configure("g", filter: nil, attempts: 1, skipsHistory: false, nowMs: 0)
-        var older = EventGroups.Reader()
-        older.filter = try EventFilter("order.paid")
-        let paid = try (0..<15).flatMap { _ in try groups.take(1_000, as: older).entries }
-        #expect(paid == [Int64(2 * claims + 2)])
+        let hub = try hub(store, attempts: 1)
+        let paid = try (0..<15).flatMap { _ in try hub.take(1_000, types: "order.paid").keys }
+        #expect(try paid == [Int64(2 * claims + 2)] && hub.settle(.acknowledge, paid) == 1)
+        hub.save()
         #expect(try store.count("event_retries WHERE due_at >= 0") == claims)
-        #expect(try groups.take(2).numbers == [2: 1, 4: 1])
-        _ = try groups.configure(
-            "g", filter: older.filter, attempts: nil, mayNarrow: true, skipsHistory: false, nowMs: 0
-        )
+        #expect(try hub.take(2) == [2: 1, 4: 1])
+        hub.save()
+        _ = try hub.groups.configure(
+            "g", filter: EventFilter("order.paid"), attempts: nil, mayNarrow: true,
+            skipsHistory: false, nowMs: 0)
         #expect(try store.count("event_retries") == 2)
     }
 
     @Test("an event whose lease has ended goes only to a reader of its type", arguments: kinds)
     func rolledBackDuringLease(_ kind: RetentionStore.Kind) throws {
         let store = try store(kind, shards: 1, events: 2)
-        let groups = try EventGroups(store.url)
-        #expect(try groups.take(9).numbers == [2: 1, 4: 1])
-        var older = EventGroups.Reader()
-        older.filter = try EventFilter("order.paid")
-        #expect(try groups.take(9, as: older, atMs: 100).numbers == [4: 2])
-        #expect(try groups.take(9, as: older, atMs: 100).numbers == [:])
-        #expect(try groups.take(9, atMs: 100).numbers == [2: 2])
+        defer { withExtendedLifetime(store) {} }
+        let hub = try hub(store)
+        #expect(try hub.take(9) == [2: 1, 4: 1])
+        #expect(try hub.take(9, types: "order.paid", atMs: 100) == [4: 2])
+        #expect(try hub.take(9, types: "order.paid", atMs: 100) == [:])
+        #expect(try hub.take(9, atMs: 100) == [2: 2])
     }
 
-    @Test("a group keeps its leases when it is split after an upgrade", arguments: kinds)
-    func splitting(_ kind: RetentionStore.Kind) throws {
-        let store = try store(kind, shards: 20, events: 1)
-        let (early, late) = try (EventGroups(store.url), EventGroups(store.url))
-        early.isUpgraded = false
-        let entries = try early.take(10).entries
-        #expect(try late.acknowledge("g", entries: [entries[0]]) == 1)
-        #expect(
-            try early.giveBack("g", entries: [entries[1]], delayMs: 9, failure: "", nowMs: 0) == 1)
-        #expect(
-            try ["event_deliveries", "event_partitions", "event_retries"].map(store.count) == [
-                9, 0, 0,
-            ])
-        #expect(throws: EventGroups.UpgradeInProgress.self) {
-            try early.configure("g", filter: nil, attempts: 1, skipsHistory: false, nowMs: 0)
-        }
-        #expect(try early.acknowledge("g", entries: late.take(20).entries) == 10)
+    @Test("a node with a store of its own measures its shards, and knows no other node's events")
+    func ownStore() throws {
+        let store = try store(.sqlite, shards: 2, events: 1)
+        defer { withExtendedLifetime(store) {} }
+        let hub = try hub(store)
+        #expect(try hub.take(9).count == 2)
+        #expect(try hub.settle(.acknowledge, [2, 5 << 48 + 2]) == 1)
+        #expect(try hub.measure()?.map(\.leased) == [1])
+    }
+
+    @Test("a group keeps the leases that an earlier release stored", arguments: kinds)
+    func storedLeases(_ kind: RetentionStore.Kind) throws {
+        let store = try store(kind, shards: 2, events: 3)
+        let other: Int64 = 1 << 48
+        try store.run(
+            "INSERT INTO event_groups VALUES ('g', 0)",
+            "INSERT INTO event_positions VALUES ('g', 0, 6), ('g', 1, 4)",
+            "INSERT INTO event_partitions VALUES ('g', 0, '2 100 1 4 100 1 '), ('g', 1, '')")
+        try EventRetention.prune(store.url, retentionMs: 1, keepsOutbox: false) { 9_999 }
+        #expect(try store.count("outbox") == 4)
+        let hub = try LoneHub(store)
+        #expect(try hub.take(9) == [other + 6: 1])
+        #expect(try hub.settle(.acknowledge, [other + 6, 4]) == 1)
+        #expect(try hub.take(9, atMs: 100) == [2: 2])
+        #expect(try hub.settle(.acknowledge, [2]) == 1)
+        #expect(try hub.take(9, atMs: 200) == [6: 2])
+        #expect(try store.count("event_partitions WHERE leases = 'moved'") == 16)
+    }
+
+    @Test("a lease that release 0.3.0 stores after the import is delivered too", arguments: kinds)
+    func lateLease(_ kind: RetentionStore.Kind) throws {
+        let store = try store(kind, shards: 1, events: 3)
+        let hub = try hub(store)
+        #expect(try hub.take(1) == [2: 1] && hub.settle(.acknowledge, [2]) == 1)
+        hub.save()
+        try store.run(
+            "REPLACE INTO event_positions VALUES ('g', 0, 4)",
+            "INSERT INTO event_deliveries VALUES ('g', 4, 100)")
+        #expect(try hub.take(9) == [6: 1] && hub.settle(.acknowledge, [6]) == 1)
+        #expect(try hub.take(9, atMs: 100) == [4: 2])
         #expect(try store.count("event_deliveries") == 0)
-        #expect(try Set(early.take(20, atMs: 100).entries) == Set(entries.dropFirst()))
     }
 
-    @Test(
-        "senders share a sink's partitions, and one that has lost them stores nothing",
-        arguments: kinds)
-    func senders(_ kind: RetentionStore.Kind) throws {
-        let store = try store(kind, shards: 32, events: 1)
-        let (a, b) = try (
-            SinkLedger(store.url, sink: "s", node: "a"), SinkLedger(store.url, sink: "s", node: "b")
-        )
-        func page(_ ledger: SinkLedger, busy: Partitions = []) throws -> SinkPage {
-            let read = try ledger.page(
-                count: 99, filter: EventFilter(), dueMs: 0, horizonMs: .max, keepsOrder: true,
-                busy: busy)
-            return read.isSkipped ? try page(ledger, busy: busy) : read
+    @Test("queues that were handed back lose nothing when they are imported again")
+    func handBack() throws {
+        let store = try store(.sqlite, shards: 1, events: 3)
+        let first = try hub(store)
+        #expect(try first.take(2) == [2: 1, 4: 1] && first.settle(.acknowledge, [2]) == 1)
+        first.save()
+        try SinkLedger(store.url, sink: "s", node: "a")
+            .register(EventFilter(), isEarly: false, startMs: 0, winsSinceMs: 0, nowMs: 0)
+        try StoredLeases.handBack(store.url)
+        let rows = ["event_terms", "sink_terms", "sinks", "event_partitions WHERE leases = ''"]
+        #expect(try rows.map(store.count) == [0, 0, 1, 16])
+        #expect(try LoneHub(store).take(9, atMs: 100) == [4: 2, 6: 1])
+    }
+
+    @Test("senders share a sink's partitions, and keep one while it is busy")
+    func senders() {
+        var holders = Dictionary(uniqueKeysWithValues: Partitions.all.numbers.map { ($0, "") })
+        func turn(_ node: String, among senders: Set<String>, busy: Partitions = []) -> Partitions {
+            let next = Partitions.next(for: node, senders: senders, holders: holders, busy: busy)
+            for number in holders.keys where holders[number] == node { holders[number] = "" }
+            for number in next.numbers { holders[number] = node }
+            return next
         }
-        let seats = try a.seats(startMs: 0)
-        #expect(
-            try [a.assign(seats[0], to: "a", nowMs: 0), b.assign(seats[0], to: "b", nowMs: 0)] == [
-                true, false,
-            ])
-        #expect(try page(a).fresh.count == 32)
-        #expect(try b.assign(seats[1], to: "b", nowMs: 0))
-        let pages = try [
-            page(b), page(a, busy: Partitions(numbers: [1])), page(b), page(a), page(b),
+        #expect(turn("a", among: ["a"]) == .all)
+        let both: Set = ["a", "b"]
+        let turns = [
+            turn("b", among: both), turn("a", among: both, busy: Partitions(numbers: [1])),
+            turn("b", among: both), turn("a", among: both), turn("b", among: both),
         ]
-        #expect(pages.map(\.fresh.count) == [0, 18, 14, 16, 16])
-        #expect(pages[3...].map { $0.partitions.share(of: 5) } == [3, 2])
-
-        #expect(try b.assign(b.seats(startMs: 0)[0], to: nil, nowMs: 0))
-        var progress = QueueProgress()
-        progress.positions[0] = 2
-        let all = try page(b)
-        #expect(try a.commit(progress, of: pages[3], deadLimit: 1, nowMs: 0) == nil)
-        #expect(try b.commit(progress, of: all, deadLimit: 1, nowMs: 0) == 0)
-        #expect(try [page(a).fresh.count, page(b).fresh.count] == [0, 31])
-    }
-}
-
-extension EventGroups {
-    fileprivate func take(_ count: Int, as reader: Reader = Reader(), atMs: UnixMs = 0) throws
-        -> Page
-    {
-        try read("g", count: count, leaseMs: 100, skipsHistory: false, reader: reader, nowMs: atMs)
-    }
-}
-
-extension EventGroups.Page {
-    fileprivate var entries: [Int64] { deliveries.map(\.entry) }
-    fileprivate var numbers: [Int64: Int] {
-        Dictionary(uniqueKeysWithValues: zip(entries, deliveries.map(\.number)))
+        #expect(turns.map(\.numbers.count) == [0, 9, 7, 8, 8])
+        #expect(turns[3...].map { $0.share(of: 5) } == [3, 2])
+        #expect(turn("b", among: ["b"]) == .all && turn("a", among: ["b"]).isEmpty)
     }
 }

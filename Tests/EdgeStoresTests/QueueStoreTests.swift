@@ -6,7 +6,7 @@ import Testing
 @testable import EventDelivery
 @testable import EventQueues
 
-@Suite("The store behind the delivery of events from memory")
+@Suite("The store behind the delivery of events")
 struct QueueStoreTests {
     private static let kinds = RetentionStore.Kind.allCases
     private let store: (RetentionStore.Kind, _ sequences: [Int]) throws -> RetentionStore = {
@@ -24,25 +24,19 @@ struct QueueStoreTests {
         [CursorSave(shard: 0, from: from, to: to, rows: [], finished: [])]
     }
 
-    @Test("leases in SQL become rows, and a later turn in SQL fails", arguments: kinds)
+    @Test("leases that release 0.3.0 stored become rows with the same ends", arguments: kinds)
     func upgrade(_ kind: RetentionStore.Kind) throws {
         let store = try store(kind, [1, 2, 3, 4])
-        let groups = try EventGroups(store.url)
-        func read() throws -> [Int64] {
-            try groups.read(
-                "g", count: 3, leaseMs: 100, skipsHistory: false, reader: .init(), nowMs: 0
-            )
-            .deliveries.map(\.entry)
-        }
-        #expect(try read() == [1, 2, 3])
-        #expect(try groups.acknowledge("g", entries: [2]) == 1)
-
-        let queues = SQLQueueStore(groups, installation: nil, nowMs: 1)
+        try store.run(
+            "INSERT INTO event_groups VALUES ('g', 0)",
+            "INSERT INTO event_positions VALUES ('g', 0, 3)",
+            "INSERT INTO event_deliveries VALUES ('g', 1, 100), ('g', 3, 100)")
+        let queues = SQLQueueStore(try EventGroups(store.url), installation: nil, nowMs: 1)
         let terms = try #require(try queues.catalog().first)
         let cursor = try #require(try queues.load(terms, shards: [0])?.first)
         #expect(cursor.position == 3 && cursor.rows.map(\.sequence).sorted() == [1, 3])
         #expect(cursor.rows.allSatisfy { $0.event.isWithReader && $0.event.dueMs == 100 })
-        #expect(throws: (any Error).self) { try read() }
+        #expect(try store.count("event_deliveries") == 0 && queues.catalog() == [terms])
     }
 
     @Test(
@@ -51,7 +45,6 @@ struct QueueStoreTests {
     func saves(_ kind: RetentionStore.Kind) throws {
         let store = try store(kind, [1, 2, 3, 4])
         let groups = try EventGroups(store.url)
-        groups.isInMemory = true
         let queues = SQLQueueStore(groups, installation: nil, nowMs: 1)
         _ = try groups.configure("g", filter: nil, attempts: nil, skipsHistory: false, nowMs: 1)
         let terms = try #require(try queues.catalog().first)

@@ -126,30 +126,62 @@ struct SchemaTests {
     }
 
     @Test(
-        "Connections that migrate at once leave a store that opens",
-        arguments: [
-            DeferredSchema.earlier, DeferredSchema.previous, DeferredSchema.latest,
-            DeferredSchema.current, DeferredSchema.ownBooks,
-        ])
-    func overtaken(found: Int) throws {
+        "A store shows the migrations that an earlier release has deferred",
+        arguments: [(14, 16), (14, 20), (16, 17), (17, 19), (18, 20), (19, 20)])
+    func deferred(shown: Int, applied: Int) throws {
         let scratch = try Scratch()
         let path = scratch.file()
+        defer { withExtendedLifetime(scratch) {} }
         let all = SQLiteSchema.migrations
-        try SQLiteEngine(writing: path, migrations: Array(all.prefix(found))).close()
-        // The connection that made the file goes on with one more migration, just after the second
-        // one has read the version.
-        let first = try DatabaseQueue(path: path)
-        let second = try DatabaseQueue(path: path)
-        try first.inDatabase {
-            try SQLiteFile.migrate(
-                $0, Array(all.prefix(found + 1)), found: 0, SQLiteSchema.applicationID)
-        }
-        try second.inDatabase {
-            try SQLiteFile.migrate($0, all, found: found, SQLiteSchema.applicationID)
-        }
+        try SQLiteEngine(writing: path, migrations: Array(all.prefix(applied))).close()
+        for sql in deferring(after: shown, upTo: applied) { try tamper(path, sql) }
+        try tamper(path, "PRAGMA user_version = \(shown)")
+
         try SQLStore(path: path).close()
         #expect(try number(path, "PRAGMA user_version") == Int64(all.count))
-        #expect(try number(path, "SELECT min(number) FROM schema_migrations") == 1)
+        let plain = "FROM schema_migrations WHERE number > 0 AND name NOT LIKE '%deferred'"
+        #expect(try number(path, "SELECT count(*) " + plain) == Int64(all.count))
+        #expect(try SQLiteFile.pendingScripts(path).isEmpty)
+    }
+
+    @Test("So does a MySQL store", arguments: [14, 17, 19])
+    func deferredInMySQL(shown: Int) throws {
+        let store = try RetentionStore(.mysql)
+        for sql in deferring(after: shown, upTo: 20) { try store.run(sql) }
+        try store.url.open().close()
+        let plain = "schema_migrations WHERE number > 0 AND name NOT LIKE '%deferred'"
+        #expect(try store.count(plain) == Int64(SQLiteSchema.migrations.count))
+    }
+
+    /// Records migrations as releases up to 0.8.0 did during an upgrade.
+    private func deferring(after shown: Int, upTo applied: Int) -> [String] {
+        let marks = [
+            18: "tables; 18 is deferred", 19: "views; 19 is deferred", 20: "+20 is deferred",
+        ]
+        return (shown + 1...applied).flatMap { number -> [String] in
+            let row = " WHERE number = \(number)"
+            guard let mark = marks[number] else {
+                return ["UPDATE schema_migrations SET number = \(number == 17 ? 0 : -number)" + row]
+            }
+            return [
+                "DELETE FROM schema_migrations" + row,
+                "UPDATE schema_migrations SET name = '\(mark)' WHERE number = \(number - 17)",
+            ]
+        }
+    }
+
+    @Test("Connections that migrate at once leave a store that opens", arguments: [14, 17, 19])
+    func overtaken(found: Int) async throws {
+        let scratch = try Scratch()
+        let path = scratch.file()
+        defer { withExtendedLifetime(scratch) {} }
+        let all = SQLiteSchema.migrations
+        try SQLiteEngine(writing: path, migrations: Array(all.prefix(found))).close()
+        try await withThrowingDiscardingTaskGroup { tasks in
+            for _ in 0..<2 { tasks.addTask { try SQLStore(path: path).close() } }
+        }
+        #expect(try number(path, "PRAGMA user_version") == Int64(all.count))
+        #expect(try number(path, "SELECT count(*) FROM schema_migrations") == Int64(all.count))
     }
 
     @Test("A schema of a later release is refused with both numbers")

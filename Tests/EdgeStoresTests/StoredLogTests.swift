@@ -1,6 +1,8 @@
+import EdgeJournal
 import EdgeLedger
 import EdgeReconciler
 import EdgeTypes
+import Foundation
 import StoresTestSupport
 import Testing
 
@@ -18,7 +20,7 @@ struct StoredLogTests {
         let writer: CheckpointWriter
         let shards = 4
 
-        /// - Parameter isMixed: true if batches alternate between the two formats.
+        /// - Parameter isMixed: true if the rows alternate between the two formats.
         init(_ engine: StoreEngine, isMixed: Bool = false) throws {
             scratch = try Scratch()
             if engine == .mysql {
@@ -31,15 +33,35 @@ struct StoredLogTests {
             (shape.shards, shape.lanes, shape.slices, shape.steps) = (shards, 1, shards, 400)
             lanes = History(seed: 1, shape: shape).sources()
             let store = try url.open()
-            var (source, batch, turn) = (MemorySource(lanes[0]), EntryBatch(capacity: 20), 0)
-            store.packsLog = { !isMixed || turn % 2 == 1 }
+            var (source, batch) = (MemorySource(lanes[0]), EntryBatch(capacity: 20))
             while source.backlog() > 0 {
                 batch.restart(at: try store.watermarks())
                 _ = try source.read(into: &batch)
                 try store.apply(batch, cursors: [])
-                turn += 1
             }
             writer = try CheckpointWriter(url)
+            if isMixed { try unpackEverySecondRow() }
+        }
+
+        /// Leaves them as release 0.1.0 wrote them.
+        private func unpackEverySecondRow() throws {
+            var rows: [(id: Int64, packed: [UInt8])] = []
+            try writer.engine.read("SELECT last_id, entries FROM log_batches ORDER BY last_id", [])
+            {
+                rows.append(($0.integer(0), Array($0.bytes(1))))
+            }
+            for (index, row) in rows.enumerated() where index % 2 == 0 {
+                let frames = row.packed.withUnsafeBytes {
+                    BlockCompressor.decompress($0, limit: 1 << 24)
+                }
+                let text = Data(try #require(frames)).base64EncodedString()
+                try writer.engine.run(
+                    "DELETE FROM log_batches WHERE last_id = ?", [.integer(row.id)])
+                try writer.engine.run(
+                    "INSERT INTO log_entries (last_id, entries) VALUES (?, ?)",
+                    [.integer(row.id), .text(text)])
+            }
+            try writer.engine.run("DELETE FROM log_cuts", [])
         }
 
         func count(_ table: String) throws -> Int64? {

@@ -1,12 +1,10 @@
 """`downpour backup` and `restore` for clusters."""
 
-import http.server
 import shutil
 import signal
 import socket
 import sqlite3
 import subprocess
-import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
@@ -118,18 +116,6 @@ def test_a_restore_that_goes_silent_does_not_keep_out_the_next(maria, directory,
     succeeds(*words)
 
 
-class OlderNode(http.server.BaseHTTPRequestHandler):
-    """The admin API of a release without backups."""
-
-    def do_GET(self):
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        self.send_response(200 if self.path == "/healthz" else 404)
-        self.send_header("Content-Length", "0")
-        self.end_headers()
-
-    do_POST = do_DELETE = do_GET
-
-
 @pytest.mark.long
 @pytest.mark.load
 def test_nodes_with_stores_of_their_own_are_all_needed(directory, make_node):
@@ -137,12 +123,6 @@ def test_nodes_with_stores_of_their_own_are_all_needed(directory, make_node):
     nodes = start(cluster)
     backups.prepare(nodes[0])
     backup = directory / "backup"
-    words = ("backup", backup, "--admin", admin_url(nodes[0]))
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), OlderNode) as older:
-        threading.Thread(target=older.serve_forever, daemon=True).start()
-        fails(78, "upgrade all nodes", *words, "--peer", f"n3=127.0.0.1:{older.server_port}")
-        older.shutdown()
-    assert not backup.exists()
     with Load(nodes) as load:
         before = load.progress(300)
         back_up(nodes[0], backup)

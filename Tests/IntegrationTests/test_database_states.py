@@ -27,7 +27,7 @@ from store_fixtures import ReadSplitter, Relay, make_certificates
 from test_wallets_closings import await_closings
 
 RELEASE_0_1_0 = find_release("0.1.0")
-RELEASE_0_4_0 = find_release("0.4.0")
+RELEASE_0_8_0 = find_release("0.8.0")
 WAITS = "waits for the arbiter"
 
 
@@ -317,10 +317,10 @@ def test_an_identity_pinned_by_the_release_still_matches(make_database):
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not RELEASE_0_4_0, reason="needs release 0.4.0")
+@pytest.mark.skipif(not RELEASE_0_8_0, reason="needs release 0.8.0")
 def test_nodes_of_two_releases_fail_over_at_one_arbiter(database, directory, make_node):
     cluster = Cluster(directory, make_node, replicas=2, shards=16, store=database.url)
-    cluster.nodes["n2"].binary = RELEASE_0_4_0
+    cluster.nodes["n2"].binary = RELEASE_0_8_0
     cluster.start()
     grant(cluster.nodes["n1"], database, 1)
     assert arbiter(database.url, "accept").returncode == 0

@@ -190,7 +190,7 @@ def test_readers_at_all_nodes_share_the_events_of_a_group(directory, make_node, 
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("release", ["0.3.0", "0.7.0"])
+@pytest.mark.parametrize("release", ["0.3.0", "0.7.0", "0.8.0"])
 def test_groups_and_sinks_keep_their_places_through_an_upgrade(
     directory, make_node, request, release
 ):
@@ -206,12 +206,17 @@ def test_groups_and_sinks_keep_their_places_through_an_upgrade(
             node.binary = released(release)
         cluster.start().wait_settled()
         names, leased = [], {}
-        for upgraded in [None, *nodes]:
-            if upgraded:
-                assert upgraded.stop() == 0
-                upgraded.binary = None
-                upgraded.start()
-                cluster.wait_settled()
+        # Only the last release allows a rolling upgrade.
+        steps = [[node] for node in nodes] if release == "0.8.0" else [nodes]
+        for upgraded in [[], *steps]:
+            for node in upgraded:
+                assert node.stop() == 0
+                node.binary = None
+            if upgraded == nodes:
+                cluster.start()
+            elif upgraded:
+                upgraded[0].start()
+            cluster.wait_settled()
             # Each node acknowledges what the one before it has delivered.
             for node in nodes:
                 with node.resp() as connection:

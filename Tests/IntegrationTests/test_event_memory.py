@@ -17,8 +17,6 @@ from servers import MariaDB, wait_for_lag
 from sinks import Kafka, Receiver, fire, metric
 from test_replicas import insist
 
-NEWEST = {"DOWNPOUR_STRICT": "0.8"}
-
 
 @pytest.fixture
 def maria(directory, request):
@@ -66,7 +64,7 @@ def test_a_cluster_delivers_while_its_store_is_locked_and_a_node_dies(directory,
     with Receiver() as shop:
         hook = shop.env["DOWNPOUR_WEBHOOKS"] + " events=order.paid after=commit"
         cluster = Cluster(directory, make_node, replicas=2, store=maria.url,
-                          env={**NEWEST, "DOWNPOUR_WEBHOOKS": hook})
+                          env={"DOWNPOUR_WEBHOOKS": hook})
         cluster.start().wait_settled()
         first, second, third = cluster.nodes.values()
         writer, reader = first.resp(), second.resp()
@@ -111,7 +109,7 @@ def test_a_cluster_delivers_while_its_store_is_locked_and_a_node_dies(directory,
 
 
 def test_a_group_behind_the_ring_gets_the_same_texts_from_the_store(start_node):
-    node = start_node("--event-memory", "64KiB", env=NEWEST)
+    node = start_node("--event-memory", "64KiB")
     with node.resp() as connection:
         assert metric(node, "downpour_event_ring_limit_bytes") == 65536
         for group, types in [("quick", "rain.claimed"), ("slow", "rain.claimed"), ("all", "*")]:
@@ -137,7 +135,7 @@ def test_a_group_behind_the_ring_gets_the_same_texts_from_the_store(start_node):
 
 
 def test_no_careless_change_of_a_group_ends_its_wins(start_node):
-    with start_node(env=NEWEST).resp() as connection:
+    with start_node().resp() as connection:
         connection.call("EVENTS.SET g TYPES rain.claimed AFTER commit")
         connection.call("RAIN.CREATE rain AMOUNT 100 COUNT 9")
         for change, word in [("TYPES *", "NARROW"), ("AFTER store", "--extra-events")]:
@@ -170,7 +168,7 @@ def test_a_sink_keeps_a_type_that_a_running_node_wants(directory, make_node):
 
 
 def test_a_waiting_read_ends_with_its_connection(start_node):
-    node = start_node(env=NEWEST)
+    node = start_node()
     with node.resp() as connection:
         connection.call("EVENTS.SET g AFTER commit")
         for number in range(5):
@@ -186,7 +184,7 @@ def test_a_waiting_read_ends_with_its_connection(start_node):
 
 
 def test_a_waiting_read_over_http_ends_with_its_connection(start_node):
-    node = start_node(env=NEWEST)
+    node = start_node()
     node.resp().call("EVENTS.SET g AFTER commit")
     body = json.dumps({"wait": 30_000, "lease": 3_600_000}).encode()
     with socket.create_connection(("127.0.0.1", node.port("admin")), timeout=20) as gone:
@@ -202,7 +200,7 @@ def test_a_waiting_read_over_http_ends_with_its_connection(start_node):
 
 
 def test_a_clean_restart_keeps_acknowledgements_and_leases(start_node):
-    node = start_node(env=NEWEST)
+    node = start_node()
     with node.resp() as connection:
         connection.call("EVENTS.SET g AFTER commit")
         fire(node, "done", "leased")
@@ -215,7 +213,7 @@ def test_a_clean_restart_keeps_acknowledgements_and_leases(start_node):
 
 
 def test_an_erased_user_is_not_delivered_from_memory(start_node):
-    node = start_node(env=NEWEST)
+    node = start_node()
     with node.resp() as connection:
         connection.call("EVENTS.SET g TYPES rain.claimed,order.* AFTER commit")
         connection.call("RAIN.CREATE rain AMOUNT 100 COUNT 2")
@@ -239,7 +237,7 @@ def test_kafka_waits_for_room_in_its_producer_and_not_for_the_store(start_node, 
         node = start_node(
             "--kafka-brokers", kafka.brokers, "--kafka-events", "rain.claimed",
             "--kafka-after", "commit",
-            env={**NEWEST, "DOWNPOUR_STORE_URL": maria.url,
+            env={"DOWNPOUR_STORE_URL": maria.url,
                  "DOWNPOUR_KAFKA_PROPERTIES": "queue.buffering.max.messages=20"})
         with node.resp() as connection:
             connection.call("RAIN.CREATE rain AMOUNT 9000 COUNT 900 SLICES 1")
@@ -262,12 +260,71 @@ def test_nodes_with_a_store_each_reject_the_early_horizon(directory, make_node):
         assert insist(connection, "EVENTS.SET", "g", "AFTER", "store") == 1
 
 
+def own_timers(node):
+    with closing(sqlite3.connect(node.data / "store.sqlite")) as store:
+        return dict(store.execute("SELECT id, subject FROM outbox WHERE type = 'timer.fired'"))
+
+
+def test_nodes_with_a_store_each_deliver_their_own_events(directory, make_node):
+    names = [f"t{number:02}" for number in range(30)]
+    with Receiver() as shop:
+        cluster = Cluster(directory, make_node, shards=12, env=shop.env).start()
+        nodes = list(cluster.nodes.values())
+        fire(nodes[0], *names)
+        shop.wait_for(names)
+        assert shop.accepted() == names
+        owned = [own_timers(node) for node in nodes]
+        for node, own, other in zip(nodes, owned, owned[1:] + owned[:1], strict=True):
+            with node.resp() as connection:
+                assert insist(connection, "EVENTS.SET", "g") == 1
+                assert take(connection, "g", len(own), acknowledges=False).keys() == own.keys()
+                assert connection.call("EVENTS.ACK", "g", *other) == 0
+                assert connection.call("EVENTS.NACK", "g", ",".join(own)) == len(own)
+            eventually(lambda node=node, own=own: standing(node, "g")["retrying"] == len(own))
+        nodes[0].kill()
+        with nodes[0].start().resp() as connection:
+            assert take(connection, "g", len(owned[0])).keys() == owned[0].keys()
+
+
+@pytest.mark.long
+def test_nodes_with_a_store_each_lose_nothing_through_an_upgrade_and_back(directory, make_node):
+    with Receiver() as shop:
+        cluster = Cluster(directory, make_node, shards=12, env={
+            **shop.env, "DOWNPOUR_PROTOCOL": "25", "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms"})
+        nodes, previous = list(cluster.nodes.values()), released("0.8.0")
+        for node in nodes:
+            node.binary = previous
+        cluster.start()
+        names = []
+        for binary in (previous, None, previous, None):
+            # The sink still owes these when the nodes change their executable.
+            shop.reply = lambda event: 503
+            new = [f"t{len(names) + number:03}" for number in range(30)]
+            names += new
+            fire(nodes[0], *new)
+            eventually(lambda: sum(len(own_timers(node)) for node in nodes) == len(names))
+            for node in nodes:
+                own = {key for key, name in own_timers(node).items() if name in new}
+                with node.resp() as connection:
+                    first = dict(insist(
+                        connection, "EVENTS.READ", "g", "COUNT", 2, "WAIT", 9000, "LEASE", 600_000))
+                assert node.stop() == 0
+                node.binary = binary
+                node.start()
+                cluster.wait_linked()
+                with node.resp() as connection:
+                    assert take(connection, "g", len(own) - 2).keys() == own - first.keys()
+                    assert insist(connection, "EVENTS.ACK", "g", *first) == 2
+            shop.reply = lambda event: 204
+            shop.wait_for(names, 60)
+
+
 @pytest.mark.long
 def test_consumers_lose_nothing_through_a_rolling_upgrade_under_load(directory, make_node, maria):
     cluster = Cluster(directory, make_node, replicas=2, store=maria.url)
     nodes = list(cluster.nodes.values())
     for node in nodes:
-        node.binary = released("0.7.0")
+        node.binary = released("0.8.0")
     cluster.start().wait_settled()
     fired, read, running = [], [], [True]
 

@@ -139,8 +139,7 @@ def running(directory, make_node):
         database.sql((EXAMPLE / "schema.sql").read_text(), "shop")
         cluster = Cluster(
             directory, make_node, cores=1, replicas=2, shards=8, store=database.url,
-            env={"DOWNPOUR_STRICT": "0.8",
-                 "DOWNPOUR_RESP_USERS": "shop:the-shops-own-secret:operator"}).start()
+            env={"DOWNPOUR_RESP_USERS": "shop:the-shops-own-secret:operator"}).start()
         jdbc = f"jdbc:mysql://127.0.0.1:{sql_port}/%s?user=dp&password=secret"
         shop = Shop(directory, command, {
             "SHOP_DATABASE": jdbc % "shop", "SHOP_STORE": jdbc % "dp", "SHOP_QUEUE": broker.uri,

@@ -18,7 +18,7 @@ from servers import MariaDB, wait_for_lag
 from store_fixtures import make_certificates
 
 EXAMPLES = ROOT / "topology/deploy/redis"
-RELEASE_0_1_0 = find_release("0.1.0")
+RELEASE_0_8_0 = find_release("0.8.0")
 SKUS = [f"sku-{number}" for number in range(12)]
 QUICK = {"DOWNPOUR_EVENT_DELIVERIES": "1", "DOWNPOUR_EVENT_BACKOFF": "50ms:50ms",
          "DOWNPOUR_INVALIDATION_DELAY": "100ms", "DOWNPOUR_CACHE_KEYS": "stock=cache:{id}"}
@@ -476,7 +476,7 @@ def test_the_example_consumer_follows_a_failover(servers, directory, start_node,
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not RELEASE_0_1_0, reason="needs the released program")
+@pytest.mark.skipif(not RELEASE_0_8_0, reason="needs the released program")
 def test_released_and_new_nodes_share_one_redis(servers, directory, make_node):
     server = servers.start()
     store = MariaDB(directory / "maria", next(servers.ports))
@@ -484,7 +484,7 @@ def test_released_and_new_nodes_share_one_redis(servers, directory, make_node):
     nodes = Cluster(directory, make_node, arbiter="store", shards=8, store=store.start().url,
                     env={"DOWNPOUR_REDIS_URL": server.url, **QUICK})
     for node in nodes.nodes.values():
-        node.binary = RELEASE_0_1_0
+        node.binary = RELEASE_0_8_0
     nodes.start()
     shop = Shop(nodes.nodes["n1"])
     for node in nodes.nodes.values():

@@ -173,9 +173,12 @@ def test_a_backlog_of_many_pages_arrives_once_and_in_order(start_node, kafka):
             assert {connection.read()[0] for _ in range(500)} == {"granted"}
     eventually(lambda: breaker(node, "kafka")["state"] != "closed")
     kafka.set_up()
-    claims = [record.event for record in kafka.wait_for(9000, 60)
-              if record.event["type"] == "rain.claimed"]
-    assert [int(event["data"]["user"]) for event in claims] == list(range(1, 9001))
+    users = {}
+    for record in kafka.wait_for(9000, 60):
+        if record.event["type"] == "rain.claimed":
+            users.setdefault(record.partition, []).append(int(record.event["data"]["user"]))
+    assert sorted(user for some in users.values() for user in some) == list(range(1, 9001))
+    assert all(some == sorted(some) for some in users.values())
 
 
 def test_a_topic_that_is_deleted_under_an_idle_producer_is_an_outage(start_node, kafka):
@@ -248,19 +251,16 @@ def test_batches_shrink_and_a_missing_permission_is_named(start_node, kafka):
     assert "authorization failed" in eventually(lambda: breaker(node, "kafka")["error"], 30)
 
 
-@pytest.mark.parametrize("level", ["0.5", pytest.param("0.4", marks=pytest.mark.long)])
-def test_claims_are_keyed_by_user_at_the_newer_level(start_node, kafka, level):
-    node = start_node("--kafka-brokers", kafka.brokers, "--extra-events", "rain.claimed",
-                      env={"DOWNPOUR_STRICT": level})
+def test_claims_are_keyed_by_user(start_node, kafka):
+    node = start_node("--kafka-brokers", kafka.brokers, "--extra-events", "rain.claimed")
     users = [*map(str, range(20)), "张三", 'a","user":"b\\']
     with node.resp() as connection:
         connection.call("RAIN.CREATE r AMOUNT 9000 COUNT 90")
         for user in users:
             insist(connection, "RAIN.GRAB", "r", user)
     records = kafka.wait_for(len(users))
-    assert {record.key for record in records} == (set(users) if level == "0.5" else {"r"})
-    assert (len({record.partition for record in records}) > 1) == (level == "0.5")
-    assert ("go to one partition" in node.log()) == (level == "0.4")
+    assert {record.key for record in records} == set(users)
+    assert len({record.partition for record in records}) > 1
 
 
 class RejectingBroker(socketserver.StreamRequestHandler):

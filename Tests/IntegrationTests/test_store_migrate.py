@@ -24,8 +24,8 @@ def migrate(url, *words):
     return result.stdout
 
 
-@pytest.mark.parametrize("version, shown", [(6, 20), (14, 14)])
-def test_the_printed_sql_does_what_the_command_does_in_sqlite(directory, version, shown):
+@pytest.mark.parametrize("version", [6, 14])
+def test_the_printed_sql_does_what_the_command_does_in_sqlite(directory, version):
     ran, printed = (load_sqlite(directory / name, version) for name in ("ran", "printed"))
     assert f"migrations applied: {20 - version}" in migrate(f"sqlite:{ran}")
     before = describe_sqlite(printed)
@@ -34,50 +34,9 @@ def test_the_printed_sql_does_what_the_command_does_in_sqlite(directory, version
     with closing(sqlite3.connect(printed)) as store:
         store.executescript(script)
     assert describe_sqlite(printed) == describe_sqlite(ran)
-    assert describe_sqlite(ran)["version"][0] == (shown,)
+    assert describe_sqlite(ran)["version"][0] == (20,)
     assert migrate(f"sqlite:{printed}", "--print") == ""
     assert "migrations applied: 0" in migrate(f"sqlite:{ran}")
-
-
-@pytest.mark.parametrize("engine", ["sqlite", pytest.param("mariadb", marks=needs_mariadb)])
-def test_an_unfinished_upgrade_is_undone_and_made_again(request, directory, engine):
-    def columns():
-        if engine == "mariadb":
-            return server.sql("SELECT table_name, column_name FROM information_schema.columns "
-                              "WHERE table_schema = 'dp' ORDER BY 1, 2")
-        with closing(sqlite3.connect(path)) as store:
-            return store.execute("SELECT t.name, c.name "
-                                 "FROM sqlite_master t, pragma_table_info(t.name) c "
-                                 "WHERE t.type IN ('table', 'view') ORDER BY 1, 2").fetchall()
-
-    if engine == "mariadb":
-        server = request.getfixturevalue("maria")
-        load_mariadb(server, "dp", 14)
-        url = server.url
-    else:
-        path = load_sqlite(directory / "store", 14)
-        url = f"sqlite:{path}"
-    migrate(url)
-    upgraded = columns()
-    assert migrate(url, "--undo", "--print").count("DROP COLUMN") == 3
-    assert columns() == upgraded
-    assert "removed the tables and columns" in migrate(url, "--undo")
-    for name in ("installation", "grant_key", "event_terms"):
-        assert name in str(upgraded)
-        assert name not in str(columns())
-    assert migrate(url, "--undo") == ""
-    assert "migrations applied: 2" in migrate(url)
-    assert columns() == upgraded
-
-
-def test_a_finished_upgrade_is_not_undone(directory):
-    path = load_sqlite(directory / "store", 6)
-    migrate(f"sqlite:{path}")
-    before = describe_sqlite(path)
-    result = downpour("store", "migrate", "--store", f"sqlite:{path}", "--undo")
-    assert result.returncode != 0
-    assert "is finished" in result.stderr
-    assert describe_sqlite(path) == before
 
 
 def test_a_store_that_is_not_there_is_not_made(directory):
