@@ -104,7 +104,8 @@ def test_programs_of_the_last_release_still_compile_and_link(directory):
     sources = [one for one in directory.glob("Tests/JavaClient/*.java") if one.stem != "Guide"]
     # This case expects a creation to be repeated without its request id, for nodes before 0.7.0.
     scripts = directory / "Tests/JavaClient/WithScripts.java"
-    scripts.write_text(scripts.read_text().replace("public void aCreationKeeps", "void aCreationKeeps"))
+    scripts.write_text(
+        scripts.read_text().replace("public void aCreationKeeps", "void aCreationKeeps"))
     java = jdk.compile(directory, sources)
     run("javac", "-encoding", "UTF-8", "-cp", directory / "old.jar", "-d", directory, *sources)
     assert "aNewerNodeBreaksNothing" in run(*java, "WithScripts")
