@@ -302,7 +302,8 @@ def test_nodes_with_a_store_each_lose_nothing_through_an_upgrade_and_back(direct
             new = [f"t{len(names) + number:03}" for number in range(30)]
             names += new
             fire(nodes[0], *new)
-            eventually(lambda n=len(names): sum(len(own_timers(node)) for node in nodes) == n)
+            eventually(lambda new=new: {*new} <= {
+                name for node in nodes for name in own_timers(node).values()})
             for node in nodes:
                 own = {key for key, name in own_timers(node).items() if name in new}
                 with node.resp() as connection:
