@@ -1,3 +1,4 @@
+import EdgeLedger
 import EdgeReconciler
 import Foundation
 import MySQLClient
