@@ -1,4 +1,4 @@
-"""Packages of the executable under test and of release 0.7.0, made by Tests/quick-package."""
+"""Packages of the executable under test and of release 0.8.0, made by Tests/quick-package."""
 
 import re
 from pathlib import Path
@@ -8,7 +8,7 @@ from releases import released
 from sandbox import run
 from servers import program
 
-RELEASE_COMMIT = "ee6ba44b"
+RELEASE_COMMIT = "dfc04c38"
 
 
 def pack(sources: Path, executable: Path | str, version: str, kind: str, folder: Path) -> Path:
@@ -30,7 +30,7 @@ def released_deb(folder: Path) -> Path:
     sources.mkdir(parents=True)
     run("git", "-C", ROOT, "archive", "--output", archive, RELEASE_COMMIT, "topology", "Sources")
     run("tar", "-C", sources, "-xf", archive)
-    return pack(sources, released("0.7.0"), "0.7.0", "deb", folder)
+    return pack(sources, released("0.8.0"), "0.8.0", "deb", folder)
 
 
 def swift_runtimes(*executables: Path | str) -> set[str]:

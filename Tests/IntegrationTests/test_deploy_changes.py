@@ -27,7 +27,7 @@ def test_a_restart_ends_the_advice_to_restart(directory, make_node):
 
 
 def test_a_new_node_outdates_groups_and_the_balancers_lists(directory, make_node):
-    cluster = Cluster(directory, make_node, replicas=2, env={"DOWNPOUR_STRICT": "0.5"}).start()
+    cluster = Cluster(directory, make_node, replicas=2).start()
     eventually(lambda: cluster.get("n1", "/v1/topology", 7603).json()["state"] == "settled")
     with cluster.resp("n1") as connection:
         connection.call("GROUP.SET day WINS 9")

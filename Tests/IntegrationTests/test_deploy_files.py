@@ -52,23 +52,6 @@ def test_the_shipped_examples_are_what_init_writes(directory):
         assert stat.S_IMODE((directory / name).stat().st_mode) == 0o600
 
 
-def test_only_files_that_are_written_once_name_the_newest_strict_level(directory):
-    assert init(directory).returncode == 0
-    newest = settings_in(directory / "secrets.env")["DOWNPOUR_STRICT"]
-    assert newest != "true"
-
-    def levels(name):
-        pattern = r'DOWNPOUR_(?:MARKET_)?STRICT(?:=|:-|, value: ")([\w.]+)'
-        return set(re.findall(pattern, (DEPLOY / name).read_text()))
-
-    for name in ("secrets.env.example", "market.env.example", "compose/make-secrets",
-                 "kubernetes.yaml"):
-        assert levels(name) == {newest}, name
-    for name in ("downpour@.service", "downpour-market.service", "compose/compose.yaml",
-                 "compose/market.yaml", "Containerfile", "Containerfile.scratch"):
-        assert levels(name) == {"true"}, name
-
-
 def idle_loops(topology):
     checked = downpour("topology", "check", topology, "--json")
     assert checked.returncode == 0, checked.stderr

@@ -4,7 +4,6 @@ the program.
 An example is a fenced block of type `console`. A line that begins with `$ ` is a command, `> `
 continues it, and other lines are its output, in which `…` matches any text. All examples of a page
 run in one bash, with the documented ports replaced by free ones and /tmp by a fresh directory.
-The guides run at the strict level that the README's tour sets, as the manual tells its reader.
 """
 
 import contextlib
@@ -139,10 +138,6 @@ def name_of(page):
 )
 def test_the_examples_print_what_the_page_shows(page, directory):
     with contextlib.closing(Shell(directory)) as shell:
-        if page.is_relative_to(MANUAL / "guides"):
-            level = steps_of(ROOT / "README.md")[0]
-            assert level.command.startswith("export DOWNPOUR_STRICT=")
-            run_steps(shell, [level])
         run_steps(shell, steps_of(page))
 
 

@@ -96,7 +96,6 @@ class TestContainers:
         guest.output("""DOWNPOUR_CORES=1 DOWNPOUR_SHARDS=4 \\
             DOWNPOUR_TOKEN_KEY=$(openssl rand -hex 18) \\
             docker run --rm --name downpour-test-1 -p 127.0.0.1::7600 -p 127.0.0.1::7601 \\
-            -e DOWNPOUR_OPEN_RED_PACKETS=off -e DOWNPOUR_STRICT=off \\
             -e DOWNPOUR_CORES -e DOWNPOUR_SHARDS -e DOWNPOUR_TOKEN_KEY downpour:latest \\
             node --insecure --http=0.0.0.0:7600 --resp=0.0.0.0:7601 &>/run/client.log &""")
         listed = until(guest, "docker port downpour-test-1 | grep .")

@@ -174,17 +174,13 @@ def test_the_deb_starts_no_node_and_never_deletes_data(packages, debian):
     enabled.symlink_to("/lib/systemd/system/downpour@.service")
 
     assert "one at a time" in debian.shell("dpkg -i /downpour.deb").stdout
-    kept = debian.path / "etc/systemd/system/downpour@.service.d/earlier-rules.conf"
-    assert not kept.exists()
-    debian.shell("/var/lib/dpkg/info/downpour.postinst configure 0.2.0")
-    assert "STRICT=false" in kept.read_text() and "STRICT_WALLETS=true" in kept.read_text()
     log = debian.path / "systemctl.log"
     assert set(log.read_text().splitlines()) == {"--system daemon-reload"}
     debian.shell("dpkg --remove downpour")
     assert "stop downpour@*.service" in log.read_text()
     assert enabled.is_symlink() and not (debian.path / "usr/bin/downpour").exists()
     assert "data stays" in debian.shell("dpkg --purge downpour").stdout
-    assert not kept.exists() and not exemption.exists()
+    assert not exemption.exists()
     assert not enabled.is_symlink() and secrets.read_text() == "mine"
 
     debian.shell("dpkg -i /downpour.deb")

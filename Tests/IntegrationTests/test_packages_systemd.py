@@ -149,10 +149,8 @@ class TestDeployed:
     def test_a_proxy_in_the_environment_gets_no_call_to_a_node(self, site):
         # Nothing listens there, so a call through it fails.
         proxy = "http_proxy=http://127.0.0.1:9"
-        output_of(site, f"{proxy} DOWNPOUR_STRICT=0.7 {STATUS}")
-        output_of(site, f"{proxy} DOWNPOUR_STRICT=true downpour health {ADMIN}")
-        status, _, errors = site.run(f"{proxy} DOWNPOUR_STRICT=true {STATUS}")
-        assert status != 0 and "warning" in errors and "proxy" in errors, errors
+        output_of(site, f"{proxy} {STATUS}")
+        output_of(site, f"{proxy} downpour health {ADMIN}")
 
     def test_the_shop_has_started_when_it_listens_and_names_an_unreadable_file(self, site):
         node = site.nodes[2]
@@ -223,9 +221,9 @@ def prepare_shop(site, node):
                example + "".join(f"{name}={value}\n" for name, value in settings.items()))
 
 
-def test_an_upgrade_from_the_package_of_0_7_0_restarts_no_node_and_has_a_way_back(deb, tmp_path):
+def test_an_upgrade_from_the_package_of_0_8_0_restarts_no_node_and_has_a_way_back(deb, tmp_path):
     old = quick_packages.released_deb(tmp_path)
-    with prepared_site(3, [old, deb], [released("0.7.0"), BINARY]) as site:
+    with prepared_site(3, [old, deb], [released("0.8.0"), BINARY]) as site:
         for step in STEPS[:GRAB]:
             output_of(site, step.command)
         first, wins = site.nodes[0], itertools.count(1)
@@ -250,7 +248,7 @@ def test_an_upgrade_from_the_package_of_0_7_0_restarts_no_node_and_has_a_way_bac
         healthy(site, 3)
 
         output_of(site, f"downpour backup /root/before {ADMIN}")
-        output_of(site, "echo DOWNPOUR_PROTOCOL=24 >>live/secrets.env && live/install nodes")
+        output_of(site, "echo DOWNPOUR_PROTOCOL=25 >>live/secrets.env && live/install nodes")
         install(site.operator, deb)
         for node in site.nodes:
             process = process_of(node)
@@ -260,7 +258,7 @@ def test_an_upgrade_from_the_package_of_0_7_0_restarts_no_node_and_has_a_way_bac
             assert process_of(node) == process, printed
             restart_and_win(node)
             node.output(f"cmp /proc/{process_of(node)}/exe /usr/bin/downpour")
-        assert protocols() == (24, 24)
+        assert protocols() == (25, 25)
 
         for package in (old, deb):
             install(first, package)
@@ -270,7 +268,7 @@ def test_an_upgrade_from_the_package_of_0_7_0_restarts_no_node_and_has_a_way_bac
         output_of(site, "sed -i /^DOWNPOUR_PROTOCOL=/d live/secrets.env && live/install nodes")
         for node in site.nodes:
             restart_and_win(node)
-        eventually(lambda: protocols() == (25, 25), what="the end of the upgrade")
+        eventually(lambda: protocols() == (26, 26), what="the end of the upgrade")
         output_of(site, "downpour backup verify /root/before")
 
         first.output("apt-get purge -y downpour")

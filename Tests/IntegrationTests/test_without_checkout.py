@@ -79,7 +79,7 @@ def test_init_changes_no_file_and_draws_new_secrets(directory):
         for home in (one, other)
     ]
     assert len(settings[0] - settings[1]) == 9
-    assert settings[0] & settings[1] == {"DOWNPOUR_STRICT=0.8"}
+    assert not settings[0] & settings[1]
     assert downpour("init", one / "scenario.yaml").returncode == 78
     assert downpour("init", directory / "none", "--nodes", 0).returncode == 64
 

@@ -51,14 +51,10 @@ class Nodes(StoredCluster):
 
     def __init__(self, context: Context, options: argparse.Namespace, shape: Shape, work: str,
                  stack: ExitStack) -> None:
-        # Release 0.7.0 gets wins only through the outbox.
-        self.is_early = shape.side != BASELINE
-        super().__init__(context, options, shape, stack,
-                         {} if self.is_early else {"DOWNPOUR_EXTRA_EVENTS": "rain.claimed"})
+        super().__init__(context, options, shape, stack)
         self.work, self.dialect = work, ("downpour", "alone")
         self.resp_ports = [ports["resp"] for ports in self.ports]
-        self.call("EVENTS.SET", GROUP, "TYPES", ",".join(EVENTS[work]),
-                  *(["AFTER", "commit"] if self.is_early else []))
+        self.call("EVENTS.SET", GROUP, "TYPES", ",".join(EVENTS[work]), "AFTER", "commit")
         if work == "wins":
             self.call("RAIN.CREATE", "rain", "AMOUNT", UNITS * MEAN_FEN, "COUNT", UNITS,
                       "DURABILITY", "journal")

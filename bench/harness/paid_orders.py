@@ -130,8 +130,7 @@ def on_downpour(context: Context, binary: str, count: int) -> Costs:
             payments = run("payment", [f"PAYMENT.CREATE demo {order} 1000 ORDER {order}"
                                        for order in orders], rb"\$32\r\n(p\w+)")
             http = connect([node.http_port for node in nodes])
-            # Release 0.4 may reply 422 to a retry. An unpaid order would fail the next step.
-            exchange(http, [callback(one) for one in payments], b"}", rb"^HTTP/1.1 (200|422)")
+            exchange(http, [callback(one) for one in payments], b"}", rb"^HTTP/1.1 (200)")
             for link in http:
                 link.close()
             meter.end("callback")

@@ -109,8 +109,6 @@ spec:
             - {name: DOWNPOUR_ADMIN, value: "0.0.0.0:7603"}
             - {name: DOWNPOUR_TOPOLOGY, value: /etc/downpour/topology.yaml}
             - {name: DOWNPOUR_DATA, value: /var/lib/downpour/data}
-            # The level of a new cluster. When you upgrade, change only the image in your copy.
-            - {name: DOWNPOUR_STRICT, value: "0.8"}
           ports:
             - {name: http, containerPort: 7600}
             - {name: resp, containerPort: 7601}

@@ -9,9 +9,7 @@ name: downpour
 
 x-node-settings: &node-settings
   DOWNPOUR_TOPOLOGY: /etc/downpour/topology.yaml
-  # An upgrade replaces this file, so the level is in .env, which make-secrets writes once.
-  DOWNPOUR_STRICT: ${DOWNPOUR_STRICT:-true}
-  # These follow the level, unless .env has them.
+  # These keep their defaults, unless .env has them.
   DOWNPOUR_ROOM_VIEWER_BYTES:
   DOWNPOUR_SIDELINE_SLOW_NODES:
   DOWNPOUR_TRUSTED_PROXIES: 172.29.76.10/32

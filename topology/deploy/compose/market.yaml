@@ -17,7 +17,6 @@ services:
     working_dir: /var/lib/downpour
     environment:
       DOWNPOUR_TOKEN_KEY: ${DOWNPOUR_TOKEN_KEY:?run ./make-secrets}
-      DOWNPOUR_STRICT: ${DOWNPOUR_STRICT:-true}
       DOWNPOUR_MARKET_REQUEST_LOG: "true"
       DOWNPOUR_MARKET_BEHIND_PROXY: "true"
       DOWNPOUR_MARKET_PUBLIC_URL: https://shop.localhost:8443
