@@ -37,7 +37,7 @@ select_domain() {
             ;;
         core)
             domain_units=(EdgeCoreTests)
-            domain_files=(released_data)
+            domain_files=('released_*')
             ;;
         cluster)
             domain_units=(EdgeClusterTests EdgeReplicaTests TopologyFileTests)

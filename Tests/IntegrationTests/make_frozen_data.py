@@ -19,6 +19,7 @@ import time
 from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import providers
 from coordination import insist
@@ -36,6 +37,9 @@ HOUR_MS = 3_600_000
 # It has passed when the archive is opened.
 BRIEF_MS = 60_000
 USERS = range(1, 13)
+ALL = [*FIXTURES, SHOP]
+# An arbiter remembers its nodes' addresses, and a starting node calls them. No test uses these.
+FIRST_PORT = 19_000
 
 
 def create(site: Site, record: Record, line: str) -> None:
@@ -72,6 +76,33 @@ def make_pools(site: Site, record: Record, prefix: str) -> None:
     record["orders"][sku] = orders
 
 
+def make_show(site: Site, record: Record, prefix: str) -> None:
+    """A little of each other domain, for the readers of their old snapshots and records."""
+    fan = f"{prefix}-fan"
+    site.call(f"WALLET.TRANSFER external:bank user:{fan} 100 {fan}")
+    eventually(lambda: site.call(f"WALLET.INFO user:{fan}")["balance"] == 100)
+    for line in (
+        f"ROOM.OPEN {prefix} HOST {prefix}-host TITLE 晚会",
+        f"ROOM.ATTACH {prefix} RAIN {prefix}-hashed",
+        f"ROOM.BAN {prefix} troll",
+        f"USER.SEND {fan} notice {{}}",
+        f"USER.FOLLOW {fan} {prefix}-host",
+        f"GIFT.SET {prefix} PRICE 10",
+        f"GIFT.SEND {prefix} {fan} {prefix} 3 gift",
+        f"LOCK.ACQUIRE {prefix} owner {HOUR_MS}",
+        f"TIMER.SET {prefix} AT +24h DATA {{}}",
+    ):
+        site.call(line)
+    hold = site.call(f"WALLET.HOLD user:{fan} merchant:{fan} 70 hold TTL {DAY_SECONDS}")[1]
+    eventually(lambda: site.call(f"GIFT.TOP {prefix}"))
+    questions = [f"{verb} {prefix}" for verb in ("ROOM.INFO", "GIFT.TOP", "LOCK.INFO", "TIMER.INFO")]
+    questions.append(f"USER.INFO {fan}")
+    if site.fixture.protocol >= 19:
+        questions.append(f"WALLET.HOLDINFO {hold}")
+    replies = {question: site.call(question) for question in questions}
+    record.setdefault("shows", {})[prefix] = {"hold": hold, "replies": replies}
+
+
 def make_draws(site: Site, record: Record, prefix: str) -> None:
     """Draws in their first round. At protocol 20 they are those of 0.3.0."""
     for kind, seed in (("draw", ""), ("seeded", f"SEED {'5e' * 32}")):
@@ -106,7 +137,9 @@ def make_failed_refunds(
     def cases() -> set[str]:
         return {case["id"] for case in site.call("PAYMENT.CASES")[1]}
 
-    for fate in ("booked", "retried", "dismissed", "was-dismissed"):
+    # Such a refund has had a case since protocol 21.
+    has_cases = site.fixture.protocol >= 21
+    for fate in ("booked", "retried", "dismissed", "was-dismissed") if has_cases else ("retried",):
         buyer = f"{prefix}-{fate}"
         site.call(f"STOCK.CREATE {buyer} UNITS 1 PRICE 10000 SLICES 1")
         order = site.call(f"STOCK.RESERVE {buyer} {buyer} 1 r")[1]
@@ -116,7 +149,7 @@ def make_failed_refunds(
         wechat.close_payer(paid)
         known = cases()
         site.call(f"REFUND.CREATE {order} r")
-        [case] = eventually(lambda known=known: cases() - known)
+        [case] = eventually(lambda known=known: cases() - known) if has_cases else [None]
         refund = site.call(f"REFUND.CREATE {order} r")
         assert refund["state"] == "failed"
         if fate == "was-dismissed":
@@ -134,8 +167,14 @@ def make_deliveries(site: Site, receivers: list[Receiver]) -> list[Record]:
         receiver.reply = lambda event, given=given: given.setdefault(
             event["subject"], {1: 422, 3: 500}.get(len(given), 204)
         )
+    # Before protocol 21, a group has no options, and so no dead letters.
+    has_options = site.fixture.protocol >= 21
+    wait_for_lag(site.nodes)
     for nodes in site.stores:
-        insist(nodes, "EVENTS.SET g TYPES timer.fired ATTEMPTS 2")
+        if has_options:
+            insist(nodes, "EVENTS.SET g TYPES timer.fired ATTEMPTS 2")
+        else:
+            assert insist(nodes, "EVENTS.READ g START next") == []
     count = 20 * len(site.stores)
     fire(site.nodes[0], *(f"early-{number}" for number in range(count)))
     eventually(lambda: sum(map(len, statuses)) == count)
@@ -147,7 +186,7 @@ def make_deliveries(site: Site, receivers: list[Receiver]) -> list[Record]:
                 for node in nodes
             )
         )
-        stores.append({"sink": dict(given), "group": make_group(nodes[0])})
+        stores.append({"sink": dict(given), "group": make_group(nodes[0], has_options)})
     # The sink saves its position a moment later.
     time.sleep(2)
     for receiver in receivers:
@@ -156,20 +195,22 @@ def make_deliveries(site: Site, receivers: list[Receiver]) -> list[Record]:
     return stores
 
 
-def make_group(node: Node) -> Record:
+def make_group(node: Node, has_dead_letter: bool) -> Record:
     def take(count: int, lease_ms: int) -> dict[str, Record]:
         line = f"EVENTS.READ g COUNT {count} WAIT 9000 LEASE {lease_ms}"
         return {key: json.loads(text) for key, text in eventually(lambda: insist([node], line))}
 
-    [(dead, event)] = take(1, HOUR_MS).items()
-    insist([node], f"EVENTS.NACK g {dead} DELAY 0")
-    taken = {}
-    while dead not in taken:
-        taken |= take(1, HOUR_MS)
-    insist([node], f"EVENTS.NACK g {dead} REASON unreadable")
+    taken, dead = {}, None
+    if has_dead_letter:
+        [dead] = take(1, HOUR_MS)
+        insist([node], f"EVENTS.NACK g {dead} DELAY 0")
+        while dead not in taken:
+            taken |= take(1, HOUR_MS)
+        insist([node], f"EVENTS.NACK g {dead} REASON unreadable")
     while len(taken) < 6:
         taken |= take(1, HOUR_MS)
-    states = {"dead": dead, "source": event["source"]}
+    [source] = {event["source"] for event in taken.values()}
+    states = {"dead": dead, "source": source}
     others = [key for key in taken if key != dead]
     states |= dict(zip(("leased", "lapsed", "delayed", "due"), others, strict=False))
     states["done"] = others[4:]
@@ -195,9 +236,11 @@ def make_states(site: Site) -> Record:
             site.start()
             site.await_protocol(fixture.protocol)
             make_pools(site, record, prefix)
+            if fixture.shape == "cluster" and fixture.protocol >= 16:
+                make_show(site, record, prefix)
             if fixture.protocol >= 20:
                 make_draws(site, record, prefix)
-            if fixture.protocol >= 20 and fixture.shape in ("node", "cluster"):
+            if fixture.name in ("node-20", "node-24", "cluster-21", "cluster-25"):
                 make_failed_refunds(site, record, prefix, wechat)
             if fixture.shape == "regions":
                 make_regional_pools(site, record, prefix)
@@ -261,7 +304,8 @@ def make(fixture: Fixture) -> None:
 
     with tempfile.TemporaryDirectory(prefix="dp-", dir="/var/tmp") as folder:
         directory = Path(folder)
-        site = Site(fixture, directory, make_node)
+        with patch("cluster.claim_ports", return_value=(FIRST_PORT + 16 * ALL.index(fixture), None)):
+            site = Site(fixture, directory, make_node)
         site.set({"DOWNPOUR_STRICT": "false"})
         try:
             record = make_shop(site) if fixture == SHOP else make_states(site)
@@ -287,6 +331,6 @@ def make(fixture: Fixture) -> None:
 
 
 if __name__ == "__main__":
-    for one in [*FIXTURES, SHOP]:
+    for one in ALL:
         if one.name in sys.argv[1:] or not sys.argv[1:]:
             make(one)
