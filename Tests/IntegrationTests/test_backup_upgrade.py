@@ -1,18 +1,15 @@
-"""Backups work with both releases until an upgrade from 79132b5 is complete."""
+"""The backups of earlier releases restore, and the previous one reads ours on the way back."""
 
-import itertools
 import json
-import sqlite3
 import subprocess
-from contextlib import closing
 
 import pytest
 
 import backups
 from backups import back_up, succeeds
-from node import clean_environment, eventually
+from node import clean_environment
 from operators import admin_url
-from releases import released
+from releases import PREVIOUS, PROTOCOLS, released
 from rooms import command
 from servers import wait_for_lag
 from test_backup_cluster import ENV, maria  # noqa: F401
@@ -29,62 +26,58 @@ def versions(node, path):
     return manifest["version"], manifest["stores"][0]["schema"]
 
 
-def test_the_store_shows_its_new_schema_only_with_the_new_protocol(directory, start_node):
-    def shown():
-        with closing(sqlite3.connect(path)) as store:
-            return store.execute("PRAGMA user_version").fetchone()[0]
+def run(release, *words):
+    subprocess.run([released(release), *words], check=True, timeout=120, env=clean_environment())
 
+
+@pytest.fixture(params=["sqlite", "mariadb"])
+def server(request):
+    return request.getfixturevalue("maria") if request.param == "mariadb" else None
+
+
+def settings(server):
+    return ENV | ({"DOWNPOUR_STORE_URL": server.url} if server else {})
+
+
+def check_restore(make_node, server, backup):
+    env = settings(server)
+    if server:
+        server.sql("DROP DATABASE dp; CREATE DATABASE dp")
+    restored = make_node(name="restored", env=env)
+    restored.directory.mkdir()
+    succeeds("backup", "verify", backup)
+    succeeds("restore", backup, "--data", restored.data, env=env)
+    assert command(restored.start(), "RAIN.GRAB", "rain", backups.LARGE_USER)[0] == "repeat"
+    backups.check_restored(restored, [], env=env)
+    assert versions(restored, backup.with_name("after")) == NEWEST
+
+
+def test_an_old_store_is_backed_up_with_the_newest_schema(directory, start_node):
     path = load_sqlite(directory / "store", 14)
-    node = start_node("--protocol", 16, env=ENV | {"DOWNPOUR_STORE_URL": f"sqlite:{path}"})
+    node = start_node(env=ENV | {"DOWNPOUR_STORE_URL": f"sqlite:{path}"})
     command(node, "WALLET.TRANSFER external:bank user:1 5 t")
     wait_for_lag([node])
-    assert (versions(node, directory / "before"), shown()) == ((1, 14), 14)
-    succeeds("backup", "verify", directory / "before")
-    assert node.stop() == 0
-    node.options[-1] = 19
-    node.start()
-    eventually(lambda: shown() == 16)
-    assert versions(node, directory / "between") == (2, 16)
-    succeeds("backup", "verify", directory / "between")
-    assert node.stop() == 0
-    node.options[-1] = 20
-    node.start()
-    eventually(lambda: shown() == 17)
-    assert versions(node, directory / "later") == (2, 17)
-    succeeds("backup", "verify", directory / "later")
-    assert node.stop() == 0
-    node.options[-1] = 23
-    node.start()
-    eventually(lambda: shown() == 18)
-    assert versions(node, directory / "last") == (2, 18)
-    assert node.stop() == 0
-    node.options[-1] = 24
-    node.start()
-    eventually(lambda: shown() == 19)
-    assert versions(node, directory / "released") == (2, 19)
-    assert node.stop() == 0
-    del node.options[-2:]
-    node.start()
-    eventually(lambda: shown() == 20)
-    assert versions(node, directory / "after") == (2, 20)
+    assert versions(node, directory / "backup") == NEWEST
+    succeeds("backup", "verify", directory / "backup")
+
+
+# The first release makes no backups.
+@pytest.mark.long
+@pytest.mark.parametrize("release", [one for one in PROTOCOLS if one != "0.1.0"])
+def test_the_backup_of_each_release_restores(directory, make_node, server, release):
+    node = make_node(env=settings(server))
+    node.binary = released(release)
+    backups.prepare(node.start())
+    wait_for_lag([node])
+    run(release, "backup", directory / "old", "--admin", admin_url(node))
+    node.kill()
+    check_restore(make_node, server, directory / "old")
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("engine", ["sqlite", "mariadb"])
-@pytest.mark.parametrize("release, protocol, formats",
-                         [("0.1.0-wallets", 16, (1, 14)), ("0.2.0", 19, (2, 16)),
-                          ("0.3.0", 20, (2, 17)), ("0.6.0", 23, (2, 18)),
-                          ("0.7.0", 24, (2, 19))])
-def test_each_release_reads_the_others_backup_around_a_rollback(
-        request, directory, make_node, engine, release, protocol, formats):
-    def previous(*words):
-        subprocess.run([old, *words], check=True, timeout=120, env=clean_environment())
-
-    old = released(release)
-    server = request.getfixturevalue("maria") if engine == "mariadb" else None
-    env = ENV | ({"DOWNPOUR_STORE_URL": server.url} if server else {})
-    node = make_node("--protocol", protocol, env=env)
-    node.binary = old
+def test_each_release_reads_the_others_backup_around_a_rollback(directory, make_node, server):
+    node = make_node("--protocol", PROTOCOLS[PREVIOUS], env=settings(server))
+    old = node.binary = released(PREVIOUS)
     backups.prepare(node.start())
     for user, binary in enumerate((None, old)):
         wait_for_lag([node])
@@ -92,23 +85,9 @@ def test_each_release_reads_the_others_backup_around_a_rollback(
         node.binary = binary
         command(node.start(), "RAIN.GRAB", "rain", user)
         wait_for_lag([node])
-        if binary == old:
-            previous("backup", directory / "before-undo", "--admin", admin_url(node))
-            succeeds("backup", "verify", directory / "before-undo")
-            if formats != NEWEST:
-                succeeds("store", "migrate", "--undo", *([] if server else ["--data", node.data]),
-                         env=env)
-        assert versions(node, directory / f"new-{user}") == formats
-        previous("backup", "verify", directory / f"new-{user}")
-        previous("backup", directory / f"old-{user}", "--admin", admin_url(node))
+        assert versions(node, directory / f"new-{user}") == NEWEST
+        run(PREVIOUS, "backup", "verify", directory / f"new-{user}")
+        run(PREVIOUS, "backup", directory / f"old-{user}", "--admin", admin_url(node))
+        succeeds("backup", "verify", directory / f"old-{user}")
     node.kill()
-
-    if server:
-        server.sql("DROP DATABASE dp; CREATE DATABASE dp")
-    restored = make_node(name="restored", env=env)
-    restored.directory.mkdir()
-    succeeds("restore", directory / "old-1", "--data", restored.data, env=env)
-    backups.check_restored(restored.start(), [], env=env)
-    # The node gives the store its new number a moment after it has started.
-    paths = (directory / f"after-{attempt}" for attempt in itertools.count())
-    eventually(lambda: versions(restored, next(paths)) == NEWEST, 60)
+    check_restore(make_node, server, directory / "old-1")

@@ -4,44 +4,39 @@ import collections
 
 import pytest
 
-import coordination
 from cluster import NAMES, Cluster, Crowd, assert_few_rejections
 from node import downpour, eventually
-from releases import find_release
+from releases import PREVIOUS, PROTOCOLS, TODAYS, released
 from resp import Failure
 
-# An executable of a version before; without it today's is held back to former protocols.
-RELEASE_0_1_0 = find_release("0.1.0")
-TODAYS = 25
+FORMER = PROTOCOLS[PREVIOUS]
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "500ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"}
 
 
-@pytest.fixture(params=["executable"] if RELEASE_0_1_0 else [
-    "11", pytest.param("13", marks=pytest.mark.long)])
+# Today's executable held back to the former protocol, and the release that has that protocol.
+@pytest.fixture(params=["held", pytest.param(PREVIOUS, marks=pytest.mark.long)])
 def former(request):
     return request.param
 
 
 @pytest.fixture
 def cluster(directory, make_node, former):
-    cluster = Cluster(directory, make_node, replicas=2)
+    cluster = Cluster(directory, make_node, replicas=2, env=ARCHIVE)
     for name in NAMES:
         make_former(cluster.nodes[name], former)
     return cluster.start()
 
 
 def make_former(node, former):
-    if RELEASE_0_1_0:
-        node.binary = RELEASE_0_1_0
-        node.env = {name: text for name, text in node.env.items() if name not in ARCHIVE}
+    if former == "held":
+        node.env["DOWNPOUR_PROTOCOL"] = str(FORMER)
     else:
-        node.env = {**node.env, **ARCHIVE, "DOWNPOUR_PROTOCOL": former}
+        node.binary = released(former)
 
 
 def make_todays(node):
     node.binary = None
-    node.env = {name: text for name, text in node.env.items() if name != "DOWNPOUR_PROTOCOL"}
-    node.env |= ARCHIVE
+    node.env.pop("DOWNPOUR_PROTOCOL", None)
 
 
 def spoken(cluster):
@@ -82,8 +77,7 @@ def test_a_cluster_is_upgraded_node_by_node_and_nobody_is_refused(cluster, forme
     connection.call("STOCK.CLOSE sku")
     infos = [connection.call("ORDER.INFO", order) for order in orders]
     connection.close()
-    [protocol] = set(spoken(cluster).values())
-    assert protocol < TODAYS and protocol == int(former if former.isdigit() else protocol)
+    assert set(spoken(cluster).values()) == {FORMER}
     crowd = [Crowd(cluster, number) for number in range(1, 5)]
     for one in crowd:
         one.start()
@@ -102,11 +96,9 @@ def test_a_cluster_is_upgraded_node_by_node_and_nobody_is_refused(cluster, forme
     for name, prepare in (("n1", make_todays), ("n2", make_todays), ("n2", back)):
         restart(name, prepare)
     for name in ("n2", "n3"):
-        assert spoken(cluster)["n1"] == protocol
-        coordination.assert_gated(cluster.nodes["n1"])
+        assert spoken(cluster)["n1"] == FORMER
         restart(name, make_todays)
     eventually(lambda: set(spoken(cluster).values()) == {TODAYS}, 20, "the new protocol")
-    coordination.assert_served(cluster.nodes["n1"])
     eventually(lambda: archived(cluster, "archivedOrders") > 0, 30, "the archive")
     for one in crowd:
         one.ends = True
@@ -129,11 +121,11 @@ def test_a_cluster_is_upgraded_node_by_node_and_nobody_is_refused(cluster, forme
         assert ask(connection, "ORDER.PAY", order, f"p{user}") == ["repeat"]
 
 
-def test_a_protocol_that_no_release_spoke_counts_as_the_oldest_released_one(directory, make_node):
+def test_a_leftover_pin_of_an_older_protocol_counts_as_the_former_one(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, shards=4, replicas=2,
-                      env={"DOWNPOUR_PROTOCOL": "3"}).start()
-    eventually(lambda: set(spoken(cluster).values()) == {11}, 20, "protocol 11")
-    assert "--protocol 3 counts as 11" in cluster.nodes["n1"].log()
+                      env={"DOWNPOUR_PROTOCOL": "19"}).start()
+    eventually(lambda: set(spoken(cluster).values()) == {FORMER}, 20, "the former protocol")
+    assert f"--protocol 19 counts as {FORMER}" in cluster.nodes["n1"].log()
 
 
 def test_what_cannot_be_spoken_is_refused(directory, make_node):

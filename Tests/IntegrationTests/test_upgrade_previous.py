@@ -1,15 +1,14 @@
-"""A rolling upgrade from each release that has wallets: every domain keeps working."""
+"""A rolling upgrade from the previous release: every domain keeps working."""
 
 import pytest
 
 import wallets
 from cluster import NAMES, Cluster, Crowd
 from coordination import insist
-from releases import released
+from releases import PREVIOUS, released
 from servers import wait_for_lag
 from wallets import await_balances, fund
 
-RELEASES = ["0.1.0-wallets", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"]
 USERS = [f"用户{number}" for number in range(8)]
 
 
@@ -31,17 +30,7 @@ def spend(nodes, turn):
     return outcomes
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("release", RELEASES)
-@pytest.mark.load
-def test_every_domain_serves_while_nodes_are_upgraded_and_one_goes_back(
-        directory, make_node, release):
-    old = released(release)
-    cluster = Cluster(directory, make_node, replicas=2, env=wallets.SETTINGS)
-    nodes = list(cluster.nodes.values())
-    for node in nodes:
-        node.binary = old
-    cluster.start()
+def prepare(nodes):
     fund(nodes[0], 10_000, *(f"user:{user}" for user in USERS))
     for line in (
         "GIFT.SET rose PRICE 10",
@@ -52,6 +41,33 @@ def test_every_domain_serves_while_nodes_are_upgraded_and_one_goes_back(
         "RAIN.CREATE rain AMOUNT 100000000 COUNT 1000000 SLICES 12",
     ):
         insist(nodes, line)
+
+
+def check(nodes, turns):
+    """Each command of these turns is known, and has moved its money once."""
+    for turn in range(turns):
+        assert set(spend(nodes, turn)) == {"repeat"}
+    insist(nodes, "RAIN.CLOSE paid")
+    count = turns * len(USERS)
+    await_balances(nodes[0], {
+        **{f"user:{user}": 10_000 - turns * (1 + 10 - 3 + 20 - 5) for user in USERS},
+        "merchant:t": count, "merchant:o": 15 * count, "user:9": 5 * count,
+        "external:rain": -3 * count})
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("level", ["false", "0.8"])
+@pytest.mark.load
+def test_every_domain_serves_while_nodes_are_upgraded_and_one_goes_back(
+        directory, make_node, level):
+    old = released(PREVIOUS)
+    cluster = Cluster(directory, make_node, replicas=2,
+                      env=wallets.SETTINGS | {"DOWNPOUR_STRICT": level})
+    nodes = list(cluster.nodes.values())
+    for node in nodes:
+        node.binary = old
+    cluster.start()
+    prepare(nodes)
     timer = insist(nodes, "TIMER.INFO later")
     steps = [("n1", None), ("n2", None), ("n2", old), ("n2", None), ("n3", None)]
     crowd = Crowd(cluster, 1)
@@ -74,14 +90,6 @@ def test_every_domain_serves_while_nodes_are_upgraded_and_one_goes_back(
         crowd.join(30)
     assert crowd.problem is None, repr(crowd.problem)
 
-    turns = len(steps)
-    for turn in range(turns):
-        assert set(spend(nodes, turn)) == {"repeat"}
     assert insist(nodes, "TIMER.INFO later") == timer
-    insist(nodes, "RAIN.CLOSE paid")
-    count = turns * len(USERS)
-    await_balances(nodes[0], {
-        **{f"user:{user}": 10_000 - turns * (1 + 10 - 3 + 20 - 5) for user in USERS},
-        "merchant:t": count, "merchant:o": 15 * count, "user:9": 5 * count,
-        "external:rain": -3 * count})
+    check(nodes, len(steps))
     wait_for_lag([cluster.nodes[name] for name in NAMES])

@@ -1,6 +1,5 @@
-"""A rolling upgrade in the middle of a show, while payouts wait at their provider."""
+"""A rolling upgrade, and its way back, in the middle of a show, while payouts wait at their provider."""
 
-import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,10 +9,11 @@ import providers
 import rooms
 from cluster import NAMES, Cluster
 from node import eventually
-from releases import released
+from releases import PREVIOUS, TODAYS, released
 from servers import wait_for_lag
 from test_cluster_audit import audit
 from test_load_show import play
+from test_upgrade import FORMER, spoken
 from test_wallets_payouts import await_paid, count, withdraw
 
 SHOW = """
@@ -37,39 +37,36 @@ def addresses(cluster, listener):
     return ",".join(f"127.0.0.1:{cluster.ports[name][listener]}" for name in NAMES)
 
 
-def has_beat(node):
-    """Only the room's home has the metric."""
-    page = node.request("GET", "/metrics", listener="admin").body.decode()
-    return any(map(float, re.findall(r"(?m)^downpour_room_beat_seconds\S* (\S+)", page)))
-
-
 @pytest.mark.long
 @pytest.mark.load
-@pytest.mark.parametrize("release", ["0.5.0", "0.6.0", "0.7.0"])
-def test_a_busy_room_and_waiting_payouts_go_through_an_upgrade(directory, make_node, release):
+@pytest.mark.parametrize("goes_back", [False, True], ids=["finished", "way-back"])
+def test_a_busy_room_and_waiting_payouts_go_through_an_upgrade(directory, make_node, goes_back):
+    old = released(PREVIOUS)
+    settings = rooms.UNLIMITED | {"DOWNPOUR_STRICT": "0.8"}
+    if goes_back:
+        settings["DOWNPOUR_PROTOCOL"] = str(FORMER)
     show = directory / "show.yaml"
     show.write_text(SHOW)
     with providers.WeChatPay() as wechat, ThreadPoolExecutor() as background:
         cluster = Cluster(directory, make_node, cores=1, replicas=2,
-                          env=rooms.UNLIMITED | providers.settings(wechat))
+                          env=settings | providers.settings(wechat))
         for node in cluster.nodes.values():
-            node.binary = released(release)
+            node.binary = old
         cluster.start()
-        rooms.await_rooms(cluster)
         first = cluster.nodes["n1"]
         wechat.rates["payout"] = 1
         payouts = withdraw(first, wechat, 300)
         playing = background.submit(
             play, show, "--resp", addresses(cluster, "resp"), "--http", addresses(cluster, "http"))
-        for node in cluster.nodes.values():
-            time.sleep(8)
-            assert node.stop() == 0
-            node.binary = None
-            node.start()
-            cluster.wait_linked()
-            cluster.wait_settled()
-        # 0.5.0 has no beat, and only a busy room has one.
-        eventually(lambda: any(map(has_beat, cluster.nodes.values())), 30, "the room's beat")
+        for binary in (None, old) if goes_back else (None,):
+            for node in cluster.nodes.values():
+                time.sleep(4 if goes_back else 8)
+                assert node.stop() == 0
+                node.binary = binary
+                node.start()
+                cluster.wait_linked()
+                cluster.wait_settled()
+        eventually(lambda: set(spoken(cluster).values()) == {FORMER if goes_back else TODAYS})
         assert not playing.done() and 0 < count(first, "payout.succeeded") < len(payouts)
         wechat.rates["payout"] = 100
 
