@@ -268,7 +268,7 @@ def own_timers(node):
 def test_nodes_with_a_store_each_deliver_their_own_events(directory, make_node):
     names = [f"t{number:02}" for number in range(30)]
     with Receiver() as shop:
-        cluster = Cluster(directory, make_node, shards=12, env=shop.env).start()
+        cluster = Cluster(directory, make_node, shards=16, env=shop.env).start()
         nodes = list(cluster.nodes.values())
         fire(nodes[0], *names)
         shop.wait_for(names)
@@ -289,7 +289,7 @@ def test_nodes_with_a_store_each_deliver_their_own_events(directory, make_node):
 @pytest.mark.long
 def test_nodes_with_a_store_each_lose_nothing_through_an_upgrade_and_back(directory, make_node):
     with Receiver() as shop:
-        cluster = Cluster(directory, make_node, shards=12, env={
+        cluster = Cluster(directory, make_node, shards=16, env={
             **shop.env, "DOWNPOUR_PROTOCOL": "25", "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms"})
         nodes, previous = list(cluster.nodes.values()), released("0.8.0")
         for node in nodes:
