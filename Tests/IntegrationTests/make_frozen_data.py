@@ -95,7 +95,9 @@ def make_show(site: Site, record: Record, prefix: str) -> None:
         site.call(line)
     hold = site.call(f"WALLET.HOLD user:{fan} merchant:{fan} 70 hold TTL {DAY_SECONDS}")[1]
     eventually(lambda: site.call(f"GIFT.TOP {prefix}"))
-    questions = [f"{verb} {prefix}" for verb in ("ROOM.INFO", "GIFT.TOP", "LOCK.INFO", "TIMER.INFO")]
+    questions = [
+        f"{verb} {prefix}" for verb in ("ROOM.INFO", "GIFT.TOP", "LOCK.INFO", "TIMER.INFO")
+    ]
     questions.append(f"USER.INFO {fan}")
     if site.fixture.protocol >= 19:
         questions.append(f"WALLET.HOLDINFO {hold}")
@@ -304,7 +306,8 @@ def make(fixture: Fixture) -> None:
 
     with tempfile.TemporaryDirectory(prefix="dp-", dir="/var/tmp") as folder:
         directory = Path(folder)
-        with patch("cluster.claim_ports", return_value=(FIRST_PORT + 16 * ALL.index(fixture), None)):
+        first_port = FIRST_PORT + 16 * ALL.index(fixture)
+        with patch("cluster.claim_ports", return_value=(first_port, None)):
             site = Site(fixture, directory, make_node)
         site.set({"DOWNPOUR_STRICT": "false"})
         try:

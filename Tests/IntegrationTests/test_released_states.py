@@ -188,7 +188,7 @@ def replay(node, name, key):
 def finish_deliveries(site, recorded, receivers):
     fire(site.nodes[0], *(f"new-{number}" for number in range(20)))
     eventually(lambda: 20 == sum(
-        subject.startswith("new-") for nodes in site.stores for subject in timers(nodes[0]).values()))
+        one.startswith("new-") for nodes in site.stores for one in timers(nodes[0]).values()))
     for nodes, receiver, states in zip(site.stores, receivers, recorded["deliveries"], strict=True):
         group, sink, subjects = states["group"], states["sink"], timers(nodes[0])
         kept = {group["dead"], group["leased"], group["delayed"], *group["done"]}
@@ -263,8 +263,8 @@ def test_the_shop_finishes_orders_that_are_paid_with_a_hold(request, directory, 
     request.node.nodes.append(market)
     market.start()
     buyer, seller = (
-        User(market, market.guest.post("/v1/sessions", {"email": recorded[who], "password": PASSWORD}))
-        for who in ("buyer", "seller"))
+        User(market, market.guest.post("/v1/sessions", {"email": email, "password": PASSWORD}))
+        for email in (recorded["buyer"], recorded["seller"]))
     completed, cancelled, paying = (
         {"id": recorded["orders"][fate]} for fate in ("completed", "cancelled", "paying"))
     wait_for(buyer, paying, "paid")

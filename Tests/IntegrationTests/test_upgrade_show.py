@@ -1,4 +1,4 @@
-"""A rolling upgrade, and its way back, in the middle of a show, while payouts wait at their provider."""
+"""A rolling upgrade and its way back during a show, while payouts wait at their provider."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
