@@ -211,7 +211,8 @@ def test_a_prize_keeps_its_name_after_the_rain_has_left_memory(start_node):
         assert command(node, "RAIN.GRAB", rain, "ann")[4] == "cup"
         command(node, "RAIN.CLOSE", rain)
     for rain in ("grouped", "alone"):
-        eventually(lambda rain=rain: command(node, "RAIN.INFO", rain)["archived"] == 1)
+        slices = command(node, "RAIN.INFO", rain)["slices"]
+        eventually(lambda rain=rain, n=slices: command(node, "RAIN.INFO", rain)["archived"] == n)
         assert command(node, "RAIN.GRAB", rain, "ann")[::4] == ["repeat", "cup"]
         assert command(node, "RAIN.CLAIMS", rain, "ann")[0][3] == "cup"
 
