@@ -97,7 +97,7 @@ struct AttachedPoolTests {
     }
 
     @Test("a rain's limit is announced")
-    func limit() {
+    func announcedLimit() {
         let cluster = TestCluster(nodes: 1)
         cluster.join(0)
         cluster.poolReports["r"] = Self.info("open", .init("limit", .integer(2)))
