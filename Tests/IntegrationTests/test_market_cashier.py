@@ -196,7 +196,8 @@ def test_an_earlier_refund_does_not_stand_in_for_a_disputes_rejected_one(market)
     market.wechat.refund_error = "USER_ACCOUNT_ABNORMAL"
     buyer.put(path(order, "dispute"), {"reason": "有划痕"})
     market.operator.post(path(order, "dispute/decision"), {"refund": 1_000, "verdict": "属实"})
-    (job,) = eventually(lambda: market.operator.get("/v1/jobs")["items"], 30)
+    # WeChat takes one refund of a payment a minute.
+    (job,) = eventually(lambda: market.operator.get("/v1/jobs")["items"], 90)
     assert on_edge in job["error"] and buyer.get(path(order))["dispute"]["state"] == "refunding"
     retry_refund(market, order)
     eventually(lambda: buyer.get(path(order))["dispute"]["state"] == "refunded", 90)

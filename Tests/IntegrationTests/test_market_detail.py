@@ -169,6 +169,7 @@ def test_the_weeks_offer_appears_and_goes(marketplace):
     market = marketplace.start(**PATIENT)
     seller = market.user(seller=True)
     car = market.publish(seller)
+    market.set_clock(monday(1))
     offer = agreed_offer(market, seller, car, 1_000)
     assert "offerPrice" not in cached(market, car)
     market.set_clock(monday(2))

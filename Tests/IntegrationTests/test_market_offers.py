@@ -77,6 +77,7 @@ def test_two_copies_swap_once_a_week(marketplace):
     market, other = marketplace.start(), marketplace.start()
     seller = market.user(seller=True)
     first, second, third, edited, withdrawn, silent = (market.publish(seller) for _ in range(6))
+    market.set_clock(monday(1) + DAY_MS)
     for car in first, edited, withdrawn:
         agreed_offer(market, seller, car, 1_000 + car["id"])
     queue(market, silent, 1_000)
@@ -110,7 +111,7 @@ def test_an_outage_of_several_mondays_ends_in_one_swap(marketplace):
     market = marketplace.start()
     seller = market.user(seller=True)
     car = market.publish(seller)
-    market.set_clock(monday(-5) + DAY_MS)
+    market.set_clock(monday(-3) + DAY_MS)
     agreed_offer(market, seller, car, 5_000)
     market.kill()
     for weeks in -4, -3, -2:
@@ -134,8 +135,8 @@ def test_a_copy_whose_clock_is_behind_swaps_to_the_right_week(marketplace):
     assert prices(market.guest.get("/v1/offers")) == {car["id"]: 5_000}
 
     # The edge returns from an outage at 10:00, with one event that names the first missed Monday.
-    agreed_offer(market, seller, other, 6_000)
     market.set_clock(monday(-1) - 30_000)
+    agreed_offer(market, seller, other, 6_000)
     fire(market.node, at=monday(-2))
     eventually(lambda: sql(marketplace, f"SELECT id FROM market_jobs WHERE due_ms = {monday(-1)}"))
     market.set_clock(monday(-1))

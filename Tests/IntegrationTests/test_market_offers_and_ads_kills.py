@@ -75,6 +75,7 @@ def test_each_week_is_swapped_once_and_each_budget_is_funded_once_and_never_over
     rng = random.Random(seed)
     copies = steady, victim = [marketplace.start(ad_click_rate=1_000_000) for _ in range(2)]
     operator, seller = steady.operator, steady.user(seller=True)
+    steady.set_clock(monday(1))
     ads, fundings, expected_swaps, done = {}, [], [], threading.Event()
 
     def one_week(week):

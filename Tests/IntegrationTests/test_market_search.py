@@ -206,7 +206,7 @@ def test_everyday_names_of_kinds_find_their_tags(place):
         (dict(brand="skoda"), "skoda"),
         (dict(tags="sedan,sport"), "mazda 325"),
         (dict(tags='a"b,c++'), "skoda"),
-        (dict(tags="c"), ""),
+        (dict(tags="spor"), ""),
         (dict(city="北京", tags="luxury,sport"), "325"),
         (dict(city="北京", brand="宝马", tags="one owner"), ""),
         (dict(tags="owner"), ""),
