@@ -93,7 +93,7 @@ def test_both_jars_have_the_same_classes_and_methods():
 
 @pytest.mark.long
 def test_programs_of_the_last_release_still_compile_and_link(directory):
-    run("git", "-C", ROOT, "archive", f"--output={directory}/old.tar", "ee6ba44b", "Sources/Java",
+    run("git", "-C", ROOT, "archive", f"--output={directory}/old.tar", "dfc04c38", "Sources/Java",
         "Tests/JavaClient")
     run("tar", "-C", directory, "-xf", directory / "old.tar")
     run(directory / "Sources/Java/build", directory / "old.jar")
