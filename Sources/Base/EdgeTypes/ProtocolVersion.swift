@@ -13,6 +13,11 @@ public enum ProtocolVersion {
     /// every running cluster speaks at least this version. An unknown protocol counts as this one.
     public static let oldestPeer: UInt16 = 25
     public static let newest: UInt16 = 26
+
+    /// The tables of store schema 21 may have rows.
+    public static let nextSchema: UInt16 = 26
+    /// The request ids of transfers and holds leave memory for a filter and the store.
+    public static let retiredRequests: UInt16 = 26
 }
 
 /// The protocol versions that a member speaks, both ends included.

@@ -77,6 +77,7 @@ public enum NodeService {
         let secrets = SecretReloader(runner)
         let limits = Task { await runner.limits.run(runner) }
         let cashier = Task { await runner.tendCashier() }
+        let schema = Task { await runner.publishSchema() }
         for await signal in signals {
             guard signal == .sighup else { break }
             await secrets.reload()
@@ -85,6 +86,7 @@ public enum NodeService {
         }
         limits.cancel()
         cashier.cancel()
+        schema.cancel()
         log.info("draining", metadata: ["milliseconds": "\(options.drainMs)"])
         await runner.drain(ms: options.drainMs)
         reports.cancel()

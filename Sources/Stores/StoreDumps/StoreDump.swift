@@ -23,7 +23,7 @@ public final class StoreDump: @unchecked Sendable {
     /// The store's schema version in this release.
     public static var schema: Int { StorePart.store.version(.sqlite) }
 
-    /// The version of the rows that `write` hands over.
+    /// The version of the rows that `write` hands over: see `NextSchema`.
     public var schema: Int { sources[0].version }
 
     /// Connects, so that `freeze` is quick.
@@ -90,6 +90,7 @@ public final class StoreDump: @unchecked Sendable {
         _ part: StorePart, _ engine: StoreEngine, _ version: [String], at place: String
     ) throws -> Int {
         let (found, known) = (version.first.flatMap { Int($0) } ?? 0, part.version(engine))
+        if part == .store, found == NextSchema.previous { return found }
         if found > known { throw StoreError.newerSchema(found: found, known: known, path: place) }
         if found < known { throw StoreError.olderSchema(found: found, known: known, path: place) }
         return found
@@ -111,6 +112,7 @@ public final class StoreDump: @unchecked Sendable {
                 try source.connection.execute("SELECT count(*) FROM schema_migrations")
             }
         }
+        if schema == NextSchema.previous { try NextSchema.requireUnused(sources[0].connection) }
         guard let arbiter = sources.first(where: { $0.part == .arbiter })?.connection else {
             return []
         }

@@ -26,7 +26,7 @@ extension Projection {
                 "wallet_transit", schema: 12,
                 [("shard", .integer), ("fen", .integer), ("checksum", .integer)], isAdditive: true),
             purchases, transfers, reversals, frozenWallets,
-            Trade.table,
+            Trade.table, requestIDs,
         ],
         write: { record, header, flat in
             var rows = WalletRows(header, flat)
@@ -47,6 +47,11 @@ extension Projection {
             ("state", .id), ("captured", .integer), ("created_at", .integer),
             ("expires_at", .integer), ("ended_at", .integer),
         ])
+
+    /// The request ids of transfers and holds that have left memory. It is not exported.
+    static let requestIDs = Table(
+        "request_ids", schema: 21, [("request_key", .integer), ("used_at", .integer)],
+        expiry: .init("used_at", leastMs: 90 * 86_400_000))
 
     static let purchases = Table(
         "purchases", schema: 15, [("order_id", .id), ("buyer", .wallet), ("payee", .wallet)])

@@ -8,6 +8,8 @@ package struct MySQLMigration: Sendable {
     package var name: String
     /// As of `SchemaMigration`.
     package var isAdditive = false
+    /// True if it is recorded as the `NextSchema` says.
+    var isDeferred = false
     /// The tables that it creates, before `statements` run.
     package var tables: [MySQLTable] = []
     /// They may have the placeholders of `MySQLDialect`.
@@ -80,7 +82,8 @@ package struct MySQLSchema: Sendable {
         options.timeoutSeconds = max(address.timeoutSeconds, patience.replySeconds)
         let connection = try MySQLConnection.open(address, options)
         do {
-            guard try versions(connection, address).shown < migrations.count else { return }
+            let pending = try pending(connection, address)
+            if pending.first.isEmpty, pending.migrations.isEmpty { return }
             try locked(connection) { try migrate(connection, address, patience) }
         } catch {
             throw StoreError.of(error)

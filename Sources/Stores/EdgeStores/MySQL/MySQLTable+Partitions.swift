@@ -12,7 +12,7 @@ extension MySQLTable {
         "wallets": "wallet", "postings": "transfer", "transfers": "transfer", "gifts": "id",
         "holds": "hold", "purchases": "order_id", "trades": "id", "closing_balances": "wallet",
         "event_users": "entry_id", "draw_entries": "id", "rain_prizes": "packet",
-        "draw_packs": "last_id",
+        "draw_packs": "last_id", "request_ids": "request_key",
         "inbox_messages": "recipient", "room_messages": "id", "room_events": "position",
     ]
 
@@ -20,7 +20,8 @@ extension MySQLTable {
     static func partitions(of table: StoreTable) -> String? {
         guard let column = partitioned[table.name] else { return nil }
         // An entry's id begins with its shard, so a batch writes only its own shards' partitions.
-        let isEntryID = table.keyColumns == 1 && table.columns[0].kind == .integer
+        let isEntryID =
+            table.keyColumns == 1 && table.columns[0].kind == .integer && column != "request_key"
         let method = isEntryID ? "HASH (`\(column)` DIV \(1 << 48))" : "KEY (`\(column)`)"
         return "PARTITION BY \(method) PARTITIONS \(MySQLFlavor.partitions)"
     }
