@@ -18,6 +18,8 @@ public enum ProtocolVersion {
     public static let nextSchema: UInt16 = 26
     /// The request ids of transfers and holds leave memory for a filter and the store.
     public static let retiredRequests: UInt16 = 26
+    /// A rain closes when it is sold out, a SKU may be unpriced, and `ORDER.PAY` may reply `refunded`.
+    public static let poolDefaults: UInt16 = 26
 }
 
 /// The protocol versions that a member speaks, both ends included.
