@@ -3,6 +3,7 @@
 `./Tests/run --long` also runs the market's other tests on MariaDB, and all of them on MySQL.
 """
 
+import shutil
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
@@ -52,6 +53,13 @@ def test_copies_migrate_together_and_outlive_a_restart_of_the_database(marketpla
     database.sql("DELETE FROM market_migrations", "dp")
     first.kill()
     assert first.start().guest.get(path) == listing
+
+    # A copy on another machine has a folder of its own for the photos.
+    elsewhere = Market(marketplace.directory / "far", marketplace.node, database_url=database.url)
+    marketplace.copies.append(elsewhere.launch())
+    assert elsewhere.process.wait(60) == 78 and "PHOTOS_URL must name one" in elsewhere.log_tail()
+    shutil.copytree(marketplace.directory / "market-photos", elsewhere.directory / "market-photos")
+    assert elsewhere.start().guest.get(path) == listing
 
 
 @pytest.mark.long

@@ -479,8 +479,13 @@ def test_a_guest_follows_the_ad_and_returns_to_the_car_after_signing_in(demo, vi
     press(page, "Sign in")
     expect(page.get_by_role("heading", level=1)).to_contain_text("奥德赛")
     go(page, "Account")
+    page.evaluate("""() => {
+        const { id, email } = JSON.parse(localStorage["market.session"]).account;
+        localStorage[`market.inbox.${id}.${email}`] = '[{"id": 1, "peer": "2", "text": "secret"}]';
+    }""")
     press(page, "Sign out")
     expect(page.get_by_role("heading", level=1)).to_have_text("Sign in")
+    assert "secret" not in page.evaluate("JSON.stringify(localStorage)")
 
 
 @pytest.mark.long

@@ -31,6 +31,7 @@ enum Services {
         Orders.escrowMigration,
         Orders.afterSaleMigration,
         Orders.stepsMigration,
+        DiskPhotos.migration,
     ]
 
     static func register(in registry: inout Registry, isDemo: Bool = false) async throws {
@@ -44,7 +45,7 @@ enum Services {
         try accounts.register(in: &registry)
         let lists = try await Lists(platform)
         lists.register(in: &registry)
-        let photos = try Photos(platform)
+        let photos = try await Photos(platform)
         photos.register(in: &registry)
         Evidence(platform: platform, photos: photos).register(in: &registry)
         try Listings(platform).register(in: &registry, lists: lists)

@@ -34,10 +34,13 @@ struct Photos: Sendable {
     private let converter = PhotoConverter()
     private let uploads = UploadSlots()
 
-    init(_ platform: Platform) throws {
+    init(_ platform: Platform) async throws {
         self.platform = platform
         store = try platform.settings.photoStore()
         maxInShop = try Self.maxInShop(platform.settings)
+        if let folder = store as? DiskPhotos {
+            try await platform.database.write { try folder.checkIsShared($0) }
+        }
     }
 
     static func maxInShop(_ settings: Settings) throws -> Int64 {

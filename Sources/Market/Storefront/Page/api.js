@@ -3,6 +3,7 @@
 import { t } from "./text.js";
 
 const SESSION = "market.session";
+const PRIVATE = /^market\.(session$|inbox\.|returnAddress\.)/;
 const TIMEOUT_MS = 20_000;
 const UPLOAD_TIMEOUT_MS = 120_000;
 const REFRESH_EARLY_MS = 60_000;
@@ -32,11 +33,12 @@ export const me = () => stored(SESSION)?.account;
 export const isBanned = () => me()?.state === "banned";
 export const hasRole = (role) => me()?.roles.includes(role) ?? false;
 
-// Stores the reply of a registration, a sign-in or a refresh. Null signs out.
+// Stores the reply of a registration, a sign-in or a refresh. Null signs out, and removes what
+// the next user of this browser must not read.
 export function setSession(grant) {
   const expiresAt = Date.now() + grant?.expiresIn * 1000;
   if (grant) localStorage.setItem(SESSION, JSON.stringify({ ...grant, expiresAt }));
-  else localStorage.removeItem(SESSION);
+  else for (const key of Object.keys(localStorage)) if (PRIVATE.test(key)) localStorage.removeItem(key);
   dispatchEvent(new Event("session"));
 }
 
