@@ -37,6 +37,22 @@ struct MessageRetentionTests {
         #expect(try prune(onDay: 0) == 2)
     }
 
+    @Test("The rows of a draw stay until its pool has left the store")
+    func draws() throws {
+        for key in [1, 2] as [Int64] {
+            let timeMs = nowMs - (100 - key) * dayMs
+            try tamper(
+                scratch.file(), "INSERT INTO draw_salts VALUES (\(key), 1, 0, 'a', \(timeMs))")
+        }
+        let row = "2, 'rain', 'r'" + String(repeating: ", 0", count: 17)
+        try tamper(scratch.file(), "INSERT INTO pools VALUES (\(row))")
+        _ = try prune(onDay: 0)
+        #expect(try number(scratch.file(), "SELECT sum(pool_key) FROM draw_salts") == 2)
+        try tamper(scratch.file(), "DELETE FROM pools")
+        _ = try prune(onDay: 0)
+        #expect(try number(scratch.file(), "SELECT count(*) FROM draw_salts") == 0)
+    }
+
     @Test("A message from the future is kept for the retention from when it is found")
     func future() throws {
         #expect(try [0, 28].map { try prune(onDay: $0) } == [2, 2])

@@ -26,8 +26,11 @@ public struct Projection: Sendable {
             public let column: String
             /// Rows are kept for this long even if the retention is shorter.
             public let leastMs: Int64
+            /// True if a row also stays while the store has the pool of its `pool_key`.
+            public let staysWithPool: Bool
 
-            public init(_ column: String, leastMs: Int64 = 0) {
+            public init(_ column: String, leastMs: Int64 = 0, staysWithPool: Bool = false) {
+                self.staysWithPool = staysWithPool
                 self.column = column
                 self.leastMs = leastMs
             }

@@ -4,6 +4,7 @@ import EdgeStores
 import EdgeTypes
 
 /// Deletes the rows of projections that are past their time: chat, direct messages and room events.
+/// The rows of a draw also stay until its pool has been exported.
 ///
 /// A row that a wrong clock has stamped in the future is kept for the retention from when it is found.
 public enum MessageRetention {
@@ -25,7 +26,8 @@ public enum MessageRetention {
         defer { writer?.close() }
         for table in ProjectedTables.declared {
             guard let expiry = table.expiry else { continue }
-            let rows = Rows(table: table.name, column: expiry.column)
+            var rows = Rows(table: table.name, column: expiry.column)
+            if expiry.staysWithPool { try rows.keepRowsOfStoredPools(reader) }
             let keptMs = max(retentionMs, expiry.leastMs)
             while let nowMs = timeMs(keptMs),
                 let change = try rows.nextChange(keptMs: keptMs, nowMs: nowMs, reader)
@@ -50,11 +52,29 @@ public enum MessageRetention {
         let table: String
         /// It holds a row's time.
         let column: String
+        /// Rows from this time on stay, whatever their age.
+        var keptFromMs: UnixMs?
+
+        /// Keeps all rows from the oldest one whose pool is stored. The audit knows what was deleted
+        /// only by its time, so younger rows of exported pools wait for that pool.
+        mutating func keepRowsOfStoredPools(_ engine: any SQLEngine) throws {
+            // With EXISTS, MySQL may join and sort the whole table.
+            let first = try engine.integers(
+                """
+                SELECT t.`\(column)` FROM `\(table)` t
+                WHERE (SELECT count(*) FROM pools p WHERE p.`key` = t.pool_key) > 0
+                ORDER BY t.`\(column)` LIMIT 1
+                """, [])
+            keptFromMs = first.first ?? .max
+        }
 
         func nextChange(keptMs: Int64, nowMs: UnixMs, _ engine: any SQLEngine) throws -> Change? {
-            if let old = try batch(fromMs: 0, toMs: nowMs - keptMs - 1, engine) {
+            if let old = try batch(
+                fromMs: 0, toMs: min(nowMs - keptMs, keptFromMs ?? .max) - 1, engine)
+            {
                 return .deleteOld(beforeMs: old.upperBound + 1)
             }
+            guard keptFromMs == nil else { return nil }
             let marks = try StoredTimes(engine)
             let futureMs = nowMs + MessageRetention.skewMs
             guard let seenMs = marks[.futureSeen(table)], seenMs <= futureMs,

@@ -15,7 +15,7 @@ extension Projection {
         [
             ("pool_key", .integer), ("id", .integer), ("round", .integer), ("slice", .integer),
             ("entrant", .user), ("outcome", .id), ("changed_at", .integer),
-        ], expiry: .init("changed_at"))
+        ], expiry: .init("changed_at", staysWithPool: true))
 
     /// All entries, with a row for each batch. The entrants' ids count up to `last_id`.
     static let drawPacks = Table(
@@ -23,14 +23,14 @@ extension Projection {
         [
             ("pool_key", .integer), ("last_id", .integer), ("round", .integer), ("slice", .integer),
             ("entrants", .text), ("entered_at", .integer),
-        ], expiry: .init("entered_at"))
+        ], expiry: .init("entered_at", staysWithPool: true))
 
     static let drawSalts = Table(
         "draw_salts", schema: 18, keyColumns: 3,
         [
             ("pool_key", .integer), ("round", .integer), ("slice", .integer), ("salt", .id),
             ("drawn_at", .integer),
-        ], expiry: .init("drawn_at"))
+        ], expiry: .init("drawn_at", staysWithPool: true))
 
     /// The id is a `DrawLot.rowID`; for a share without a lot, the `EntryID` of its record.
     static let drawShares = Table(
@@ -38,7 +38,7 @@ extension Projection {
         [
             ("pool_key", .integer), ("id", .integer), ("round", .integer), ("slice", .integer),
             ("eligible", .integer), ("units", .integer), ("shared_at", .integer),
-        ], expiry: .init("shared_at"))
+        ], expiry: .init("shared_at", staysWithPool: true))
 
     private static let rainPrizes = Table(
         "rain_prizes", schema: 17, keyColumns: 2,
