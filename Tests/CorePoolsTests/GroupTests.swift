@@ -129,7 +129,7 @@ struct GroupTests {
         #expect(try core.word("STOCK.RESERVE s 100 1 k") == "soldout")
     }
 
-    @Test("SET replaces the limits of open pools, and DROP waits for them to close")
+    @Test("SET changes the limits of open pools, and DROP waits for them to close")
     func changes() throws {
         try core.delivered("group.set g wins 1 slices 4")
         try core.pool("RAIN.CREATE r AMOUNT 900 COUNT 900 LIMIT 9 GROUP g")
@@ -139,10 +139,14 @@ struct GroupTests {
         #expect(try [grabs("a"), grabs("b")] == [["granted"], ["limit"]])
         try core.delivered("group.set g wins 2")
         #expect(try [grabs("b"), grabs("c")] == [["granted"], ["limit"]])
-        #expect(try core.delivered("group.set g slices 3") == .text("badArgument"))
+        #expect(try core.delivered("group.set g wins 2 slices 3") == .text("badArgument"))
         #expect(try core.word("RAIN.CREATE x AMOUNT 9 COUNT 9 SLICES 3 GROUP g") == "badArgument")
         #expect(try core.delivered("group.drop g") == .text("badArgument"))
-        try core.delivered("group.set g")
+        for line in ["unpaid 3", "off fen", "off wins,win", "wins 3 off wins", "wins 2 per day"] {
+            #expect(try core.delivered("group.set g \(line)") == .text("badArgument"), "\(line)")
+        }
+        #expect(try grabs("c") == ["limit"])
+        try core.delivered("group.set g off wins")
         #expect(try grabs("c") == ["granted"])
         try core.pool("RAIN.CLOSE r")
         try core.delivered("group.drop g")

@@ -170,7 +170,7 @@ def listed(send, name, key, /, **given):
 
 def pools(send):
     send("GROUP.INFO", name="g")
-    send("GROUP.SET", name="g", wins=2, per="day")
+    send("GROUP.SET", name="g", wins=2, per="day", zone="Asia/Shanghai")
     send("GROUP.INFO", name="g")
     send("GROUP.DROP", name="g")
     send("RAIN.CREATE", id="r", amount=1000, count=1, slices=1)

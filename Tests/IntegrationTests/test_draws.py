@@ -127,8 +127,10 @@ def test_a_ban_from_the_room_takes_a_user_out_of_its_draw(trio, join, room):
 
 
 def test_a_group_limits_a_user_on_every_node_and_a_ban_releases_orders(trio, room):
-    cli(trio[0], "group", "set", room, "--wins", "1", "--slices", "3", "--per", "day")
+    cli(trio[0], "group", "set", room, "--wins", "1", "--slices", "3", "--per", "day",
+        "--zone", "UTC")
     assert command(trio[1], "GROUP.INFO", room)["zone"] == "UTC"
+    assert "has WINS 1" in str(wallets.attempt(trio[1], "GROUP.SET", room, "UNPAID", 3))
     sizes = [f"{room}-{size}" for size in "sml"]
     for node, sku in zip(trio, sizes):
         command(node, "STOCK.CREATE", sku, "UNITS", 90, "GROUP", room)
@@ -142,7 +144,7 @@ def test_a_group_limits_a_user_on_every_node_and_a_ban_releases_orders(trio, roo
     rooms.wait_for(lambda: command(trio[1], "STOCK.INFO", sizes[0])["pending"], 8, "the release")
     refused = downpour("group", "drop", room, "--admin", trio[1].ready["admin"])
     assert refused.returncode != 0 and "is not closed" in refused.stderr
-    command(trio[1], "GROUP.SET", room)
+    command(trio[1], "GROUP.SET", room, "OFF", "wins,per")
     again = ["STOCK.RESERVE", sizes[1], users[1], 1, "k"]
     eventually(lambda: command(trio[2], *again)[0] == "reserved")
 

@@ -30,7 +30,7 @@ def await_balance(ask: Asker, wallet: str, fen: int) -> None:
 
 
 def rains(ask: Asker) -> None:
-    ask("GROUP.SET", name="g~", wins=2, per="day")
+    ask("GROUP.SET", name="g~", wins=2, per="day", zone="Asia/Shanghai")
     ask("GROUP.INFO", name="g~")
     ask("GROUP.DROP", name="g~")
     ask("RAIN.CREATE", id="r~", amount=1000, count=2, kind="equal", slices=1)

@@ -209,13 +209,15 @@ extension Command<GroupInfo?> {
 }
 
 extension Command<Void> {
-    /// `GROUP.SET`: creates a group, or replaces its limits. Its slices and regions cannot change.
+    /// `GROUP.SET`: creates a group, or changes its limits. Its slices and regions cannot change.
     ///
     /// - Parameter layout: true gives a new group the cluster's layout. It excludes `slices`.
     /// - Parameter hasAllRegions: true for `REGIONS all`, in place of `regions`.
+    /// - Parameter off: the limits to remove: `wins`, `fen`, `unpaid` or `per`. A call that lacks a
+    ///   limit of the group, and does not name it here, is rejected.
     public static func groupSet(
         _ name: String, _ limits: GroupLimits, slices: Int? = nil, regions: [String: Int]? = nil,
-        layout: Bool = false, hasAllRegions: Bool = false
+        layout: Bool = false, hasAllRegions: Bool = false, off: [String] = []
     ) -> Self {
         let shares = regions?.map { "\($0)=\($1)" }.sorted().joined(separator: ",")
         return Self(
@@ -224,7 +226,9 @@ extension Command<Void> {
                 .option("PER", limits.dailyInZone == nil ? nil : "day")
                 .option("ZONE", limits.dailyInZone).option("SLICES", slices)
                 .option("REGIONS", hasAllRegions ? "all" : shares).option(
-                    "LAYOUT", layout ? "current" : nil))
+                    "LAYOUT", layout ? "current" : nil
+                )
+                .option("OFF", off.isEmpty ? nil : off.joined(separator: ",")))
     }
 
     /// `GROUP.DROP`: removes a group. It fails while one of the group's pools is open.

@@ -23,7 +23,9 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
             CommandSpec(
                 "group.set", [name] + Self.options, role: .operator, reply: .ok,
                 route: .post("/v1/groups/{name}"),
-                help: "Creates a group of pools, or replaces its limits.", replyHelp: "`OK`")
+                help: "Creates a group of pools, or changes its limits. "
+                    + "Each limit that it has must be given again, or named in OFF.",
+                replyHelp: "`OK`")
         case .info:
             CommandSpec(
                 "group.info", [name], role: .app,
@@ -54,7 +56,7 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
             .init("per", .choice(["day"]), .option, help: "Begin the counts again at midnight."),
             .init(
                 "zone", .label, .option, value: "z",
-                help: "The time zone of PER, such as Asia/Shanghai (UTC)."),
+                help: "The time zone of PER, such as Asia/Shanghai. PER needs it."),
             .init(
                 "slices", .number(1...UInt64(Limits.groupSlices)), .option, value: "n",
                 help: "The slices of each of its pools (the cluster's layout)."),
@@ -64,6 +66,9 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
             .init(
                 "layout", .choice(["current"]), .option,
                 help: "Give its pools a slice on each event loop, in place of SLICES."),
+            .init(
+                "off", .text, .option, value: "wins,fen,unpaid,per",
+                help: "The limits to remove from the group."),
         ]
     }
 }

@@ -12,7 +12,7 @@ public struct GroupDefinition: Hashable, Sendable {
     /// Grows with each group that the same home shard creates.
     public var generation: Int64 = 0
 
-    // `GROUP.SET` replaces these. Each is nil if there is no such limit.
+    // `GROUP.SET` changes these. Each is nil if there is no such limit.
     public var wins: Int64?
     public var fen: Fen?
     public var unpaid: Int64?

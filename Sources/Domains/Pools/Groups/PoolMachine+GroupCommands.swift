@@ -89,12 +89,16 @@ extension PoolMachine {
         } else {
             group = try newGroup(draft, wantsLayout: wantsLayout, local, &log)
         }
+        try Self.checkLimits(given, of: group)
         group.wins = given.number("wins").map { Int64($0) }
         group.fen = given.number("fen").map { Int64($0) }
         group.unpaid = given.number("unpaid").map { Int64($0) }
-        group.zone = given["per"] == nil ? nil : given.text("zone") ?? "UTC"
-        guard given["zone"] == nil || group.zone != nil else {
-            throw GroupError(text: "ZONE needs PER day")
+        group.zone = given.text("zone")
+        guard (given["per"] == nil) == (group.zone == nil) else {
+            throw GroupError(
+                text: group.zone == nil
+                    ? "PER day needs the zone whose midnight ends the day, such as ZONE Asia/Shanghai"
+                    : "ZONE needs PER day")
         }
         if let zone = group.zone, configuration.zoneOffsetSeconds(zone, log.now.wallMs) == nil {
             throw GroupError(
@@ -102,6 +106,28 @@ extension PoolMachine {
                     + "use a name such as Asia/Shanghai")
         }
         return group
+    }
+
+    /// Rejects a call that would remove one of the group's limits without saying so.
+    private static func checkLimits(_ given: CommandArguments, of group: GroupDefinition)
+        throws(GroupError)
+    {
+        let limits: [(name: String, value: String?)] = [
+            ("wins", group.wins?.description), ("fen", group.fen?.description),
+            ("unpaid", group.unpaid?.description), ("per", group.zone.map { "day ZONE \($0)" }),
+        ]
+        let off = (given.text("off") ?? "").lowercased().split(separator: ",").map(String.init)
+        for name in off where given[name] != nil || !limits.contains(where: { $0.name == name }) {
+            throw GroupError(
+                text: "OFF cannot remove \(QuantityError.quoted(name)); "
+                    + "name wins, fen, unpaid or per, and do not give that limit too")
+        }
+        for (name, value) in limits where given[name] == nil && !off.contains(name) {
+            guard let value else { continue }
+            throw GroupError(
+                text: "group '\(group.name)' has \(name.uppercased()) \(value); "
+                    + "give that limit again, or remove it with OFF \(name)")
+        }
     }
 
     /// The group's home has the first slice of each of its pools. O(pools of the core).
@@ -116,7 +142,8 @@ extension PoolMachine {
             else { continue }
             throw GroupError(
                 text: "\(place.isStock ? "SKU" : "rain") '\(pools[pool].definition.name)' of group "
-                    + "'\(group.name)' is not closed; close it, or lift the limits with GROUP.SET")
+                    + "'\(group.name)' is not closed; close it, or lift the limits with GROUP.SET … OFF"
+            )
         }
         return group
     }

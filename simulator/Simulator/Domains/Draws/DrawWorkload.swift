@@ -86,7 +86,7 @@ final class DrawWorkload: DomainWorkload {
         let groups = [
             "group.set day wins 3 fen 250 unpaid 2 "
                 + (hasLayouts ? "layout current" : "slices \(2 + driver.below(2))"),
-            "group.set dress wins 1", "group.set spare wins 1 per day", "group.drop spare",
+            "group.set dress wins 1", "group.set spare wins 1 per day zone UTC", "group.drop spare",
         ]
         run(groups[...]) { [unowned self] in for pool in pools { open(pool) } }
     }
