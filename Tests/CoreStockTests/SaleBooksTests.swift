@@ -80,6 +80,36 @@ struct SaleBooksTests {
         #expect(try core.word("STOCK.RESERVE lot 7 1 r NOTE x") == "badArgument")
     }
 
+    @Test(
+        "a repeated payment gets `refunded` once all its money is back, and all nodes know the word"
+    )
+    func returnedPayment() throws {
+        try core.pool("STOCK.CREATE s UNITS 9 PRICE 100")
+        let order = try core.order("STOCK.RESERVE s 1 1 r")
+        try core.pool("ORDER.CANCEL \(order)")
+        for part in ["a 40", "b 60"] {
+            #expect(try core.word("ORDER.PAY \(order) p") == "refund")
+            try core.pool("ORDER.REFUND \(order) \(part) PAYMENT p")
+        }
+        #expect(try core.word("ORDER.PAY \(order) p") == "refunded")
+        #expect(try core.word("ORDER.PAY \(order) q") == "refund")
+        core.step { $0.spoken = ProtocolVersion.oldestPeer }
+        #expect(try core.word("ORDER.PAY \(order) p") == "refund")
+    }
+
+    @Test("a wallet cannot pay for a SKU without PRICE", arguments: [false, true])
+    func unpriced(fromSnapshots: Bool) throws {
+        for line in ["bare UNITS 9", "free UNITS 9 PRICE 0"] {
+            try core.pool("STOCK.CREATE " + line)
+        }
+        try core.restart(fromSnapshots: fromSnapshots)
+        let words = try ["bare", "free"].map {
+            let order = try core.order("STOCK.RESERVE \($0) 1 1 r")
+            return try core.word("ORDER.PAY \(order) p WALLET merchant:m")
+        }
+        #expect(words == ["badArgument", "paid"])
+    }
+
     @Test("the retry of an ended reservation gets `ended`")
     func ended() throws {
         try core.pool("STOCK.CREATE s UNITS 9 HOLD 1")

@@ -55,7 +55,8 @@ def settle_p2(resp, order):
     rejected("BADARG a refund of 0 fen", "b", 0, "PAYMENT", "p2")
     assert refund("b", 150, "PAYMENT", "p2") == "refunded"
     rejected("exceeds the 0 fen still due", "c", 1, "PAYMENT", "p2")
-    assert ask(resp, "ORDER.PAY", order, "p2") == ["refund"]
+    assert ask(resp, "ORDER.PAY", order, "p2") == ["refunded"]
+    assert ask(resp, "ORDER.PAY", order, "p2 ") == ["refund"]
     assert due(resp, order) == [("p2 ", 200)]
     # Naming the payment that bought the order is the same as naming none.
     assert refund("c", 30, "PAYMENT", "p1") == "refunded"

@@ -116,7 +116,7 @@ def test_an_archived_order_keeps_its_charge_and_loses_its_note_with_its_user(sta
     assert command(node, f"ORDER.PAY {ended} q CHARGED 2000") == ["refund"]
     assert command(node, f"ORDER.REFUND {ended} r 2000 PAYMENT q") == ["refunded"]
     for charge in ("CHARGED 2000", ""):
-        assert command(node, f"ORDER.PAY {ended} q {charge}") == ["refund"]
+        assert command(node, f"ORDER.PAY {ended} q {charge}") == ["refunded"]
     assert rejection(node, f"ORDER.PAY {ended} q CHARGED 2001") == "MISMATCH"
     assert command(node, f"ORDER.REFUND {paid} r 1590") == ["refunded"]
 

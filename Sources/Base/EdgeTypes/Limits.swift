@@ -60,6 +60,9 @@ public enum Limits {
     public static let extendedOrdersPerShard = 16_384
     /// Most entries of draws on one core.
     public static let drawEntries = 50_000_000
+    /// How long a rain stays open once it is sold out. Only an open rain has the certificates by which
+    /// every node rejects its crowd locally, and most of a crowd has left by then.
+    public static let soldOutRainMs: Int64 = 30_000
     /// Most groups with a slice on one shard, and most users that a group counts there.
     public static let groupsPerShard = 10_000
     public static let groupUsersPerShard = 20_000_000

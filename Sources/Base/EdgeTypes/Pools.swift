@@ -136,6 +136,10 @@ public struct PoolDefinition: Hashable, Sendable {
     /// True if the encoding has an `OptionBlock`. The block
     /// then holds `regionRule` and `recordedMaker` too.
     public var hasOptionBlock = false
+    /// True for a rain that its home closes once every packet is granted.
+    public var closesWhenSoldOut = false
+    /// True for a SKU that was created without `PRICE`, which does not make it free.
+    public var isUnpriced = false
 
     public init(
         name: Text64, kind: PoolKind, units: Int64, amountFen: Fen, minFen: Fen, maxFen: Fen,
@@ -277,7 +281,12 @@ public struct PoolControl: Hashable, Sendable {
         get { saleFlags & 2 != 0 }
         set { saleFlags = (saleFlags & ~2) | (newValue ? 2 : 0) }
     }
-    /// Two flags share a byte, because a fifth `Bool` would make a control 8 bytes larger.
+    /// True if a rain is closing because it is sold out. Grabs then go on getting `soldout`.
+    public var isSoldOut: Bool {
+        get { saleFlags & 4 != 0 }
+        set { saleFlags = (saleFlags & ~4) | (newValue ? 4 : 0) }
+    }
+    /// These flags share a byte, because a fifth `Bool` would make a control 8 bytes larger.
     private var saleFlags: UInt8 = 0
     /// True while a withdrawal is pending: slices sell nothing, and return the units that are
     /// freed. If withdrawals end meanwhile, it stays true, and late payments buy nothing.

@@ -10,6 +10,9 @@ public enum OptionBlock {
     private enum Tag: UInt8, CaseIterable {
         case regionRule = 1
         case maker = 2
+        // These need `ProtocolVersion.poolDefaults`, and have no value.
+        case closesWhenSoldOut = 3
+        case unpriced = 4
     }
 
     /// Nil if the pool lacks the option.
@@ -17,6 +20,8 @@ public enum OptionBlock {
         switch tag {
         case .regionRule: pool.needsRegionRules ? [pool.regionRule.rawValue] : nil
         case .maker: pool.recordedMaker.map { [$0.rawValue] }
+        case .closesWhenSoldOut: pool.closesWhenSoldOut ? [] : nil
+        case .unpriced: pool.isUnpriced ? [] : nil
         }
     }
 
@@ -26,6 +31,8 @@ public enum OptionBlock {
         switch tag {
         case .regionRule: pool.regionRule = RegionRule(rawValue: value.first ?? 0) ?? .optional
         case .maker: pool.recordedMaker = PoolMaker(rawValue: value.first ?? 0)
+        case .closesWhenSoldOut: pool.closesWhenSoldOut = true
+        case .unpriced: pool.isUnpriced = true
         }
     }
 

@@ -29,6 +29,8 @@ public struct PoolDraft: Hashable, Sendable {
     public var groupName = ""
     /// The listener that takes the creation fills it in, unless the caller has named one.
     public var maker: PoolMaker?
+    /// True if the creation of a SKU gives no price.
+    public var isUnpriced = false
 
     public static let defaultHoldMs: Int64 = 1_800_000
 
@@ -73,7 +75,7 @@ public struct PoolDraft: Hashable, Sendable {
         (definition.funder, definition.tiers) = (funder, tiers)
         (definition.eligibility, definition.draw) = (eligibility, draw)
         definition.group = groupName.isEmpty ? nil : GroupLink(name: groupName)
-        definition.recordedMaker = maker
+        (definition.recordedMaker, definition.isUnpriced) = (maker, isUnpriced)
         if hasAllRegions { definition.regionRule = .required }
     }
 

@@ -85,6 +85,8 @@ extension Word<PayWords> {
     public static let late = Self("late")
     /// The payment bought nothing, and you must give it back.
     public static let refund = Self("refund")
+    /// The payment bought nothing, and you have recorded that all of it is back.
+    public static let refunded = Self("refunded")
     /// The buyer's wallet does not cover the order.
     public static let insufficient = Self("insufficient")
     /// The order could not be paid, and the money is back in the buyer's wallet.

@@ -22,7 +22,7 @@ public enum Pool: Hashable, Sendable {
 
 extension Word<Pool> {
     public static let scheduled = Self("scheduled")
-    /// A sold-out pool is still open.
+    /// A sold-out sale is still open. A sold-out rain closes within a minute.
     public static let open = Self("open")
     public static let paused = Self("paused")
     public static let closing = Self("closing")

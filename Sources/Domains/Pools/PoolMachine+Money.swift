@@ -88,6 +88,12 @@ extension PoolMachine {
             mayBeLate: mayBeLate)
         {
         case .pay(let entry):
+            if entry.amountFen == 0, let slot = books[local].slot(of: request.order),
+                books[local].definition(slot: slot).isUnpriced
+            {
+                let text = PoolTexts.unpriced(books[local].definition(slot: slot).name)
+                return fail(request, .badArgument, text, &log, into: &effects)
+            }
             guard let payer = wallet(of: buyer, request, &log, into: &effects) else { return }
             let need = Clearance.Need.payment(
                 request.order, buyer: payer, payee: payee, entry.amountFen)

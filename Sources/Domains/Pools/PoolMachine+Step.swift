@@ -80,6 +80,7 @@ extension PoolMachine {
     package mutating func tick(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         if log.now.wallMs >= deadlineMs { expire(&log, into: &effects) }
         effects.nextDeadlineMs = .max
+        tendSoldOutRains(&log, into: &effects)
         if !holdScans.isEmpty { shortenSomeHolds(&log, into: &effects) }
         if log.now.wallMs >= rulesDueMs { tendRules(&log, into: &effects) }
         if commands.looksDueNs != .max {

@@ -55,6 +55,7 @@ public struct PoolMachine: ~Copyable {
     var retired: RetiredPools
     var retirement: SliceRetirement
     var small: SmallRains
+    var soldOutRains: SoldOutRains
     var draws = Draws()
     var drawLeader: DrawLeader
     /// By local shard.
@@ -83,6 +84,7 @@ public struct PoolMachine: ~Copyable {
         configuration = settings
         placement = log.placement
         messenger = PoolMessenger(settings, log.placement)
+        soldOutRains = SoldOutRains(delayMs: settings.closeSoldOutAfterMs)
         outages = Outages(shards: count)
         treasuries = Treasuries(settings, log.placement)
         commands = PendingCommands(settings)

@@ -9,6 +9,7 @@ package struct PoolSettings: Sendable {
     package var node = 0
     package var archiveAfterMs = Int64.max
     package var archiveOrdersAfterMs = Int64.max
+    package var closeSoldOutAfterMs = Int64.max
     package var smallRains = SmallRainSettings()
     package var livePools = Limits.pools
     package var touchedOrders = Limits.touchedOrders

@@ -44,7 +44,7 @@ extension OrderFlow {
         switch try await platform.edge.call(.orderPay(order.edgeOrder, payment: payment)) {
         case .paid, .late, .repeated:
             try await platform.database.write { try recordPaid(order, by: nil, in: $0) }
-        case .refund:
+        case .refund, .refunded:
             try await deposits.void(hold)
             try await platform.edge.call(
                 .orderRefund(

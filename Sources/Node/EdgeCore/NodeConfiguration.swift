@@ -32,6 +32,8 @@ public struct NodeConfiguration: Sendable {
     public var rememberedProtocol = ProtocolVersion.newest
     /// How long after an outage the orders expire that fell due during it. Simulations shorten it.
     public var outageGraceMs: Int64 = 30_000
+    /// How long a new rain stays open once it is sold out; `.max` if new rains stay open.
+    public var closeSoldOutAfterMs = Int64.max
     /// Random bits from which a shard's first order number is drawn.
     public var orderSalt: UInt64 = 0
     /// Random bits from which a new group's key for text users is drawn.
@@ -78,6 +80,7 @@ public struct NodeConfiguration: Sendable {
         settings.warn = warn
         settings.touchedOrders = touchedOrders
         settings.rememberedProtocol = rememberedProtocol
+        settings.closeSoldOutAfterMs = closeSoldOutAfterMs
         settings.outageGraceMs = outageGraceMs
         settings.orderSalt = orderSalt
         settings.groupSecret = groupSecret

@@ -370,6 +370,8 @@ public final class StoreHistory {
                     [id, .text(question.text.description)]
                 ) { row in (row.text64(0), row.integer(1)) }
                 found[0].refusedFen = amounts.first(where: { $0.0 == question.text })?.1
+                let due = try run { try DuePayments(engine, question.order).find(question.text) }
+                found[0].isReturned = due?.dueFen == 0 && found[0].refusedFen != 0
             }
             if let reportedID = question.reportedID {
                 var report = question

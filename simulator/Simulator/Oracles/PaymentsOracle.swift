@@ -46,7 +46,7 @@ final class PaymentsOracle: Oracle {
         if operation.kind == .pay {
             if told[key] == nil { toldKeys.append(key) }
             told[key] = Told(
-                isBought: outcome != "refund", pool: operation.pool, askedNs: sentNs)
+                isBought: !outcome.hasPrefix("refund"), pool: operation.pool, askedNs: sentNs)
             let item = LossLedger.Item.payment(Text64(operation.request), order: operation.order)
             if !world.lost.has(item, since: sentNs) { check(world, operation, outcome) }
         } else if operation.kind == .refund, outcome == "refunded" || outcome == "repeat" {
@@ -67,7 +67,7 @@ final class PaymentsOracle: Oracle {
         }
         let payment = Text64(operation.request)
         let isSo =
-            outcome == "refund"
+            outcome.hasPrefix("refund")
             ? order.refused.contains(payment)
             : order.state == .paid && order.payment == payment
         if !isSo {

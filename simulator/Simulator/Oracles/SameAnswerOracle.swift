@@ -194,13 +194,13 @@ final class SameAnswerOracle: Oracle {
         fail(world, operation, "was \(before.value), is \(answer)")
     }
 
-    /// `paid` and `late` are repeated as `repeat`; `refund` stays.
+    /// `paid` and `late` are repeated as `repeat`; `refund` stays, or becomes `refunded`.
     private func pay(
         _ world: World, _ operation: Operation, _ answer: RESPAnswer, _ sentNs: UInt64
     ) {
         guard let outcome = answer.items.first?.text else { return }
         let key = Key(pool: operation.pool, user: 0, request: operation.order + operation.request)
-        let told = outcome == "refund" ? "refund" : "bought"
+        let told = outcome.hasPrefix("refund") ? "refund" : "bought"
         let item = LossLedger.Item.payment(Text64(operation.request), order: operation.order)
         if let before = payments[key], !isGone(world, operation, operation.order, before.askedNs),
             !world.lost.has(item, since: min(before.askedNs, sentNs))

@@ -156,6 +156,8 @@ public final class StoreModel: LedgerStore {
                     $0.order == question.order && $0.payment == question.text
                 }
                 order.refusedFen = refused?.fen
+                let due = refusedPayments(of: record).first { $0.payment == question.text }
+                order.isReturned = due?.dueFen == 0 && order.refusedFen != 0
             }
             if let reportedID = question.reportedID {
                 var report = question

@@ -38,6 +38,7 @@ struct Archive: ~Copyable {
     /// by the wall clock, for the shell's timer.
     private(set) var dueNs: UInt64
     private(set) var dueMs: UnixMs = 0
+    var winners = ArchivedWinners()
     private let settings: PoolSettings
 
     init(_ settings: PoolSettings, shards: Int) {
@@ -157,7 +158,7 @@ struct Archive: ~Copyable {
                 .sliceArchived(
                     slices[slot].pool, slice: slices[slot].slice, first: slices[slot].openedAt),
                 to: slices[slot].shard, into: &effects)
-            dropClaims(slot, &slices, &unconfirmed, &log)
+            dropClaims(slot, &slices, pools, &unconfirmed, &log)
         }
         cursor = 0
         return true
@@ -185,9 +186,10 @@ struct Archive: ~Copyable {
 
     /// Applies `sliceArchived` by dropping the slice's claims.
     mutating func dropClaims(
-        _ slot: Int, _ slices: inout SlotArray<RainSlice>, _ unconfirmed: inout Unconfirmed,
-        _ log: inout ShardLog
+        _ slot: Int, _ slices: inout SlotArray<RainSlice>, _ pools: borrowing PoolTable,
+        _ unconfirmed: inout Unconfirmed, _ log: inout ShardLog
     ) {
+        winners.keep(slot: slot, slices, pools, log.now)
         log.counters.archivedSlices &+= 1
         log.counters.archivedClaims &+= UInt64(slices[slot].claimCount)
         // The home has acknowledged the slice's returns, even if this replica did not see that.

@@ -61,6 +61,9 @@ extension PoolMachine {
         _ request: Request, _ payload: Payload?, _ slot: Int, _ outcome: Outcome, _ timeMs: UnixMs,
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
+        if archive.winners.excludes(request, payload, slice: slices[slot].slice) {
+            return replySoldOut(request.ticket, &log, into: &effects)
+        }
         log.counters.archivedQuestions &+= 1
         let isGrab = request.operation == .grab
         let shard = slices[slot].shard
@@ -78,6 +81,13 @@ extension PoolMachine {
                 ticket: request.ticket, shape: .archived, outcome: outcome,
                 waitsForJournal: false, body: Int32(effects.bodies.count), timeMs: timeMs))
         effects.bodies.append(question.value)
+    }
+
+    /// Replies to a grab that `ArchivedWinners` excludes.
+    func replySoldOut(_ ticket: Ticket, _ log: inout ShardLog, into effects: inout EffectBuffer) {
+        log.counters.grabs[Int(Outcome.soldOut.rawValue)] &+= 1
+        effects.replies.append(
+            Reply(ticket: ticket, shape: .grab, outcome: .soldOut, waitsForJournal: false))
     }
 
     // MARK: For simulators

@@ -128,6 +128,11 @@ extension PoolMachine {
             guard small.packed.items[index].isClosed, !small.packed.items[index].hasQuarantined
             else { return false }
             let rain = small.packed.remove(index, local)
+            if rain.control.isSoldOut {
+                let definition = rain.treasury().definition
+                let slice = rain.slice(of: definition, on: header.shard)
+                archive.winners.keep(slice, of: definition, local, log.now)
+            }
             (claims, wasArchived) = (Int(rain.claimCount), rain.isArchived)
         } else {
             guard let pool = pools.home(key), pools[pool].definition.isSingleRain,
@@ -135,6 +140,7 @@ extension PoolMachine {
                 slices[slot].isArchived || slices[slot].canArchive
             else { return false }
             (claims, wasArchived) = (slices[slot].claimCount, slices[slot].isArchived)
+            archive.winners.keep(slot: slot, slices, pools, log.now)
             removeParts(pool, on: header.shard)
         }
         retired.addRain(

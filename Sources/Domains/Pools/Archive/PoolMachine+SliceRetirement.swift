@@ -12,6 +12,10 @@ extension PoolMachine {
     {
         guard !pools[pool].isFree, pools[pool].definition.retiresBySlice else { return 0 }
         let (key, treasury) = (pools[pool].key, pools[pool].treasury)
+        if pools[pool].control.isSoldOut {
+            for slice in pools[pool].localSlices
+            where archive.winners.isNeeded(SliceName(pool: key, slice: slice), log.now) { return 0 }
+        }
         guard pools[pool].archivedSlices.count == pools[pool].slots.count, treasury >= 0,
             treasuries.isServedHere(treasury, pools, log)
         else {

@@ -151,10 +151,7 @@ struct RetiredPools: ~Copyable {
         _ rain: PackedRain, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> UInt64 {
         let treasury = rain.treasury()
-        var slice = RainSlice(
-            definition: treasury.definition, pool: rain.key, slice: 0, shard: log.shards[local].id,
-            poolIndex: -1, localShard: -1, control: rain.control, openedAt: 0)
-        rain.restore(&slice, units: treasury.definition.units)
+        var slice = rain.slice(of: treasury.definition, on: log.shards[local].id)
         return record(treasury, &slice, local, &log, into: &effects)
     }
 

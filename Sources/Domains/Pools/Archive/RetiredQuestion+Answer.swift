@@ -136,9 +136,10 @@ extension RetiredQuestion {
             if found.count > claims.count { claims = found }
         }
         let isLost = slices.contains(where: \.isLost)
+        let outcome: Outcome = isLost ? .lost : record.isSoldOut ? .soldOut : .closed
         let refusal = Reply(
-            ticket: ticket, shape: .archived, outcome: isLost ? .lost : .closed,
-            waitsForJournal: false, timeMs: isLost ? 0 : record.terms.closesMs)
+            ticket: ticket, shape: .archived, outcome: outcome, waitsForJournal: false,
+            timeMs: outcome == .closed ? record.terms.closesMs : 0)
         question.prizes = NamedPrizes(record.definition)?.value
         let (reply, body) = question.answerWithPrizes(refusal, claims)
         return .reply(reply, body)

@@ -101,7 +101,9 @@ extension PoolArguments {
 
     /// The pool that a creation with these arguments asks for.
     public func draft(of kind: PoolKind) -> PoolDraft {
-        PoolDraft(emptyOf: kind, name: pool).applying(self)
+        var draft = PoolDraft(emptyOf: kind, name: pool).applying(self)
+        draft.isUnpriced = kind == .stock && self[.fen] == nil
+        return draft
     }
 
     fileprivate func ofOrder(_ operation: Operation, _ ticket: Ticket, _ quantity: Int64? = nil)

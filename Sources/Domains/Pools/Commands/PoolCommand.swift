@@ -144,7 +144,7 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
                 reply: .array([PoolReplies.payment]), route: .post("/v1/orders/{id}/pay"),
                 effect: .take,
                 help: "Reports a captured payment, or pays from the buyer's wallet into WALLET.",
-                replyHelp: "`[outcome]`: `paid`, `repeat`, `late` or `refund`; see "
+                replyHelp: "`[outcome]`: `paid`, `repeat`, `late`, `refund` or `refunded`; see "
                     + "[payments](../guides/FlashSale.md#report-the-payment). With WALLET, `insufficient` or "
                     + "`returned` take the place of `refund`. "
                     + "`-MISMATCH` if `fen` is not quantity × price.",

@@ -19,7 +19,7 @@ public enum PoolReplies {
         .integer("expires"),
     ]
     static let payment = ReplyField.outcome(
-        "paid", "repeat", "late", "refund", "insufficient", "returned")
+        "paid", "repeat", "late", "refund", "insufficient", "returned", "refunded")
     public static let cancellation = ReplyField.outcome("cancelled", "paid", "refunded")
     static let extended = ReplyField("outcome", .word(["extended", "repeat"] + orderStates))
 
@@ -74,6 +74,7 @@ public enum PoolReplies {
     private static let ofRain: [ReplyField] = [
         .integer("amount"), .integer("count"), .integer("granted"), .integer("granted_fen"),
         .integer("remaining"), .integer("returned_fen"), .integer("min"), .integer("max"),
+        .integer("sold_out").orAbsent,
     ]
     private static let ofStock: [ReplyField] = [
         .integer("units"), .integer("available"), .integer("sold"), .integer("price"),

@@ -66,6 +66,7 @@ extension PoolMachine {
             }
             repeatClaim(position, reply, place, &log, into: &effects)
         case .reply(let outcome, let timeMs):
+            let (outcome, timeMs) = slices[slot].shown(outcome, timeMs: timeMs)
             (reply.outcome, reply.timeMs) = (outcome, timeMs)
             if outcome == .entered {
                 reply.spreadMs = draws.spreadMs(name, place, pools[pool], books)

@@ -246,6 +246,14 @@ public struct ArchivedOrders: Hashable, Sendable {
             {
                 return error(reply, .mismatch, OrderAnswers.otherCharge(self.order, chargedFen))
             }
+            if operation == .orderPay, order.isReturned,
+                amountFen == -1 || amountFen == Fen(record.quantity) * record.priceFen
+            {
+                return .reply(
+                    Reply(
+                        ticket: reply.ticket, shape: .outcome, outcome: .refunded,
+                        waitsForJournal: false), nil)
+            }
             let recalled = RecalledOrder(
                 place: ArchivedSlice(pool: record.pool, slice: record.slice), user: record.user,
                 quantity: record.quantity, priceFen: record.priceFen,
@@ -281,6 +289,8 @@ public struct StoredOrder: Hashable, Sendable {
     public var known: RecalledOrder.Known
     /// The amount of the payment that is asked about, if it bought nothing.
     public var refusedFen: Fen?
+    /// True if that payment had an amount, and all of it has been returned.
+    public var isReturned = false
     /// What became of the refund with the query's `reportedID`.
     public var reported = RecalledOrder.Known.new
     /// For `orderInfo`, the payments whose refund is due. For a refund, the one that it names.

@@ -26,6 +26,9 @@ enum EntryRules {
             return "an impossible time"
         }
         guard control.offer == nil || kind == .stock else { return "a rain with a price" }
+        guard !control.isSoldOut || (kind != .stock && control.closing) else {
+            return "a pool that cannot have closed by itself"
+        }
         guard kind == .stock || !(control.drains || control.withholds),
             control.closing || !control.drains, control.drains || !control.givesBack
         else { return "an impossible stage of a sale" }

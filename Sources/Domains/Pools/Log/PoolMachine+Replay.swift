@@ -201,7 +201,7 @@ extension PoolMachine {
             else {
                 throw ReplayError(header: header, reason: "a slice is archived that is not closed")
             }
-            archive.dropClaims(slot, &slices, &messenger.unconfirmed, &log)
+            archive.dropClaims(slot, &slices, pools, &messenger.unconfirmed, &log)
         default:
             guard !slices[slot].isSealed else {
                 throw ReplayError(header: header, reason: "a sealed slice holds nothing")

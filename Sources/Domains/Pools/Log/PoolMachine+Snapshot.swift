@@ -131,6 +131,7 @@ extension PoolMachine {
         let shard = header.shard
         let local = placement.localIndex(of: shard)
         retired.replace(local, with: image.retired)
+        archive.winners.forget(local)
         for treasury in image.treasuries {
             unpack(treasury.pool, log)
             if let problem = treasuryProblem(

@@ -17,6 +17,8 @@ struct Inquiry: Sendable {
         case creation(Ticket)
         /// A closed pool's `PoolTotals`. No command waits for this query, and it never gives up.
         case totals
+        /// Whether a rain that closes by itself is sold out. No command waits for this query.
+        case soldOut
     }
 
     var id: UInt64
@@ -46,11 +48,12 @@ struct Inquiry: Sendable {
         switch purpose {
         case .resolve(let ticket, _): ticket
         case .creation(let ticket): ticket
-        case .info, .totals: nil
+        case .info, .totals, .soldOut: nil
         }
     }
 
     var isForInfo: Bool { if case .info = purpose { true } else { false } }
+    var isForSoldOut: Bool { if case .soldOut = purpose { true } else { false } }
     var isForTotals: Bool { if case .totals = purpose { true } else { false } }
 
     /// The sum of the branches' `doubtfulUnits`, which they report as quarantined.

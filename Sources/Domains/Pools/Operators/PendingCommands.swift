@@ -173,6 +173,10 @@ struct PendingCommands: ~Copyable {
         effects.nextDeadlineMs = min(effects.nextDeadlineMs, looksWakeMs)
     }
 
+    func isAskingIfSoldOut(_ treasury: Int) -> Bool {
+        inquiries.contains { $0.treasury == treasury && $0.isForSoldOut }
+    }
+
     /// Begins a query for the totals of all slices of a pool.
     mutating func inquire(
         _ treasury: Int, isAgain: Bool = false, for purpose: Inquiry.Purpose = .info,

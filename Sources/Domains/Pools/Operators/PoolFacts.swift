@@ -89,6 +89,7 @@ public struct PoolFacts: Sendable {
     public func draft(named name: Text64, _ given: PoolArguments) -> PoolDraft {
         var new = draft.applying(given)
         new.name = name
+        new.isUnpriced = new.kind == .stock && new.amountFen == 0 && given[.fen] == nil
         // A replacement cannot name a durability or regions, so they follow what needs them.
         let needsJournal = new.draw != nil || !new.groupName.isEmpty
         if new.funder != nil || (needsJournal && new.durability == .memory) {

@@ -124,6 +124,8 @@ enum PoolInfo {
         let returned: Int64
         let timeline: PoolTimeline
         var isPaused = false
+        /// True if the rain has closed by itself.
+        var isSoldOut = false
         var offer: Offer?
         var pendingUnits: Int64 = 0
         var nowMs: UnixMs = 0
@@ -136,7 +138,8 @@ enum PoolInfo {
         let home = Home(
             definition: pool.definition, state: .closed, terms: pool.terms,
             createdMs: pool.createdMs, funded: pool.funded, unallotted: 0,
-            returned: pool.returned, timeline: PoolTimeline(pool), offer: pool.offer)
+            returned: pool.returned, timeline: PoolTimeline(pool), isSoldOut: pool.isSoldOut,
+            offer: pool.offer)
         var totals = SliceTotals()
         totals.granted = pool.granted
         totals.grantedFen = pool.grantedFen
@@ -242,6 +245,7 @@ enum PoolInfo {
         if let rule = definition.draw {
             fields += [shown(.draw), shown(.rounds)] + drawFields(rule, treasury)
         }
+        if treasury.isSoldOut { fields.append(.init("sold_out", .integer(1))) }
         if let layout = definition.layout { fields.append(.init("layout", .text(layout.name))) }
         if definition.needsRegionRules {
             fields.append(.init("region_rule", .text("\(definition.regionRule)")))
@@ -304,7 +308,8 @@ extension PoolInfo.Home {
             terms: treasury.control.terms, createdMs: treasury.createdMs, funded: treasury.funded,
             unallotted: treasury.unallotted, returned: treasury.returned,
             timeline: PoolTimeline(treasury), isPaused: treasury.control.paused,
-            offer: treasury.control.offer, pendingUnits: treasury.pendingUnits, nowMs: nowMs,
+            isSoldOut: treasury.control.isSoldOut, offer: treasury.control.offer,
+            pendingUnits: treasury.pendingUnits, nowMs: nowMs,
             draw: draw)
     }
 }

@@ -46,6 +46,9 @@ extension PoolMachine {
             return error.reply(to: request.ticket, &log, into: &effects)
         }
         definition.hasLocalWins = definition.funder != nil && !definition.liesAtHome
+        if soldOutRains.takes(definition), log.spoken >= ProtocolVersion.poolDefaults {
+            (definition.closesWhenSoldOut, definition.hasOptionBlock) = (true, true)
+        }
         guard isFunded(wanted, actor, request, &log, into: &effects) else { return }
         let header = log.append(
             .poolCreated(definition, actor: actor), to: home, into: &effects)
@@ -199,6 +202,7 @@ extension PoolDefinition {
         wanted.userSecret = userSecret
         wanted.recordedMaker = recordedMaker
         wanted.hasOptionBlock = hasOptionBlock
+        (wanted.closesWhenSoldOut, wanted.isUnpriced) = (closesWhenSoldOut, isUnpriced)
         wanted.hasLocalWins = hasLocalWins
         wanted.draw?.createdMs = draw?.createdMs ?? 0
         wanted.draw?.keepsEveryEntry = keepsEveryEntry

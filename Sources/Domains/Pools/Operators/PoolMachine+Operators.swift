@@ -15,6 +15,7 @@ extension PoolMachine {
     ) {
         var payload = payload
         if case .definition(var definition, let actor) = payload {
+            if log.spoken < ProtocolVersion.poolDefaults { definition.isUnpriced = false }
             definition.hasOptionBlock = !OptionBlock.bytes(of: definition).isEmpty
             payload = .definition(definition, actor: actor)
         }

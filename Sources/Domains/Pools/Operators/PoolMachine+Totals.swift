@@ -63,6 +63,7 @@ extension PoolMachine {
             commands.decide(
                 inquiry, ticket, decision, &treasuries, &pools, &messenger, &log, into: &effects)
         case .creation(let ticket): judgeCreation(ticket, inquiry, &log, into: &effects)
+        case .soldOut: noteIfSoldOut(inquiry, log)
         case .totals:
             let totals = PoolTotals(
                 treasuries[inquiry.treasury], inquiry.totals,

@@ -14,6 +14,11 @@ enum PoolTexts {
         "the pool is closed, so '\(name)' cannot be changed; create another"
     }
 
+    static func unpriced(_ name: Text64) -> String {
+        "SKU '\(name)' was created without PRICE, so a wallet cannot pay this order; "
+            + "give the SKU a price, or create a free one with PRICE 0"
+    }
+
     static let badOffer =
         "a SKU's PRICE must be 0 to \(Offer.prices.upperBound) fen, and its HOLD 1 to "
         + "\(Limits.holdMs / 1_000) seconds"

@@ -20,6 +20,8 @@ struct PackedRain: Sendable {
     let durability: Durability
     let isClosed: Bool
     let isArchived: Bool
+    /// True if it is sold out, and is to close by itself.
+    let awaitsClosing: Bool
     let quarantined: Int32
     /// See `KnownPool.isLive`.
     let isLive: Bool
@@ -48,6 +50,7 @@ struct PackedRain: Sendable {
         durability = treasury.definition.durability
         isClosed = treasury.isClosed
         isArchived = slice.isArchived
+        awaitsClosing = treasury.mayBeSoldOut && slice.books.granted == treasury.definition.units
         quarantined = Int32(slice.books.quarantined)
         claimCount = Int32(slice.claimCount)
         sender = treasury.definition.sender
@@ -84,6 +87,15 @@ struct PackedRain: Sendable {
         guard var treasury = read else { preconditionFailure("a packed treasury is damaged") }
         treasury.confirmOnlySlice()
         return treasury
+    }
+
+    /// A copy of the slice that is in no table. O(claims).
+    func slice(of definition: PoolDefinition, on shard: ShardID) -> RainSlice {
+        var slice = RainSlice(
+            definition: definition, pool: key, slice: 0, shard: shard, poolIndex: -1,
+            localShard: -1, control: control, openedAt: 0)
+        restore(&slice, units: definition.units)
+        return slice
     }
 
     /// Restores the packed state into a newly created slice. O(claims).

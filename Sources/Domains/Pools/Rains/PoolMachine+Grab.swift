@@ -208,16 +208,18 @@ extension PoolMachine {
             queue(request, batch.payload(of: request), rain: slot, &log, into: &effects)
         case .refuse(let outcome, let timeMs) where slices[slot].isArchived:
             let request = batch.requests[index]
+            let (outcome, timeMs) = slices[slot].shown(outcome, timeMs: timeMs)
             askArchive(
                 request, batch.payload(of: request), slot, outcome, timeMs, &log, into: &effects)
-        case .refuse(let outcome, let timeMs):
+        case .refuse(let decided, let timeMs):
+            let (outcome, timeMs) = slices[slot].shown(decided, timeMs: timeMs)
             log.counters.grabs[Int(outcome.rawValue)] &+= 1
             effects.replies.append(
                 Reply(
                     ticket: batch.requests[index].ticket, shape: .grab, outcome: outcome,
                     waitsForJournal: waits, stream: stream,
                     timeMs: timeMs))
-            if outcome == .soldOut { seekCertificate(rain: slot, &log, into: &effects) }
+            if decided == .soldOut { seekCertificate(rain: slot, &log, into: &effects) }
         case .full:
             refuseFull(batch.requests[index].ticket, waits, stream: stream, &log, into: &effects)
         case .needsRequest:
@@ -285,6 +287,9 @@ extension PoolMachine {
             }
             guard log.isLeased(placement.home(of: request.pool)) else {
                 return log.refuseUnleased(request.ticket, into: &effects)
+            }
+            if archive.winners.excludesFromRetired(request, payload) {
+                return replySoldOut(request.ticket, &log, into: &effects)
             }
             if retired.ask(request, payload, books, &log, into: &effects) { return }
             log.counters.errors &+= 1

@@ -167,6 +167,7 @@ extension PoolMachine {
     mutating func discardSmallRains(_ local: Int, _ log: borrowing ShardLog) {
         small.packed.removeAll(local)
         retired.replace(local, with: RetiredShard())
+        archive.winners.forget(local)
         scheduleSweep(log)
     }
 }

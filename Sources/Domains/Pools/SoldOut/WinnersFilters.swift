@@ -386,7 +386,7 @@ struct WinnersFilters: ~Copyable {
 
 extension RainSlice {
     /// Inserts the users of the claims at these positions.
-    fileprivate func insertUsers(
+    func insertUsers(
         _ positions: Range<Int>, of pool: PoolKey, into filter: inout BlockedBloom
     ) {
         for position in positions { filter.insert(RejectionFilters.key(user(of: position), pool)) }

@@ -186,6 +186,11 @@ extension PoolMachine {
         case .answer(.repeat):
             guard isRepeat(request, payment, .text(payment), &log, into: &effects) else { return }
             answer(request, .repeat, &log, into: &effects)
+        case .answer(.refund)
+        where log.spoken >= ProtocolVersion.poolDefaults
+            && books[local].isReturned(payment, order: request.order):
+            // A cashier of 0.8.0 would take this outcome for a purchase.
+            answer(request, .refunded, &log, into: &effects)
         case .answer(let outcome): answer(request, outcome, &log, into: &effects)
         case .needsUnits(let units):
             guard let slot = books[local].slot(of: request.order) else {

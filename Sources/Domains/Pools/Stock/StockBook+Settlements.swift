@@ -138,6 +138,14 @@ extension StockBook {
         return dueFen(refused)
     }
 
+    /// True if a payment bought nothing, and all its money has been returned.
+    func isReturned(_ payment: Text64, order: OrderID) -> Bool {
+        guard let number = position(order), let refused = refusedRecord(number, payment) else {
+            return false
+        }
+        return ledger[refused].amountFen > 0 && dueFen(refused) == 0
+    }
+
     func dueFen(_ refused: Int) -> Fen { ledger[refused].amountFen - ledger[refused].refundedFen }
 
     /// The ledger position of an order's refused payment; nil if there is none with this id.

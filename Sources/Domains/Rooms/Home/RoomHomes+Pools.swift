@@ -9,6 +9,9 @@ public enum PoolReport: Sendable {
         let isFunded: Bool
         /// Nil while it is unknown: viewers keep the one that they were told last.
         let title: String?
+        /// For a rain that has closed by itself: its closing time, or `.max`. Viewers are told that
+        /// it is sold out until then.
+        var soldOutUntilMs: UnixMs?
     }
 
     /// A paused pool has no state: viewers keep the one that they were told last.
@@ -75,7 +78,10 @@ public enum PoolReport: Sendable {
         {
             run.resumedMs = untilMs
         }
-        let rain = Rain(limit: number("limit"), isFunded: value("from") != nil, title: title)
+        var rain = Rain(limit: number("limit"), isFunded: value("from") != nil, title: title)
+        if number("sold_out") != 0 {
+            rain.soldOutUntilMs = number("closes") == 0 ? .max : number("closes")
+        }
         self = .found(
             state, opensAtMs: opensAtMs, terms, round: round.number > 0 ? round : nil, run: run,
             rain: rain.limit > 0 ? rain : nil)
@@ -83,6 +89,10 @@ public enum PoolReport: Sendable {
 
     fileprivate var isViewers: Bool {
         if case .found(_, _, let terms, _, _, _) = self { terms.fen > 0 } else { false }
+    }
+
+    fileprivate var soldOutUntilMs: UnixMs? {
+        if case .found(_, _, _, _, _, let rain) = self { rain?.soldOutUntilMs } else { nil }
     }
 
     fileprivate var isMissing: Bool {
@@ -98,6 +108,7 @@ public enum PoolReport: Sendable {
         case .found(let state, let opensAtMs, _, let round, let run, let rain):
             (latest.state, latest.opensAtMs) = (state ?? told.state, opensAtMs)
             (latest.round, latest.run) = (round, run)
+            if let soldOutUntilMs, context.wallMs < soldOutUntilMs { latest.state = .soldout }
             if told.pool.family == .rain, let rain {
                 latest.display = .init(
                     title: rain.title ?? told.display?.title ?? "", limit: rain.limit,
@@ -241,12 +252,16 @@ extension RoomHomes {
             // The pool's clock may be a little behind this node's.
             delayMs = min(delayMs, max(opensAtMs - context.wallMs, 10))
         }
+        if let untilMs = report.soldOutUntilMs {
+            // Its state cannot change before then, and may have to be read from the store.
+            delayMs = max(delayMs, min(untilMs - context.wallMs, RoomTimes.idlePoolPollMs))
+        }
         _ = poll(pool, atMs: context.nowMs + delayMs)
     }
 
     /// Announces a change of state.
     ///
-    /// - Returns: false if the room does not have the pool any more.
+    /// - Returns: false if the room does not have the pool any more, or has its final state.
     private mutating func update(
         _ room: RoomID, _ pool: PoolName, _ report: PoolReport, replacedMs: UnixMs?,
         _ context: inout RoomContext
@@ -256,6 +271,7 @@ extension RoomHomes {
         else { return false }
         let latest = report.announcement(after: told, context)
         if latest != told { request(.announce(latest), room, &context) }
+        if latest == told, report.soldOutUntilMs == .max { return false }
         if case .replaced(let id, _) = report, let replacedMs {
             let watch = poll(PoolName(pool.family, id), atMs: context.nowMs)
             watches[watch].succeeding.removeAll { $0.room == room }

@@ -185,7 +185,9 @@ extension Clerk {
         let take = PaymentTake(
             provider: Text64(receipt.provider), payment: payment, fen: receipt.fen, for: purpose,
             orderPayment: name)
-        let answer = try attempt { try run(take) }.answer
+        var answer = try attempt { try run(take) }.answer
+        // The receipt, and not the order, says whether the provider has sent the money back.
+        if answer == .outcome(.refunded) { answer = .outcome(.refund) }
         var (state, reason) = (Trade.State.paid, "")
         if case .error(let code, let text) = answer {
             guard code == .mismatch || code == .noOrder else { throw Rejection(code, text) }

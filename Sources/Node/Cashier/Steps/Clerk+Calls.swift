@@ -102,8 +102,8 @@ extension Clerk {
 
     /// `ORDER.PAY`. False if the payment has bought nothing.
     func pay(_ order: OrderID, with payment: String) throws -> Bool {
-        try perform(.pools(request(.orderPay, order, payment), .text(Text64(payment))))
-            != .outcome(.refund)
+        let answer = try perform(.pools(request(.orderPay, order, payment), .text(Text64(payment))))
+        return answer != .outcome(.refund) && answer != .outcome(.refunded)
     }
 
     /// `ORDER.REFUND`.

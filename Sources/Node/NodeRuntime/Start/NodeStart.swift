@@ -103,6 +103,7 @@ final class NodeStart: RecoveryHost {
             orderSalt: PoolSeed.random().words.0,
             configure: { [log] in
                 ($0.timeZones, $0.groupSecret) = (SystemTimeZones(), PoolSeed.random())
+                $0.closeSoldOutAfterMs = Limits.soldOutRainMs
                 $0.rememberedProtocol = remembered
                 $0.warn = { log?.warning("\($0)") }
                 $0.domains = Domain.all(

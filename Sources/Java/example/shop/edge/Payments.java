@@ -62,6 +62,7 @@ public final class Payments {
                 case REPEAT:
                     return Result.PAID;
                 case REFUND:
+                case REFUNDED:
                     // The event refund.due follows. It takes nothing back from a paid line.
                     return line.text("state").equals("paid") ? Result.UNRECORDED : Result.REFUNDED;
                 default:
