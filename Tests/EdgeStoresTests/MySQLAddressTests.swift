@@ -22,13 +22,18 @@ struct MySQLAddressTests {
     }
 
     @Test(
-        "What crosses a network is encrypted unless the URL says otherwise",
+        "What crosses a network is encrypted and verified unless the URL says otherwise",
         arguments: [
             ("mysql://u@localhost/d", MySQLAddress.Security.off), ("mariadb://u@[::1]/d", .off),
-            ("mysql://u@/d?socket=/s", .off), ("mysql://u@db/d", .required),
-            ("mysql://u@127.0.0.1,db/d", .required), ("mysql://u@db/d?tls=off", .off),
+            ("mysql://u@/d?socket=/s", .off), ("mysql://u@db/d", .verify),
+            ("mysql://u@127.0.0.1,db/d", .verify), ("mysql://u@db/d?tls=off", .off),
+            ("mysql://u@db/d?tls=required", .required), ("mysql://u@db/d?cert=/c", .verify),
             ("mysql://u@db/d?ca=/x", .verify), ("mysql://u@localhost/d?cert=/c", .required),
-            ("jdbc:mysql://u@db/d?useSSL=false", .off), ("jdbc:mysql://u@db/d", .required),
+            ("jdbc:mysql://u@db/d?useSSL=false", .off), ("jdbc:mysql://u@db/d", .verify),
+            ("jdbc:mysql://u@db/d?useSSL=true", .verify),
+            ("jdbc:mysql://u@db/d?sslMode=REQUIRED", .verify),
+            ("jdbc:mysql://u@db/d?sslMode=REQUIRED&tls=required", .required),
+            ("jdbc:mysql://u@localhost/d?useSSL=true", .required),
             ("jdbc:mysql://u@db/d?sslMode=VERIFY_IDENTITY", .verify),
             ("jdbc:mariadb://u@db/d?useSSL=true", .verify),
         ])

@@ -64,6 +64,21 @@ def test_mail_waits_until_the_servers_certificate_is_trusted(marketplace, scheme
         server.stop()
 
 
+def test_mail_without_a_user_is_not_sent_in_clear(marketplace):
+    mailbox = Mailbox()
+    server = Controller(mailbox, hostname="127.0.0.2", port=free_ports(1)[0])
+    server.start()
+    try:
+        market = marketplace.start(
+            smtp_url=f"smtp://127.0.0.2:{server.port}", mail_from="market@example.com")
+        operator = market.operator
+        market.set_clock(market.now() + 26 * DAY_MS)
+        (job,) = eventually(lambda: operator.get("/v1/jobs")["items"])
+        assert "offers no STARTTLS" in job["error"] and mailbox.recipients == []
+    finally:
+        server.stop()
+
+
 @pytest.fixture
 def replica_set(marketplace):
     """Three servers that demand TLS and a password: by address, and the file of their authority."""

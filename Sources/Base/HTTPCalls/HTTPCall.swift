@@ -18,6 +18,8 @@ package struct HTTPCall: Sendable {
     /// Whether `http_proxy` and the related variables apply. They never do to loopback.
     package var usesProxy = true
     package var followsRedirects = false
+    /// A file of certificates that replaces the usual ones.
+    package var authorities: String?
 
     package init(
         _ method: String = "GET", _ url: String, headers: [(String, String)] = [],
@@ -33,12 +35,9 @@ package struct HTTPCall: Sendable {
     /// Returns the reply whatever its status is. Cancelling the task does not end the request.
     ///
     /// Each concurrent request has a connection of its own, so the caller must limit their number.
-    ///
-    /// - Parameter authorities: a file of certificates that replaces the usual ones.
-    package func send(trusting authorities: String? = nil) async throws(CurlFailure) -> HTTPReply {
+    package func send() async throws(CurlFailure) -> HTTPReply {
         let handle = CurlHandle()
         try prepare(handle)
-        if let authorities { handle.trustOnly(authorities) }
         return try reply(after: await TransferThread.shared.run(handle), from: handle)
     }
 
@@ -64,6 +63,7 @@ package struct HTTPCall: Sendable {
         handle.set(CURLOPT_HTTP_VERSION, Int(CURL_HTTP_VERSION_1_1))
         handle.set(CURLOPT_PATH_AS_IS, 1)
         if !usesProxy { handle.set(CURLOPT_NOPROXY, "*") }
+        if let authorities { handle.trustOnly(authorities) }
         if followsRedirects {
             handle.set(CURLOPT_FOLLOWLOCATION, 1)
             handle.set(

@@ -77,6 +77,11 @@ public enum MySQLFailure: Sendable {
     /// A statement exceeds `max_allowed_packet`.
     public static let packetTooLargeCode: Int32 = 1153
 
+    /// What an operator can change in a database's URL after `tlsFailed`.
+    public static let tlsRemedy =
+        "Use a host that the database's certificate names, and give its authority with ca=FILE. "
+        + "On a network that you trust, tls=required accepts any certificate, and tls=off needs none"
+
     public init(code: some BinaryInteger) {
         switch Int(truncatingIfNeeded: code) {
         case 2002, 2003, 2005, 2006, 2012, 2013, 2014, 2027, 2055: self = .connectionLost

@@ -50,7 +50,8 @@ final class MySQLSession: Connection, @unchecked Sendable {
         target.verifiesServer = address.security == .verify
         target.authorityFile = address.authorityFile
         do throws(MySQLError) { handle = try MySQLHandle(target) } catch {
-            throw Unavailable("the database", error.message)
+            let remedy = error.failure == .tlsFailed ? ". " + MySQLFailure.tlsRemedy : ""
+            throw Unavailable("the database", error.message + remedy)
         }
         guard !target.usesTLS || handle.isEncrypted else {
             throw lost("\(address.host) offers no TLS; enable it there, or add tls=off to the URL")
@@ -149,7 +150,7 @@ extension MySQLSession.Address {
             throw SettingError(setting, "has the option \(unknown); only tls and ca are known")
         }
         let isLoopback = ["localhost", "127.0.0.1", "[::1]", "::1"].contains(name)
-        let usual = options["ca"] != nil ? "verify" : isLoopback ? "off" : "required"
+        let usual = isLoopback && options["ca"] == nil ? "off" : "verify"
         guard let security = Security(rawValue: options["tls"] ?? usual)
         else { throw SettingError(setting, "must have tls=off, tls=required or tls=verify") }
         if security != .off, let file = options["ca"], !file.isEmpty {

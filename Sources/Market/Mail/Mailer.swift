@@ -85,7 +85,7 @@ struct Mailer: Sendable {
             throw SettingError("MAIL_FROM", "must be the sender's address, like market@example.com")
         }
         let isLoopback = ["localhost", "127.0.0.1", "[::1]", "::1"].contains(host)
-        return Server(url: text, from: from, requiresTLS: url.user != nil && !isLoopback)
+        return Server(url: text, from: from, requiresTLS: !isLoopback)
     }
 
     private func deliver(_ id: Int64) async throws {

@@ -21,11 +21,14 @@ final class Curl: Sendable {
 
     private let name: String
     private let usesProxy: Bool
+    private let authorities: String?
     private let pool: BlockingPool
     private let idle = Mutex<[CurlHandle]>([])
 
     /// - Parameter name: the server's purpose, such as "the search engine", for errors.
-    init(_ name: String, connections: Int, usesProxy: Bool = true) {
+    /// - Parameter authorities: a file of certificates that replaces the usual ones for HTTP.
+    init(_ name: String, connections: Int, usesProxy: Bool = true, authorities: String? = nil) {
+        self.authorities = authorities
         self.name = name
         self.usesProxy = usesProxy
         pool = BlockingPool(name, threads: connections)
@@ -45,6 +48,7 @@ final class Curl: Sendable {
             method, url, headers: [("Content-Type", type)] + fields, body: body.map(Array.init),
             timeoutMs: timeoutMs)
         (call.replyLimitBytes, call.usesProxy) = (Self.maxReplyBytes, usesProxy)
+        call.authorities = authorities
         return try await withHandle { [call, name] handle in
             let reply: HTTPReply
             do throws(CurlFailure) { reply = try call.perform(on: handle) } catch {
@@ -73,6 +77,11 @@ final class Curl: Sendable {
             if requiresTLS { handle.set(CURLOPT_USE_SSL, downpour_curl_use_ssl_all()) }
             let code = handle.perform()
             guard code != CURLE_OK else { return }
+            if code == CURLE_USE_SSL_FAILED {
+                throw Unavailable(
+                    name,
+                    "it offers no STARTTLS; enable that, or use smtps:// or a relay on loopback")
+            }
             throw mailError(handle, status: handle.status)
                 ?? Unavailable(name, "\(handle.failure(code))")
         }

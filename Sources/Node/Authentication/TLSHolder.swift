@@ -1,7 +1,7 @@
 public import NIOSSL
 import Synchronization
 
-/// The TLS settings of the client listeners, read from files and read again on demand.
+/// The TLS settings of a listener, read from files and read again on demand.
 public final class TLSHolder: Sendable {
     public struct ReadError: Error, CustomStringConvertible {
         public var description: String
@@ -47,6 +47,13 @@ public final class TLSHolder: Sendable {
 
     /// When the node's own certificate is valid, in Unix seconds.
     public var validSeconds: Range<Int> { current.withLock { $0.validSeconds } }
+
+    /// - Throws: unless this is a PEM file of certificates.
+    public static func checkAuthorities(at path: String) throws(ReadError) {
+        guard (try? NIOSSLCertificate.fromPEMFile(path))?.isEmpty == false else {
+            throw ReadError(description: "\(path) is not a readable PEM file of certificates")
+        }
+    }
 
     private static func read(
         _ certificate: String, _ key: String

@@ -15,14 +15,16 @@ package final class HTTPPoster: Sendable {
     private let authorities: String?
 
     /// - Parameter timeoutMs: for a whole request, from connecting to the end of the reply.
+    /// - Parameter authorities: a file of certificates that replaces the usual ones.
     /// - Throws: if the trusted certificates cannot be loaded.
     package init(
-        _ url: OutboundURL, timeoutMs: Int64 = 10_000, replyLimitBytes: Int = 64 << 10
+        _ url: OutboundURL, timeoutMs: Int64 = 10_000, replyLimitBytes: Int = 64 << 10,
+        authorities: String? = nil
     ) throws {
         self.url = url
         self.timeoutMs = Int(timeoutMs)
         self.replyLimitBytes = replyLimitBytes
-        authorities = url.isSecure ? try Self.authorityFile() : nil
+        self.authorities = url.isSecure ? try authorities ?? Self.authorityFile() : nil
     }
 
     package func post(_ body: [UInt8], headers: [(String, String)]) async throws(CurlFailure)
@@ -47,7 +49,8 @@ package final class HTTPPoster: Sendable {
         if let value = url.authorization { call.headers.append(("Authorization", value)) }
         call.replyLimitBytes = replyLimitBytes
         call.usesProxy = false
-        return try await call.send(trusting: authorities)
+        call.authorities = authorities
+        return try await call.send()
     }
 
     /// libcurl shares the certificates of a single file between connections. With the system's

@@ -51,10 +51,11 @@ public final class ClientListeners: Sendable {
     ///   - loops: connected to each other; all the event loops of `group`, in any order.
     ///   - loopPorts: further ports on the host of `http`, which the loops take in turn.
     ///   - tls: where given, all listeners speak TLS only.
+    ///   - respTLS: takes its place for `resp`.
     /// - Throws: where an address cannot be bound; nothing then stays bound.
     public static func start(
         group: any EventLoopGroup, loops: [ServerLoop], resp: Address?, http: Address?,
-        loopPorts: Range<Int> = 0..<0, tls: TLSHolder? = nil
+        loopPorts: Range<Int> = 0..<0, tls: TLSHolder? = nil, respTLS: TLSHolder? = nil
     ) async throws -> ClientListeners {
         precondition(!loops.isEmpty)
         let byLoop = LoopTable(loops)
@@ -65,7 +66,8 @@ public final class ClientListeners: Sendable {
             -> (any Channel)?
         {
             guard let address else { return nil }
-            channels.append(try await bind(kind, address, group, byLoop, tls))
+            let own = kind == .resp ? respTLS ?? tls : tls
+            channels.append(try await bind(kind, address, group, byLoop, own))
             return channels.last
         }
         do {

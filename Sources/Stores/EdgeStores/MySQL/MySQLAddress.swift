@@ -9,9 +9,9 @@ public struct MySQLAddress: Hashable, Sendable {
     public enum Security: String, Hashable, Sendable, CaseIterable {
         /// Not at all. The default on loopback and on a socket.
         case off
-        /// TLS, whoever answers. The default elsewhere.
+        /// TLS, with any certificate.
         case required
-        /// TLS, with a certificate for that name from a known authority.
+        /// TLS, with a certificate for that name from a known authority. The default elsewhere.
         case verify
     }
 
@@ -79,8 +79,7 @@ public struct MySQLAddress: Hashable, Sendable {
         pipelines = pipeline == "on"
         security = .off
         let isNear = endpoints.allSatisfy { Self.loopback.contains($0.host) }
-        let usual: Security = isNear && certificateFile == nil ? .off : .required
-        security = try parts.security() ?? (parameters["ca"] == nil ? usual : .verify)
+        security = try parts.security(isNear: isNear)
         guard socket != nil || !endpoints.isEmpty else {
             throw ServerURL.Problem("the host is missing; name one, or add ?socket=PATH")
         }

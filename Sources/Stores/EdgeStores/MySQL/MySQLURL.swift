@@ -11,7 +11,7 @@ struct MySQLURL {
     let database: String
     /// By lowercase name, with aliases resolved.
     private(set) var parameters: [String: String] = [:]
-    /// MariaDB's Java driver verifies certificates unless it is told not to; MySQL's does not.
+    /// MariaDB's Java driver verifies certificates unless it is told not to, also on loopback.
     private let verifiesByDefault: Bool
 
     static let form = "mysql://USER:PASSWORD@HOST:PORT/DATABASE"
@@ -125,26 +125,31 @@ struct MySQLURL {
         }
     }
 
-    /// The protection that the URL asks for; nil if it leaves that to the default.
-    func security() throws(Problem) -> MySQLAddress.Security? {
-        let translated = try jdbcSecurity()
-        guard let word = parameters["tls"] else { return translated }
-        guard let asked = MySQLAddress.Security(rawValue: word) else {
-            throw Problem("tls must be off, required or verify")
+    /// - Parameter isNear: true if the server is on loopback or a socket.
+    func security(isNear: Bool) throws(Problem) -> MySQLAddress.Security {
+        let allowed = try jdbcSecurities()
+        if let word = parameters["tls"] {
+            guard let asked = MySQLAddress.Security(rawValue: word) else {
+                throw Problem("tls must be off, required or verify")
+            }
+            guard allowed.contains(asked) else {
+                throw Problem("tls=\(word) contradicts sslMode or useSSL; remove one of them")
+            }
+            return asked
         }
-        guard translated == nil || translated == asked else {
-            throw Problem("tls=\(word) contradicts sslMode or useSSL; remove one of them")
-        }
-        return asked
+        if !isNear || parameters["ca"] != nil { return allowed[allowed.count - 1] }
+        return allowed.first { $0 != .off || parameters["cert"] == nil } ?? .off
     }
 
-    private func jdbcSecurity() throws(Problem) -> MySQLAddress.Security? {
+    /// The protections that the JDBC parameters allow, weakest first. Never empty.
+    private func jdbcSecurities() throws(Problem) -> [MySQLAddress.Security] {
         if let mode = parameters["sslmode"] {
             switch mode.lowercased() {
-            case "disabled", "disable": return .off
-            case "preferred": return nil
-            case "required", "trust": return .required
-            case "verify_ca", "verify-ca", "verify_identity", "verify-full": return .verify
+            case "disabled", "disable": return [.off]
+            case "preferred": return MySQLAddress.Security.allCases
+            case "required": return [.required, .verify]
+            case "trust": return [.required]
+            case "verify_ca", "verify-ca", "verify_identity", "verify-full": return [.verify]
             default:
                 throw Problem(
                     "sslMode must be DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY")
@@ -153,11 +158,11 @@ struct MySQLURL {
         let (uses, requires) = (try flag("useSSL"), try flag("requireSSL"))
         let verifies = try flag("verifyServerCertificate")
         let trusts = try flag("trustServerCertificate")
-        if uses == false { return .off }
-        if verifies == true { return .verify }
-        guard uses == true || requires == true else { return nil }
-        if trusts == true || verifies == false { return .required }
-        return verifiesByDefault || parameters["ca"] != nil ? .verify : .required
+        if uses == false { return [.off] }
+        if verifies == true { return [.verify] }
+        guard uses == true || requires == true else { return MySQLAddress.Security.allCases }
+        if trusts == true || verifies == false { return [.required] }
+        return verifiesByDefault ? [.verify] : [.required, .verify]
     }
 
     private func flag(_ name: String) throws(Problem) -> Bool? {

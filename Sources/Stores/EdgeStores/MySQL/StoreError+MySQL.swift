@@ -34,7 +34,9 @@ extension StoreError {
         case .unsupportedAuthentication:
             return .denied(text + "; libmariadb cannot use this account's authentication plugin")
         case .tlsRequired:
-            return .engine(code: Int32(code), text + "; add tls=required to the store's URL")
+            return .engine(
+                code: Int32(code),
+                text + "; add tls=verify to the store's URL, or on loopback tls=required")
         case .commitFailed, .duplicateKey, .duplicateIndex, .unsupportedStatement, .other:
             return other
         }
@@ -61,7 +63,8 @@ extension StoreError {
             return .unreachable("\(place): the TLS handshake was interrupted: \(message)")
         }
         return .denied(
-            "\(place): TLS failed: \(message); check tls, ca, cert and key in the store's URL")
+            "\(place): TLS failed: \(message); check tls, ca, cert and key in the store's URL. "
+                + MySQLFailure.tlsRemedy)
     }
 
     /// The error of a `COMMIT`, which may have taken effect.
