@@ -64,14 +64,29 @@ struct CoordinationInputTests {
     func cron(rest: String, readings: [String]) throws {
         let cron = "0 0 20 \(rest)".split(separator: " ").joined(separator: "\t")
         let core = DomainCore()
-        let reply = try core.ask("timer.set t cron \(cron)")
+        let reply = try core.ask("timer.set t cron \(cron) zone UTC")
         #expect(reply.parts.count == (readings.isEmpty ? 1 : 0))
         for reading in readings { #expect("\(core.answers)".contains(reading)) }
         let stored = DomainCore()
-        let due = try stored.ask("timer.set t cron 0~20~*~*~FRI")
+        let due = try stored.ask("timer.set t cron 0~20~*~*~FRI zone UTC")
         var schedules = ScheduleCache()
         let schedule = try schedules.schedule(cron, zone: "UTC")
         try stored.restart(changingTimers: { $0.definition.schedule = schedule })
         #expect(try stored.ask("timer.set t cron \(cron)") == due, "a stored timer stays")
+    }
+
+    @Test(
+        "an expression that names an hour or a date needs a zone",
+        arguments: [
+            ("0~20~*~*~*", true), ("*~*~*~*~MON", true), ("*~*~1~*~*", true), ("*~*~*~1~*", true),
+            ("0~*~*~L~*~?", true), ("0~*~*~*~*~?~2099", true), ("@daily", true),
+            ("*/5~*~*~*~*", false), ("0~0-23~*~*~0-7", false), ("*~*~*~*~*~?", false),
+            ("@hourly", false),
+        ])
+    func zone(cron: String, isNeeded: Bool) throws {
+        let core = DomainCore()
+        #expect(try core.ask("timer.set t cron \(cron)").parts.count == (isNeeded ? 0 : 1))
+        #expect("\(core.answers)".contains("ZONE Asia/Shanghai") == isNeeded)
+        #expect(try core.ask("timer.set t cron \(cron) zone UTC").parts.count == 1)
     }
 }

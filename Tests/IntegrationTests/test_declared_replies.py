@@ -308,7 +308,7 @@ def coordination(send):
         send("LOCK.INFO", name="l")
     send("LOCK.BREAK", name="l")
     send("TIMER.INFO", name="t")
-    send("TIMER.SET", name="t", cron="0 0 * * *", data="1")
+    send("TIMER.SET", name="t", cron="0 0 * * *", zone="UTC", data="1")
     send("TIMER.LIST")
     send("TIMER.INFO", name="t")
     send("TIMER.CANCEL", name="t")

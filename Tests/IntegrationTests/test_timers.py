@@ -321,9 +321,9 @@ def test_missed_firings_are_made_up_once_or_skipped(start_node, outage):
     node = start_node()
     due, cron = coming_seconds(2)
     replies = pipeline(node, [
-        ["TIMER.SET", "default", "CRON", cron], ["TIMER.SET", "at-once", "AT", due[-1]],
-        ["TIMER.SET", "once", "CRON", cron, "MISSED", "once"],
-        ["TIMER.SET", "skip", "CRON", cron, "MISSED", "skip"],
+        ["TIMER.SET", "default", "CRON", cron, "ZONE", "UTC"], ["TIMER.SET", "at-once", "AT", due[-1]],
+        ["TIMER.SET", "once", "CRON", cron, "ZONE", "UTC", "MISSED", "once"],
+        ["TIMER.SET", "skip", "CRON", cron, "ZONE", "UTC", "MISSED", "skip"],
         ["TIMER.SET", "at-skip", "AT", due[-1], "MISSED", "skip"]])
     node.signal({"kill": signal.SIGKILL, "stop": signal.SIGTERM, "pause": signal.SIGSTOP}[outage])
     if outage != "pause":
@@ -369,7 +369,7 @@ def test_each_firing_is_one_event_when_primaries_are_killed(directory, make_node
     crons = [f"cron-{number}" for number in range(SPREAD)]
     # One is due every 5 ms, so that the kill meets firings at every stage.
     singles = {f"at-{number}": due[0] + 5 * number for number in range(400)}
-    pipeline(nodes[1], [*(["TIMER.SET", one, "CRON", cron] for one in crons),
+    pipeline(nodes[1], [*(["TIMER.SET", one, "CRON", cron, "ZONE", "UTC"] for one in crons),
                         *(["TIMER.SET", one, "AT", at] for one, at in singles.items())])
     sleep_until(due[1])
     for node in nodes[:victims]:

@@ -57,3 +57,10 @@ def test_events_keep_their_keys_after_a_restore(start_node, tmp_path):
         shutil.rmtree(node.data)
         shutil.copytree(tmp_path / "copy", node.data)
     assert keys[0] == keys[1]
+
+
+def test_a_time_of_day_needs_a_zone(start_node):
+    node, words = start_node(), ("TIMER.SET", "t", "CRON", "0 20 * * *")
+    assert "ZONE Asia/Shanghai" in str(wallets.attempt(node, *words))
+    [due] = command(node, *words, "ZONE", "Asia/Shanghai")
+    assert datetime.fromtimestamp(due / 1000, ZoneInfo("Asia/Shanghai")).hour == 20

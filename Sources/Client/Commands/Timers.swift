@@ -44,7 +44,7 @@ extension Command<Page<String>> {
 /// When a timer fires. There is no relative time, because its retry would set another timer.
 public enum TimerSchedule: Sendable {
     case at(ms: Int64)
-    /// A cron expression in an IANA time zone, by default UTC.
+    /// A cron expression in an IANA time zone, which it needs if it names an hour or a date.
     case cron(String, zone: String? = nil)
 }
 

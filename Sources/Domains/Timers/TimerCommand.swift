@@ -52,8 +52,9 @@ enum TimerCommand: UInt8, CaseIterable {
             "cron", .text, .option, value: "expression",
             help: "Fire repeatedly: five fields as in cron, or six or seven as in Quartz."),
         .init(
-            "zone", .label, .option, default: "UTC",
-            help: "The time zone of CRON, by its IANA name, such as Asia/Shanghai."),
+            "zone", .label, .option,
+            help: "The time zone of CRON, by its IANA name, such as Asia/Shanghai. "
+                + "Required if CRON names an hour, a day, a month or a year."),
         .init(
             "data", .json, .option, value: "json",
             help: "JSON of at most \(TimerDefinition.dataLimit) bytes, which each event carries."),

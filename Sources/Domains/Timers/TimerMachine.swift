@@ -98,6 +98,11 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
                     "CRON \(QuantityError.quoted(schedule.cron)) never fires from now on; check "
                         + "its day, month and year")
             }
+            guard command.arguments["zone"] != nil || !schedule.dependsOnZone else {
+                throw ArgumentError(
+                    "CRON \(QuantityError.quoted(schedule.cron)) depends on the time zone; add "
+                        + "one, such as ZONE Asia/Shanghai or ZONE UTC")
+            }
             dueMs = nextMs
         }
         guard known != nil || step.mayGrow else {

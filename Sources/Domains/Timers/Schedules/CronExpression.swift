@@ -19,6 +19,19 @@ public struct CronExpression: Hashable, Sendable {
     /// The last millisecond of the year 9999. The limit keeps all arithmetic far from overflow.
     private static let latestMs: Int64 = 253_402_300_799_999
 
+    /// True unless it fires alike in every hour of every day.
+    var dependsOnZone: Bool {
+        let isDaily =
+            switch days {
+            case .both(let daysOfMonth, let weekdays):
+                daysOfMonth == CronDays.everyDayOfMonth && weekdays == CronDays.everyWeekday
+            case .either(let daysOfMonth, let weekdays):
+                daysOfMonth == CronDays.everyDayOfMonth || weekdays == CronDays.everyWeekday
+            case .last, .workdayNearestLast, .workdayNearest, .lastWeekday, .nthWeekday: false
+            }
+        return !isDaily || hours.nonzeroBitCount < 24 || months.nonzeroBitCount < 12 || years != nil
+    }
+
     /// The first firing strictly after `ms` (Unix ms); nil if there is none, or no such zone.
     ///
     /// Local times that a clock change skips fire once, at the end of the gap. A local time that

@@ -14,6 +14,8 @@ final class Schedule: Equatable, Sendable {
         ambiguity = CronExpression.ambiguity(of: cron)
     }
 
+    var dependsOnZone: Bool { expression.dependsOnZone }
+
     func next(afterMs ms: Int64, _ rules: any TimeZoneRules) -> Int64? {
         expression.next(afterMs: ms, zone: zone, rules: rules)
     }

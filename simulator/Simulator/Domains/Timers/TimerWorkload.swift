@@ -60,7 +60,7 @@ final class TimerWorkload: DomainWorkload {
                 "timer.set", timer.name, "data", "[\(number)]", "missed",
                 timer.skips ? "skip" : "once",
             ]
-            + (timer.isCron ? ["cron", Self.cron] : ["at", "\(atMs)"])
+            + (timer.isCron ? ["cron", Self.cron, "zone", "UTC"] : ["at", "\(atMs)"])
         send(words, timer)
     }
 
