@@ -187,8 +187,9 @@ public final class DownpourTaps {
     /** A refusal is final only once every unanswered copy has expired, and none of them has paid. */
     private JSONObject pay(String name, JSONObject call, long end) throws Failure, InterruptedException {
         JSONObject reply = null, paid = null;
-        Failure refusal = null;
-        try { reply = retry("gift.send", end - millis(), () -> sendCopy(call)); } catch (Failure failure) {
+        Failure refusal = null, late = new Failure(408, "it is too late"); // The phone may sleep in any wait.
+        Step send = () -> { if (millis() > end) throw late; return sendCopy(call); };
+        try { reply = retry("gift.send", end - millis(), send); } catch (Failure failure) {
             if ((refusal = failure).temporary || failure.mayBeApplied()) throw failure;
         }
         long deadline = call.optLong("openUntil");

@@ -33,6 +33,7 @@ public actor DownpourTaps {
 
     public struct Failure: Error {
         public static let offline = 0, repeatedTap = 2
+        static let late = Failure(code: 408, message: "it is too late")
         public let code: Int, message: String
         var waitMs: Int64 = 0
 
@@ -154,7 +155,7 @@ public actor DownpourTaps {
         save(name, call)
         let end = millis + (name.hasPrefix("gift") ? 30_000 : 90_000)
         if !hasList { try await retry("nodes", end - millis) { try await listNodes() } }
-        if name.hasPrefix("gift") { return try await pay(name, &call, end - millis) }
+        if name.hasPrefix("gift") { return try await pay(name, &call, end) }
         do { return try await win(name, &call) } catch let failure as Failure {
             if !failure.isTemporary, failure.code < 500 { finish(name, call, mayWinLate: true) }
             throw failure
@@ -219,10 +220,12 @@ public actor DownpourTaps {
     }
 
     /// A refusal is final only once every unanswered copy has expired, and none of them has paid.
-    private func pay(_ name: String, _ call: inout Call, _ forMs: Int64) async throws -> Result {
+    private func pay(_ name: String, _ call: inout Call, _ end: Int64) async throws -> Result {
         var result: Swift.Result<Result, Failure>
-        do {  // A user does not expect to pay much later than the tap.
-            let reply = try await retry(call.method, forMs) { try await sendCopy(name, &call) }
+        do {  // A user does not expect to pay much later than the tap, and any wait may be a sleep.
+            let reply = try await retry(call.method, end - millis) {
+                if millis < end { try await sendCopy(name, &call) } else { throw Failure.late }
+            }
             result = .success(reply)
         } catch let failure as Failure where !failure.isTemporary && !failure.mayBeApplied {
             result = .failure(failure)
@@ -268,8 +271,7 @@ public actor DownpourTaps {
     private func retry<T>(_ method: String, _ forMs: Int64 = 90_000, step: () async throws -> T)
         async throws -> T
     {
-        var last = Failure(code: 429, message: "the node has asked for a wait")
-        if forMs <= 0 { last = Failure(code: 408, message: "it is too late") }
+        var last = forMs > 0 ? Failure(code: 429, message: "the node has asked for a wait") : .late
         var (waitMs, end) = (Int64(0), millis + forMs)
         while case let heldMs = max(0, (holds[method] ?? 0) - millis), millis + heldMs < end {
             try await sleep(heldMs + waitMs, waitMs)

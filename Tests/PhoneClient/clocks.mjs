@@ -1,9 +1,10 @@
 // The native helpers on a phone whose clock is set, or that sleeps.
 
 import assert from "node:assert/strict";
+import { setTimeout as pass } from "node:timers/promises";
 import { KINDS, makeApp } from "./apps.mjs";
 import { Gate } from "./gate.mjs";
-import { backEnd, run, until } from "./phone.mjs";
+import { backEnd, read, run, until } from "./phone.mjs";
 
 const HOUR = 3600;
 let serial = 0;
@@ -43,6 +44,21 @@ const SCENARIOS = {
     app.shiftClocks({ sleptSeconds: 40 });
     gate.release();
     assert.deepEqual([[0, 408].includes(await gift), app.rpcs], [true, 0]);
+  },
+
+  async "a gift that is tapped offline is not paid after a sleep"(app) {
+    await backEnd(`WALLET.TRANSFER external:test user:${app.user} 100 ${app.user}`);
+    await app.start();
+    app.socket.isLive = false;
+    const gift = told(app.sendGift("lobby", "rocket", 100));
+    // The helper waits at least 800 ms after its fourth copy, and the phone falls asleep in that wait.
+    await until(() => app.rpcs >= 4);
+    await pass(200);
+    app.shiftClocks({ sleptSeconds: HOUR });
+    await pass(100);
+    app.socket.isLive = true;
+    assert.ok([0, 408].includes(await gift));
+    assert.equal((await read(app.user, "/v1/wallet")).balance, 100);
   },
 };
 
