@@ -57,6 +57,19 @@ def test_prizes_are_listed_and_announced_with_names(trio, join, room, protobuf):
     assert refusal(watcher.rpc, "rain.top", id=f"{room}-none") == 404
 
 
+def test_only_those_who_may_win_see_the_winners(trio, join, room):
+    command(trio[0], f"RAIN.CREATE {room} AMOUNT 100 COUNT 2 REQUIRE staff ROOM {room}")
+    staff = {"tags": ["staff"]}
+    insider = join(trio[0], f"{room}-in", room, claims=staff)
+    assert insisting(insider.rpc, "rain.grab", id=room)["outcome"] == "granted"
+    eventually(lambda: insisting(insider.rpc, "rain.top", id=room)["top"])
+    for node in trio:
+        untagged, absent = join(node, f"{room}-a", room), join(node, f"{room}-b", claims=staff)
+        for outsider in (untagged, absent):
+            assert refusal(outsider.rpc, "rain.top", id=room) == 403
+        assert len(command(node, "RAIN.TOP", room)) == 1
+
+
 def test_the_list_follows_a_rain_through_a_restart_and_verify_checks_its_prizes(start_node):
     node = start_node()
 

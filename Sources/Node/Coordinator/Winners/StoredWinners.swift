@@ -40,6 +40,8 @@ package struct WinnerTotals: Sendable {
     package private(set) var slices: Int64 = 0
     package private(set) var createdMs: UnixMs = 0
     package private(set) var tiers: String?
+    /// The rain's `REQUIRE` and `ROOM`.
+    private(set) var readers = Eligibility()
 
     init(_ info: Value) {
         guard case .map(let fields) = info else { return }
@@ -49,6 +51,8 @@ package struct WinnerTotals: Sendable {
             case ("slices", .integer(let number)): slices = number
             case ("created", .integer(let number)): createdMs = number
             case ("tiers", .text(let text)): tiers = text
+            case ("require", .text(let tag)): readers.tag = tag
+            case ("room", .text(let room)): readers.room = room
             default: break
             }
         }

@@ -6,8 +6,11 @@ struct WinnerList {
     var wins: [Value]
     /// False if the store still lacks some wins that were granted before the query.
     let isCurrent: Bool
+    /// The viewers who may read it.
+    private(set) var readers = Eligibility()
 
-    init(_ wins: [RainWin], isCurrent: Bool) {
+    init(_ wins: [RainWin], isCurrent: Bool, readers: Eligibility) {
+        self.readers = readers
         self.wins = wins.map(Self.value)
         self.isCurrent = isCurrent
     }
@@ -19,9 +22,15 @@ struct WinnerList {
         else { return nil }
         self.wins = wins
         isCurrent = parts[1] == .integer(1)
+        if parts.count >= 4, case .text(let tag) = parts[2], case .text(let room) = parts[3] {
+            readers = Eligibility(tag: tag, room: room)
+        }
     }
 
-    var answer: CoreAnswer { .body(.array([.array(wins), .integer(isCurrent ? 1 : 0)])) }
+    var answer: CoreAnswer {
+        let rules: [Value] = readers.isRestricted ? [.text(readers.tag), .text(readers.room)] : []
+        return .body(.array([.array(wins), .integer(isCurrent ? 1 : 0)] + rules))
+    }
 
     var decoded: [RainWin] { wins.compactMap(Self.win) }
 

@@ -27,10 +27,16 @@ package final class WinnerLists {
     init(_ coordinator: Coordinator) { self.coordinator = coordinator }
 
     /// `RAIN.TOP`.
-    package func top(of rain: Text64, count: UInt64, then: @escaping (CoreAnswer) -> Void) {
+    ///
+    /// - Parameter rejection: the error for a viewer whom the rain's rules keep out; otherwise nil.
+    package func top(
+        of rain: Text64, count: UInt64,
+        rejection: @escaping (Eligibility) -> CoreAnswer? = { _ in nil },
+        then: @escaping (CoreAnswer) -> Void
+    ) {
         read(rain, count: Int(count)) { answer in
             guard let list = WinnerList(answer) else { return then(answer.ofRead) }
-            then(.body(.array(Array(list.wins.prefix(Int(count))))))
+            then(rejection(list.readers) ?? .body(.array(Array(list.wins.prefix(Int(count))))))
         }
     }
 

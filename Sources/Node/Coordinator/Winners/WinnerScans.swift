@@ -71,7 +71,9 @@ final class WinnerScans {
                 .error(.badArgument, "winners are read from the store, and this node has none"))
         }
         let totals = round.totals
-        guard totals.granted > 0 else { return then(WinnerList([], isCurrent: true).answer) }
+        guard totals.granted > 0 else {
+            return then(WinnerList([], isCurrent: true, readers: totals.readers).answer)
+        }
         let kept = scans[round.rain].flatMap { $0.createdMs == totals.createdMs ? $0.scan : nil }
         coordinator.host.read(ReadTerms(importance: .normal)) {
             try $0.winners(of: round.rain, totals, count: round.count, after: kept)
@@ -116,6 +118,6 @@ final class WinnerScans {
                 "this node's store lacks rain '\(round.rain)': it lags, is not shared by "
                     + "all nodes, or has deleted the rain's claims")
         }
-        return WinnerList(wins, isCurrent: isCurrent).answer
+        return WinnerList(wins, isCurrent: isCurrent, readers: round.totals.readers).answer
     }
 }

@@ -39,7 +39,10 @@ extension ViewerConnection {
                     key: key, priceFen: priceFen, host: host, deadline: deadline),
                 then: reply(as: WalletCommand.giftSend.declared))
         case .winners(let rain, let count):
-            coordinator.winners.top(of: rain, count: count, then: deliver)
+            let slot = ticket.connection
+            coordinator.winners.top(
+                of: rain, count: count, rejection: { [self] in rejection(by: $0, slot: slot) },
+                then: deliver)
         case .sendRain(let room, let fen, let count, let key, let isForSubscribers, let deadline):
             do {
                 let procedure = try RainSend(
@@ -57,6 +60,19 @@ extension ViewerConnection {
                 deliver(.error(.badArgument, error.description))
             }
         }
+    }
+
+    /// Nil if this viewer meets a rain's `REQUIRE` and `ROOM`, and so may see its winners.
+    private func rejection(by needed: Eligibility, slot: UInt32) -> CoreAnswer? {
+        guard needed.tag.isEmpty || pass?.tags.contains(needed.tag) == true else {
+            return .error(.noPermission, "the token's tags claim lacks the tag of this rain")
+        }
+        guard let room = RoomID(needed.room.utf8),
+            !loop.rooms.core.isSubscribed(slot: slot, to: room)
+        else { return nil }
+        return loop.rooms.core.isJoining(slot: slot)
+            ? .error(.tryAgain, "a subscription is still pending")
+            : .error(.noPermission, "subscribe to the room of this rain to see its winners")
     }
 }
 
