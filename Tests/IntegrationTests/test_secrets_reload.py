@@ -13,7 +13,7 @@ import tokens
 from cluster import KEY, Cluster, free_ports
 from node import eventually
 from observed import Collector, by_label
-from resp import Failure
+from resp import Closed, Failure
 from rooms import command
 from servers import MariaDB, Redis
 from sinks import Kafka, Receiver, fire, make_secret, metric
@@ -70,6 +70,33 @@ def test_an_old_secret_is_valid_until_the_overlap_ends(directory, start_node, ov
     reload(node, line, len(new))
     assert accepted(node, new) == set(new)
     assert accepted(node, old) == (set(old) if line == REPLACED else set())
+
+
+def test_the_connection_of_a_removed_account_is_closed(directory, start_node):
+    kept, removed = token_hex(32), token_hex(32)
+    users = f"shop:{kept}:operator\nold:{removed}:operator"
+    node = start_node(*SMALL, "--secret-overlap", "1s", env=write(directory, RESP_USERS=users))
+    with node.resp() as staying, node.resp() as leaving:
+        staying.call("AUTH", "shop", kept)
+        leaving.call("AUTH", "old", removed)
+        write(directory, RESP_USERS=f"shop:{kept}:app")
+        reload(node, ENDED)
+
+        def is_closed():
+            try:
+                return leaving.call("PING") != "PONG"
+            except (OSError, Closed):
+                return True
+
+        def has_lost_its_role():
+            try:
+                return not staying.call("RAIN.CREATE r AMOUNT 5 COUNT 1")
+            except Failure as failure:
+                return "NOPERM" in str(failure)
+
+        eventually(is_closed)
+        eventually(has_lost_its_role)
+        assert staying.call("PING") == "PONG"
 
 
 def test_an_unusable_file_leaves_the_old_secret(directory, start_node):

@@ -81,12 +81,13 @@ extension RESPConnection {
     private func logOut() {
         let open = loop.shared.settings.respUsers.isEmpty
         role = open ? .operator : .anyone
-        groups = nil
+        (groups, login) = (nil, nil)
         userName = open ? "default" : Text64()
     }
 
     /// - Returns: what is wrong; nil where the user is now logged in.
     private func logIn(_ bytes: RawSpan, name: Range<Int>?, password: Range<Int>) -> RESPRefusal? {
+        let generation = loop.shared.respUsers.generation
         let users = loop.shared.respUsers.value
         var wanted: Text64? = "default"
         if let name { wanted = bytes.extracting(name).withUnsafeBytes { Text64($0) } }
@@ -109,7 +110,27 @@ extension RESPConnection {
         role = found.role
         groups = found.groups
         userName = found.name
+        login = (found.password, generation)
         return nil
+    }
+
+    /// After the accounts have changed, takes the account's new rights. If its name and password are
+    /// no longer valid, closes the connection once the commands that were read have their replies.
+    func reviewLogin() {
+        let generation = loop.shared.respUsers.generation
+        guard let login, login.generation != generation, transaction.state != .running else {
+            return
+        }
+        let found = login.password.withUnsafeBytes {
+            RESPUser.find(loop.shared.respUsers.value, name: userName, password: $0)
+        }
+        self.login?.generation = generation
+        guard let found else {
+            abandonLockWaits()
+            abandonEventReads()
+            return finish()
+        }
+        (role, groups) = (found.role, found.groups)
     }
 
     private func auth(_ bytes: RawSpan) {

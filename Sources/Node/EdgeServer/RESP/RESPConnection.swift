@@ -29,6 +29,8 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     var role: RESPRole { didSet { updateFastPath() } }
     /// The consumer groups that the user is limited to.
     var groups: GroupPatterns?
+    /// The password that it signed in with, and the generation of the accounts that last had it.
+    var login: (password: [UInt8], generation: UInt32)?
     var userName: Text64 { didSet { actor = userName.bytes } }
     /// `userName`, kept as bytes so that a transfer need not convert it.
     private(set) lazy var actor = userName.bytes
@@ -432,6 +434,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     }
 
     override func sweepProtocol(nowMs: Int64) {
+        reviewLogin()
         if partialSinceMs != 0, nowMs - partialSinceMs >= loop.limits.stallMs {
             return cutOff()
         }
