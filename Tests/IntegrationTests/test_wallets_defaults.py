@@ -43,7 +43,7 @@ def test_order_refund_does_not_record_a_refund_of_the_cashiers_money(start_node)
     command(node, f"ORDER.PAY {outside} txn")
     assert command(node, f"ORDER.REFUND {outside} a 400") == ["refunded"]
     assert rejection(node, f"ORDER.REFUND {order} a 400") == "BADARG"
-    reply = admin(node, "POST", f"/v1/orders/{order}/refund", {"refund": "a", "fen": 400})
+    reply = admin(node, "POST", f"/v1/orders/{order}/refund", {"request": "a", "fen": 400})
     assert reply.status == 400 and "REFUND.CREATE" in reply.json()["detail"]
     assert command(node, "ORDER.INFO", order)["state"] == "paid"
     await_balances(node, {"platform:orders": 1000})
