@@ -61,6 +61,7 @@ def test_a_busy_room_and_waiting_payouts_go_through_an_upgrade(directory, make_n
         for binary in (None, old) if goes_back else (None,):
             for node in cluster.nodes.values():
                 time.sleep(4 if goes_back else 8)
+                assert not playing.done(), playing.result()
                 assert node.stop() == 0
                 node.binary = binary
                 node.start()

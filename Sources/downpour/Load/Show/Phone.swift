@@ -22,7 +22,7 @@ final class Phone {
     private var nodeName: String?
     /// Takes the place of `route` after that node was lost.
     private var detour: String?
-    /// The server's time and the loop's, as of the last list; nil if the cluster has no deadlines.
+    /// The server's time and the loop's, as of the last list; nil until one has come.
     private var clock: (serverMs: UInt64, atNs: UInt64)?
     private var socket: ShowLine?
     private var http: ShowLine?
@@ -81,7 +81,8 @@ final class Phone {
 
     private func deadlineField(of method: String) -> String {
         guard let clock, Self.methodsWithDeadline.contains(method) else { return "" }
-        let nowMs = clock.serverMs + (show.loop.nowNs - clock.atNs) / 1_000_000
+        // A late timer runs at the time for which it was set, which may be before the list came.
+        let nowMs = clock.serverMs + (max(show.loop.nowNs, clock.atNs) - clock.atNs) / 1_000_000
         return #","deadline":\#(nowMs + Self.deadlineMs)"#
     }
 
@@ -206,7 +207,7 @@ final class Phone {
             }
             let list = (try? result.get())?.json
             route = list?.string("route") ?? route
-            if list?["features"] != nil, let nowMs = list?["now"]?.unsigned {
+            if let nowMs = list?["now"]?.unsigned {
                 clock = (nowMs, show.loop.nowNs)
             }
             if failures < 2 { node = ownNode ?? node }
