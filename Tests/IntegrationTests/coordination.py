@@ -124,26 +124,3 @@ def await_firings(node, timer, count):
     return eventually(found, PATIENCE_SECONDS, f"{count} events of {timer}")
 
 
-# Each command once, with arguments that a node accepts.
-COMMANDS = [
-    "LOCK.ACQUIRE gate ann 60000", "LOCK.RENEW gate bob 1 60000", "LOCK.RELEASE gate bob 1",
-    "LOCK.INFO gate", "TIMER.SET gate AT +1h", "TIMER.INFO gate", "TIMER.LIST", "TIMER.CANCEL gate",
-    "RATE.TAKE gate 1 60000"]
-
-
-def assert_gated(node):
-    """The node rejects every command, and names the protocol that its cluster lacks."""
-    for line, reply in zip(COMMANDS, pipeline(node, COMMANDS)):
-        assert isinstance(reply, Failure) and reply.code == "TRYAGAIN", (line, reply)
-        assert f"protocol {PROTOCOL}" in reply.text, (line, reply)
-
-
-def assert_served(node):
-    """Every command works, and none that `assert_gated` sent has left a trace."""
-    assert insist([node], "LOCK.INFO gate")["owner"] is None
-    acquired, renewed, released, lock, [due], timer, listed, cancelled, taken = (
-        insist([node], line) for line in COMMANDS)
-    assert (acquired[0], renewed[0], released[0], lock["owner"]) == (
-        "acquired", "lost", "lost", "ann")
-    assert (timer["next"], listed, cancelled) == (due, ["0", ["gate"]], 1)
-    assert taken[0] == "allowed"

@@ -77,9 +77,9 @@ def test_a_campaign_manager_extends_a_round_and_draws_it(shop, open_tab):
     def draws_at():
         return rooms.command(shop, "RAIN.INFO", "bag")["draws_at"]
 
-    for name, path, body in [
-            ("op", "prizes/set", {"prize": "cup", "fen": 500}),
-            ("小林", "rains", {"id": "bag", "amount": 0, "count": 1, "tiers": "1x0=cup", "draw": 600})]:
+    bag = {"id": "bag", "amount": 0, "count": 1, "tiers": "1x0=cup", "draw": 600}
+    for name, path, body in [("op", "prizes/set", {"prize": "cup", "fen": 500}),
+                             ("小林", "rains", bag)]:
         basic = "Basic " + base64.b64encode(f"{name}:{PASSWORD}".encode()).decode()
         reply = shop.request("POST", f"/v1/{path}", {"Authorization": basic}, body, "admin")
         assert reply.json() == {"ok": True}
