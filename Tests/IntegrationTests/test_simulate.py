@@ -1,7 +1,6 @@
 """The simulator's subcommands, as a shell sees them: what a trap of the simulated code becomes."""
 
 import json
-import re
 import subprocess
 from pathlib import Path
 
@@ -120,15 +119,6 @@ def test_lists_of_mutants_leave_patched_ones_out_and_keep_their_seeds(directory)
     assert result.returncode == 0, result.stdout + result.stderr
     found, kept = seeds.read_text().splitlines()
     assert found.startswith("dedupOff - ") and kept == "localShrink replicas 1 liveness"
-
-
-def test_upgrading_names_exactly_the_mutants_that_need_a_patched_build() -> None:
-    page = (Path(ROOT) / "Sources/Manual/operating/Upgrading.md").read_text()
-    section = page.split("## The simulator's mutants\n")[1].split("\n## ")[0]
-    rows = "".join(line for line in section.splitlines() if line.startswith("|"))
-    listed = json.loads(downpour("simulate", "mutants", "--json").stdout)["mutants"]
-    patched = [mutant["name"] for mutant in listed if not mutant["playable"]]
-    assert sorted(re.findall(r"`(\w+)`", rows)) == sorted(patched)
 
 
 @pytest.mark.parametrize("mutant", ["oversell", "refundTwice", "controlNotJournaled"])

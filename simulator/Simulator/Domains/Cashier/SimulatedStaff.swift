@@ -83,8 +83,12 @@ final class SimulatedStaff {
         // No client pays a rejected refund in the provider's console.
         case .maybeRecorded where item["orders"] != .null:
             driver.call(["payment.decide", id, "book", "another refund"]) { _ in }
+        // A few mute payouts pass for an outage once no other trade is open, and get no case of their own.
+        case .account:
+            provider.mend(trade)
+            driver.call(["payment.decide", id, "dismiss", "checked"]) { _ in }
         // The clients' history has both the transfer and the refund.
-        case .maybeTwice, .account:
+        case .maybeTwice:
             driver.call(["payment.decide", id, "dismiss", "checked"]) { _ in }
         // The client that has caused one of these knows what is right, and closes it.
         case .suspense, .paused, .unassigned: break
