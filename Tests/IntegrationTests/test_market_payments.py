@@ -286,7 +286,9 @@ def test_a_refund_goes_back_to_the_top_up_of_its_order(market, refund, sent_back
     buyer.post(path(order, "payment"))
     if refund:
         buyer.put(path(order, "dispute"), {"reason": "有划痕"})
-        market.operator.post(path(order, "dispute/decision"), {"refund": refund, "verdict": "属实"})
+        # The shared operator may have used up the daily limit.
+        decision = {"refund": refund, "verdict": "属实"}
+        market.new_operator().post(path(order, "dispute/decision"), decision)
     else:
         seller.post(path(order, "cancellation"))
     await_states(buyer, "succeeded", "succeeded", "succeeded")
