@@ -219,7 +219,8 @@ def test_a_new_sink_starts_with_the_next_event_in_a_store_of_schema_13(start_nod
         store.executescript("""
             DROP TABLE sinks; DROP TABLE sink_positions; DROP TABLE sink_retries;
             DELETE FROM schema_migrations WHERE number > 13; PRAGMA user_version = 13""")
-    assert dead_letters("--data", node.data) == []
+    listed = downpour("outbox", "list", "--data", node.data)
+    assert listed.returncode != 0 and "has schema 13" in listed.stderr
     node.env = receiver.env
     node.start()
     fire(node, "new")
