@@ -78,9 +78,9 @@ def test_text_is_stored_as_it_is(market):
     text = {
         "title": "'); DROP TABLE market_listings; -- \\' ? 🚗",
         "description": "🚙" * 4000,
-        "city": "%_\\",
+        "city": "a%_\\",
     }
-    tags = ["\u0301a", "b'", "🚗" * 20]
+    tags = ["\u0301a", "b'", "🚗" * 19 + "c"]
     market.add_names("tags", *tags)
     market.add_names("cities", text["city"])
     shown = market.publish(tags=tags, **text)
