@@ -21,7 +21,7 @@ kind: show
 name: room
 viewers: 400
 join: 2s
-duration: 80s
+duration: 120s
 mix:
   chat: {share: 100%, every: 250ms}
   gift.send: {share: 50%, every: 1s}
