@@ -14,7 +14,8 @@ PROTOCOL = 15
 SIGNED = {"DOWNPOUR_TOKEN_KEY": tokens.KEY}
 # No rate limits, and no pings while a test lasts: a Viewer answers them only while it is read.
 UNLIMITED = {**SIGNED, "DOWNPOUR_ROOM_CHAT_RATE": "0", "DOWNPOUR_ROOM_DM_RATE": "0",
-             "DOWNPOUR_ROOM_CALL_RATE": "0", "DOWNPOUR_ROOM_PING_INTERVAL": "300s"}
+             "DOWNPOUR_ROOM_CALL_RATE": "0", "DOWNPOUR_ROOM_VIEWER_BYTES": "off",
+             "DOWNPOUR_ROOM_PING_INTERVAL": "300s"}
 
 
 def token(user, seconds=3600, key=tokens.KEY, **claims):

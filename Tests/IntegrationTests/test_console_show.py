@@ -25,6 +25,12 @@ TOKEN = {"DOWNPOUR_ADMIN_TOKEN": "an-admin-token-of-enough-length-for-a-node"}
 STAFF = {"小林": "campaigns", "fay": "finance", "mo": "moderator", "vi": "viewer", "op": "operator"}
 
 
+def create(node, name, path, body):
+    basic = "Basic " + base64.b64encode(f"{name}:{PASSWORD}".encode()).decode()
+    reply = node.request("POST", f"/v1/{path}", {"Authorization": basic}, body, "admin")
+    assert reply.json() == {"ok": True}
+
+
 @pytest.fixture
 def shop(start_node):
     accounts = "".join(account_line(*person) for person in STAFF.items())
@@ -34,7 +40,7 @@ def shop(start_node):
         node.balance = lambda wallet: resp.call("WALLET.INFO", wallet)[1]
         resp.call("WALLET.TRANSFER", "external:bank", f"user:{EVIL}", 10_000, "a", "MEMO", EVIL)
         eventually(lambda: node.balance(f"user:{EVIL}"))
-        resp.call("STOCK.CREATE tea UNITS 10 PRICE 1990")
+        create(node, "小林", "stock", {"sku": "tea", "units": 10, "price": 1990})
         node.order = resp.call("STOCK.RESERVE", "tea", EVIL, 1, "a")[1]
         resp.call(f"ORDER.PAY {node.order} pay-1 WALLET merchant:shop")
         resp.call("RAIN.CREATE eve AMOUNT 888 COUNT 2 KIND equal")
@@ -78,11 +84,8 @@ def test_a_campaign_manager_extends_a_round_and_draws_it(shop, open_tab):
         return rooms.command(shop, "RAIN.INFO", "bag")["draws_at"]
 
     bag = {"id": "bag", "amount": 0, "count": 1, "tiers": "1x0=cup", "draw": 600}
-    for name, path, body in [("op", "prizes/set", {"prize": "cup", "fen": 500}),
-                             ("小林", "rains", bag)]:
-        basic = "Basic " + base64.b64encode(f"{name}:{PASSWORD}".encode()).decode()
-        reply = shop.request("POST", f"/v1/{path}", {"Authorization": basic}, body, "admin")
-        assert reply.json() == {"ok": True}
+    create(shop, "op", "prizes/set", {"prize": "cup", "fen": 500})
+    create(shop, "小林", "rains", bag)
     planned = shop.call("RAIN.GRAB", "bag", EVIL)[3]
     tab = sign_in(open_tab(shop, "rains/bag"), "小林")
     expect(card(tab, "Draw")).to_contain_text("taking entriesEntrants1")

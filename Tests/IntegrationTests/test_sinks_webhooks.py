@@ -264,7 +264,10 @@ def test_bad_settings_are_explained_without_their_secrets(directory):
     types = [name for row in table.splitlines()[2:] for name in re.findall(
         r"`(.+?)`", row.split("|")[1])]
     assert len(types) >= 14
-    assert check(f"{good} events={','.join(types)}").returncode == 0
+    every = f"{good} events={','.join(types)}"
+    extras = "chat.sent,gift.sent,payout.confirmable,rain.claimed"
+    assert f"--extra-events {extras}" in check(every).stderr
+    assert check(every, "--extra-events", extras).returncode == 0
 
 
 @pytest.mark.long
