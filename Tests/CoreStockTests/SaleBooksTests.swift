@@ -123,7 +123,7 @@ struct SaleBooksTests {
             #expect(try reply("STOCK.WITHDRAW s 1 w") == .integer(1))
             #expect(try core.word("STOCK.REFILL s 3 f") == "ok")
             #expect(try core.word("STOCK.REFILL s 4 f") == "mismatch")
-            #expect(try core.info("STOCK.INFO s", "remaining") == .integer(11))
+            #expect(try core.info("STOCK.INFO s", "available") == .integer(11))
         }
     }
 

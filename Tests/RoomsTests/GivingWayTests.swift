@@ -27,7 +27,8 @@ struct GivingWayTests {
         arguments: ViewerMethod.allCases)
     func methods(method: ViewerMethod) {
         switch method.spec.access {
-        case .moderator, .host: #expect(method.importance == .critical)
+        case .moderator, .host:
+            #expect(method.importance == (method.spec.isReadOnly ? .low : .critical))
         case .user, .subscriber:
             #expect((method.importance == .low) == (method.spec.isReadOnly || method == .like))
         }
