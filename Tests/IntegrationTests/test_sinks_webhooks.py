@@ -219,7 +219,8 @@ def test_a_new_sink_starts_with_the_next_event_in_a_store_of_schema_13(start_nod
         store.executescript("""
             DROP TABLE sinks; DROP TABLE sink_positions; DROP TABLE sink_retries;
             DELETE FROM schema_migrations WHERE number > 13; PRAGMA user_version = 13""")
-    assert dead_letters("--data", node.data) == []
+    listed = downpour("outbox", "list", "--data", node.data)
+    assert listed.returncode != 0 and "has schema 13" in listed.stderr
     node.env = receiver.env
     node.start()
     fire(node, "new")
@@ -263,7 +264,10 @@ def test_bad_settings_are_explained_without_their_secrets(directory):
     types = [name for row in table.splitlines()[2:] for name in re.findall(
         r"`(.+?)`", row.split("|")[1])]
     assert len(types) >= 14
-    assert check(f"{good} events={','.join(types)}").returncode == 0
+    every = f"{good} events={','.join(types)}"
+    extras = "chat.sent,gift.sent,payout.confirmable,rain.claimed"
+    assert f"--extra-events {extras}" in check(every).stderr
+    assert check(every, "--extra-events", extras).returncode == 0
 
 
 @pytest.mark.long
