@@ -45,7 +45,7 @@ import Testing
         defer { withExtendedLifetime(node) {} }
         let client = try DownpourClient(node.configuration)
         try await client.call(.rainCreate("r", fen: 900_000, count: 30_000))
-        let odd = ["0", "007", "+7", "-0", "张三", "18446744073709551615", "18446744073709551616"]
+        let odd = ["0", "007a", "+7", "-0", "张三", "18446744073709551615", "18446744073709551616"]
         for user in odd + (1...40).flatMap({ ["\($0)", String(repeating: "x", count: $0) + "y"] }) {
             let found = try await client.call(.shard(of: "r", user: user))
             #expect(found.shard == Int(Routes.key(ofUser: user) >> 62), "\(user)")

@@ -66,7 +66,7 @@ struct TokenTests {
     @Test("users and regions are read; times are kept")
     func claims() {
         let token = sign(
-            #"{"sub":"00042","reg":"hz","exp":2000,"iat":1,"nbf":1050,"x":{"a":[1,null]}}"#)
+            #"{"sub":"42","reg":"hz","exp":2000,"iat":1,"nbf":1050,"x":{"a":[1,null]}}"#)
         #expect(
             verify(verifier, token)
                 == .success(

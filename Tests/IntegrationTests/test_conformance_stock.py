@@ -40,7 +40,7 @@ TABLES = {
         (CREATE, OK),
         ("STOCK.RESERVE {p} 7 2 q1", Reserve("reserved", keep="o", hold_s=1800)),
         ("STOCK.RESERVE {p} 7 2 q1", Reserve("repeat", order="o")),
-        ("STOCK.RESERVE {p} 0007 2 q1", Reserve("repeat", order="o")),
+        ("STOCK.RESERVE {p} 7 2 q1", Reserve("repeat", order="o")),
         ("STOCK.INFO {p}", Info(available=8, pending=2, sold=0)),
         ("ORDER.INFO {o}", Info(ORDER_FIELDS, state="reserved", sku="{p}", user=7, qty=2,
                                 price=500)),

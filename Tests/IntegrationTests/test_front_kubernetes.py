@@ -24,7 +24,7 @@ OBJECTS = {one["kind"]: one for one in
 SET = OBJECTS["StatefulSet"]
 CONTAINER, = SET["spec"]["template"]["spec"]["containers"]
 PORTS = {port["name"]: port["containerPort"] for port in CONTAINER["ports"]}
-SECRET = "s" * 32
+SECRET = "0123456789abcdef" * 2
 
 
 class Pod(Server):

@@ -66,9 +66,9 @@ def benchmark(run_tool, node, *words, requests=20_000, pipeline=16):
 
 
 @pytest.mark.parametrize("pipeline", [1, 32])
-def test_redis_benchmark_grabs_with_random_padded_users(shared, resp, run_tool, name, pipeline):
+def test_redis_benchmark_grabs_with_random_users(shared, resp, run_tool, name, pipeline):
     resp.call(f"RAIN.CREATE {name} AMOUNT 10000000 COUNT 20000 DURABILITY memory")
-    benchmark(run_tool, shared, "RAIN.GRAB", name, "__rand_int__", pipeline=pipeline)
+    benchmark(run_tool, shared, "RAIN.GRAB", name, "1__rand_int__", pipeline=pipeline)
     info = resp.mapping(f"RAIN.INFO {name}")
     # 20,000 draws of 2^31 users repeat about 0.1 times.
     assert 19_990 <= info["granted"] <= 20_000
@@ -77,7 +77,7 @@ def test_redis_benchmark_grabs_with_random_padded_users(shared, resp, run_tool, 
 
 def test_redis_benchmark_on_a_journaled_rain(shared, resp, run_tool, name):
     resp.call(f"RAIN.CREATE {name} AMOUNT 10000000 COUNT 20000 DURABILITY journal")
-    benchmark(run_tool, shared, "RAIN.GRAB", name, "__rand_int__", pipeline=32)
+    benchmark(run_tool, shared, "RAIN.GRAB", name, "1__rand_int__", pipeline=32)
     assert resp.mapping(f"RAIN.INFO {name}")["granted"] >= 19_990
 
 

@@ -45,6 +45,18 @@ def test_a_placeholder_is_refused_on_a_public_address(variable, value):
     assert local.returncode == 0 and f"{variable} is weak" in local.stderr
 
 
+@pytest.mark.parametrize(("variable", "value", "problem"), [
+    ("TOKEN_KEY", "abc123", "is weak"),
+    ("TOKEN_KEY", f"new:{A},old:{'ab' * 32}", "is weak"),
+    ("PAYMENT_PROVIDERS", '{"play": {"format": "demo"}}', "has the format demo"),
+], ids=["short", "repetitive", "demo"])
+def test_a_weak_token_key_or_play_money_is_refused_on_a_public_address(variable, value, problem):
+    changes = {"DOWNPOUR_" + variable: value}
+    public = check(changes, *PUBLIC)
+    assert public.returncode == 78 and problem in public.stderr
+    assert check(changes).returncode == check(changes, *PUBLIC, "--insecure").returncode == 0
+
+
 def test_good_secrets_get_no_warning():
     result = check({"DOWNPOUR_ADMIN_TOKEN": "exchange-merchant-rabbit-secret-" + C}, *PUBLIC)
     assert result.returncode == 0 and "warning" not in result.stderr

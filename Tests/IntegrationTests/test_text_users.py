@@ -123,7 +123,7 @@ def test_text_users_survive_a_crash_a_restart_and_the_archive(start_node, store)
     connection = node.resp()
     create(connection, len(USERS))
     won = take(connection, USERS)
-    assert connection.call("RAIN.GRAB rain 007")[0] == "repeat"
+    assert connection.call("RAIN.GRAB rain 7")[0] == "repeat"
     assert connection.call("RAIN.GRAB rain latecomer")[0] == "soldout"
     node.kill()
     check(node.start(), won)

@@ -235,7 +235,7 @@ def test_pem_may_hold_keys_and_certificates(start_node, directory, run_tool):
     (file := directory / "keys.pem").write_text(text, encoding="utf-16", newline="\r\n")
     node = start_node("--token-public-keys", file)
     for pair in (*PAIRS.values(), certified, older):
-        assert verdict(node, pair.token(aud="any")) == "ok"
+        assert "aud claim" in verdict(node, pair.token(aud="any"))
         assert verdict(node, pair.token({})) == "ok"
     assert "(alg)" in verdict(node, tokens.token(claims(), text))
     assert node.as_user(7, "GET", "/v1/rains/none").status == 401

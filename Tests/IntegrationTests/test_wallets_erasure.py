@@ -201,7 +201,7 @@ def test_a_user_with_anything_open_is_not_erased(start_node):
     assert command(node, "ORDER.PAY", cancelled, "p") == ["refund"]
     wait_for_lag([node])
     before = counts(node, "7")
-    result = run(node, "user", "erase", "007")
+    result = run(node, "user", "erase", "7")
     assert result.returncode == 1
     assert set(result.stderr.strip().split("yet: ")[1].split("; ")) == {
         'wallet "user:7" has 30 fen', 'wallet "user:7" has 20 fen on hold', f"hold {held} is open",

@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 public final class Routed {
     public static void main(String[] arguments) {
         List<String> users = new ArrayList<>(asList(
-                "0", "007", "+7", "-0", "张三", "18446744073709551615", "18446744073709551616"));
+                "0", "007a", "+7", "-0", "张三", "18446744073709551615", "18446744073709551616"));
         for (int i = 1; i <= 40; i++) {
             users.addAll(asList("" + i, Java8.repeat("x", i) + "é"));
         }

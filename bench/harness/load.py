@@ -38,7 +38,7 @@ def run(argv, core, timeout):
 
 
 def redis_benchmark(port, core, requests, pipeline, command, users=MOST_USERS, timeout=600):
-    """50 connections; `__rand_int__` in `command` becomes a random zero-padded user."""
+    """50 connections; `1__rand_int__` in `command` becomes a random user."""
     output = run(
         ["redis-benchmark", "-h", "127.0.0.1", "-p", port, "-c", 50, "-n", requests,
          "-P", pipeline, "-r", users, "--precision", 3, "--csv", *command], core, timeout)

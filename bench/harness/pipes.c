@@ -3,8 +3,8 @@
 //     pipes PORTS CONNECTIONS REQUESTS PIPELINE SEED COMMAND... [each|once TAIL...]
 //
 // Connections are dealt to PORTS (comma-separated, on 127.0.0.1) in turns. Each sends a batch of
-// PIPELINE commands, reads all replies, sends the next. `__rand_int__` in COMMAND becomes a random
-// user out of 2^31, 12 digits with leading zeros. TAIL follows each command, or once the batch;
+// PIPELINE commands, reads all replies, sends the next. `1__rand_int__` in COMMAND becomes a random
+// user out of 2^31, a 1 and 12 digits. TAIL follows each command, or once the batch;
 // its reply has to be an integer above 0 (WAIT: how many replicas have it). Any error is fatal.
 // Prints one JSON object. Latencies are those of whole batches.
 //
@@ -28,7 +28,7 @@ enum { MOST_CONNECTIONS = 1024, MOST_PIPELINE = 1024, MOST_PORTS = 16, MOST_COMM
 enum { INPUT_BYTES = 1 << 18, USER_DIGITS = 12 };
 enum tail { TAIL_NONE, TAIL_EACH, TAIL_ONCE };
 
-static const char USER_FIELD[] = "__rand_int__";
+static const char USER_FIELD[] = "1__rand_int__";
 
 struct command {
     char bytes[MOST_COMMAND];
@@ -99,7 +99,7 @@ static void encode(struct command *into, char **words, int count) {
     append(into, "*%d\r\n", count);
     for (int at = 0; at < count; at++) {
         append(into, "$%zu\r\n", strlen(words[at]));
-        if (!strcmp(words[at], USER_FIELD)) into->user_at = into->length;
+        if (!strcmp(words[at], USER_FIELD)) into->user_at = into->length + 1;
         append(into, "%s\r\n", words[at]);
     }
 }

@@ -16,7 +16,7 @@ from .peers import Nginx, Redis, RedisPair, sample_body
 from .process import BenchError
 
 OURS, PEER = "ours", "peer"
-USER_FIELD = "__rand_int__"
+USER_FIELD = "1__rand_int__"
 
 
 @dataclass

@@ -1,5 +1,6 @@
-/// A user id as clients give it. Digits that fit 64 bits are that number, whatever their leading
-/// zeros; any other 1 to 128 bytes of UTF-8 are text.
+/// A user id. Digits that fit 64 bits are that number; any other 1 to 128 bytes of UTF-8 are text.
+///
+/// Stored ids may have leading zeros, which mean nothing. Listeners reject them: see `paddingProblem`.
 public enum UserName: Hashable, Sendable {
     case number(UserID)
     case text(UserText)
@@ -44,6 +45,23 @@ public enum UserName: Hashable, Sendable {
             value = sum
         }
         return value
+    }
+
+    /// The error for a client's id such as `00123`, which stored data cannot tell from `123`.
+    ///
+    /// - Returns: nil for any other bytes.
+    public static func paddingProblem(_ bytes: UnsafeRawBufferPointer) -> String? {
+        guard bytes.count > 1, bytes[0] == UInt8(ascii: "0"), let number = number(bytes) else {
+            return nil
+        }
+        let given = String(decoding: bytes.prefix(Limits.userBytes), as: UTF8.self)
+        return "user \(given) begins with a zero; its existing money and bans are under \(number), "
+            + "so use that id, or a text id such as u\(given) for a different user"
+    }
+
+    public static func paddingProblem(_ text: String) -> String? {
+        var text = text
+        return text.withUTF8 { paddingProblem(UnsafeRawBufferPointer($0)) }
     }
 
     /// A user in a report or a log line: the digits of a number, or the text quoted and escaped.

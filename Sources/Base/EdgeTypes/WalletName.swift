@@ -109,6 +109,21 @@ public struct WalletName: Hashable, Sendable {
         self = name
     }
 
+    /// `UserName.paddingProblem` for the text of a user's wallet; nil for any other text.
+    public static func paddingProblem(_ text: UnsafeRawBufferPointer) -> String? {
+        guard text.count > 6, text[0] == UInt8(ascii: "u"),
+            let colon = text.firstIndex(of: UInt8(ascii: ":")),
+            let problem = UserName.paddingProblem(.init(rebasing: text[(colon + 1)...])),
+            Self(text)?.kind == .user
+        else { return nil }
+        return problem
+    }
+
+    public static func paddingProblem(_ text: String) -> String? {
+        var text = text
+        return text.withUTF8 { paddingProblem(UnsafeRawBufferPointer($0)) }
+    }
+
     /// The name of a user's wallet as a command's argument. It is not checked.
     public static func text(user: some Sequence<UInt8>, in region: HomeRegion?) -> [UInt8] {
         Array((region.map { "user@\($0):" } ?? "user:").utf8) + user

@@ -79,8 +79,12 @@ extension RESPRequests {
     }
 
     public static func user(_ bytes: RawSpan, _ range: Range<Int>) throws(RESPRefusal) -> UserName {
-        guard let user = bytes.extracting(range).withUnsafeBytes({ UserName($0) }) else {
+        let word = bytes.extracting(range)
+        guard let user = word.withUnsafeBytes({ UserName($0) }) else {
             throw .argument(UserName.rule)
+        }
+        if let problem = word.withUnsafeBytes({ UserName.paddingProblem($0) }) {
+            throw .argument(problem)
         }
         return user
     }

@@ -67,7 +67,9 @@ public enum RESPRequests {
         guard arguments.count == 3, isGrab(bytes, arguments) else { return nil }
         let name = arguments.range(1)
         guard name.count >= 1, name.count <= Limits.textBytes else { return nil }
-        guard let user = RESPNumber.unsigned(bytes, arguments.range(2)) else { return nil }
+        guard let user = RESPNumber.unsigned(bytes, arguments.range(2)),
+            bytes.byte(arguments.start(2)) != UInt8(ascii: "0") || arguments.length(2) == 1
+        else { return nil }
         let pool = bytes.extracting(name).withUnsafeBytes {
             PoolKey.of(.rain, bytes: $0)
         }

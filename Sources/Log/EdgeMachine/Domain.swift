@@ -67,6 +67,7 @@ public final class DeclaredCommand: Sendable {
     let locate: CommandSpec.Locator?
     /// The arguments that may name a region.
     let regionPlaces: [(index: Int, place: CommandSpec.Argument.RegionPlace)]
+    private let userPlaces: [CommandSpec.UserPlace]
     private let arity: Int
     private let domain: DomainID
     private let verb: UInt8
@@ -79,6 +80,7 @@ public final class DeclaredCommand: Sendable {
         regionPlaces = spec.arguments.indices.compactMap { index in
             spec.arguments[index].regionPlace.map { (index, $0) }
         }
+        userPlaces = spec.userPlaces
         mayWait = spec.arguments.contains { $0.name == "wait" }
         self.domain = domain
         self.verb = verb
@@ -93,8 +95,8 @@ public final class DeclaredCommand: Sendable {
     /// As `CommandSpec.accepts`.
     public func accepts(_ count: Int) -> Bool { arity >= 0 ? count == arity : count >= -arity }
 
-    /// Reads the words that follow the command's name in RESP. Their values are left to the shard's
-    /// primary, which checks them anyway.
+    /// Reads the words that follow the command's name in RESP. Except for `checkUsers`, their values
+    /// are left to the shard's primary, which checks them anyway.
     ///
     /// - Parameters:
     ///   - storage: an empty array, from `RequestBatch.spareArguments`.
@@ -106,6 +108,7 @@ public final class DeclaredCommand: Sendable {
         let read = try CommandArguments(
             arguments, bytes, count: count, storage: storage, word: word, usage: { spec.usage })
         if isListing || inListener != nil { try read.check() }
+        try read.checkUsers(at: userPlaces)
         return read
     }
 

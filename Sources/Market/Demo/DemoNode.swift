@@ -29,6 +29,8 @@ struct DemoNode: Sendable {
                 // The page may be opened under any name of this machine. Other pages gain nothing,
                 // because users sign in with a token and not with a cookie.
                 "--cors-origins", "*", "--log-level", "error",
+                // It allows play money on any address. Users still need their tokens.
+                "--insecure",
             ],
             settings: [
                 "DOWNPOUR_TOKEN_KEY": secrets.tokenKey,

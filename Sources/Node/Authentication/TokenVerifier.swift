@@ -17,13 +17,13 @@ public final class TokenVerifier: Sendable {
 
     package let issuerKeys: IssuerKeys?
     package let secrets: Reloadable<[HMACKey]>
-    /// Empty if the claim is not checked.
+    /// If it is empty, only tokens without an audience are accepted (RFC 7519, 4.1.3).
     private let audiences: [[UInt8]]
+    /// Empty if the claim is not checked.
     private let issuers: [[UInt8]]
     /// The claim that counts instead of `aud` in the tokens that have it.
     private let audienceClaim: [UInt8]?
     private let log: Logger?
-    private let hasReportedAudience = Atomic<Bool>(false)
     private let reported = Mutex<Set<TokenFailure>>([])
 
     package init(
@@ -200,7 +200,7 @@ public final class TokenVerifier: Sendable {
         var (issuedMs, hasProfile) = (UnixMs?.none, false)
         var region: UInt32 = 0
         var walletRegion: HomeRegion?
-        var (hasAudience, isForUs, isFromIssuer) = (false, false, false)
+        var (isForUs, isFromIssuer) = (audiences.isEmpty, false)
         while let key = try json.key() {
             if "tags" ~= key || "info" ~= key { hasProfile = true }
             switch key {
@@ -236,7 +236,6 @@ public final class TokenVerifier: Sendable {
                 isNamedForUs = try json.value(isAmong: audiences)
             case "aud":
                 try names.add(4)
-                hasAudience = true
                 isForUs = try json.value(isAmong: audiences)
             case "iss":
                 try names.add(5)
@@ -253,8 +252,11 @@ public final class TokenVerifier: Sendable {
             }
         }
         guard isFromIssuer || issuers.isEmpty else { throw .issuer }
-        guard isNamedForUs ?? isForUs || audiences.isEmpty else { throw .audience }
+        guard isNamedForUs ?? isForUs else { throw .audience }
         guard var caller = Self.caller(subject) else { throw .subject }
+        if case .text(let text) = subject, UserName.paddingProblem(text.bytes) != nil {
+            throw .paddedSubject
+        }
         // A pseudonym is public, and its wallet can still get refunds.
         if let name = caller.text, name.hasPrefix("erased-"), Erasure.isPseudonym(Array(name.utf8))
         {
@@ -266,7 +268,6 @@ public final class TokenVerifier: Sendable {
         // An issuer's clock may be a minute ahead.
         guard notBefore <= nowSeconds + 60 else { throw .tooEarly }
         guard nowSeconds < expires else { throw .expired }
-        if hasAudience, audiences.isEmpty { reportUncheckedAudience() }
         (caller.issuedMs, caller.hasProfile) = (issuedMs ?? 0, hasProfile)
         caller.region = region
         caller.walletRegion = walletRegion
@@ -326,16 +327,5 @@ public final class TokenVerifier: Sendable {
         log?.warning(
             "rejected a token; if your users cannot sign in, check \(setting) (logged once)",
             metadata: ["reason": "\(failure.rawValue)"])
-    }
-
-    private func reportUncheckedAudience() {
-        guard !hasReportedAudience.load(ordering: .relaxed),
-            !hasReportedAudience.exchange(true, ordering: .relaxed)
-        else { return }
-        log?.warning(
-            """
-            accepted a token without checking its audience (aud); set DOWNPOUR_TOKEN_AUDIENCE to \
-            reject tokens that were issued for other services (logged once)
-            """)
     }
 }

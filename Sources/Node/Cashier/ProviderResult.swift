@@ -141,7 +141,9 @@ public struct PaymentReport: Sendable {
         {
             (order, rest) = (String(id), note.dropFirst(7 + id.count))
         }
-        if let name = WalletName(String(rest)), name.kind != .escrow, name.kind != .external {
+        if let name = WalletName(String(rest)), name.kind != .escrow, name.kind != .external,
+            WalletName.paddingProblem(String(rest)) == nil
+        {
             wallet = name.description
         }
     }

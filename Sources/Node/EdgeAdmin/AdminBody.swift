@@ -121,6 +121,7 @@ struct AdminBody {
         guard let name = WalletName(text), name.kind != .escrow else {
             throw AdminProblem.badRequest("\(key) must be \(WalletName.rule)")
         }
+        if let problem = WalletName.paddingProblem(text) { throw AdminProblem.badRequest(problem) }
         return name
     }
 

@@ -113,6 +113,7 @@ enum AdminCommands {
             AdminAction.describe(spec, given)
             do {
                 let checked = try CommandArguments(spec, named: given)
+                try checked.checkUsers(of: spec)
                 AdminDeadline.allow(waitMs: checked.waitMs)
                 let answer = try await run(checked)
                 AdminAction.describe(reply: answer)

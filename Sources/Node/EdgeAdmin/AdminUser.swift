@@ -33,6 +33,9 @@ enum AdminUser {
         guard let user = bytes.withUnsafeBytes({ UserName($0) }) else {
             throw AdminProblem.badRequest(UserName.rule)
         }
+        if let problem = bytes.withUnsafeBytes({ UserName.paddingProblem($0) }) {
+            throw AdminProblem.badRequest(problem)
+        }
         return user
     }
 

@@ -35,8 +35,9 @@ enum AdminUserData {
     }
 
     private static func user(_ body: AdminBody) throws -> UserName {
-        let text = try body.text("user")
-        guard let user = UserName(text ?? "") else { throw AdminProblem.badRequest(UserName.rule) }
+        let text = try body.text("user") ?? ""
+        guard let user = UserName(text) else { throw AdminProblem.badRequest(UserName.rule) }
+        if let problem = UserName.paddingProblem(text) { throw AdminProblem.badRequest(problem) }
         return user
     }
 

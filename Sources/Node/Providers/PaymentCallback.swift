@@ -46,7 +46,9 @@ package struct PaymentCallback {
                     "wallet must be that of a user, merchant or platform, such as user:42")
             }
             guard fen > 0 else { throw invalid("a top-up needs at least 1 fen") }
-            report.wallet = wallet.description
+            // The money has been paid, so it waits in suspense until staff name its owner.
+            let isPadded = WalletName.paddingProblem(text("wallet") ?? "") != nil
+            report.wallet = isPadded ? "" : wallet.description
         case (nil, let order?): report.order = PaymentReport.isID(order) ? order : "?"
         default: throw invalid("give either wallet or order")
         }

@@ -59,6 +59,8 @@ final class DemoCluster: Sendable {
                 ? "/" : "http://" + DemoAddress.authority(page.host, plan.ports[0].http)
             plan.settings["DOWNPOUR_PAYMENT_PROVIDERS"] =
                 #"{"demo":{"format":"demo","url":"\#(url)"}}"#
+            // It allows play money on any address. Users still need their tokens.
+            plan.settings["DOWNPOUR_INSECURE"] = "true"
         }
         let cluster = DemoCluster(
             try plan.launch(children), storeURL, children, tokens: tokens,

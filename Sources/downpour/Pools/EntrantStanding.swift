@@ -12,6 +12,7 @@ struct EntrantOption: ParsableArguments {
 
     func validate() throws {
         if user != nil, name == nil { throw ValidationError(UserName.rule) }
+        if let problem = UserName.paddingProblem(user ?? "") { throw ValidationError(problem) }
     }
 }
 

@@ -124,8 +124,8 @@ package enum ListenerSection: SettingSection {
         .toggle(
             "insecure",
             """
-            For development: allow any address without secrets, and accept [users without \
-            tokens](../guides/SigningIn.md#without-tokens).
+            For development: allow any address without secrets, with weak ones or with play money, \
+            and accept [users without tokens](../guides/SigningIn.md#without-tokens).
             """
         ) { $0.insecure = try Parse.flag($1) },
     ]
@@ -231,7 +231,7 @@ package enum TokenSection: SettingSection {
             """
         ) { $0.tokenPublicKeys = try Parse.filled($1) },
         .value(
-            "token-audience", "names", default: "not checked",
+            "token-audience", "names", default: "tokens with an `aud` are rejected",
             "A token's `aud` must contain one of these, separated by commas."
         ) {
             $0.tokenAudiences = Parse.audiences($1)

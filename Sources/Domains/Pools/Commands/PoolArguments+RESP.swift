@@ -101,6 +101,10 @@ private struct Word {
         guard let name = bytes.extracting(range).withUnsafeBytes({ WalletName($0) }),
             name.kind != .escrow
         else { throw .argument("\(label) must be \(WalletName.rule)") }
+        if let problem = bytes.extracting(range).withUnsafeBytes({ WalletName.paddingProblem($0) })
+        {
+            throw .argument(problem)
+        }
         return name
     }
 

@@ -1,3 +1,4 @@
+import EdgeTypes
 import JSON
 import RoomTypes
 import ViewerProtocol
@@ -8,7 +9,9 @@ extension RoomHub {
         self[slot].repeatsOffsets = JSONSlice(validating: command.data)?["offsets"]?.boolean == true
         if !command.token.isEmpty { return verify(command, slot, &context) }
         if self[slot].mayNameUser, let named = JSONSlice(validating: command.data)?["user"] {
-            guard let user = named.idBytes.flatMap(RoomUser.init) else {
+            guard let id = named.idBytes, let user = RoomUser(id),
+                id.withUnsafeBytes({ UserName.paddingProblem($0) }) == nil
+            else {
                 return close(slot, .badToken, &context)
             }
             return signIn(ViewerIdentity(user: user), command.id, slot, &context)

@@ -55,7 +55,11 @@ struct MethodArguments {
             if givenRoom == nil { throw .http(400, "\(name) must be \(Self.idRule)") }
         case .optionalUser where value == nil: break
         case .user, .optionalUser:
-            givenUser = value?.idBytes.flatMap(RoomUser.init)
+            let id = value?.idBytes
+            if let problem = id?.withUnsafeBytes({ UserName.paddingProblem($0) }) {
+                throw .http(400, problem)
+            }
+            givenUser = id.flatMap(RoomUser.init)
             if givenUser == nil { throw .http(400, "\(name) must name a user: \(UserName.rule)") }
         case .rain: givenPool = try Self.pool(.rain, value, name)
         case .rainName:

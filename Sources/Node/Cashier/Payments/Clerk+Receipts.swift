@@ -121,7 +121,9 @@ extension Clerk {
             return orders.problem(paying: new.fen, for: new.orders)
         }
         return new.wallet.isEmpty
-            ? Rejection(.noOrder, "the payment names no wallet and no order") : nil
+            ? Rejection(
+                .noOrder,
+                "the payment names no wallet and no order, or a user id with a leading zero") : nil
     }
 
     /// A report that fits replaces one that did not, as long as the money is untouched in suspense.

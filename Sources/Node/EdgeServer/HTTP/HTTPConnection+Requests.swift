@@ -366,6 +366,10 @@ extension HTTPConnection {
             refuse(.init(.badRequest, "bad-argument", UserName.rule))
             return nil
         }
+        if let problem = UserName.paddingProblem(text) {
+            refuse(.init(.badRequest, "bad-argument", problem))
+            return nil
+        }
         // There is no token that could have been revoked.
         caller.issuedMs = .max
         return caller

@@ -25,8 +25,9 @@ extension RESPConnection {
                 bytes.extracting(loop.arguments.range(index)).withUnsafeBytes { Array($0) })
         }
         do {
-            let call = try command.call(
-                CommandArguments(spec, words: words), settings: loop.shared.settings.rooms)
+            let arguments = try CommandArguments(spec, words: words)
+            try arguments.checkUsers(of: spec)
+            let call = try command.call(arguments, settings: loop.shared.settings.rooms)
             loop.rooms.submit(call, for: .connection(ticket, isHTTP: false))
             sent()
         } catch {

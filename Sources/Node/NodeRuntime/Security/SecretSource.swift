@@ -40,6 +40,9 @@ package struct SecretSource: Sendable {
         }
         let options = try parse(fresh)
         if let weakness = options.weakness(addedTo: try parse(text)) { throw Rejection(weakness) }
+        if !options.insecure, let problem = options.exposureProblems().first {
+            throw Rejection(problem)
+        }
         text = fresh
         return options
     }

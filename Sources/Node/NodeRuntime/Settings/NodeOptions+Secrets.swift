@@ -16,7 +16,10 @@ extension NodeOptions {
     private struct Credential {
         let name: String
         let bytes: [UInt8]
-        var advisedBytes = 16
+        /// Any user holds a token, and so can try keys against it without asking a node.
+        var isTokenKey = false
+
+        private var advisedBytes: Int { isTokenKey ? 32 : 16 }
 
         /// True for the values that examples and unfilled templates leave behind.
         var isPlaceholder: Bool {
@@ -54,7 +57,7 @@ extension NodeOptions {
         let keys = tokenKeys.flatMap { try? TokenKeyRing($0) }?.keys ?? []
         for (index, key) in keys.enumerated() {
             let name = (keys.count > 1 ? "key \(index + 1) of " : "") + "DOWNPOUR_TOKEN_KEY"
-            found.append(Credential(name: name, bytes: key.bytes, advisedBytes: 32))
+            found.append(Credential(name: name, bytes: key.bytes, isTokenKey: true))
         }
         for user in respUsers.flatMap({ try? RESPUser.parse($0) }) ?? [] {
             let name = "the password of \(user.name) in DOWNPOUR_RESP_USERS"
@@ -86,12 +89,27 @@ extension NodeOptions {
         return found
     }
 
-    /// Placeholders among the secrets of a node that other machines can reach.
-    func placeholderProblems() -> [String] {
+    /// The settings with which strangers could take money from a node that other machines can reach.
+    func exposureProblems() -> [String] {
         guard let host = [http, resp, admin].map(\.host).first(where: { !Self.isLoopback($0) })
         else { return [] }
-        return credentials.filter(\.isPlaceholder).map {
-            "\($0.name) is a placeholder, and the node listens on \(host); \(Self.advice)"
+        let exposure = "and the node listens on \(host)"
+        var found: [String] = []
+        for credential in credentials {
+            if credential.isPlaceholder {
+                found.append("\(credential.name) is a placeholder, \(exposure); \(Self.advice)")
+            } else if credential.isTokenKey, let weakness = credential.weakness {
+                found.append("\(credential.name) is weak: \(weakness), \(exposure); \(Self.advice)")
+            }
+        }
+        return found + playMoneyNotes.map { "\($0), \(exposure); remove it (or use --insecure)" }
+    }
+
+    private var playMoneyNotes: [String] {
+        let providers =
+            payments.providers.flatMap { try? PaymentProviders($0, gates: .init()) }?.byName ?? [:]
+        return providers.keys.sorted().filter { providers[$0] is DemoProvider }.map {
+            "provider \($0) has the format demo, so every user can create money"
         }
     }
 
@@ -124,12 +142,7 @@ extension NodeOptions {
                 owners[credential.bytes] = credential.name
             }
         }
-        let providers =
-            payments.providers.flatMap { try? PaymentProviders($0, gates: .init()) }?.byName ?? [:]
-        for name in providers.keys.sorted() where providers[name] is DemoProvider {
-            warnings.append("provider \(name) has the format demo, so every user can create money")
-        }
-        return warnings
+        return warnings + playMoneyNotes
     }
 
     /// How the keys of users' tokens were read.

@@ -42,7 +42,7 @@ public struct NodeOptions: Sendable {
     public var tokenKeys: String?
     /// A URL, a path, or the PEM or JWKS itself.
     public var tokenPublicKeys: String?
-    /// A token's `aud` must name one of these; empty: it is not checked.
+    /// A token's `aud` must name one of these; empty: a token must have no `aud`.
     public var tokenAudiences: [String] = []
     public var tokenAudienceClaim = "aud"
     public var tokenIssuer: String?
@@ -215,7 +215,7 @@ public struct NodeOptions: Sendable {
     /// A listener on a non-loopback address wants its secret.
     private func openListeners() -> [String] {
         guard !insecure else { return [] }
-        var found = placeholderProblems()
+        var found = exposureProblems()
         if !Self.isLoopback(http.host), !hasTokenKeys {
             found.append(
                 "--http on \(http.host) needs DOWNPOUR_TOKEN_KEY or DOWNPOUR_TOKEN_PUBLIC_KEYS "

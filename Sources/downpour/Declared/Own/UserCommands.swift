@@ -12,6 +12,7 @@ private struct UserOptions: ParsableArguments {
 
     func validate() throws {
         if UserName(user) == nil { throw ValidationError(UserName.rule) }
+        if let problem = UserName.paddingProblem(user) { throw ValidationError(problem) }
     }
 }
 

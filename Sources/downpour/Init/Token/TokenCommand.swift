@@ -82,6 +82,7 @@ package struct TokenCommand: ParsableCommand {
         guard UserName(user) != nil else {
             throw ValidationError("'\(user)' is not a user id: \(UserName.rule)")
         }
+        if let problem = UserName.paddingProblem(user) { throw ValidationError(problem) }
         guard let ttlMs = try? Parse.durationMs(ttl), ttlMs >= 1_000 else {
             throw ValidationError("--ttl: expected at least 1s, such as 10m or 1h, got '\(ttl)'")
         }

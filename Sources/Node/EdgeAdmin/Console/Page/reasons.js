@@ -13,6 +13,7 @@ const translate = translator([
   ["order {} was paid already", "订单 {0} 已付款，或已不能付款"],
   ["there is no order {}", "没有订单 {0}"],
   ["an order id has 13", "订单号无效"],
+  ["the payment names no wallet and no order, or a user id with a leading zero", "这笔支付没有注明钱包或订单，或者用户 ID 以 0 开头"],
   ["the payment names no wallet and no order", "这笔支付没有注明钱包或订单"],
   ["the payment was refunded before it was booked", "这笔支付在入账前已被退款"],
   ["after a restore or a loss, check", "发生过恢复或数据丢失，请核实是否已发货"],
