@@ -72,7 +72,7 @@ def kill_holder_of_list(nodes):
 
 def cannot_spend(viewer):
     try:
-        viewer.rpc("gift.send", room="hall", gift="rose", key="k")
+        viewer.rpc("gift.send", room="hall", gift="rose", price=100, key="k")
     except Refused as refused:
         return refused.code == 503 and "revoked tokens" in str(refused)
     return False
@@ -265,11 +265,11 @@ def test_a_banned_host_earns_nothing_and_hosts_nothing(start_node, join):
     command(node, "WALLET.TRANSFER", "external:bank", "user:ann", 1000, "k")
     command(node, "ROOM.OPEN", "hall", "HOST", "mei")
     ann = join(node, "ann", "hall")
-    assert ann.rpc("gift.send", room="hall", gift="rose", key="1")["outcome"] == "sent"
+    assert ann.rpc("gift.send", room="hall", gift="rose", price=100, key="1")["outcome"] == "sent"
     command(node, "USER.BAN", "mei")
     await_verdict([node], rooms.token("mei"), "403")
-    assert ann.rpc("gift.send", room="hall", gift="rose", key="2")["outcome"] == "closed"
-    assert ann.rpc("gift.send", room="hall", gift="rose", key="1")["outcome"] == "repeat"
+    assert ann.rpc("gift.send", room="hall", gift="rose", price=100, key="2")["outcome"] == "closed"
+    assert ann.rpc("gift.send", room="hall", gift="rose", price=100, key="1")["outcome"] == "repeat"
     assert ann.rpc("wallet.info")["balance"] == 900
     assert command(node, "ROOM.LIST")[1] == []
     ann.await_message("hall", "room", state="closed")

@@ -169,7 +169,7 @@ def test_gifts_events_keep_to_the_rooms_budget_and_count_every_gift(start, join)
     began, sent = time.monotonic(), 0
     while len(giver.messages("show", "gifts")) < 3:
         sent += 1
-        giver.rpc("gift.send", room="show", gift="rose", key=f"k{sent}")
+        giver.rpc("gift.send", room="show", gift="rose", price=1, key=f"k{sent}")
     assert time.monotonic() - began > 2
     giver.until(lambda: sent == sum(
         gift["count"] for event in giver.messages("show", "gifts") for gift in event["gifts"]))

@@ -30,11 +30,11 @@ def test_a_crowded_room_counts_every_gift_and_becomes_quiet_again(bank, room, jo
     for text in "123":
         storm()
         ann.say(room, text)
-        reply = bob.rpc("gift.send", room=room, gift="rose", count=1, key=str(next(keys)))
+        reply = bob.rpc("gift.send", room=room, gift="rose", price=10, count=1, key=str(next(keys)))
         assert reply["outcome"] == "sent"
     command(bank[0], "ROOM.BAN", room, users[2])
     with pytest.raises(Refused, match="banned"):
-        eve.rpc("gift.send", room=room, gift="rose", count=1, key="late")
+        eve.rpc("gift.send", room=room, gift="rose", price=10, count=1, key="late")
 
     sent = next(keys)
     bob.await_chat(room, 3)

@@ -140,7 +140,7 @@ def restarted(start_node, join):
     fund(node, 10, "user:ann")
     ann = join(node, "ann", "a", claims={"info": {"name": "Annabel"}})
     chat = say(ann, "a", "I am Annabel")
-    ann.rpc("gift.send", room="a", gift="rose", key="k")
+    ann.rpc("gift.send", room="a", gift="rose", price=10, key="k")
     assert ann.await_message("a", "gifts")["gifts"][0]["info"] == chat["info"]
     [(event,)] = eventually(
         lambda: store_rows(node, "SELECT data FROM outbox WHERE type = 'chat.sent'"))

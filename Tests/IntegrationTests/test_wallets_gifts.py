@@ -177,7 +177,7 @@ def test_an_app_sends_a_gift_and_sees_it(bank, live, name, make_app, protobuf):
     app = make_app(bank[1], user, protobuf=protobuf).connect()
     subscription = app.subscribe(live)
     assert app.rpc("gift.list")["gifts"] == command(bank[0], "GIFT.LIST")
-    gift = {"room": live, "gift": "car", "count": 1}
+    gift = {"room": live, "gift": "car", "price": 1000, "count": 1}
     for key, outcome in (("a", "sent"), ("a", "repeat"), ("b", "insufficient")):
         reply = app.rpc("gift.send", **gift, key=key)
         assert (reply["outcome"], reply["balance"]) == (outcome, 500)
@@ -187,8 +187,10 @@ def test_an_app_sends_a_gift_and_sees_it(bank, live, name, make_app, protobuf):
     assert app.rpc("gift.top", room=live)["top"] == [[user, 1000]]
     for code, change in (
             (400, {}), (422, {"key": "a", "count": 2}), (400, {"key": "c", "count": 0}),
-            (404, {"key": "c", "gift": "unknown"}), (400, {"key": "c", "room": "a/b"})):
+            (404, {"key": "c", "gift": "unknown"}), (400, {"key": "c", "room": "a/b"}),
+            (400, {"key": "c", "host": "007"})):
         assert rpc_error(app, "gift.send", **{**gift, **change}) == code, change
+    assert rpc_error(app, "gift.send", room=live, gift="rose", key="c") == 400, "without a price"
     wallet = app.rpc("wallet.info", wallet=f"user:{live}-host")
     assert (wallet["balance"], wallet["held"]) == (500, 0)
 
@@ -197,11 +199,11 @@ def test_a_banned_viewer_cannot_send_gifts_or_red_packets(node, live, name, make
     fund(node, 100, f"user:{name}")
     app = make_app(node, name).connect()
     command(node, "ROOM.BAN", live, name)
-    assert rpc_error(app, "gift.send", room=live, gift="rose", count=1, key="a") == 403
+    assert rpc_error(app, "gift.send", room=live, gift="rose", price=10, count=1, key="a") == 403
     assert rpc_error(app, "rain.send", room=live, amount=10, count=1, key="a") == 403
     assert info(node, f"user:{name}") == (100, 0)
     command(node, "ROOM.UNBAN", live, name)
-    assert app.rpc("gift.send", room=live, gift="rose", count=1, key="a")["outcome"] == "sent"
+    assert app.rpc("gift.send", room=live, gift="rose", price=10, count=1, key="a")["outcome"] == "sent"
     command(node, "ROOM.BAN", live, name)
-    assert app.rpc("gift.send", room=live, gift="rose", count=1, key="a")["outcome"] == "repeat"
-    assert rpc_error(app, "gift.send", room=live, gift="rose", count=1, key="b") == 403
+    assert app.rpc("gift.send", room=live, gift="rose", price=10, count=1, key="a")["outcome"] == "repeat"
+    assert rpc_error(app, "gift.send", room=live, gift="rose", price=10, count=1, key="b") == 403

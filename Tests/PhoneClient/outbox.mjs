@@ -119,7 +119,7 @@ await runInTurn({
       const { client } = edge.phone();
       await pass(30_000);
       if (isMended) edge.errorOf = () => undefined;
-      const [{ outcome }] = await Promise.all([client.call("gift.send", { room: "lobby", gift: "rocket" }), pass(500)]);
+      const [{ outcome }] = await Promise.all([client.call("gift.send", { room: "lobby", gift: "rocket", price: 100 }), pass(500)]);
       assert.deepEqual([outcome, calls.map(({ deadline }) => deadline > 0)], ["sent", [isMended]]);
     }
   },
@@ -131,7 +131,7 @@ await runInTurn({
     Date.now = () => phonesNow() - 600_000;
     edge.errorOf = (name, { deadline } = {}) => deadline < phonesNow() && EXPIRED;
     let outcome;
-    client.call("gift.send", { room: "lobby", gift: "rocket" }).then((reply) => ({ outcome } = reply), () => {});
+    client.call("gift.send", { room: "lobby", gift: "rocket", price: 100 }).then((reply) => ({ outcome } = reply), () => {});
     await pass(3000);
     Date.now = phonesNow;
     assert.equal(outcome, "sent");

@@ -87,7 +87,7 @@ class User {
   async sendGift() {
     this.sleepsAtGift = this.sleeps;
     try {
-      assert.match((await this.client.call("gift.send", { room: "random", gift: "random" })).outcome, /^(sent|repeat)$/);
+      assert.match((await this.client.call("gift.send", { room: "random", gift: "random", price: GIFT_FEN })).outcome, /^(sent|repeat)$/);
       this.gifts.paid++;
     } catch (error) {
       this.gifts[error.unconfirmed ? "unconfirmed" : "rejected"]++;

@@ -138,7 +138,7 @@ await run({
     const phone = new Phone("relay");
     let host;
     await phone.join("relay", { onEvent: (event) => (host = event.host || host) });
-    const tap = () => phone.client.call("gift.send", { room: "relay", gift: "relay" });
+    const tap = () => phone.client.call("gift.send", { room: "relay", gift: "relay", price: 100 });
     phone.intercept = ({ rpc }) => rpc && host !== "second" && { error: { code: 504, message: "lost", temporary: true } };
     const delayed = tap();
     await backEnd("ROOM.CLOSE relay");
@@ -154,7 +154,7 @@ await run({
     const phone = new Phone("stale");
     let isDelivered;
     await phone.join("stale", { onEvent: ({ host }) => (isDelivered ||= host === "Ann") });
-    const tap = async () => (await phone.client.call("gift.send", { room: "stale", gift: "stale" })).outcome;
+    const tap = async () => (await phone.client.call("gift.send", { room: "stale", gift: "stale", price: 100 })).outcome;
     await backEnd('ROOM.PUBLISH stale news {"type":"room","host":"Ann"}');
     await until(() => isDelivered);
     assert.equal(await tap(), "sent");

@@ -7,7 +7,7 @@ const LOST = ["n0", "n1"]; // The zone of the user's node and of the app's addre
 const FRONT = { url: "http://front", balanced: true };
 const TAPS = [
   (client) => client.grab("gala"), (client) => client.reserve("tea"), (client) => client.request("/v1/cashier", { fen: 100 }),
-  (client) => client.call("gift.send", { room: "lobby", gift: "rocket" }),
+  (client) => client.call("gift.send", { room: "lobby", gift: "rocket", price: 100 }),
 ];
 
 // Twelve nodes: two regions, each with three zones.

@@ -7,7 +7,7 @@ import { Edge, pass, runInTurn, sleep } from "./simulation.mjs";
 
 const HOUR_MS = 3_600_000;
 const PAYMENTS = [
-  ({ client }) => client.call("gift.send", { room: "lobby", gift: "rocket" }),
+  ({ client }) => client.call("gift.send", { room: "lobby", gift: "rocket", price: 100 }),
   ({ client }) => client.call("rain.send", { room: "lobby", amount: 888, count: 5 }),
 ];
 const CALLS = [

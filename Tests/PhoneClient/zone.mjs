@@ -43,7 +43,7 @@ await run({
     await Promise.all([...phones.values()].map(async ({ client }) => {
       const [grab, order, gift] = await Promise.all([
         client.grab("gala").finally(() => console.log(`a grab took ${Date.now() - startMs} ms`)), client.reserve("tea"),
-        client.call("gift.send", { room: "lobby", gift: "rose" }),
+        client.call("gift.send", { room: "lobby", gift: "rose", price: 100 }),
       ]);
       assert.deepEqual([grab.outcome, order.outcome], ["granted", "reserved"]);
       assert.match(gift.outcome, /^(sent|repeat)$/);

@@ -133,7 +133,8 @@ struct DemoShow {
         let count = rank == 0 ? Int.random(in: 1...5) : 1
         Task { [bank] in
             await bank.welcome(viewer.user)
-            await viewer.send(gift: DemoBank.gifts[rank].id, count: count)
+            let gift = DemoBank.gifts[rank]
+            await viewer.send(gift: gift.id, priceFen: gift.priceFen, count: count)
         }
     }
 

@@ -239,10 +239,11 @@ actor DemoViewer {
     }
 
     /// Tries once. A viewer who cannot pay sends nothing.
-    func send(gift: String, count: Int) async {
+    func send(gift: String, priceFen: Int64, count: Int) async {
         guard state.node != nil else { return }
         let data: [String: any Sendable] = [
-            "room": venue.room, "gift": gift, "count": count, "key": UUID().uuidString,
+            "room": venue.room, "gift": gift, "price": priceFen, "count": count,
+            "key": UUID().uuidString,
         ]
         _ = await call("rpc", ["method": "gift.send", "data": data])
     }

@@ -24,7 +24,7 @@ KINDS: dict[str, Send] = {
     "chat": lambda phone: phone.call("publish", channel="room:hall",
                                      data={"text": "主播好这个多少钱"}),
     "gift": lambda phone: phone.call("rpc", method="gift.send", data={
-        "room": "hall", "gift": "rose", "count": 1, "key": f"k{next(KEYS)}"}),
+        "room": "hall", "gift": "rose", "price": 100, "count": 1, "key": f"k{next(KEYS)}"}),
 }
 
 

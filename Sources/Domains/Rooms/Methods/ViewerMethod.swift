@@ -174,7 +174,9 @@ public enum ViewerMethod: Int, CaseIterable, Sendable {
                 [
                     room, Field("key", .paymentID), Field("gift", .gift),
                     Field("count", .count(0 ... .max, default: 1)),
-                    Field("price", .optionalNumber(1...UInt64(Limits.amountFen))),
+                    Field(
+                        "price", .number(1...UInt64(Limits.amountFen)),
+                        note: "fen, as the user saw it"),
                     Field("host", .optionalUser), deadline,
                 ], cost: .limited(perSecond: 5_000),
                 help: "Pays for a gift to the room's host. A `price` that has changed gets 422.",
