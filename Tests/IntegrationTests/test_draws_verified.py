@@ -215,6 +215,15 @@ def test_an_export_and_an_erasure_touch_only_their_user_in_a_pack(start_node, st
     eventually(lambda: cli(node, "audit"))
 
 
+def test_verify_says_when_a_seed_was_chosen(start_node):
+    node = start_node()
+    for rain, seed in (("chosen", ["SEED", "ab" * 32]), ("random", [])):
+        command(node, "RAIN.CREATE", rain, "AMOUNT", 5, "COUNT", 1, *seed)
+        command(node, "RAIN.GRAB", rain, 1)
+        command(node, "RAIN.CLOSE", rain)
+        assert eventually(lambda: cli(node, "rain", "verify", rain))["seedChosen"] == bool(seed)
+
+
 def test_a_draw_takes_no_seed(start_node):
     node = start_node()
     terms = ["--amount", "5", "--count", "1", "--seed", "ab" * 32]

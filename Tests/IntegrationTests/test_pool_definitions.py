@@ -66,6 +66,7 @@ def test_staff_mend_their_slips(node):
         ({"title": "\n"}, ("title", "malformed")),
         ({"draw": 60, "closes": "+3630s"}, ("closes", "before-draw")),
         ({"maker": "viewer"}, ("maker", "not-allowed")),
+        ({"seed": "ab" * 32}, ("seed", "not-allowed")),
     ]:
         assert fault(lin("rains", RAIN | change)) == expected, change
     assert lin("rains", RAIN | {"amount": 8})["least"] == 9

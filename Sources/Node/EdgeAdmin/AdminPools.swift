@@ -110,12 +110,17 @@ struct AdminPools: Sendable {
         return try AdminJSON.response(reply)
     }
 
-    /// Staff cannot pass a pool off as a viewer's, which pausing a show would leave running.
+    /// Staff cannot pass a pool off as a viewer's, which pausing a show would leave running. Nor can
+    /// they choose its seed, which tells where the prizes are.
     private static func madeByStaff(_ asked: RESPRequest) throws -> RESPRequest {
         guard case .create(let request, var draft) = asked else { return asked }
         guard draft.maker == nil else {
             throw AdminProblem.badRequest("maker is only for back ends; leave it out")
                 .at(.maker, .notAllowed)
+        }
+        guard draft.seed == nil else {
+            throw AdminProblem.badRequest("staff cannot choose a rain's seed; leave it out")
+                .at(.seed, .notAllowed)
         }
         draft.maker = .staff
         return .create(request, draft)

@@ -23,6 +23,7 @@ package struct RainVerify: AsyncParsableCommand {
         package var claims: Int64 = 0
         package var fen: Fen = 0
         var draw: DrawCheck?
+        var isSeedChosen = false
         package var problem: String?
     }
 
@@ -32,6 +33,7 @@ package struct RainVerify: AsyncParsableCommand {
             var document: [String: Any] = [
                 "holds": verdict.problem == nil, "claims": verdict.claims, "fen": verdict.fen,
                 "problem": verdict.problem as Any? ?? NSNull(),
+                "seedChosen": verdict.isSeedChosen,
             ]
             document.merge(verdict.draw?.fields ?? [:]) { own, _ in own }
             let data = try JSONSerialization.data(withJSONObject: document)
@@ -43,6 +45,10 @@ package struct RainVerify: AsyncParsableCommand {
                 "\(id): verified: the seed matches its commitment, and all \(verdict.claims) "
                     + "amounts (\(verdict.fen) fen) follow from it"
                     + (verdict.draw.map { "; " + $0.summary } ?? ""))
+        }
+        if verdict.isSeedChosen, !options.json {
+            Console.say(
+                "not checked: the rain's creator chose the seed, and so knew every packet's amount")
         }
         for line in verdict.draw?.notes ?? [] where !options.json { Console.say(line) }
         if verdict.problem != nil { throw Exit.failed }
@@ -65,7 +71,7 @@ package struct RainVerify: AsyncParsableCommand {
         guard let definition = definition(id, info, seed) else {
             return Verdict(problem: "the node's reply lacks the rain's kind, count or amounts")
         }
-        var verdict = Verdict()
+        var verdict = Verdict(isSeedChosen: info.integer("seed_chosen") == 1)
         guard info.string("commitment") == PoolSeed.commitment(to: seed).hex else {
             verdict.problem = "the seed does not match the commitment"
             return verdict

@@ -58,7 +58,8 @@ struct OptionDeclaration: Sendable {
             value: "hex",
             help: "64 hexadecimal digits; random by default.",
             manual: (
-                "random", "64 hexadecimal digits. Anyone who knows the seed knows all amounts."
+                "random",
+                "64 hexadecimal digits, for tests. Staff cannot give one, and `verify` reports it."
             )),
         Self(
             .from, .wallet, .spelled(\.funderText, take: { $0.funder = $1.wallet ?? $0.funder }),

@@ -241,6 +241,7 @@ enum PoolInfo {
             fields.append(.init("commitment", .text(definition.commitment.hex)))
             fields.append(
                 .init("seed", state == .closed ? .text(definition.seed.hex) : .null))
+            if definition.seedWasGiven { fields.append(.init("seed_chosen", .integer(1))) }
         }
         if let rule = definition.draw {
             fields += [shown(.draw), shown(.rounds)] + drawFields(rule, treasury)

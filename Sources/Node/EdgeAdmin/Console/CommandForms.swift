@@ -18,12 +18,14 @@ enum CommandForms {
     }
 
     private static func form(_ declaration: PoolDeclaration) -> CommandList.Command {
-        let fields = declaration.arguments.filter { $0.type != .choice(.maker) }.map { argument in
-            field(
-                argument.spec, key: argument.key, place: "\(declaration.place(of: argument))",
-                type: [.opens, .closes].contains(argument.type) ? "time" : type(of: argument.spec),
-                help: argument.help)
-        }
+        let fields = declaration.arguments.filter { ![.choice(.maker), .seed].contains($0.type) }
+            .map { argument in
+                field(
+                    argument.spec, key: argument.key, place: "\(declaration.place(of: argument))",
+                    type: [.opens, .closes].contains(argument.type)
+                        ? "time" : type(of: argument.spec),
+                    help: argument.help)
+            }
         let path = declaration.spec.route.path.replacing(
             "{id}", with: "{\(declaration.arguments[0].key)}")
         return form(declaration.spec, path: path, fields)

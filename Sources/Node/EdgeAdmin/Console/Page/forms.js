@@ -12,7 +12,7 @@ import { Submission, requestArgument } from "./submission.js";
 export { closeDialog, showResult };
 
 /** Arguments that few people need. */
-const ADVANCED = ["exclude", "seed", "slices", "durability", "regions", "region", "wallet_region", "host_region", "details", "cursor"];
+const ADVANCED = ["exclude", "slices", "durability", "regions", "region", "wallet_region", "host_region", "details", "cursor"];
 
 /** By a command's name: `open(given, options)` of a form that is not made from the declaration. */
 export const ownForms = new Map();
