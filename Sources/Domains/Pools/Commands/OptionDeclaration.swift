@@ -85,7 +85,7 @@ struct OptionDeclaration: Sendable {
         Self(
             .price, .fen(.fen), .number(\.amountFen), value: "fen",
             help: "The price of one unit: whole fen, or yuan such as ¥199.00.",
-            manual: ("0", "The price of a unit.")),
+            manual: ("0", "The price of a unit. Without it, no wallet can pay; a free SKU says 0.")),
         Self(
             .hold, .seconds(.holdMs), .number(\.holdMs), value: "seconds",
             help: "How long a reservation holds its units: 15m, or seconds.",
