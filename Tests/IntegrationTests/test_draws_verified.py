@@ -221,7 +221,8 @@ def test_verify_says_when_a_seed_was_chosen(start_node):
         command(node, "RAIN.CREATE", rain, "AMOUNT", 5, "COUNT", 1, *seed)
         command(node, "RAIN.GRAB", rain, 1)
         command(node, "RAIN.CLOSE", rain)
-        assert eventually(lambda: cli(node, "rain", "verify", rain))["seedChosen"] == bool(seed)
+        verdict = eventually(lambda rain=rain: cli(node, "rain", "verify", rain))
+        assert verdict["seedChosen"] == bool(seed)
 
 
 def test_a_draw_takes_no_seed(start_node):

@@ -39,7 +39,8 @@ def run_show(number, node, make_app):
     app.await_data(subscription, text="hello")
 
     assert [gift["id"] for gift in app.rpc("gift.list")["gifts"]] == ["rose"]
-    assert app.rpc("gift.send", room=room, gift="rose", price=10, count=1, key="k")["balance"] == 990
+    sent = app.rpc("gift.send", room=room, gift="rose", price=10, count=1, key="k")
+    assert sent["balance"] == 990
     assert back_end.call(f"GIFT.SEND {room} {user} rose 1 b WALLET_REGION east") == ["sent", 980]
     app.await_data(subscription, type="gifts")
 

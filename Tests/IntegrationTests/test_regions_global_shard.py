@@ -41,4 +41,5 @@ def test_gifts_go_on_in_the_arbiters_region_while_the_other_is_down(directory, m
         node.kill()
     # The list of revocations would be stale after 10 s.
     never(lambda: rooms.metric(near, "downpour_access_list_stale"), 13)
-    assert viewer.rpc("gift.send", room="hall@here", gift="rose", price=10, key="k")["balance"] == 990
+    sent = viewer.rpc("gift.send", room="hall@here", gift="rose", price=10, key="k")
+    assert sent["balance"] == 990

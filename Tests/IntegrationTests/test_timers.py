@@ -321,7 +321,8 @@ def test_missed_firings_are_made_up_once_or_skipped(start_node, outage):
     node = start_node()
     due, cron = coming_seconds(2)
     replies = pipeline(node, [
-        ["TIMER.SET", "default", "CRON", cron, "ZONE", "UTC"], ["TIMER.SET", "at-once", "AT", due[-1]],
+        ["TIMER.SET", "default", "CRON", cron, "ZONE", "UTC"],
+        ["TIMER.SET", "at-once", "AT", due[-1]],
         ["TIMER.SET", "once", "CRON", cron, "ZONE", "UTC", "MISSED", "once"],
         ["TIMER.SET", "skip", "CRON", cron, "ZONE", "UTC", "MISSED", "skip"],
         ["TIMER.SET", "at-skip", "AT", due[-1], "MISSED", "skip"]])

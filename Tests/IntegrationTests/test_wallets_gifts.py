@@ -199,11 +199,11 @@ def test_a_banned_viewer_cannot_send_gifts_or_red_packets(node, live, name, make
     fund(node, 100, f"user:{name}")
     app = make_app(node, name).connect()
     command(node, "ROOM.BAN", live, name)
-    assert rpc_error(app, "gift.send", room=live, gift="rose", price=10, count=1, key="a") == 403
+    assert rpc_error(app, "gift.send", room=live, gift="rose", price=10, key="a") == 403
     assert rpc_error(app, "rain.send", room=live, amount=10, count=1, key="a") == 403
     assert info(node, f"user:{name}") == (100, 0)
     command(node, "ROOM.UNBAN", live, name)
-    assert app.rpc("gift.send", room=live, gift="rose", price=10, count=1, key="a")["outcome"] == "sent"
+    assert app.rpc("gift.send", room=live, gift="rose", price=10, key="a")["outcome"] == "sent"
     command(node, "ROOM.BAN", live, name)
-    assert app.rpc("gift.send", room=live, gift="rose", price=10, count=1, key="a")["outcome"] == "repeat"
-    assert rpc_error(app, "gift.send", room=live, gift="rose", price=10, count=1, key="b") == 403
+    assert app.rpc("gift.send", room=live, gift="rose", price=10, key="a")["outcome"] == "repeat"
+    assert rpc_error(app, "gift.send", room=live, gift="rose", price=10, key="b") == 403
