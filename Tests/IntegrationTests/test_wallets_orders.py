@@ -163,6 +163,16 @@ def test_an_archived_order_is_still_refunded_into_the_wallet(bank, name, buyer, 
     await_money(bank[2], buyer, 850, shop, 150)
 
 
+def test_a_wallet_pays_for_a_free_sku_but_not_for_one_without_a_price(bank, name, buyer, shop):
+    for number, node in enumerate(bank):
+        bare, free = f"{name}-bare{number}", f"{name}-free{number}"
+        command(node, f"STOCK.CREATE {bare} UNITS 9 SLICES 3")
+        command(node, f"STOCK.CREATE {free} UNITS 9 SLICES 3 PRICE 0")
+        order = reserve(node, bare, buyer)
+        assert rejection(node, "ORDER.PAY", order, "p", "WALLET", shop) == "BADARG"
+        assert pay_first(node, reserve(node, free, buyer), "p", shop) == "paid"
+
+
 def test_another_payment_with_the_same_id_is_not_taken_for_a_retry(node, name, buyer, shop):
     command(node, f"STOCK.CREATE {name} UNITS 1 PRICE 300")
     order = reserve(node, name, buyer)
