@@ -74,6 +74,8 @@ extension Word<DownpourError> {
     public static let exists = Self("EXISTS")
     public static let badArgument = Self("BADARG")
     public static let mismatch = Self("MISMATCH")
+    /// A transfer or hold with this request id took effect long ago, so nothing was moved now.
+    public static let used = Self("USED")
     public static let insufficient = Self("INSUFFICIENT")
     public static let noPermission = Self("NOPERM")
     public static let noAuth = Self("NOAUTH")

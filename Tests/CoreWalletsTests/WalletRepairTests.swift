@@ -239,7 +239,7 @@ struct WalletRepairTests {
     @Test("a lost transfer is restored although an earlier one had the same, expired request id")
     func reusedRequest() throws {
         _ = try outcome(payment)
-        core.pass(ms: Self.retentionMs + 60_000, strideMs: 1_000)
+        core.pass(ms: WalletLimits.requestMs + 2 * 86_400_000, strideMs: 86_400_000)
         _ = try outcome("wallet.transfer \(bank) \(ann) 5 more")
         let kept = core.journal.count
         #expect(try outcome(payment) == .text("transferred"))

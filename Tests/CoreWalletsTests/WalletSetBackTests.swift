@@ -12,7 +12,7 @@ private let yearMs = DomainCore.yearMs
 
 @Suite("Wallets after a wrong clock")
 struct WalletSetBackTests {
-    private let core = DomainCore()
+    private let core = DomainCore(domains: Domain.all(hasStore: true))
     private let transfer = "wallet.transfer external:bank user:1 1000 first"
 
     private var requestBytes: Int? {
@@ -42,7 +42,7 @@ struct WalletSetBackTests {
         let deadlineMs = effects.nextDeadlineMs
         #expect(deadlineMs > core.now.wallMs)
         core.pass(ms: 14 * 60_000, strideMs: 60_000)
-        #expect(requestBytes != 0)
+        #expect(requestBytes == 24)
         core.pass(ms: 2 * 60_000, strideMs: 60_000)
         #expect(requestBytes == 0)
     }
@@ -58,9 +58,14 @@ struct WalletSetBackTests {
         core.correct(byMs: yearMs)
         try core.undergo(interruption)
         core.pass(ms: 23 * hourMs, strideMs: hourMs)
-        #expect(try core.ask("wallet.void \(hold)").parts == [.text("repeat")] && requestBytes != 0)
+        #expect(
+            try core.ask("wallet.void \(hold)").parts == [.text("repeat")] && requestBytes == 48)
         core.pass(ms: 3 * hourMs, strideMs: hourMs)
-        #expect(try core.ask("wallet.void \(hold)") == .text("noHold") && requestBytes == 0)
+        #expect(try core.ask("wallet.void \(hold)") == .text("noHold") && requestBytes == 8)
+        core.pass(ms: 88 * 24 * hourMs, strideMs: 24 * hourMs)
+        #expect(requestBytes == 8)
+        core.pass(ms: 2 * 24 * hourMs, strideMs: 24 * hourMs)
+        #expect(requestBytes == 0)
     }
 
     @Test("a hold ends its whole length after the correction", arguments: Interruption.allCases)

@@ -60,9 +60,7 @@ struct WalletTableTests {
             wallet.transfer user:1 user:2 300 a -> transferred 700
             wait 9
             wallet.transfer user:1 user:2 300 a -> repeat 700
-            wait 3
-            wallet.transfer user:1 user:2 300 a -> transferred 400
-            """, ["user:1": [400, 0], "user:2": [600, 0]]),
+            """, ["user:1": [700, 0], "user:2": [300, 0]]),
         .init(
             "money leaves through an external wallet",
             "wallet.transfer user:1 external:bank 400 a -> transferred 600", ["user:1": [600, 0]]),

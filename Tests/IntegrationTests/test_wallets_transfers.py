@@ -51,10 +51,12 @@ def test_a_request_id_belongs_to_its_payer_and_its_values(node, ann, bob, shop):
 
 
 @pytest.mark.long
-def test_a_request_id_is_forgotten_after_the_retention(forgetful, name, ann):
+def test_a_request_id_stays_used_after_the_retention(forgetful, name, ann):
     line = f"WALLET.TRANSFER external:{name} {ann} 5 a"
     assert pipeline(forgetful, [line, line]) == [["transferred", -5], ["repeat", -5]]
-    wait_for(lambda: command(forgetful, line), ["transferred", -10], "the end of the retention")
+    wait_for(lambda: getattr(attempt(forgetful, line), "code", None), "USED",
+             "the end of the retention")
+    assert info(forgetful, f"external:{name}") == (-5, 0)
 
 
 def test_a_full_table_of_request_ids_rejects_new_ones_until_old_ones_expire(start_node):

@@ -20,6 +20,7 @@ struct DomainWorldTests {
         scenario.faults = [.crash]
         scenario.domains = domains
         if defect == .replacedAfterGrant { scenario.hasReplacements = true }
+        if defect == .unstoredRequest { scenario.hasLateRetries = true }
         if mutant != nil { scenario.hasCashier = true }
         let world = World(scenario, seed: seed, mutant: mutant ?? Mutant.none)
         world.faultyDomain = faulty
@@ -64,6 +65,12 @@ struct DomainWorldTests {
             details.append(try #require(failure).detail)
         }
         #expect(details.last?.contains(detail) == true, "\(details)")
+    }
+
+    @Test("the oracle of wallets finds a late retry that the store has not recognised")
+    func findsLateRetry() throws {
+        let failure = try #require(run(["wallets"], faulty: nil, defect: .unstoredRequest))
+        #expect(failure.oracle == "wallets" && failure.detail.contains("a later retry got"))
     }
 
     @Test("the oracle of replacements finds a successor of a rain that has granted a packet")

@@ -251,6 +251,7 @@ public enum FaultScenarioFile {
         for (key, flag) in [
             ("cashier", \Scenario.hasCashier), ("many-rains", \.hasManyRains),
             ("replacements", \.hasReplacements), ("provider-moods", \.hasProviderMoods),
+            ("late-retries", \.hasLateRetries),
         ] {
             guard let given = map.optional(key) else { continue }
             scenario[keyPath: flag] = try given.bool()

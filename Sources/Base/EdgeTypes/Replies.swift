@@ -47,6 +47,8 @@ public enum ErrorCode: UInt8, BitwiseCopyable, Sendable, CaseIterable {
     /// The paying wallet is frozen; nothing was applied.
     case frozen
     case noTransfer
+    /// The request id was used before, and has left memory since; nothing was applied now.
+    case used
 }
 
 /// The kind of a reply, which says which of its fields are set.

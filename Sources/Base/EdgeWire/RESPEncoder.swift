@@ -218,6 +218,7 @@ extension ErrorCode {
         case .noGift: "NOGIFT"
         case .frozen: "FROZEN"
         case .noTransfer: "NOTRANSFER"
+        case .used: "USED"
         }
     }
 
@@ -240,6 +241,7 @@ extension ErrorCode {
         case .noGift: "the gift does not exist; see GIFT.LIST"
         case .frozen: "the wallet is frozen; nothing was paid"
         case .noTransfer: "the transfer does not exist; check the id"
+        case .used: "this request id was used before, so nothing was moved now"
         }
     }
 }

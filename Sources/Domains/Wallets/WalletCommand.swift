@@ -28,6 +28,8 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
     case buyerSeek
     /// See `StaffCommand`.
     case staffMove, staffBind, staffUnbind, staffValue, staffPrizes
+    /// The result of a `RequestCheck`.
+    case requestChecked
 
     typealias Argument = CommandSpec.Argument
 
@@ -66,7 +68,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         case .survey, .erase, .tradeGet, .tradePut, .paymentFind, .buyerSeek, .purchaseSeek, .find,
             .holdInfo, .statement, .reverse, .freeze, .unfreeze, .frozen, .requestSeek, .holdSeek,
             .reversalBegin, .reversalReport, .staffClaim, .staffRelease, .staffDecide, .staffList,
-            .staffMove, .staffBind, .staffUnbind, .staffValue, .staffPrizes:
+            .staffMove, .staffBind, .staffUnbind, .staffValue, .staffPrizes, .requestChecked:
             return spec
         }
         spec.recordsActor = [.transfer, .capture, .giftSend, .giftPay].contains(self)
@@ -199,6 +201,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         case .unfreeze: FinanceCommand.unfreeze.spec
         case .frozen: FinanceCommand.frozen.spec
         case .requestSeek: FinanceCommand.requestSeek.spec
+        case .requestChecked: FinanceCommand.requestChecked.spec
         case .holdSeek: FinanceCommand.holdSeek.spec
         case .reversalBegin: FinanceCommand.reversalBegin.spec
         case .reversalReport: FinanceCommand.reversalReport.spec

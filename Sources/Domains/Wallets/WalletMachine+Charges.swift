@@ -41,6 +41,7 @@ extension WalletMachine {
             wanted.fee = fee
             try checkPayment(wanted)
         }
+        if wanted.kind == .rain { try wanted.hold.from.checkIsNotCashiers() }
         let payee = wanted.hold.to
         step.sendsOnly(
             to: wanted.hold.from.region,
@@ -212,7 +213,7 @@ extension WalletMachine {
 
     private func decision(on ask: Charge, _ step: borrowing ShardStep) -> Charge {
         let (payer, mark) = (ask.hold.from, ask.mark)
-        let hasMoved = ask.kind != .rain && requests.find(mark.key)?.values == mark.values
+        let hasMoved = ask.kind != .rain && rememberedRequest(mark.key)?.values == mark.values
         let isCovered =
             !finance.isFrozen(payer)
             && (ask.kind == .refund || debt(of: payer) <= 0)
@@ -259,9 +260,10 @@ extension WalletMachine {
     }
 
     mutating func remember(ended charge: Charge, _ step: ShardStep) {
-        guard charge.state == .captured, charge.isRemembered, requests.find(charge.mark.key) == nil
+        guard charge.state == .captured, charge.isRemembered,
+            rememberedRequest(charge.mark.key) == nil
         else { return }
-        remember(charge.mark, timeMs: step.timeMs)
+        remember(charge.mark, timeMs: step.timeMs, isBrief: true)
     }
 
     /// After a loss, two attempts at one request may be answered. The money of one goes back.

@@ -99,7 +99,7 @@ extension WalletMachine {
     ) -> Bool {
         guard type == .giftSet else {
             guard let paid = PaidGift(record) else { return false }
-            remember(paid.request, timeMs: step.timeMs)
+            remember(paid.request, timeMs: step.timeMs, isBrief: true)
             accounts.enter { paid.enter(in: &$0) }
             accounts.transit.add(paid.note)
             return true

@@ -7,6 +7,7 @@ extension WalletMachine {
     mutating func hold(_ command: Command, _ step: inout ShardStep) throws {
         let given = command.arguments
         let (from, to, fen) = try Self.parties(given)
+        if waitsInLine(command, payer: from) { return }
         step.sendsOnly(to: from.region, and: to.region)
         let seconds = given.number(at: 4) ?? 0
         let request = try given.request(
@@ -19,6 +20,8 @@ extension WalletMachine {
             id = holds[slot].hold.id(on: step.shard)
         } else if let known = try earlier(request, from) {
             id = HoldID(shard: step.shard, key: known.key, seconds: known.seconds)
+        } else if try waitsForStore(command, request, payer: from, &step) {
+            return
         } else if try mayPay(fen, from: from, to: to, balance: accounts.balance(of: from), step) {
             // A hold is no repayment: its capture may pay all of it to another wallet as a fee.
             try checkDebt(of: from)

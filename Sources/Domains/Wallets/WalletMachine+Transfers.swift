@@ -7,6 +7,7 @@ extension WalletMachine {
     mutating func transfer(_ command: Command, _ step: inout ShardStep) throws {
         let given = command.arguments
         let (from, to, fen) = try Self.parties(given)
+        if waitsInLine(command, payer: from) { return }
         step.sendsOnly(to: from.region, and: to.region)
         let memo = try given.text(at: 4, "MEMO", mostBytes: WalletLimits.memoBytes)
         let terms = Hash64.keyed(UInt64(fen), salt: to.key)
@@ -17,6 +18,8 @@ extension WalletMachine {
         var (outcome, id): (String, TransferID?) = ("insufficient", nil)
         if let known = try earlier(request, from) {
             (outcome, id) = ("repeat", wantsID ? self.id(of: known, step) : nil)
+        } else if try waitsForStore(command, request, payer: from, &step) {
+            return
         } else if try mayPay(fen, from: from, to: to, balance: balance, step) {
             let type: WalletRecordType = wantsID ? .transferredWithID : .transferredWithReceipt
             let transfer = Transfer(request: request, from: from, to: to, fen: fen, memo: memo)
@@ -72,7 +75,7 @@ extension WalletMachine {
     func earlier(_ request: RequestMark, _ payer: WalletName) throws(WalletError) -> RequestLog
         .Entry?
     {
-        guard let known = requests.find(request.key) else { return nil }
+        guard let known = rememberedRequest(request.key) else { return nil }
         guard known.values == request.values else { throw Self.mismatch(payer) }
         return known
     }
@@ -107,7 +110,7 @@ extension WalletMachine {
         guard step.hasMemory else {
             throw WalletError(
                 .full,
-                "this event loop holds \(settings.requestLimit) request ids; raise --wallet-requests, "
+                "this event loop's request ids fill the memory of \(settings.requestLimit); raise --wallet-requests, "
                     + "lower --wallet-retention, or add nodes")
         }
         return true

@@ -9,13 +9,14 @@ import EdgeTypes
 public struct WalletMachine: ShardStateMachine, ~Copyable {
     /// The most records of one kind that a tick commits.
     static let workPerTick = 256
-    private static let requestsPerForgetting = 4_096
 
     let settings: WalletSettings
     let hasStore: Bool
     var accounts = Accounts()
     var finance = FinanceState()
     var requests = RequestLog()
+    var briefRequests = RequestLog()
+    var retired = RetiredRequests()
     var holds = NamedTable<HoldRow>()
     var gifts = NamedTable<Gift>()
     var payments = Payments()
@@ -36,6 +37,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     private var holdScan = TableScan()
     private var paymentScan = TableScan()
     var parked = ParkedRequests()
+    var checked = CheckedRequests()
     /// The subjects of answered charges, and the escrows that may owe their funder something.
     var dueCharges: [UInt64] = []
     var dueEscrows: [WalletName] = []
@@ -43,7 +45,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     var nextPurchasesMs: Int64 = 0
     var nextFlushMs: Int64 = 0
     var nextWinsMs: Int64 = 0
-    private var nextForgettingMs = UnixMs.max
+    var nextForgettingMs = UnixMs.max
     private let passing = PassedByAddress()
 
     public init(_ settings: WalletSettings, hasStore: Bool) {
@@ -54,9 +56,12 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     public var status: MachineStatus {
         var status = MachineStatus(
             items: accounts.count + holds.count + payments.rows.count + charges.count
-                + escrows.count, waiting: parked.count)
+                + escrows.count, waiting: parked.count + checked.count)
         status.items += trades.rows.count
-        status.bytes = requests.count * RequestLog.bytesPerRequest
+        status.bytes =
+            (requests.count + briefRequests.count) * RequestLog.bytesPerRequest
+            + retired.count * RetiredRequests.bytesPerRequest
+        status.retired = retired.count
         status.items += finance.count
         status.isSuspended = loss.isSuspended
         status.awaitsRepair = loss.period != nil
@@ -71,7 +76,10 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         let tradesMs = trades.isUnused ? .max : trades.dueMs
         status.wakeup = (
             min(holdTimes.nextDeadlineMs, forgetting.wakeupMs(dueMs: forgettingDueMs)),
-            hasWork ? 0 : min(flushMs, parked.deadlineMs, min(cleaningMs, tradesMs))
+            hasWork
+                ? 0
+                : min(
+                    flushMs, min(parked.deadlineMs, checked.deadlineMs), min(cleaningMs, tradesMs))
         )
         return status
     }
@@ -83,7 +91,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             min(trades.endTimes.nextDeadlineMs, nextForgettingMs))
     }
 
-    public var waitingTickets: [Ticket] { parked.tickets }
+    public var waitingTickets: [Ticket] { parked.tickets + checked.tickets }
 
     // MARK: Commands
 
@@ -98,6 +106,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             case .freeze: try freeze(command, isFrozen: true, &step)
             case .unfreeze: try freeze(command, isFrozen: false, &step)
             case .requestSeek: try seekRequest(command, &step)
+            case .requestChecked: takeCheck(command, &step)
             case .holdSeek: seekHold(command, &step)
             case .reversalBegin: try beginReversal(command, &step)
             case .reversalReport: reportReversal(command, &step)
@@ -162,6 +171,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         continueCharges(&step)
         returnEscrows(&step)
         expireHolds(&step)
+        expireChecks(&step)
         scanPurchases(&step)
         tickTrades(&step)
         for slot in holdScan.take(from: holds, step) { pullHoldBack(slot, &step) }
@@ -178,46 +188,18 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     }
 
     public mutating func timeWasSetBack(_ step: inout ShardStep) {
-        nextForgettingMs = forgettingMs(of: 0, step)
+        nextForgettingMs = requestsDueMs(step)
         holdScan.start()
         paymentScan.start()
         trades.scan.start()
         finance.scan.start()
     }
 
-    private mutating func forgetRequests(_ step: inout ShardStep) {
-        var count = 0
-        while count < min(requests.count, Self.requestsPerForgetting),
-            forgettingMs(of: count, step) <= step.timeMs
-        {
-            count += 1
-        }
-        if count > 0 {
-            commit(WalletRecordType.requestsForgotten.rawValue, &step) { $0.put(Int64(count)) }
-        }
-        nextForgettingMs = forgettingMs(of: 0, step)
-    }
-
-    /// When a request, counted from the oldest, may be forgotten.
-    private func forgettingMs(of number: Int, _ step: ShardStep) -> UnixMs {
-        guard number < requests.count else { return .max }
-        let stampMs = Int64(requests.seconds(at: number)) * 1_000
-        return step.origin(ofStampMs: stampMs) + 1_000 + settings.retentionMs
-    }
-
-    mutating func remember(_ request: RequestMark, timeMs: UnixMs) {
-        requests.add(
-            .init(
-                key: request.key, values: request.values, seconds: UInt32(clamping: timeMs / 1_000))
-        )
-        if requests.count == 1 { nextForgettingMs = timeMs + settings.retentionMs }
-    }
-
     public mutating func roleChanged(to role: ShardRole, _ step: inout ShardStep) {
-        for ticket in parked.tickets {
+        for ticket in waitingTickets {
             step.fail(ticket, .tryAgain, "the shard has moved and nothing was paid; try again")
         }
-        parked = ParkedRequests()
+        (parked, checked) = (ParkedRequests(), CheckedRequests())
         holdTimes = TimingWheel()
         endedHoldTimes = TimingWheel()
         paymentTimes = TimingWheel()
@@ -232,7 +214,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         guard case .primary = role else { return }
         isPrimary = true
         findUnannouncedDebts(step)
-        nextForgettingMs = forgettingMs(of: 0, step)
+        nextForgettingMs = requestsDueMs(step)
         for slot in holds.slots { watchHold(slot, step) }
         for slot in payments.rows.slots { watchPayment(slot, step) }
         watchAllTrades(step)
@@ -291,12 +273,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
                 accounts.enter(arrivingFen: parcel.arrivingFen) { parcel.enter(in: &$0) }
                 noteForEscrow(parcel)
             }
-        case .requestsForgotten:
-            var reader = FieldReader(record.bytes)
-            let count = reader.integer(in: 0...Int64(requests.count))
-            guard reader.isComplete else { return false }
-            requests.forget(Int(count))
-            finance.identified.forgetOld(step)
+        case .requestsForgotten, .requestsRetired, .briefRequestsForgotten, .requestSetDropped:
+            return applyRequests(type, record, step)
         case .held, .holdEnded, .holdForgotten, .holdShortened: return applyHold(type, record, step)
         case .giftSet, .giftPaid: return applyGift(type, record, &step)
         case .paymentTaken, .paymentForgotten: return applyPayment(type, record, &step)
@@ -319,6 +297,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         let isEmpty =
             status.items + requests.count + gifts.count + accounts.transit.count == 0
             && payments.isUnused && trades.isUnused && !hasLossSection && wins.isEmpty
+            && !retired.isUsed
         guard !isEmpty else { return nil }
         let own = [
             requests.beginSnapshot(), holds.beginCountedSnapshot(), gifts.beginCountedSnapshot(),
@@ -327,12 +306,15 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         let rest =
             payments.beginSnapshot() + charges.beginSnapshot() + [lossSection]
             + finance.beginSnapshot()
-        let marked = wins.beginSnapshot() + trades.beginSnapshot()
+        let marked =
+            retired.beginSnapshot(with: briefRequests) + wins.beginSnapshot()
+            + trades.beginSnapshot()
         return JoinedSections(marked + accounts.beginSnapshot() + own + rest)
     }
 
     public mutating func load(_ reader: inout FieldReader) -> Bool {
-        wins.load(&reader) && trades.load(&reader) && accounts.load(&reader)
+        retired.load(&reader, with: &briefRequests) && wins.load(&reader) && trades.load(&reader)
+            && accounts.load(&reader)
             && requests.load(&reader)
             && holds.load(&reader, row: HoldRow.init(reading:))
             && gifts.load(&reader, row: Gift.init(reading:))

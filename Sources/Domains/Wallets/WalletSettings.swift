@@ -7,6 +7,8 @@ public struct WalletSettings: Sendable {
     public var retentionMs: Int64 = 24 * 3_600_000
     /// The most request ids that one event loop remembers, those of its backups included.
     public var requestLimit = 50_000_000
+    /// False if each node has a store of its own. Request ids then stay in memory.
+    public var isStoreShared = true
     /// The external wallets that commands may name; nil allows any.
     public var externalWallets: Set<WalletName>?
     /// The most that one transfer, hold or payout may move.
@@ -14,10 +16,12 @@ public struct WalletSettings: Sendable {
 
     public init() {}
 
-    /// Throws for an external wallet that is neither listed nor one of Downpour's own.
+    /// Throws for an external wallet that a command may not name.
     @inline(__always)
     func check(_ wallet: WalletName) throws(WalletError) {
-        guard let externalWallets, wallet.kind == .external, !externalWallets.contains(wallet),
+        guard wallet.kind == .external else { return }
+        try wallet.checkIsNotCashiers()
+        guard let externalWallets, !externalWallets.contains(wallet),
             wallet != .loss, !wallet.isDebtWallet
         else { return }
         throw WalletError(
@@ -33,7 +37,23 @@ public struct WalletSettings: Sendable {
     }
 }
 
+extension WalletName {
+    private static let suspense = named(Trade.suspenseWallet)
+    private static let clearing = named(Trade.clearingWallet)
+
+    /// Throws for a wallet whose balance stands for the cashier's open receipts or cases. They would
+    /// stay open after a transfer, and could be paid out again.
+    func checkIsNotCashiers() throws(WalletError) {
+        guard self == Self.suspense || self == Self.clearing else { return }
+        let commands = self == Self.suspense ? "PAYMENT.SETTLE or PAYMENT.REFUND" : "PAYMENT.DECIDE"
+        throw WalletError(
+            .badArgument, "only the cashier moves the money of wallet \(quoted); use \(commands)")
+    }
+}
+
 public enum WalletLimits {
+    /// How long the request id of a transfer or a hold is not paid again.
+    public static let requestMs: Int64 = 90 * 86_400_000
     /// The most wallets, holds, payments and paid orders in the memory of one event loop.
     public static let itemsPerCore = 50_000_000
     public static let memoBytes = 256

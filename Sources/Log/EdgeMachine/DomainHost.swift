@@ -224,6 +224,7 @@ public struct DomainHost: ~Copyable {
         for place in domains.indices {
             counters[place].items -= machines[index(local, place)]?.counted.items ?? 0
             counters[place].bytes -= machines[index(local, place)]?.counted.bytes ?? 0
+            counters[place].retired -= machines[index(local, place)]?.counted.retired ?? 0
             machines[index(local, place)] = nil
         }
     }
@@ -373,6 +374,7 @@ public struct DomainHost: ~Copyable {
         let status = machine.status
         counters[place].items += status.items - machine.counted.items
         counters[place].bytes += status.bytes - machine.counted.bytes
+        counters[place].retired += status.retired - machine.counted.retired
         counters[place].stuck += status.stuck - machine.counted.stuck
         counters[place].cases += status.cases - machine.counted.cases
         waiting += status.waiting - machine.counted.waiting
@@ -387,6 +389,7 @@ public struct DomainCounters: Sendable {
     /// The items in memory, on primaries and backups.
     public var items = 0
     public var bytes = 0
+    public var retired = 0
     /// See `MachineStatus.stuck`.
     public var stuck = 0
     public var cases = 0

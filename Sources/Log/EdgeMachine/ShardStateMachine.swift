@@ -85,6 +85,8 @@ public struct MachineStatus: Sendable {
     public var items: Int
     /// The size of what counts against `Domain.byteLimit`.
     public var bytes = 0
+    /// The number of request ids that are only in a filter. They count in `bytes`.
+    public var retired = 0
     /// The number of requests that have no reply yet.
     public var waiting = 0
     /// The number of items that may need an operator's decision. Only a primary counts them.

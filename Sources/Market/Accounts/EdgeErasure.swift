@@ -64,10 +64,14 @@ struct EdgeErasure: Sendable {
 
     private func forfeit(_ key: String) async throws {
         let words = key.split(separator: " ")
-        _ = try await platform.edge.call(
-            .walletTransfer(
-                from: String(words[0]), to: Self.forfeitWallet, fen: Int64(words[1]) ?? 0,
-                request: "forfeit"))
+        do {
+            _ = try await platform.edge.call(
+                .walletTransfer(
+                    from: String(words[0]), to: Self.forfeitWallet, fen: Int64(words[1]) ?? 0,
+                    request: "forfeit"))
+        } catch {
+            guard error.code == .used else { throw error }
+        }
     }
 
     private func erase(_ user: String, at url: String, token: String) async throws {

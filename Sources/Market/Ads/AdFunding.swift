@@ -2,7 +2,7 @@ import DownpourClient
 
 /// Moves each budget and top-up into its ad's wallet exactly once.
 ///
-/// A transfer would pay again if it were retried after the edge has forgotten its request id. So
+/// A transfer would pay again if it were retried more than 90 days later. So
 /// the job makes a hold, records the hold's id, and captures only the recorded hold. The edge
 /// captures a hold once, however late the retry. A hold that was never recorded expires.
 struct AdFunding: Sendable {

@@ -74,13 +74,22 @@ struct AdServing: Sendable {
         guard ad.isScheduled(atMs: nowMs, time) else { return try .json(["outcome": "inactive"]) }
         let viewer = user.map { "user \($0.id)" } ?? "address \(call.clientAddress)"
         try await call.limit("ad-click", by: viewer, to: clickRate, per: .seconds(3_600))
-        let transfer = try await platform.edge.call(
-            .walletTransfer(
-                from: ad.wallet, to: ad.spentWallet, fen: ad.clickPrice, request: "click:\(nonce)"))
-        switch transfer.outcome {
-        case .transferred: return try .json(["outcome": "charged"])
-        case .repeated: return try .json(["outcome": "repeat"])
-        default: return try .json(["outcome": "exhausted"])
+        let outcome: String
+        do {
+            let transfer = try await platform.edge.call(
+                .walletTransfer(
+                    from: ad.wallet, to: ad.spentWallet, fen: ad.clickPrice,
+                    request: "click:\(nonce)"))
+            outcome =
+                switch transfer.outcome {
+                case .transferred: "charged"
+                case .repeated: "repeat"
+                default: "exhausted"
+                }
+        } catch {
+            guard error.code == .used else { throw error }
+            outcome = "repeat"
         }
+        return try .json(["outcome": outcome])
     }
 }

@@ -19,10 +19,14 @@ struct SampleShow: Sendable {
     func install(in registry: inout Registry) async throws {
         try await Gifts(platform).addStarters()
         guard let show = try await platform.database.write(liveShow) else { return }
-        try await platform.edge.call(
-            .walletTransfer(
-                from: PlayMoney.source, to: show.hostWallet, fen: PlayMoney.fen,
-                request: show.room))
+        do {
+            try await platform.edge.call(
+                .walletTransfer(
+                    from: PlayMoney.source, to: show.hostWallet, fen: PlayMoney.fen,
+                    request: show.room))
+        } catch {
+            guard error.code == .used else { throw error }
+        }
         registry.loop("the sample show", every: .seconds(2)) {
             let state = try await platform.database.readLatest {
                 try Show.get(show.id, in: $0).state

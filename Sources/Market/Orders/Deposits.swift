@@ -41,6 +41,24 @@ struct Deposits: Sendable {
         }
     }
 
+    /// Makes a hold, or finds it again; nil if the payer has too little.
+    ///
+    /// The id of a hold that ended long ago stays used, so its successor's id has a number.
+    func openHold(request: String, _ command: (String) -> Command<Hold>) async throws(DownpourError)
+        -> String?
+    {
+        var ended = 0
+        while true {
+            do {
+                let id = ended == 0 ? request : "\(request):\(ended)"
+                return try await platform.edge.call(command(id)).id
+            } catch {
+                guard error.code == .used else { throw error }
+                ended += 1
+            }
+        }
+    }
+
     /// Pays a completed order's discount to the seller, out of the platform's wallet.
     func payDiscount(_ order: Order) async throws {
         try await transfer(
@@ -51,7 +69,7 @@ struct Deposits: Sendable {
 
     /// Moves money once, and throws while the payer has too little.
     ///
-    /// A transfer that is repeated after the edge has forgotten its request id would pay twice. An
+    /// A transfer that is repeated more than 90 days later would pay twice. An
     /// open hold is not forgotten, and a recorded hold can be captured only once.
     ///
     /// - Parameter recording: the statement that stores the `hold` for the next attempt.
@@ -61,9 +79,9 @@ struct Deposits: Sendable {
     ) async throws {
         var hold = hold
         if hold == nil {
-            hold = try await platform.edge.call(
-                .walletHold(from: payer, to: payee, fen: fen, ttl: Self.lifetime, request: request)
-            ).id
+            hold = try await openHold(request: request) {
+                .walletHold(from: payer, to: payee, fen: fen, ttl: Self.lifetime, request: $0)
+            }
         }
         guard let hold else { throw Unavailable(payer, "it has less than \(fen) fen; top it up") }
         try await platform.database.write { try $0.execute(recording(hold)) }

@@ -7,7 +7,7 @@ extension Deposits {
 
     /// Returns the order's one hold, or nil if there is none and the buyer cannot pay it.
     func hold(_ order: Order) async throws -> String? {
-        do { return try await platform.edge.call(holding(order.deposit, for: order)).id } catch {
+        do { return try await hold(order.deposit, for: order) } catch {
             guard Self.rejectsNewDebit(error) else { throw error }
             platform.log.warning(
                 "the edge rejected a deposit",
@@ -20,7 +20,7 @@ extension Deposits {
     func findHold(_ order: Order) async throws -> String? {
         // With another amount, the request is a mismatch if its id is known, and else insufficient.
         do {
-            return try await platform.edge.call(holding(Self.unaffordableFen, for: order)).id
+            return try await hold(Self.unaffordableFen, for: order)
         } catch {
             if Self.rejectsNewDebit(error) { return nil }
             guard error.code == .mismatch else { throw error }
@@ -38,9 +38,11 @@ extension Deposits {
         }
     }
 
-    private func holding(_ fen: Int64, for order: Order) -> Command<Hold> {
-        .walletHold(
-            from: order.buyerWallet, to: Self.wallet(ofSeller: order.seller),
-            fen: fen, ttl: Self.lifetime, request: order.request("deposit"))
+    private func hold(_ fen: Int64, for order: Order) async throws(DownpourError) -> String? {
+        try await openHold(request: order.request("deposit")) {
+            .walletHold(
+                from: order.buyerWallet, to: Self.wallet(ofSeller: order.seller),
+                fen: fen, ttl: Self.lifetime, request: $0)
+        }
     }
 }

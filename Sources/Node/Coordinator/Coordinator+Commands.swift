@@ -152,11 +152,20 @@ extension Coordinator {
         }
     }
 
+    /// Tells a shard whether the store has a request id. Without a result, the shard gives up.
+    private func run(_ check: RequestCheck) {
+        guard case .read(let query, let reply) = ProcedureStep.readRows(check.query) else { return }
+        read(query, reply: reply) { [self] answer in
+            run(WalletCommand.requestChecked.declared, check.result(answer.storedRows)) { _ in }
+        }
+    }
+
     /// Takes a committed signal of a machine; false if the signal is not for the coordinator.
     package func take(_ signal: Signal) -> Bool {
         switch signal.body {
         case let due as TradeDue: enqueue(due)
         case let payouts as WaitingPayouts: enqueue(payouts)
+        case let check as RequestCheck: run(check)
         case let query as WinnersQuery: winnerScans.serve(query)
         default: return false
         }

@@ -199,6 +199,7 @@ enum AdminJSON {
             switch code {
             case .noRain, .noStock, .noOrder, .noHold, .noGift, .noTransfer:
                 (.notFound, "not-found")
+            case .used: (.conflict, "used")
             case .frozen: (.conflict, "frozen")
             case .insufficient: (.conflict, "insufficient")
             case .exists: (.conflict, "exists")

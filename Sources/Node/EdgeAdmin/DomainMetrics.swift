@@ -17,6 +17,10 @@ extension MetricsText {
                 label, Double(domain.records))
             guard domain.name == "wallets" else { continue }
             text.add(
+                "downpour_wallet_retired_requests", "gauge",
+                "Request ids of transfers and holds that only a filter and the store have.", core,
+                Double(domain.retired))
+            text.add(
                 "downpour_trades_stuck", "gauge",
                 "Refunds and payouts about which their provider gives no reply.", core,
                 Double(domain.stuck))

@@ -39,6 +39,7 @@ package struct HTTPProblem: Error {
         case .insufficient: self.init(.conflict, "insufficient", detail)
         case .noHold: self.init(.notFound, "no-hold", detail)
         case .noGift: self.init(.notFound, "no-gift", detail)
+        case .used: self.init(.conflict, "used", detail)
         case .frozen: self.init(.conflict, "frozen", detail)
         case .noTransfer: self.init(.notFound, "no-transfer", detail)
         }

@@ -53,6 +53,13 @@ extension StoreHistory {
 
     /// For the lookups by key that decide about money.
     func checkGaps(_ query: RowQuery, found: [[Projection.Cell]]) throws {
+        if query.table.name == "request_ids", found.isEmpty, let seen = query.seen {
+            // An id gets its row after its request, which is no older than the query's bound.
+            let sinceMs = query.conditions.last?.value.number ?? 0
+            return try check(seen.shard) {
+                $0.sequences.lowerBound <= seen.sequence && $0.timesMs.upperBound >= sinceMs
+            }
+        }
         guard let first = query.conditions.first, first.column == query.table.columns[0].name,
             first.relation == .equal, let key = first.value.text
         else { return }

@@ -36,6 +36,6 @@ extension Scenario {
     /// True if request ids and ended holds may leave memory within a run: by a short retention, or
     /// because an operator has accepted a wrong one.
     var mayForgetRequests: Bool {
-        isArchiving || (clocks != nil && allows(.wrongClockAccepted))
+        isArchiving || hasLateRetries == true || (clocks != nil && allows(.wrongClockAccepted))
     }
 }

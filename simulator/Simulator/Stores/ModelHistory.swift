@@ -29,7 +29,10 @@ struct ModelHistory: StoreState {
         return orders
     }
 
-    func rows(_ query: RowQuery) -> [[Projection.Cell]] { store.projected.rows(query) }
+    func rows(_ query: RowQuery) -> [[Projection.Cell]] {
+        if world.walletDefect == .unstoredRequest, query.table.name == "request_ids" { return [] }
+        return store.projected.rows(query)
+    }
 
     func exportedBeforeMs() -> UnixMs? { nil }
     func exportedBeforeMs(of pool: PoolKey) -> UnixMs? { nil }

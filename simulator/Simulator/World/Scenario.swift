@@ -78,6 +78,8 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var hasManyRains: Bool?
     /// True if the wallets' clients also replace scheduled pools.
     public var hasReplacements: Bool?
+    /// True if they retry every transfer and hold after its request id has left memory.
+    public var hasLateRetries: Bool?
     /// Bytes of a journal segment; 0: each node draws its own.
     public var segmentBytes = 0
     /// Whether each store has a Redis behind it, with consumers of its events.

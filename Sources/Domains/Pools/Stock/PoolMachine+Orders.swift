@@ -401,7 +401,7 @@ extension PoolMachine {
         case .unknown: detail = "perhaps applied; retry with the same request id"
         case .throttled: detail = "too many requests"
         case .full: detail = "a limit was reached; nothing was applied"
-        case .insufficient, .noHold, .noGift, .frozen, .noTransfer: detail = code.detail
+        case .insufficient, .noHold, .noGift, .frozen, .noTransfer, .used: detail = code.detail
         }
         effects.fail(request.ticket, code, detail)
     }

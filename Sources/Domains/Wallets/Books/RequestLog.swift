@@ -46,8 +46,8 @@ struct RequestLog: Sendable {
     /// For each place: 0 if it is free, or a byte of its key, so that a probe seldom reads an entry.
     private var tags = [UInt8](repeating: 0, count: 8)
 
-    /// When the request with this number, counted from the oldest, was made.
-    func seconds(at number: Int) -> UInt32 { entry(at: first + number).seconds }
+    /// The request with this number, counted from the oldest.
+    subscript(number: Int) -> Entry { entry(at: first + number) }
 
     func find(_ key: UInt64) -> Entry? { place(of: key).map { entry(indexed: index[$0]) } }
 

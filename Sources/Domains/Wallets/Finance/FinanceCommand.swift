@@ -5,7 +5,7 @@ import EdgeWire
 /// The declarations of the wallets' commands that look up, reverse and freeze.
 enum FinanceCommand {
     case find, holdInfo, statement, reverse, freeze, unfreeze, frozen
-    case requestSeek, holdSeek, reversalBegin, reversalReport
+    case requestSeek, holdSeek, reversalBegin, reversalReport, requestChecked
 
     private typealias Argument = CommandSpec.Argument
 
@@ -21,7 +21,8 @@ enum FinanceCommand {
         case .frozen: spec.inListener = .walletFrozen
         case .requestSeek: spec.locate = WalletCommand.info.spec.locate
         case .holdSeek: spec.locate = WalletCommand.void.spec.locate
-        case .reversalBegin, .reversalReport: spec.locate = WalletCommand.cut.spec.locate
+        case .reversalBegin, .reversalReport, .requestChecked:
+            spec.locate = WalletCommand.cut.spec.locate
         case .freeze, .unfreeze:
             spec.locate = { given, shards throws(ArgumentError) in
                 try Freeze.wallet(given)?.shard(of: shards) ?? Freeze.leadingShard
@@ -116,6 +117,14 @@ enum FinanceCommand {
                 route: .get("/v1/freezes"), help: "Lists the frozen wallets from the store.",
                 replyHelp: "`[cursor, wallets]`, with maps of `wallet`, `reason`, `actor`, `at`.")
         case .requestSeek: Self.step("request.seek", [Self.payer, Self.request])
+        case .requestChecked:
+            Self.step(
+                "request.checked",
+                [
+                    Self.shard, .init("key", .number(0 ... .max)),
+                    .init("seen", .number(0 ... .max)),
+                    .init("used", .number(0 ... .max), .option),
+                ], .keyed)
         case .holdSeek: Self.step("hold.seek", [WalletCommand.holdID])
         case .reversalReport: Self.step("reversal.report", [Self.shard, .init("transfer", .id)])
         case .reversalBegin:

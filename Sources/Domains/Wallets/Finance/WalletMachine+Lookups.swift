@@ -11,7 +11,7 @@ extension WalletMachine {
             try given.request(at: 1, of: wallet, isGift: $0, values: 0).key
         }
         let hold = holds.find(Int64(bitPattern: keys[0])).map { holds[$0].hold.id(on: step.shard) }
-        let known = keys.compactMap { requests.find($0) }.first
+        let known = keys.compactMap { rememberedRequest($0) }.first
         let sought = SoughtRequest(
             keys: (known.map { [$0.key] } ?? keys).map { Int64(bitPattern: $0) },
             sinceMs: known.map { 1_000 * UnixMs($0.seconds) }, hold: hold?.description,

@@ -81,6 +81,12 @@ enum WalletRecordType: UInt8 {
     case termsBound, termsForgotten, prizeValued, prizeForgotten
     /// `BookedWins`. A rain that lies at home, or is from before protocol 22, never causes it.
     case winsBooked = 128
+    /// A `RetiredList`.
+    case requestsRetired = 160
+    /// As `requestsForgotten`, for the ids of gifts and charges.
+    case briefRequestsForgotten
+    /// Empty: the oldest set of `RetiredRequests` is dropped.
+    case requestSetDropped
 
     static let domain = GrantPayee.domain
 

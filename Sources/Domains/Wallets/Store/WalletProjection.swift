@@ -51,7 +51,7 @@ extension Projection {
     /// The request ids of transfers and holds that have left memory. It is not exported.
     static let requestIDs = Table(
         "request_ids", schema: 21, [("request_key", .integer), ("used_at", .integer)],
-        expiry: .init("used_at", leastMs: 90 * 86_400_000))
+        expiry: .init("used_at", leastMs: WalletLimits.requestMs))
 
     static let purchases = Table(
         "purchases", schema: 15, [("order_id", .id), ("buyer", .wallet), ("payee", .wallet)])
@@ -116,7 +116,8 @@ private struct WalletRows: Books {
             case .winsBooked: BookedWins(record)?.enter(in: &self)
             case .escrowReturned: EscrowReturn(record)?.enter(in: &self)
             case .tradeChanged: TradeChange(record).map { add($0) }
-            case .tradeForgotten: ()
+            case .tradeForgotten, .briefRequestsForgotten, .requestSetDropped: ()
+            case .requestsRetired: RetiredList(record).map { add($0) }
             case .purchasesWritten: PurchaseList(record).map { add($0) }
             case .flushed, .requestsForgotten, .holdForgotten, .giftSet, .paymentForgotten,
                 .lossChanged, .chargeBegun, .chargeAsked, .purchasesForgotten, .userErased,
@@ -258,6 +259,13 @@ private struct WalletRows: Books {
         let row = change.after.row
         output.rows.append((Trade.table.name, [row[0]], Array(row.dropFirst())))
         output.event = change.event
+    }
+
+    private func add(_ list: RetiredList) {
+        for (key, seconds) in list.items {
+            flat.add(
+                "request_ids", [.integer(Int64(bitPattern: key)), .integer(1_000 * Int64(seconds))])
+        }
     }
 
     private mutating func add(_ list: PurchaseList) {

@@ -106,9 +106,11 @@ final class NodeStart: RecoveryHost {
                 $0.closeSoldOutAfterMs = Limits.soldOutRainMs
                 $0.rememberedProtocol = remembered
                 $0.warn = { log?.warning("\($0)") }
+                var wallets = options.wallets
+                wallets.isStoreShared = options.isStoreShared
                 $0.domains = Domain.all(
                     timeZones: $0.timeZones, hasStore: $0.hasStore,
-                    wallets: options.wallets)
+                    wallets: wallets)
             })
     }
 

@@ -15,6 +15,8 @@ public enum WalletDefect: CaseIterable, Sendable {
     case unpaidOrder
     /// Request ids leave memory before their retention is over.
     case forgottenRequest
+    /// The store finds no request id that has left memory.
+    case unstoredRequest
     /// Each attempt of a viewer's red packet gets another id.
     case redPacketPaidTwice
     /// A repair is acknowledged, and corrects nothing.
@@ -60,7 +62,7 @@ public enum WalletDefect: CaseIterable, Sendable {
         case .ignoredRepair: wallets(.ignoredCommand(verb: WalletCommand.repair.rawValue))
         case .forgottenRequest: forgetful()
         case .redPacketPaidTwice, .unpacedPayouts, .throttleAsSilence, .unfundedPayoutFails: domain
-        case .replacedAfterGrant, .uncheckedOrders: domain
+        case .replacedAfterGrant, .uncheckedOrders, .unstoredRequest: domain
         }
     }
 }

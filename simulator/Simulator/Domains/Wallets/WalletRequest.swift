@@ -75,6 +75,9 @@ final class WalletRequest: CallWatcher {
 
     var isAcknowledged: Bool { firsts + repeats > 0 }
 
+    /// For a run in which the id counts to the end, although it leaves memory.
+    func forbidSecondEffect() { timesMs = nil }
+
     func delivered() {
         copies += 1
         deliveredMs = (deliveredMs?.lowerBound ?? trueMs())...trueMs()
@@ -82,7 +85,7 @@ final class WalletRequest: CallWatcher {
 
     func replied(_ result: CallResult) {
         switch result {
-        case .error(let code, _) where repeatErrors.contains(code): repeats += 1
+        case .error(let code, _) where code == .used || repeatErrors.contains(code): repeats += 1
         case .error(let code, _):
             lastError = code
             if code != .unknown { rejections += 1 }

@@ -42,6 +42,8 @@ final class WalletWorkload: DomainWorkload {
     /// Nil in a run without the cashier.
     private var finance: SimulatedStaff?
     private var serial = 0
+    /// How many late retries the store has recognised.
+    private var usedReplies = 0
     /// The requests without a final reply, and the steps that clients have scheduled.
     var pending = 0
     /// The replies to the audit's last round of `WALLET.INFO`.
@@ -83,6 +85,7 @@ final class WalletWorkload: DomainWorkload {
         switch driver.below(22) {
         case 0...1: topUp(anyPayer())
         case 4... where scenario.hasManyRains == true: rain()
+        case 13... where scenario.hasLateRetries == true: transfer()
         case 2...5: transfer()
         case 6...8: hold()
         case 9...12: sendGift()
@@ -148,6 +151,9 @@ final class WalletWorkload: DomainWorkload {
                 .contains { $0.isDamaged(by: driver.world.lost) }
             switch result {
             case .value(let value): done(value)
+            case .error(.used, _):
+                usedReplies += 1
+                done(.array([.text("repeat")]))
             case .error(.frozen, let text) where repaysDebt(namedBy: text): done(.null)
             case .error(let code, _) where finalErrors.contains(code): done(.null)
             // What a loss has damaged may be gone, or wait for good for a step that is lost.
@@ -192,13 +198,22 @@ final class WalletWorkload: DomainWorkload {
         done: @escaping (Value) -> Void = { _ in }
     ) {
         insist(call, request, finalErrors: finalErrors, mayGiveUp: true, done: done)
-        guard driver.below(3) == 0 else { return }
-        later(ms: pick([1_500, 4_000, 6_000])) { [unowned self] in
-            let wasAcknowledged = request.isAcknowledged
-            insist(call, request, finalErrors: finalErrors, mayGiveUp: true) {
-                if wasAcknowledged { request.repliedLate($0) }
+        func retry(afterMs: UInt64) {
+            later(ms: afterMs) { [unowned self] in
+                let wasAcknowledged = request.isAcknowledged
+                insist(call, request, finalErrors: finalErrors, mayGiveUp: true) {
+                    if wasAcknowledged { request.repliedLate($0) }
+                }
             }
         }
+        if scenario.hasLateRetries == true,
+            call.text.hasPrefix("wallet.transfer ") || call.text.hasPrefix("wallet.hold ")
+        {
+            request.forbidSecondEffect()
+            // The last ones come after the faults, so also after a restore of the store.
+            for round in 1...UInt64(3) { retry(afterMs: 5_000 * round - driver.below(2_000)) }
+        }
+        if driver.below(3) == 0 { retry(afterMs: pick([1_500, 4_000, 6_000])) }
     }
 
     func submit(
@@ -290,6 +305,9 @@ final class WalletWorkload: DomainWorkload {
             kinds.map { "\(store.credits($0).count) \($0)" }
             + ["\(store.redPackets.count) red packets"]
         driver.world.note("postings: \(counts.joined(separator: ", "))")
+        if scenario.hasLateRetries == true, usedReplies == 0 {
+            fail("no late retry has reached the store")
+        }
         if store.credits("top_up").isEmpty { fail("no wallet ever had money") }
     }
 }
@@ -298,7 +316,7 @@ extension Scenario {
     /// Where pools leave memory, so do request ids, ended holds and providers' payments.
     var walletSettings: WalletSettings {
         var settings = WalletSettings()
-        if isArchiving { settings.retentionMs = 2_000 }
+        if isArchiving || hasLateRetries == true { settings.retentionMs = 2_000 }
         return settings
     }
 }

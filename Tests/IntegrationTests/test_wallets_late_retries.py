@@ -1,0 +1,41 @@
+"""Transfers and holds that are retried after their request ids have left memory."""
+
+from backups import back_up, succeeds
+from node import eventually
+from resp import Failure
+from rooms import command, metric
+from servers import wait_for_lag
+from wallets import attempt, await_balances, rejection
+
+TRANSFER = "WALLET.TRANSFER external:bank user:ann 500 a"
+HOLD = "WALLET.HOLD external:bank user:ann 70 b TTL 1"
+ENV = {"DOWNPOUR_WALLET_RETENTION": "1s"}
+
+
+def is_used(node, line):
+    reply = attempt(node, line)
+    assert isinstance(reply, Failure) or reply[0] == "repeat", reply
+    return isinstance(reply, Failure) and reply.code == "USED" and "(UTC+8)" in reply.text
+
+
+def test_a_late_retry_moves_nothing_also_after_a_restore(directory, make_node):
+    node = make_node(env=ENV).start()
+    assert command(node, TRANSFER) == ["transferred", -500]
+    assert command(node, HOLD)[0] == "held"
+    eventually(lambda: is_used(node, TRANSFER) and is_used(node, HOLD), 30)
+    assert metric(node, "downpour_wallet_retired_requests") == 2
+    wait_for_lag([node])
+    back_up(node, directory / "backup")
+    assert node.stop() == 0
+    succeeds("audit", "--data", node.data)
+
+    restored = make_node(name="restored", env=ENV)
+    restored.directory.mkdir()
+    succeeds("restore", directory / "backup", "--data", restored.data, env=ENV)
+    restored.start()
+    eventually(lambda: is_used(restored, TRANSFER) and is_used(restored, HOLD), 30)
+    await_balances(restored, {"user:ann": 500})
+
+
+def test_only_the_cashier_moves_money_in_suspense(start_node):
+    assert rejection(start_node(), "WALLET.TRANSFER external:suspense user:ann 70 a") == "BADARG"
