@@ -17,7 +17,8 @@ extension ServerTests {
             try await withServer { server in
                 let client = try server.resp()
                 #expect(try client.command("PING") == "+PONG")
-                #expect(try client.command("RAIN.GRAB r1 0042").hasPrefix("[granted 100 42 "))
+                #expect(try client.command("RAIN.GRAB r1 42").hasPrefix("[granted 100 42 "))
+                #expect(try client.command("RAIN.GRAB r1 0042").hasPrefix("-BADARG user 0042 "))
                 #expect(try client.command("rain.grab r1 42 req REGION hz").hasPrefix("[repeat"))
                 #expect(try client.command("RAIN.GRAB none 1").hasPrefix("-NORAIN rain 'none' "))
             }

@@ -35,7 +35,9 @@ struct PoolCommandTests {
 
     @Test("a grab carries its pool, user, request and region")
     func grab() throws {
-        let plain = try #require(request("RAIN.GRAB r1 000042"))
+        #expect(refusal("RAIN.GRAB r1 000042")?.contains("money and bans are under 42") == true)
+        #expect(request("RAIN.GRAB r1 0")?.user == 0)
+        let plain = try #require(request("RAIN.GRAB r1 42"))
         #expect(plain.pool == PoolKey.of(.rain, "r1"))
         #expect(plain.user == 42)
         #expect(plain.requestHash == 0)
