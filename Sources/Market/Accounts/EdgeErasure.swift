@@ -17,17 +17,20 @@ struct EdgeErasure: Sendable {
 
     private let platform: Platform
     private let admin: (url: String, token: String)?
-    /// A proxy could read the token.
-    private let curl = Curl("the edge's admin API", connections: 1, usesProxy: false)
+    private let curl: Curl
 
     init(_ platform: Platform) throws {
         self.platform = platform
+        // A proxy could read the token.
+        curl = Curl(
+            "the edge's admin API", connections: 1, usesProxy: false,
+            authorities: try platform.settings.text("EDGE_CA"))
         guard let url = try platform.settings.text("EDGE_ADMIN_URL") else {
             admin = nil
             return
         }
         guard url.hasPrefix("http://") || url.hasPrefix("https://") else {
-            throw SettingError("EDGE_ADMIN_URL", "must be like http://10.0.0.11:7603")
+            throw SettingError("EDGE_ADMIN_URL", "must be like https://10.0.0.11:7603")
         }
         let own = try platform.settings.text("EDGE_ADMIN_TOKEN")
         guard let token = try own ?? platform.settings.variable(Self.tokenVariable), !token.isEmpty

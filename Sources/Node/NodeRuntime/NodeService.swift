@@ -72,7 +72,8 @@ public enum NodeService {
             "serving",
             metadata: [
                 "http": "\(text(addresses.http))", "resp": "\(text(addresses.resp))",
-                "admin": "\(text(admin.address))", "console": "http://\(text(admin.address))/",
+                "admin": "\(text(admin.address))",
+                "console": "\(options.adminScheme)\(text(admin.address))/",
             ])
         let secrets = SecretReloader(runner)
         let limits = Task { await runner.limits.run(runner) }

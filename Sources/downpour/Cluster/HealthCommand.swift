@@ -29,13 +29,14 @@ package struct HealthCommand: AsyncParsableCommand {
     }
 
     package func run() async throws {
-        let base = AdminClient(base: try admin ?? Self.localAddress()).base
+        // A health check bears no token, and needs no TLS.
+        let place = try admin ?? Self.localAddress()
+        let base = place.contains("://") ? AdminClient(base: place).base : "http://" + place
         guard let url = URL(string: base + (ready ? AdminAPI.readiness : AdminAPI.health).target)
         else {
             throw ValidationError("\(base) is not a URL or HOST:PORT.")
         }
-        var request = HTTPCall("GET", url.absoluteString, timeoutMs: Self.timeoutMs)
-        request.usesProxy = false
+        let request = HTTPCall.toNode(url.absoluteString, timeoutMs: Self.timeoutMs)
         guard let reply = try? await request.send() else {
             throw Self.unhealthy("no reply from \(base)")
         }

@@ -153,7 +153,8 @@ package final class ClientSocket {
         LoadFailure(
             description:
                 "the node closed the connection before any reply, as it does if it expects "
-                + "TLS; set `tls: true` in the scenario's entrance, or give --tls for a show")
+                + "TLS; set `tls: true` in the scenario's entrance, or give --tls for a show. "
+                + "For a cluster from init --hosts, load its operator.env")
     }
 
     private static var systemFailure: LoadFailure {

@@ -225,6 +225,7 @@ package struct LoadCommand: ParsableCommand {
 
     private func target(for wanted: CapacityScenario) throws -> LoadTarget {
         var target = LoadTarget(resp: try LoadTarget.addresses(respPlaces))
+        try target.trustClusterAuthority()
         if wanted.entrance.via != .resp || !wanted.rooms.isEmpty {
             target.http = try LoadTarget.addresses(httpPlaces, flag: "--http")
         }

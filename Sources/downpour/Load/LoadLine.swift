@@ -34,7 +34,7 @@ final class LoadLine: BufferedLine {
     }
 
     func connect(to address: SocketAddress, of target: LoadTarget) throws {
-        try open(to: address, tls: target.tls)
+        try open(to: address, tls: target.tls(for: via))
         let isShared = if case .shared = role { true } else { false }
         switch via {
         case .resp: greetings = target.greetRESP(isShared: isShared, to: &output)

@@ -1,4 +1,7 @@
 import ArgumentParser
+import CLIShared
+import CapacitySimulator
+import HTTPCalls
 import NIOCore
 
 /// A node cannot be reached, or does not admit the load generator.
@@ -24,10 +27,19 @@ package struct LoadTarget {
     /// Empty if the scenario has neither HTTP nor WebSockets.
     package var http: [SocketAddress]
     var tls: ClientTLS?
+    /// Takes the place of `tls` for RESP.
+    private var clusterTLS: ClientTLS?
     var login: Login?
 
     package init(resp: [SocketAddress], http: [SocketAddress] = [], tls: ClientTLS? = nil) {
         (self.resp, self.http, self.tls) = (resp, http, tls)
+    }
+
+    func tls(for via: Entrance.Via) -> ClientTLS? { via == .resp ? clusterTLS ?? tls : tls }
+
+    /// Turns on TLS for RESP if the environment names the cluster's authority.
+    mutating func trustClusterAuthority() throws {
+        clusterTLS = try HTTPCall.clusterAuthority.map { try ClientTLS(authorities: $0) }
     }
 
     /// Reads `HOST:PORT,…` and looks the hosts up.

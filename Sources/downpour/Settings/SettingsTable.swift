@@ -106,6 +106,21 @@ package enum ListenerSection: SettingSection {
             "The PEM private key of that certificate."
         ) { $0.tlsKey = $1 },
         .value(
+            "cluster-cert", "file",
+            """
+            A PEM file with a certificate chain and its key, which turns on \
+            [TLS for the admin API and RESP](../operating/Deploying.md#certificates). For RESP it \
+            takes the place of `--tls-cert`. Reread on SIGHUP.
+            """
+        ) { $0.clusterCertificate = $1 },
+        .value(
+            "cluster-ca", "file",
+            """
+            The authority of all nodes' `--cluster-cert`, in place of the system's. With the \
+            variable, the other commands also reach the nodes by TLS.
+            """
+        ) { $0.clusterAuthority = $1 },
+        .value(
             "secret-overlap", "duration", default: "`10m`",
             "How long a secret stays valid after it was [replaced](../operating/Secrets.md), up to `30d`."
         ) { $0.secretOverlapMs = try Parse.durationMs($1, from: "0s", to: "30d") },

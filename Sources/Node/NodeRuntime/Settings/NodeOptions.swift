@@ -30,6 +30,12 @@ public struct NodeOptions: Sendable {
     public var join: [GossipSeed] = []
     public var tlsCertificate: String?
     public var tlsKey: String?
+    /// A PEM file with the certificate and the key of the admin and RESP listeners.
+    public var clusterCertificate: String?
+    /// A PEM file of the authority that has issued the nodes' `clusterCertificate`.
+    public var clusterAuthority: String?
+    /// How the URLs of this node's admin API, and of its peers', begin.
+    package var adminScheme: String { clusterCertificate == nil ? "http://" : "https://" }
     public var drainMs: Int64 = 10_000
     public var logLevel = "info"
     public var logFormat = "text"
@@ -202,6 +208,12 @@ public struct NodeOptions: Sendable {
             check("DOWNPOUR_STORE_URL") { _ = try StoreURL(storeURL) }
         }
         check("--banned-words") { _ = try readBannedWords() }
+        if let path = clusterCertificate {
+            check("--cluster-cert") { _ = try TLSHolder(certificatePath: path, keyPath: path) }
+        }
+        if let clusterAuthority {
+            check("--cluster-ca") { try TLSHolder.checkAuthorities(at: clusterAuthority) }
+        }
         if let tlsCertificate, let tlsKey {
             check("--tls-cert") {
                 _ = try TLSHolder(certificatePath: tlsCertificate, keyPath: tlsKey)

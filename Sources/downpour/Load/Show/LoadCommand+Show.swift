@@ -75,6 +75,7 @@ extension LoadCommand {
             resp: try LoadTarget.addresses(respPlaces),
             http: try LoadTarget.addresses(httpPlaces, flag: "--http"),
             tls: tls == .all ? trust : nil)
+        try target.trustClusterAuthority()
         target.login = try login()
         return Show(
             wanted, prefix: try checkedPrefix(of: names), target: target, phonesTLS: trust,

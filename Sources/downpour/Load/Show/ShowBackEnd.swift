@@ -22,7 +22,8 @@ final class ShowBackEnd {
     private func nextLine() -> ShowLine {
         node = (node + 1) % show.target.resp.count
         if let line = lines[node], !line.hasEnded { return line }
-        let line = ShowLine(.resp, to: show.target.resp[node], tls: show.target.tls, on: show.loop)
+        let line = ShowLine(
+            .resp, to: show.target.resp[node], tls: show.target.tls(for: .resp), on: show.loop)
         var greeting = ByteBuffer()
         if show.target.greetRESP(isShared: false, to: &greeting) > 0 {
             line.send(String(buffer: greeting)) { _ in }

@@ -10,9 +10,15 @@ package struct AdminClient: Sendable {
     /// Without a slash at its end.
     package let base: String
 
-    /// - Parameter base: a URL, or `HOST:PORT`.
+    /// - Parameter base: a URL, or `HOST:PORT`. With the cluster's authority, only `http://` on
+    ///   loopback goes without TLS, so that a habit does not send the token in clear.
     package init(base: String) {
-        let url = base.contains("://") ? base : "http://" + base
+        var url = base.contains("://") ? base : "http://" + base
+        if HTTPCall.clusterAuthority != nil, url.hasPrefix("http://"),
+            url != base || !NodeOptions.isLoopback(URL(string: url)?.host ?? "")
+        {
+            url = "https" + url.dropFirst("http".count)
+        }
         self.base = url.hasSuffix("/") ? String(url.dropLast()) : url
     }
 
@@ -33,7 +39,9 @@ package struct AdminClient: Sendable {
         var request = try request(endpoint, json: body, timeoutSeconds: timeoutSeconds)
         if let key { request.headers.append(("Idempotency-Key", key)) }
         guard let answer = await Answer<Reply>(to: request) else {
-            Console.note("downpour: no answer from \(base)")
+            let hint = ", or its certificate is not from the authority in DOWNPOUR_CLUSTER_CA"
+            Console.note(
+                "downpour: no answer from \(base)" + (base.hasPrefix("https:") ? hint : ""))
             throw Exit.unreachable
         }
         if [401, 404, 405].contains(answer.status), await isClientListener() {
