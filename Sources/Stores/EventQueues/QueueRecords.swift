@@ -1,6 +1,7 @@
 import EdgeStores
 import EdgeTypes
 import EventDelivery
+import Foundation
 import RedisSync
 
 /// A sink as its first sender last showed it to `downpour outbox`.
@@ -42,6 +43,19 @@ package struct ListedLetter: Sendable {
 }
 
 extension ListedLetter {
+    /// True if the event happened so long ago that a transfer made for it is no longer recognised by its
+    /// request id. A handler that has paid once would then pay again.
+    package func outlivesRequestIDs(nowMs: UnixMs) -> Bool {
+        let fields = (try? JSONSerialization.jsonObject(with: Data(event.utf8))) as? [String: Any]
+        let format = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
+        let happened = (fields?["time"] as? String).flatMap { try? format.parse($0) }
+        let happenedMs = happened.map { UnixMs($0.timeIntervalSince1970 * 1_000) } ?? timeMs
+        return nowMs - happenedMs > Self.requestDays * 86_400_000
+    }
+
+    /// How long wallets remember the request id of a transfer.
+    package static let requestDays: Int64 = 90
+
     package init(_ letter: DeadLetter) {
         self.init(
             id: letter.id, group: letter.group, deliveries: letter.deliveries,

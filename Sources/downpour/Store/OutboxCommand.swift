@@ -84,11 +84,15 @@ package struct OutboxCommand: ParsableCommand {
             discussion: """
                 A letter in the store goes to its own group or sink only. In Redis, all groups see the \
                 event again; those that processed it before recognise its id. Events that were already replayed are skipped.
+
+                It asks before it replays an event that is over 90 days old. Wallets have forgotten the \
+                request ids of that time, so a handler that has paid for the event would pay again.
                 """)
         @Argument(help: "Ids of events, as list shows them.") var ids: [String] = []
         @Flag(help: "Replay all dead letters.") var all = false
         @Option(help: "Replay only the dead letters of this consumer group or sink.")
         var group: String?
+        @Flag(help: "Also replay events that are over 90 days old, without asking.") var yes = false
         @OptionGroup var sources: OutboxSources
 
         func validate() throws {
@@ -102,19 +106,30 @@ package struct OutboxCommand: ParsableCommand {
 
         func run() throws {
             var found: [ListedLetter] = []
-            var replayed = 0
+            var (replayed, keptCount) = (0, 0)
+            /// Leaves out the old letters, unless the operator agrees.
+            func agreed<Letter>(_ letters: [Letter], _ listed: (Letter) -> ListedLetter) -> [Letter]
+            {
+                let nowMs = UnixMs(Date().timeIntervalSince1970 * 1_000)
+                let recent = letters.filter { !listed($0).outlivesRequestIDs(nowMs: nowMs) }
+                let oldCount = letters.count - recent.count
+                if oldCount == 0 || yes || confirms(oldCount) { return letters }
+                keptCount += oldCount
+                return recent
+            }
             let failure = try sources.visit(
                 inRedis: { connection in
                     let letters = try DeadLetters.list(connection).filter {
                         isNamed(ListedLetter($0))
                     }
                     found += letters.map { ListedLetter($0) }
-                    replayed += try DeadLetters.replay(connection, letters)
+                    replayed += try DeadLetters.replay(
+                        connection, agreed(letters) { ListedLetter($0) })
                 },
                 inStore: { catalog in
                     let letters = try catalog.deadLetters().filter(isNamed)
                     found += letters
-                    replayed += try catalog.replay(letters)
+                    replayed += try catalog.replay(agreed(letters) { $0 })
                 })
             if failure == nil || replayed > 0 { Console.say("\(replayed) replayed") }
             if let failure { throw failure }
@@ -122,7 +137,18 @@ package struct OutboxCommand: ParsableCommand {
             for id in unknown {
                 Console.note("\(id) is not a dead letter; see `downpour outbox list`")
             }
-            if !unknown.isEmpty { throw Exit.failed }
+            if keptCount > 0 {
+                Console.note("\(keptCount) not replayed; to replay them, add --yes")
+            }
+            if !unknown.isEmpty || keptCount > 0 { throw Exit.failed }
+        }
+
+        private func confirms(_ oldCount: Int) -> Bool {
+            Console.note(
+                "Dead letters whose event is over \(ListedLetter.requestDays) days old: \(oldCount). "
+                    + "Wallets have forgotten the request ids of that time, so a handler that has "
+                    + "already paid for such an event would pay again.")
+            return Console.confirms("Replay them too? Type yes:")
         }
 
         private func isNamed(_ letter: ListedLetter) -> Bool {

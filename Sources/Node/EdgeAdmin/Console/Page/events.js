@@ -9,6 +9,8 @@ import { Listing, buttons } from "./records.js";
 
 const SHOWN_LETTERS = 50;
 const LETTERS_MS = 15_000;
+/** How long wallets remember the request id of a transfer. */
+const REQUEST_DAYS = 90;
 
 const NAMES = new Map([["store", t("Store")], ["redis", "Redis"], ["kafka", "Kafka"]]);
 
@@ -40,13 +42,20 @@ const GROUP_COLUMNS = [
   [t("Oldest event"), (row) => format.duration(row.lagMs / 1000), ".number"],
 ];
 
+function replayOptions({ event }) {
+  const happened = Date.parse(/"time":"([^"]+)"/.exec(event)?.[1]);
+  if (!(Date.now() - happened > REQUEST_DAYS * 86_400_000)) return {};
+  const risk = t("This event is over {0} days old. Wallets have forgotten the request ids of that time, so a handler that has already paid for it would pay again.", REQUEST_DAYS);
+  return { style: ".danger", title: t("Replay anyway"), details: () => notice("warn", risk) };
+}
+
 const LETTER_COLUMNS = [
   [t("Event"), (letter) => h("details", null, h("summary", null, letter.id), h("pre", null, letter.event)), ".name"],
   [t("Group or sink"), (letter) => letter.group, ".name"],
   [t("Reason"), (letter) => h("bdi", null, letter.reason || t("none given")), ".name"],
   [t("Deliveries"), (letter) => format.count(letter.deliveries), ".number.wide"],
   [t("Last failure"), (letter) => format.time(letter.time), ".wide.tight"],
-  buttons(({ group, id, inStore }) => inStore && ["sinks.replay", "sinks.discard"].map((name) => action(name, { group, id }))),
+  buttons(({ group, id, inStore, event }) => inStore && [action("sinks.replay", { group, id }, replayOptions({ event })), action("sinks.discard", { group, id })]),
 ];
 
 function lettersBody({ letters, storeError, problem = storeError, redisError }, status) {

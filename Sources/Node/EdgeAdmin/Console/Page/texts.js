@@ -225,6 +225,8 @@ export const PHRASES = {
   "An event appears here when a consumer or sink has failed on it too often.": "多次投递失败的事件会出现在这里。",
   "This node sends events to no sink. To add one, set `DOWNPOUR_REDIS_URL` or `DOWNPOUR_WEBHOOKS`, or configure Kafka.": "本节点还没有投递目标。请设置 `DOWNPOUR_REDIS_URL`、`DOWNPOUR_WEBHOOKS`，或配置 Kafka。",
   "These are the oldest {0}. ": "这里只显示最早的 {0} 条。",
+  "This event is over {0} days old. Wallets have forgotten the request ids of that time, so a handler that has already paid for it would pay again.": "这个事件已超过 {0} 天。钱包已不再记得当时的请求 ID，如果处理方已经为它付过款，会再付一次。",
+  "Replay anyway": "仍然重投",
   "Fix the receiver first. `downpour outbox replay --all` replays them all, also those in Redis.": "请先修复接收方。`downpour outbox replay --all` 可以全部重投，包括 Redis 中的死信。",
   "Where results and events go, and what could not be delivered": "结果和事件的去向，以及未能送达的事件",
   "Delivery from {0}": "{0} 的投递情况",
