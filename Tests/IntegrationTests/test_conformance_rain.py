@@ -55,7 +55,7 @@ TABLES = {
         (CREATE, OK),
         ("RAIN.GRAB {p} 42", Grab("granted", keep="first")),
         ("RAIN.GRAB {p} 42", Grab("repeat", same="first")),
-        ("RAIN.GRAB {p} 42", Grab("repeat", same="first")),
+        ("RAIN.GRAB {p} 000042", Error("BADARG")),
         ("rain.grab {p} 42 some-request", Grab("repeat", same="first")),
         ("RAIN.INFO {p}", Info(granted=1, remaining=99)),
     ],
