@@ -8,7 +8,8 @@ import EdgeStores
 import EdgeTypes
 import StoreQueries
 import Testing
-import Wallets
+
+@testable import Wallets
 
 @Suite("A store that goes on after a gap")
 struct GapTests {
@@ -51,6 +52,19 @@ struct GapTests {
         try history.checkGaps(ofRetired: pool, on: 0)
         guard lastChange > 0 else { return try history.checkGaps(ofRetired: pool, on: 1) }
         #expect(throws: gap) { try history.checkGaps(ofRetired: pool, on: 1) }
+    }
+
+    @Test("A request id is not disproved by a store with a gap since its time")
+    func requestIDs() throws {
+        let scratch = try Scratch()
+        let store = try StoreURL("sqlite:" + scratch.file())
+        let gap = try accept(GapRepair(store, shards: 2))
+        func rows(shard: ShardID, sinceMs: UnixMs) throws -> [[Projection.Cell]] {
+            let hit = RetiredRequests.Hit(sinceMs: sinceMs, sequence: 60)
+            return try StoreHistory(store).rows(RequestCheck(shard: shard, key: 5, hit: hit).query)
+        }
+        #expect(throws: gap) { try rows(shard: 1, sinceMs: 9_000) }
+        #expect(try rows(shard: 1, sinceMs: 10_000).isEmpty && rows(shard: 0, sinceMs: 0).isEmpty)
     }
 
     @Test("Postings are completed once, and only if no money has moved meanwhile")

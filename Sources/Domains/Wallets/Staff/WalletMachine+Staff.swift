@@ -37,7 +37,7 @@ extension WalletMachine {
         func reply(_ fields: [Value.Field]) {
             step.reply(command.ticket, .map(fields + [.init("used", .integer(usedFen))]))
         }
-        // Once the wallets have forgotten its request id, the same call moves money again.
+        // Once its request id has left memory, the same call may move money again, as a gift does.
         var (id, round) = (given.name("id"), 1)
         while let known = staffRequest(id, step), known.attempts > 0,
             ageMs(of: known, step) >= settings.retentionMs
