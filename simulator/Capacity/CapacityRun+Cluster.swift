@@ -18,6 +18,10 @@ extension CapacityRun where Queue: ~Copyable {
             } else {
                 definition.slices = 0
             }
+            // The model's users always name their region, as `REGIONS all` requires.
+            if scenario.regions.count > 1, layout != nil || !definition.regions.isEmpty {
+                definition.regionRule = .required
+            }
             countUsers(of: index, slices: definition.slices, layout?.slices)
             var setup = RequestBatch(capacity: 1)
             setup.layout = layout
