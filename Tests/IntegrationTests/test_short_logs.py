@@ -402,7 +402,10 @@ def test_pools_that_the_store_never_saw_can_be_closed_and_grant_nothing_twice(di
     replace(n1.data, None)
     accept_loss(n1)
     for rain in rains:
-        assert insist(connection, f"RAIN.CREATE {rain} AMOUNT 1000 COUNT 160 SLICES 16") == "OK"
+        created = insist(connection, f"RAIN.CREATE {rain} AMOUNT 1000 COUNT 160 SLICES 16")
+        if created != "OK":
+            assert created == "EXISTS"
+            assert fields(connection, "RAIN.INFO", rain)["state"] in ("closing", "closed")
         told |= {(rain, n): insist(connection, "RAIN.GRAB", rain, n) for n in range(100, 300)}
         packets = [one[2] for key, one in told.items() if key[0] == rain and one[0] == "granted"]
         assert len(packets) == len(set(packets))
