@@ -39,6 +39,15 @@ extension DomainCore {
         }
         edit(&definition)
         journal[first...] = [(journal[first].header, .poolCreated(definition, actor: actor))]
+        // The slices of a draw of 0.3.0 got all their units at its creation.
+        if definition.draw?.keepsEveryEntry == false, definition.slices > 1 {
+            var header = journal[first].header
+            let key = PoolKey.of(.rain, definition.name)
+            for share in Treasury(definition, pool: key, createdMs: 0).firstAllotments() {
+                header.sequence += 1
+                journal.append((header, .poolLeased(share)))
+            }
+        }
         try restart(fromSnapshots: false)
         step { _ in }
     }

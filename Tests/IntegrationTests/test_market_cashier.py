@@ -69,7 +69,8 @@ def cli(market, *words):
 
 
 def await_refunded(buyer, order, fen):
-    eventually(lambda: buyer.get(path(order))["refunded"] == fen, 30, "the refund")
+    # WeChat Pay wants a minute between two refunds of one payment.
+    eventually(lambda: buyer.get(path(order))["refunded"] == fen, 90, "the refund")
 
 
 def retry_refund(market, order):
