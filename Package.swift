@@ -329,7 +329,7 @@ targets += layer(
             "EdgeServer", "EdgeStores", "EdgeTypes", "NodeBasics", "NodeRuntime", "StoreDumps",
             "Logging", "NIOCore"),
         module(
-            "UserRequests", uses: "EdgeMachine", "EdgeServer", "EdgeStores", "EdgeTypes",
+            "UserRequests", uses: "Pools", "EdgeMachine", "EdgeServer", "EdgeStores", "EdgeTypes",
             "NodeBasics", "NodeRuntime", "PersonalData", "Procedures", "StoreRetention", "Wallets",
             "Logging", "NIOCore"),
         module(

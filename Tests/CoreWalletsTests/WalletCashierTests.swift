@@ -35,6 +35,7 @@ final class Till {
     var calls: [ProviderCall] = []
     /// How far the listener's clock is ahead of the core's.
     var aheadMs: Int64 = 0
+    var salt = SaltKnowledge.known("")
     /// Runs once, when the next procedure has taken this many steps.
     var interruption: (steps: Int, action: () throws -> Void)?
 
@@ -47,7 +48,7 @@ final class Till {
     var cashier: Cashier {
         Cashier(
             shards: 2, nowMs: core.now.wallMs + aheadMs,
-            accounts: accounts, booksOrders: false, quietMs: 30_000
+            accounts: accounts, booksOrders: false, quietMs: 30_000, salt: salt
         ) { bytes in
             (0..<16).map { salt in
                 UInt8(truncatingIfNeeded: bytes.withUnsafeBytes { Hash64.bytes($0, salt: salt) })

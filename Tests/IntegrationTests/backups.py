@@ -115,8 +115,14 @@ def orders(acknowledged):
     return {reply[1] for words, reply in acknowledged if words[0] == "STOCK.RESERVE"}
 
 
+def resume(node):
+    """Resumes the pools of `prepare`, which a restore has paused."""
+    assert wallets.retried(node, ["RAIN.RESUME rain", "STOCK.RESUME sku"]) == ["OK"] * 2
+
+
 def check_order_ids(node, acknowledged):
     """New orders get none of the ids that users hold, including those issued after the backup."""
+    resume(node)
     new = wallets.retried(node, [["STOCK.RESERVE", "sku", user, 1, "r"] for user in range(1, 60)])
     assert {reply[0] for reply in new} == {"reserved"}
     assert not {reply[1] for reply in new} & orders(acknowledged)
@@ -124,6 +130,7 @@ def check_order_ids(node, acknowledged):
 
 def check_restored(node, acknowledged, env=None):
     """Every write is there, the books add up, new writes succeed, and the audit is clean."""
+    resume(node)
     for start in range(0, len(acknowledged), 500):
         part = acknowledged[start:start + 500]
         for (words, first), again in zip(part, wallets.retried(node, [words for words, _ in part])):

@@ -2,9 +2,11 @@
 
 import hashlib
 import json
+import os
 import shutil
 import signal
 import sqlite3
+import subprocess
 from contextlib import closing
 
 import pytest
@@ -12,7 +14,7 @@ import pytest
 import backups
 from backups import Load, assert_private, back_up, fails, succeeds
 from cluster import free_ports
-from node import downpour, eventually
+from node import BINARY, downpour, eventually
 from operators import admin_url, operate
 from room_fixtures import shared_nodes
 from rooms import command
@@ -71,6 +73,35 @@ def test_a_node_under_load_is_restored_with_its_archive(directory, make_node):
     assert command(restored, "RAIN.GRAB", "rain", 1000)[0] == "granted"
     assert rows(restored.data, "SELECT 1 FROM postings WHERE memo = ?", backups.AWKWARD)
     assert "cut off" not in restored.log()
+
+
+@pytest.mark.parametrize("verb, outcomes", [
+    ("resume", ["reserved", "granted", "granted"]), ("close", ["closed"] * 3)])
+def test_a_restore_pauses_open_pools_once(directory, make_node, verb, outcomes):
+    node = make_node().start()
+    for line in ("STOCK.CREATE sku UNITS 1 PRICE 5", "RAIN.CREATE small AMOUNT 100 COUNT 2",
+                 "RAIN.CREATE large AMOUNT 9000 COUNT 900 SLICES 8"):
+        command(node, line)
+    back_up(node, directory / "backup")
+    assert command(node, "ORDER.PAY", command(node, "STOCK.RESERVE sku ann 1 r")[1], "p") == "paid"
+    node.kill()
+    shutil.rmtree(node.data)
+    advice = succeeds("restore", directory / "backup", "--data", node.data).stderr
+    requests = ["STOCK.RESERVE sku bo 1 r", "RAIN.GRAB small bo", "RAIN.GRAB large bo"]
+    node.start()
+    assert [command(node, line)[0] for line in requests] == ["paused"] * 3
+
+    (script,) = [line[line.index("for k in"):] for line in advice.splitlines()
+                 if f"$k {verb} " in line]
+    (directory / "bin").mkdir()
+    (directory / "bin/downpour").symlink_to(BINARY)
+    subprocess.run(["sh", "-ec", script], check=True, timeout=120, env={
+        **os.environ, "PATH": f"{directory}/bin:{os.environ['PATH']}",
+        "NODE": admin_url(node)})
+    assert node.stop() == 0
+    node.start()
+    assert [command(node, line)[0] for line in requests] == outcomes
+    operate(node, "audit")
 
 
 def rows(data, sql, *values):

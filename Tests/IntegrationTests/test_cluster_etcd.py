@@ -337,6 +337,7 @@ def test_a_backup_replaces_a_lost_etcd_or_the_whole_cluster(make_etcd, directory
     succeeds(*restore, "--etcd", shop.secret.read_text())
     shop.told = backed_up
     shop.start()
+    eventually(lambda: shop.call("n2", "RAIN.RESUME", "rain"), 60, "the end of the pause")
     shop.serves("n2")
     assert shop.standing()[0] == 0
 

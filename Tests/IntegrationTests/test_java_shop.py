@@ -420,6 +420,12 @@ def restore(cluster, database, backup):
     succeeds("restore", backup, "--store", database.url, *targets(cluster, cluster.names))
 
 
+def resume_sales(cluster):
+    node = cluster.nodes["n1"]
+    for sale in operate(node, "STOCK.LIST", "STATE", "paused")[1]:
+        operate(node, "STOCK.RESUME", sale)
+
+
 def test_buyers_who_paid_in_time_keep_their_goods_through_an_outage_and_a_restore(running):
     shop, cluster, broker = running
     show = Show(shop)
@@ -448,6 +454,7 @@ def test_buyers_who_paid_in_time_keep_their_goods_through_an_outage_and_a_restor
         assert show.pay(13) is None
         restore(cluster, shop.database, backup)
         cluster.start().wait_settled()
+        resume_sales(cluster)
         assert show.manage("restored") == "reported"
         assert [one.result() for one in payments] == [{"tea-1": "paid"}, {"cups-1": "paid"}]
 
@@ -523,6 +530,7 @@ def test_a_restore_of_sold_out_sales_sells_no_unit_twice_and_refunds_nobody(runn
                                     " AND is_report_due"), PATIENCE, "the charge")
         restore(cluster, shop.database, backup)
         cluster.start().wait_settled()
+        resume_sales(cluster)
         assert payment.result() == {"tea-1": "paid"}
 
     # Apps repeat their payments before staff have done anything. The refill is lost.

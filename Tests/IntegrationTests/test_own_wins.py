@@ -117,7 +117,8 @@ def test_a_restore_keeps_the_id_and_issues_no_key_again(directory, make_node):
     restored = make_node(name="restored", env=CLAIMS)
     restored.directory.mkdir()
     succeeds("restore", directory / "backup", "--data", restored.data)
-    command(restored.start(), "RAIN.GRAB r bo")
+    command(restored.start(), "RAIN.RESUME r")
+    command(restored, "RAIN.GRAB r bo")
     after = events(restored)
     assert {event["source"] for event in after} == {before[0]["source"]} != {"/downpour"}
     assert keys(after)["ann"] == keys(before)["ann"] and keys(after)["bo"] != keys(before)["bo"]

@@ -35,6 +35,26 @@ def check_repeats(back_end, ignoring, requiring):
                     back_end.call(f"RAIN.{verb} {rain} {user}")
 
 
+def test_the_audit_names_a_user_of_two_regions(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, shards=16, arbiter="store", env=SETTINGS,
+                      regions={"n2": "east"}).start()
+    node = cluster.nodes["n1"]
+    rooms.command(node, "STOCK.CREATE sale UNITS 100 PRICE 5 LIMIT 1 REGIONS all")
+    rooms.command(node, "RAIN.CREATE rain AMOUNT 900 COUNT 90 REGIONS all")
+
+    def finding():
+        result = downpour("audit", "--admin", node.ready["admin"], env=cluster.env)
+        return result.stdout if result.returncode == 1 else ""
+
+    for region in "here", "east":
+        order = rooms.command(node, f"STOCK.RESERVE sale ann 1 r REGION {region}")[1]
+        assert rooms.command(node, "ORDER.PAY", order, region) == "paid"
+    assert "ann" in eventually(finding, 60, "the buyer")
+    for region in "here", "east":
+        assert rooms.command(node, f"RAIN.GRAB rain bo REGION {region}")[0] == "granted"
+    eventually(lambda: "pool rain, user" in finding(), 60, "the winner")
+
+
 def test_a_back_end_that_repeats_a_grab_wins_no_second_packet(directory, make_node, make_app):
     cluster = Cluster(directory, make_node, cores=1, shards=16, arbiter="store", env=SETTINGS,
                       regions={"n2": "east"}).start()

@@ -16,6 +16,10 @@ public enum ProtocolVersion {
 
     /// The tables of store schema 21 may have rows.
     public static let nextSchema: UInt16 = 26
+    /// An installation without trades gets a salt for their ids.
+    public static let saltedTrades: UInt16 = 26
+    /// An erasure has its user's closed pools archived at once.
+    public static let earlyArchiving: UInt16 = 26
     /// The request ids of transfers and holds leave memory for a filter and the store.
     public static let retiredRequests: UInt16 = 26
     /// A rain closes when it is sold out, a SKU may be unpriced, and `ORDER.PAY` may reply `refunded`.

@@ -22,6 +22,7 @@ public struct Cashier: Sendable {
     let isPausing: Bool
     /// How long after its last attempt a refund or payout can no longer be on its way to the provider.
     let quietMs: Int64
+    let salt: SaltKnowledge
     private let digest: @Sendable ([UInt8]) -> [UInt8]
 
     /// When a surplus whose refund was rejected is sent again.
@@ -32,9 +33,10 @@ public struct Cashier: Sendable {
         shards: Int, nowMs: UnixMs,
         accounts: [String: ProviderAccount], booksOrders: Bool, hasStore: Bool = true,
         hasAllPostings: Bool = true, isPausing: Bool = false, quietMs: Int64 = 30 * 60_000,
+        salt: SaltKnowledge = .known(""),
         digest: @escaping @Sendable ([UInt8]) -> [UInt8]
     ) {
-        (self.shards, self.nowMs) = (shards, nowMs)
+        (self.shards, self.nowMs, self.salt) = (shards, nowMs, salt)
         (self.accounts, self.booksOrders) = (accounts, booksOrders)
         (self.hasStore, self.hasAllPostings) = (hasStore, hasAllPostings)
         (self.isPausing, self.quietMs, self.digest) = (isPausing, quietMs, digest)

@@ -19,6 +19,7 @@ package protocol CoordinatorHost: AnyObject {
     var accounts: [String: ProviderAccount] { get }
     /// True while the node knows of a `HistoryGap` whose pause is not in the log yet.
     var isPausingPayments: Bool { get }
+    var tradeSalt: SaltKnowledge { get }
 
     /// Adds a request to the core's next step.
     func submit(_ request: Request, _ payload: Payload?)
@@ -69,13 +70,14 @@ package struct CoordinatorSettings: Sendable {
         (self.shards, self.digest) = (shards, digest)
     }
 
-    /// The node's cashier. The defaults suffice for computing ids.
+    /// The node's cashier. The defaults suffice for computing the ids of orders' accounts.
     package func cashier(
-        nowMs: UnixMs = 0, accounts: [String: ProviderAccount] = [:], isPausing: Bool = false
+        nowMs: UnixMs = 0, accounts: [String: ProviderAccount] = [:], isPausing: Bool = false,
+        salt: SaltKnowledge = .unknown(proposal: nil)
     ) -> Cashier {
         Cashier(
             shards: shards, nowMs: nowMs, accounts: accounts,
             booksOrders: booksOrders, hasStore: hasStore, hasAllPostings: hasStore && isStoreShared,
-            isPausing: isPausing, quietMs: quietMs, digest: digest)
+            isPausing: isPausing, quietMs: quietMs, salt: salt, digest: digest)
     }
 }

@@ -1,6 +1,7 @@
 import Cashier
 import Coordinator
 import EdgeJournal
+import EdgeMachine
 import EdgeServer
 import EdgeTypes
 import Foundation
@@ -12,7 +13,8 @@ import Providers
 import Synchronization
 
 extension NodeRunner {
-    /// Records the pauses that this node knows of, and starts the daily rounds of new accounts.
+    /// Learns the salt, records the pauses that this node knows of, and starts the daily rounds of
+    /// new accounts.
     func tendCashier() async {
         var watched: [String: [String]] = [:]
         warnAboutProviders()
@@ -29,6 +31,8 @@ extension NodeRunner {
             {
                 return
             }
+            // Bills without a salt are the sign of an earlier release.
+            guard !accounts.isEmpty, await learnSalt() else { continue }
             let unwatched = accounts.filter { $0.hasBills && watched[$0.key] != $0.names }
             for account in unwatched where shared.settings.payments.store != nil {
                 if await succeeds({ $0.watchBills(of: account) }) {
@@ -36,6 +40,16 @@ extension NodeRunner {
                 }
             }
         }
+    }
+
+    private func learnSalt() async -> Bool {
+        if shared.tradeSalt.withLock({ $0 != nil }) { return true }
+        let answer: CoreAnswer = await loops[0].coordinate {
+            $0.runCashier({ $0.settleSalt() }, then: $1)
+        }
+        guard case .body(.text(let text)) = answer else { return false }
+        shared.tradeSalt.withLock { $0 = text }
+        return true
     }
 
     /// A gap is kept after this, since a reload or a later start may bring more accounts.

@@ -138,6 +138,10 @@ public final class NodeRunner: Sendable {
         settings.payments.store = try Self.storeURL(options)
         settings.payments.restore = RestoredPayments.read(
             in: options.dataDirectory, nowMs: time.now().wallMs)
+        // A backup from before the salt was journaled has the same id, and so gets the same salt.
+        settings.payments.proposeSalt = {
+            String(installation.agreed?.id ?? .random(in: 1 ... .max), radix: 16)
+        }
         settings.retention = options.retention
         settings.events = eventFeed
         settings.log = log

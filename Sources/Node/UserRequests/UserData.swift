@@ -7,6 +7,7 @@ import NIOCore
 import NodeBasics
 import NodeRuntime
 import PersonalData
+import Pools
 import Procedures
 import StoreRetention
 import Wallets
@@ -29,6 +30,7 @@ package struct UserData: Sendable {
         package let rows: [String: Int]
         /// The mutes and bans that stay.
         package let sanctions: [Value]
+        /// The user's closed pools that could not be archived.
         package let poolsInMemory: [String]
         /// The files in this node's directory of exports that hold the id.
         package let exports: [String]
@@ -36,6 +38,8 @@ package struct UserData: Sendable {
 
     /// How long to wait for checkpoints while no further shard gets one.
     private static let checkpointPatience = Duration.seconds(120)
+    /// The same for closed pools, some of which never leave memory.
+    private static let archivePatience = Duration.seconds(15)
 
     private let user: UserName
     private let store: StoreURL
@@ -85,6 +89,7 @@ package struct UserData: Sendable {
     {
         let survey = try await askShards(pseudonym: erasure.pseudonym)
         guard survey.obstacles.isEmpty else { throw Failure.inUse(survey.obstacles) }
+        let held = try await archive(found.poolsInMemory.map(\.key))
         try await settle()
         try await renewCheckpoints()
         let rows = try await inStore { try $0.rewrite(erasure) }
@@ -100,7 +105,44 @@ package struct UserData: Sendable {
         }
         return Erased(
             pseudonym: erasure.pseudonym.description, rows: rows, sanctions: sanctions,
-            poolsInMemory: found.poolsInMemory, exports: exports)
+            poolsInMemory: found.poolsInMemory.filter { held.contains($0.key) }.map(\.name),
+            exports: exports)
+    }
+
+    /// Has closed pools leave the nodes' memory before the new checkpoints copy it.
+    ///
+    /// - Returns: those that stay.
+    private func archive(_ keys: [PoolKey]) async throws -> [PoolKey] {
+        let options = runner.options
+        let spoken = runner.shared.cluster?.spoken ?? options.newestProtocol
+        guard spoken >= ProtocolVersion.earlyArchiving,
+            min(options.archiveAfterMs, options.archiveOrdersAfterMs) != .max
+        else { return keys }
+        var (held, deadline) = (keys, ContinuousClock.now + Self.archivePatience)
+        while !held.isEmpty, ContinuousClock.now < deadline {
+            let left = try await hurry(held)
+            if left.count < held.count { deadline = .now + Self.archivePatience }
+            held = left
+            if !held.isEmpty { try await Task.sleep(for: .milliseconds(500)) }
+        }
+        return held
+    }
+
+    /// Returns the pools that are still in memory.
+    private func hurry(_ keys: [PoolKey]) async throws -> [PoolKey] {
+        var held: Set<String> = []
+        for start in stride(from: 0, to: keys.count, by: EarlyArchiving.poolLimit) {
+            let words = keys[start...].prefix(EarlyArchiving.poolLimit).map(EarlyArchiving.word)
+            let pools = Array(words.joined(separator: ",").utf8)
+            for shard in 0..<runner.options.shards {
+                let given = ["shard": Array(String(shard).utf8), "pools": pools]
+                guard case .array(let items) = try await ask(EarlyArchiving.declared, given) else {
+                    throw Failure.unavailable("the reply of shard \(shard) is malformed")
+                }
+                for case .text(let word) in items { held.insert(word) }
+            }
+        }
+        return keys.filter { held.contains(EarlyArchiving.word($0)) }
     }
 
     /// The change goes through the payout's shard, so that memory, store and audit agree.
@@ -115,19 +157,20 @@ package struct UserData: Sendable {
         ]
         // A shard that has forgotten the payout replies with its own number and a position in its
         // log. The store's row is current, because nothing else changes a payout that has ended.
-        if case .array(let place) = try await ask(.tradeGet, ["id": id]), place.count == 2,
+        if case .array(let place) = try await ask(WalletCommand.tradeGet.declared, ["id": id]),
+            place.count == 2,
             case .integer(let sequence) = place[1]
         {
             given["checked"] = Array(String(sequence).utf8)
         }
-        guard try await ask(.tradePut, given) != .null else {
+        guard try await ask(WalletCommand.tradePut.declared, given) != .null else {
             throw Failure.unavailable("payout \(payout.id) has just changed")
         }
     }
 
-    private func ask(_ command: WalletCommand, _ given: [String: [UInt8]]) async throws -> Value {
+    private func ask(_ command: DeclaredCommand, _ given: [String: [UInt8]]) async throws -> Value {
         let answer = try await runner.loops[0].ask(
-            command.declared, CommandArguments(command.spec, named: given))
+            command, CommandArguments(command.spec, named: given))
         if case .body(let value) = answer { return value }
         guard case .error(_, let text) = answer else { throw Failure.unavailable("\(answer)") }
         throw Failure.unavailable(text)

@@ -58,7 +58,7 @@ extension AuditPass {
     }
 
     /// Whether its home's entries are here from its creation on.
-    private func isKnown(_ pool: LedgerFold.Pool) -> Bool { isComplete || pool.created }
+    func isKnown(_ pool: LedgerFold.Pool) -> Bool { isComplete || pool.created }
 
     private func compare(_ expected: LedgerFold.Pool, _ row: PoolRow) {
         let name = "pool \(row.name)"

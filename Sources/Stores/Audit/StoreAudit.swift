@@ -227,6 +227,7 @@ final class AuditPass {
         try compareSlices()
         if !isComplete { try compareTotals() }
         try checkUsers()
+        try checkBuyersAcrossRegions()
         try checkLog()
         try checkWallets { evidence(of: $0, reached) }
         try compareProjections()

@@ -17,7 +17,7 @@ public final class StoreErasure {
     public struct Findings: Sendable {
         public var obstacles: [String] = []
         /// The user's closed pools that have not left the nodes' memory yet.
-        public var poolsInMemory: [String] = []
+        public var poolsInMemory: [(key: PoolKey, name: String)] = []
         public var wallets: [String] = []
     }
 
@@ -78,7 +78,9 @@ public final class StoreErasure {
             for name in names.sorted() {
                 switch try state(family, name) {
                 case .open: found.obstacles.append("\(word) \(name) is not closed")
-                case .closed: found.poolsInMemory.append("\(word) \(name)")
+                case .closed:
+                    let key = PoolKey.of(family, Text64(name.utf8) ?? Text64())
+                    found.poolsInMemory.append((key, "\(word) \(name)"))
                 case .gone: break
                 }
             }

@@ -76,6 +76,7 @@ final class SimulatedListener: CoordinatorHost {
     var nodeCount: Int { world.nodes.count }
     var uptimeNs: UInt64 { node.now.monotonicNs }
     var isPausingPayments: Bool { false }
+    var tradeSalt: SaltKnowledge { .known("") }
 
     var knownRegions: KnownRegions {
         KnownRegions(world.scenario.clusterRegions?.homes ?? [])

@@ -39,6 +39,8 @@ struct Archive: ~Copyable {
     private(set) var dueNs: UInt64
     private(set) var dueMs: UnixMs = 0
     var winners = ArchivedWinners()
+    /// The pools that need not wait for their age, each until a time by the monotonic clock.
+    private var hurried: [PoolKey: UInt64] = [:]
     private let settings: PoolSettings
 
     init(_ settings: PoolSettings, shards: Int) {
@@ -89,6 +91,16 @@ struct Archive: ~Copyable {
         makeDue(log.now)
     }
 
+    /// See `EarlyArchiving`. It holds for half a minute.
+    mutating func hurry(_ keys: [PoolKey], _ now: Instant) {
+        hurried = hurried.filter { $0.value > now.monotonicNs }
+        for key in keys { hurried[key] = now.monotonicNs &+ 30_000_000_000 }
+    }
+
+    func isHurried(_ key: PoolKey, _ now: Instant) -> Bool {
+        !hurried.isEmpty && hurried[key, default: 0] > now.monotonicNs
+    }
+
     // MARK: The store's progress
 
     mutating func noteStored(_ local: Int, upTo sequence: UInt64) { stored[local] = sequence }
@@ -98,11 +110,13 @@ struct Archive: ~Copyable {
 
     /// True if a rain that was sealed at this entry and time may leave memory.
     func mayRetire(
-        _ local: Int, _ sealedAt: UInt64, _ sealedMs: UnixMs, _ log: borrowing ShardLog
+        _ key: PoolKey, _ local: Int, _ sealedAt: UInt64, _ sealedMs: UnixMs,
+        _ log: borrowing ShardLog
     ) -> Bool {
         guard log.shards[local].isServing, log.isLeased(log.shards[local].id),
             stored[local] >= sealedAt
         else { return false }
+        if settings.archiveAfterMs != .max, isHurried(key, log.now) { return true }
         return log.ageMs(ofStampMs: sealedMs, local) >= settings.archiveAfterMs
     }
 
@@ -181,6 +195,7 @@ struct Archive: ~Copyable {
                 || pools[slices[slot].poolIndex].isClosedForGood(at: local, log),
             stored[local] >= slices[slot].sealedAt
         else { return false }
+        if isHurried(slices[slot].pool, log.now) { return true }
         return log.ageMs(ofStampMs: slices[slot].sealedMs, local) >= settings.archiveAfterMs
     }
 
@@ -242,6 +257,7 @@ struct Archive: ~Copyable {
             books[local].isReturnTaken(slot: slot) || pools[pool].isClosedForGood(at: local, log),
             stored[local] >= books[local].touchedAt(slot: slot)
         else { return false }
+        if isHurried(pools[pool].key, log.now) { return true }
         let nowMs = max(log.shards[local].timeMs, log.now.wallMs)
         return nowMs - books[local].touchedMs(slot: slot) >= settings.archiveOrdersAfterMs
     }

@@ -53,7 +53,8 @@ extension PoolMachine {
         guard pools[pool].definition.isSingleRain, treasury >= 0, treasuries[treasury].isClosed,
             slices[slot].isArchived
                 || (pools[pool].definition.isSmallRain && slices[slot].canArchive),
-            archive.mayRetire(local, slices[slot].sealedAt, slices[slot].sealedMs, log),
+            archive.mayRetire(
+                pools[pool].key, local, slices[slot].sealedAt, slices[slot].sealedMs, log),
             !commands.isWaiting(for: treasury), !treasuries[treasury].owesTotals
         else { return }
         guard pools[pool].recordedAt == 0 else {
@@ -74,7 +75,7 @@ extension PoolMachine {
         let rain = small.packed.items[index]
         let local = placement.localIndex(of: placement.home(of: rain.key))
         guard !rain.isFree, !rain.hasQuarantined,
-            archive.mayRetire(local, rain.sealedAt, rain.sealedMs, log)
+            archive.mayRetire(rain.key, local, rain.sealedAt, rain.sealedMs, log)
         else {
             return
         }

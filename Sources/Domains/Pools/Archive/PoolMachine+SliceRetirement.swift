@@ -12,7 +12,7 @@ extension PoolMachine {
     {
         guard !pools[pool].isFree, pools[pool].definition.retiresBySlice else { return 0 }
         let (key, treasury) = (pools[pool].key, pools[pool].treasury)
-        if pools[pool].control.isSoldOut {
+        if pools[pool].control.isSoldOut, !archive.isHurried(key, log.now) {
             for slice in pools[pool].localSlices
             where archive.winners.isNeeded(SliceName(pool: key, slice: slice), log.now) { return 0 }
         }

@@ -28,6 +28,12 @@ extension PoolMachine {
                 effects.answer(call.command.ticket, names, stream: stream)
                 return nil
             }
+            if call.command.verb == EarlyArchiving.verb {
+                let held = archiveEarly(call.command, on: work.shard, log)
+                let stream = log.shards[local].stream | CommitStream.andDisk
+                effects.answer(call.command.ticket, held, stream: stream)
+                return nil
+            }
             guard let record = execute(call, local, &log, into: &effects) else { return nil }
             let change = PoolRelay.Change(record: record, ticket: call.command.ticket)
             return LocalCall(shard: work.shard, domain: PoolRecord.domain, body: change)

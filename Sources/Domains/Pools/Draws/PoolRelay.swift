@@ -66,7 +66,7 @@ extension Domain {
         id: PoolRecord.domain, name: "draws", help: "Share limits among rains and SKUs.",
         commands: GroupCommand.allCases.map(\.spec) + EntriesQuery.specs
             + DrawCommand.all.map(\.spec) + SharesQuery.specs + [ReplaceCommand.spec]
-            + [GroupListing.spec],
+            + [GroupListing.spec, EarlyArchiving.spec],
         itemLimit: .max
     ) { PoolRelay() }
 }

@@ -13,7 +13,7 @@ public struct Trade: Equatable, Sendable {
         case receipt
         case refund
         case payout
-        /// A `NameClaim`, `FeeShares` or `PayoutHolds`.
+        /// A `NameClaim`, `FeeShares`, `PayoutHolds` or `TradeSalt`.
         case claim
         /// Something that needs an operator; see `TradeCase`.
         case `case`

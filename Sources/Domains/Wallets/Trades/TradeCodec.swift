@@ -228,6 +228,12 @@ extension NameClaim {
     }
 }
 
+extension TradeSalt {
+    public mutating func map(_ codec: inout TradeCodec) {
+        codec.map(&text, \.reference)
+    }
+}
+
 extension TransactionClaim {
     public mutating func map(_ codec: inout TradeCodec) {
         codec.map(&owner, \.reference)

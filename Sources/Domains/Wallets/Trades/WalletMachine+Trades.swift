@@ -10,8 +10,18 @@ extension WalletMachine {
         if let slot = trades.rows.find(id) {
             return step.reply(command.ticket, trades.rows[slot].trade.value)
         }
+        if TradeSalt.isSurvey(id) { return step.reply(command.ticket, surveyTrades(step)) }
         let mayBeStored = trades.forgotten.contains(Hash64.text(id))
         step.reply(command.ticket, mayBeStored ? Self.place(trades.forgottenThrough, step) : .null)
+    }
+
+    /// The same for any payment, payout or bill, with 1 in place of the trade. O(trades).
+    private func surveyTrades(_ step: ShardStep) -> Value {
+        for slot in trades.rows.slots {
+            let kind = trades.rows[slot].trade.kind
+            if kind == .payment || kind == .payout || kind == .bill { return .integer(1) }
+        }
+        return trades.forgottenThrough > 0 ? Self.place(trades.forgottenThrough, step) : .null
     }
 
     /// The same for a provider's payment, with 1 in place of the trade.
@@ -226,7 +236,7 @@ extension WalletMachine {
             }
             let dueMs = step.monotonicMs + max(Trade.leastPauseMs, pauseMs)
             trades.dueTimes.set(slot, to: dueMs, nowMs: step.monotonicMs)
-        } else if hasStore {
+        } else if hasStore, row.trade.id != TradeSalt.id {
             let keptMs = max(settings.retentionMs, handRecordKey == nil ? 0 : Self.handRecordMs)
             let dueMs = step.origin(ofStampMs: row.timeMs) + keptMs
             trades.endTimes.set(slot, to: dueMs, nowMs: step.timeMs)

@@ -33,7 +33,8 @@ extension Clerk {
 
     /// `PAYOUT.CREATE`. A payout that its wallet cannot make is recorded as failed. A late copy of the
     /// request then cannot pay after its sender was told that it had not.
-    func payOut(_ new: Outgoing) throws -> Outgoing {
+    func payOut(_ requested: Outgoing) throws -> Outgoing {
+        let new = try salted(requested, payer: requested.wallet)
         do { return try open(new) } catch let rejection as Rejection {
             guard [.insufficient, .frozen].contains(rejection.code) else { throw rejection }
             var failed = new

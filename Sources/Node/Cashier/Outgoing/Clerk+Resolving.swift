@@ -92,6 +92,7 @@ extension Clerk {
                 let advice = held.kind == .payout ? "; PAYMENT.CLOSE asks it to cancel" : ""
                 throw Rejection(.mismatch, "the provider is still working on \(name)" + advice)
             }
+            if result.state == .succeeded, isForeign(held, sentMs: result.timeMs) { return nil }
             if held.attempts == 0, let problem = try reserve(held) {
                 throw Rejection(.mismatch, problem)
             }

@@ -37,7 +37,8 @@ extension Clerk {
         guard fact.isConfirmed, PaymentReport.isID(fact.transaction),
             cashier.account(of: fact.provider).key == cashier.account(of: held.provider).key,
             (fact.fen, fact.payment) == (held.fen, held.payment),
-            held.isOpen, held.attempts > 0, held.reason.isEmpty, held.transaction.isEmpty
+            held.isOpen, held.attempts > 0, held.reason.isEmpty, held.transaction.isEmpty,
+            !isForeign(held, sentMs: fact.timeMs)
         else { return try send(held) }
         var sent = held
         (sent.transaction, sent.paidMs) = (fact.transaction, fact.timeMs)
@@ -218,8 +219,19 @@ extension Clerk {
             try fail(held, result.reason.isEmpty ? "the provider has rejected it" : result.reason)
         case .succeeded where result.fen != held.fen:
             try fail(held, "the provider has sent \(result.fen) fen under this id before")
+        case .succeeded where isForeign(held, sentMs: result.timeMs):
+            try wait(
+                held,
+                for: .other(
+                    "the provider had sent a payout with this id before this one was created; "
+                        + "resolve it as succeeded only if this payee has got that money"))
         case .succeeded: try capture(held, as: result)
         }
+    }
+
+    /// True if the provider's payout may be another one. A refund's query names its payment.
+    func isForeign(_ held: Outgoing, sentMs: UnixMs) -> Bool {
+        held.kind == .payout && held.isYounger(than: sentMs, nowMs: cashier.nowMs)
     }
 
     /// - Parameter result: nil if the trade has its transaction already.

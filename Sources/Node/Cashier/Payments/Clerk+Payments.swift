@@ -32,7 +32,8 @@ extension Clerk {
     /// No payer could pay in less time.
     private static let leastPayingMs: Int64 = 5_000
 
-    func create(_ new: Payment, for user: UserName?) throws -> Payment {
+    func create(_ requested: Payment, for user: UserName?) throws -> Payment {
+        let new = try salted(requested)
         let payment = try once {
             guard !new.orders.isEmpty else { return try add(new) }
             do { return try add(once { try fit(new, toOrdersOf: user) }) } catch let problem
@@ -173,7 +174,15 @@ extension Clerk {
             problem = Rejection(
                 .mismatch, "payment \(payment.id) is of \(payment.fen) fen, not \(report.fen)")
         }
-        let receipt = try receive(report, problem: problem, isRefunded: isRefunded).receipt
+        let isForeign = payment.isYounger(than: report.paidMs, nowMs: cashier.nowMs)
+        if isForeign {
+            problem = Rejection(
+                .mismatch,
+                "it was paid before payment \(payment.id) was created; another installation, or "
+                    + "this one before a restore, has used the request id")
+        }
+        let receipt = try receive(report, problem: problem, isRefunded: isRefunded || isForeign)
+            .receipt
         guard receipt.state != .pending else {
             throw Rejection(.unknown, "receipt \(receipt.id) is not booked yet; try again")
         }

@@ -9,6 +9,8 @@ public struct PaymentOptions: Sendable {
     /// Set by the node: the store with which it compares bills, and the restore that it starts from.
     package var store: StoreURL?
     package var restore: RestoredPayments?
+    /// Set by the node: the salt for an installation that has none yet.
+    package var proposeSalt: @Sendable () -> String = { "" }
 
     package init() {}
 }

@@ -105,6 +105,8 @@ public final class ServerShared: Sendable {
     package let accountQueues = AccountQueues()
     /// The recent restores and losses, each with the keys of the accounts whose pause is in the log.
     package let historyGaps: Mutex<[HistoryGap: Set<String>]>
+    /// The installation's `TradeSalt`, once the node has read it.
+    package let tradeSalt = Mutex<String?>(nil)
     package let failedLogins = FailedLogins()
     let shedLog = LogPacer()
     let overloadLog = LogPacer()

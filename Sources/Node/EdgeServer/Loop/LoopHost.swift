@@ -38,6 +38,17 @@ final class LoopHost: CoordinatorHost {
         }
     }
 
+    var tradeSalt: SaltKnowledge {
+        if let text = loop.shared.tradeSalt.withLock({ $0 }) { return .known(text) }
+        let settings = loop.shared.settings
+        let spoken =
+            settings.profile.isClustered ? loop.shared.cluster?.agreedProtocol : loop.spoken
+        return .unknown(
+            proposal: spoken.map {
+                $0 >= ProtocolVersion.saltedTrades ? settings.payments.proposeSalt() : ""
+            })
+    }
+
     func submit(_ request: Request, _ payload: Payload?) {
         loop.batch.append(request, optional: payload)
         loop.scheduleTick()

@@ -226,5 +226,17 @@ package struct RestoreCommand: AsyncParsableCommand {
             "downpour restore: writes after \(manifest.time) are gone, and their event ids and "
                 + "grant ids may be used again. Before the nodes start, stop all old nodes, and "
                 + "empty the Redis mirror if there is one")
+        guard !nodes.isEmpty else { return }
+        func forAll(_ verb: String) -> String {
+            "for k in rain stock; do downpour $k list --admin $NODE --state paused "
+                + "| xargs -r -d '\\n' -n 1 downpour $k \(verb) --admin $NODE; done"
+        }
+        Console.note(
+            """
+            Open rains and sales start paused, because what they granted after the backup is free again.
+            Start the nodes, and set NODE to an admin address, such as 127.0.0.1:7603.
+            To close all paused ones:  \(forAll("close"))
+            To resume them instead:    \(forAll("resume"))
+            """)
     }
 }

@@ -1,0 +1,55 @@
+"""Installations that share a merchant account, and their request ids."""
+
+from datetime import timedelta
+
+import pytest
+
+import facts
+import providers
+from node import eventually
+from rooms import command
+from wallets import info
+
+TOP_UP = "PAYMENT.CREATE {} order-1001 5000 WALLET user:ann"
+PAYOUT = "PAYOUT.CREATE {} order-1001 2000 WALLET user:ann ACCOUNT o1"
+
+
+def state(node, trade):
+    return command(node, "PAYMENT.CHECK", trade["id"])["state"]
+
+
+@pytest.mark.parametrize("stand_in", [providers.WeChatPay, providers.Alipay])
+def test_two_installations_use_one_request_id(make_node, directory, stand_in):
+    with stand_in() as provider:
+        top_up, payout = TOP_UP.format(provider.name), PAYOUT.format(provider.name)
+        for name in "rehearsal", "live":
+            node = make_node(name=name, env=providers.settings(provider)).start()
+            payment = command(node, top_up)
+            assert state(node, payment) == "pending" and info(node, "user:ann") == (0, 0)
+            provider.pay(payment["id"])
+            assert state(node, payment) == "paid" and info(node, "user:ann") == (5000, 0)
+            facts.run("backup", directory / f"{name}-backup", "--admin", node.ready["admin"])
+            sent = command(node, payout)
+            eventually(lambda node=node, sent=sent: state(node, sent) == "succeeded")
+            assert info(node, "user:ann") == (3000, 0)
+        facts.restore(node, directory / "live-backup")
+        node.start()
+        assert [command(node, line)["id"] for line in (top_up, payout)] == [
+            payment["id"], sent["id"]]
+        assert [each.fen for each in provider.trades.values() if each.kind == "payout"] == [2000] * 2
+        facts.run("audit", "--admin", node.ready["admin"])
+
+
+def test_a_payment_from_before_its_record_is_a_case(make_node):
+    with providers.WeChatPay() as wechat:
+        # Protocol 25 founds an installation without a salt.
+        first, second = (
+            make_node("--protocol", 25, name=name, env=providers.settings(wechat)).start()
+            for name in ("rehearsal", "live"))
+        payment = command(first, TOP_UP.format("wx"))
+        wechat.pay(payment["id"]).at -= timedelta(hours=1)
+        again = command(second, TOP_UP.format("wx"))
+        assert (again["id"], again["state"]) == (payment["id"], "unapplied")
+        assert info(second, "user:ann") == (0, 0)
+        (case,) = eventually(lambda: facts.cases(second, "suspense"))
+        assert "another installation" in case["reason"]
