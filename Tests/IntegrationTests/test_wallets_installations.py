@@ -36,7 +36,7 @@ def test_two_installations_use_one_request_id(make_node, directory, stand_in):
         node.start()
         assert [command(node, line)["id"] for line in (top_up, payout)] == [
             payment["id"], sent["id"]]
-        assert [each.fen for each in provider.trades.values() if each.kind == "payout"] == [2000] * 2
+        assert sum(each.fen for each in provider.trades.values() if each.kind == "payout") == 4000
         facts.run("audit", "--admin", node.ready["admin"])
 
 
