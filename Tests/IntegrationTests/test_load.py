@@ -2,14 +2,17 @@
 
 import json
 import socketserver
+import sqlite3
 import subprocess
 import threading
+from contextlib import closing
 
 import pytest
 
 from cluster import Cluster
 from node import BINARY, clean_environment, downpour, eventually
-from rooms import metric
+from rooms import SIGNED, metric
+from test_load_show import SALE, listeners, play, write
 
 SCENARIO = """
 kind: capacity
@@ -72,9 +75,9 @@ def test_every_user_comes_and_is_told_of(start_node, scenario):
     assert scarce["grantedFen"] == 100_000 and plenty["unserved"] == scarce["unserved"] == 0
     assert {one["name"] for one in report["objectives"]} == {"p99", "unserved"}
     with node.resp() as connection:
-        info = connection.mapping("RAIN.INFO first-scarce")
+        info = connection.mapping("RAIN.INFO downpour-load.first-scarce")
         assert (info["state"], info["granted"], info["limit"]) == ("closed", 1000, 2)
-        assert connection.mapping("RAIN.INFO first-plenty")["granted_fen"] == plenty["grantedFen"]
+        assert connection.mapping("RAIN.INFO downpour-load.first-plenty")["granted_fen"] == plenty["grantedFen"]
 
     # The same names again are refused; others are found by themselves.
     result = load([node], scenario(), "--prefix", "first-")
@@ -119,7 +122,7 @@ def test_a_node_that_dies_costs_its_users_time_and_no_answer(directory, make_nod
         stderr=subprocess.PIPE, text=True, env=clean_environment())
     assert "users are coming" in process.stderr.readline()
     with cluster.nodes["n1"].resp() as connection:
-        eventually(lambda: connection.mapping("RAIN.INFO x-plenty")["granted"] > 1000)
+        eventually(lambda: connection.mapping("RAIN.INFO downpour-load.x-plenty")["granted"] > 1000)
     cluster.nodes["n2"].kill()
     output, errors = process.communicate(timeout=60)
     assert process.returncode == 0, output + errors
@@ -144,22 +147,46 @@ def test_who_may_not_is_told_so(start_node, scenario):
         assert ("set DOWNPOUR_RESP_USER" in result.stderr) == (status == 77)
 
 
-def test_consumers_need_a_flag(start_node, scenario):
-    node = start_node()
-    words = [scenario(), "--users", "10", "--prefix"]
+def test_a_run_has_no_events_unless_it_asks(start_node, directory):
+    node = start_node("--extra-events", "rain.claimed,gift.sent,chat.sent", env=SIGNED)
+    show = write(directory, SALE, seconds=2)
+
+    def read(connection, group):
+        return [json.loads(text) for _, text in connection.call(f"EVENTS.READ {group} COUNT 1000")]
+
+    def stored():
+        with closing(sqlite3.connect(node.data / "store.sqlite")) as store:
+            return {kind for kind, in store.execute("SELECT DISTINCT type FROM outbox")}
+
     with node.resp() as connection:
-        def has_groups(count):
-            return f"consumer_groups:{count}" in connection.call("INFO consumers")
-        eventually(lambda: has_groups(0))
-        result = load([node], *words, "alone-")
-        assert result.returncode == 0 and "consumers" not in result.stderr, result.stderr
-        connection.call("EVENTS.READ shipping")
-        eventually(lambda: has_groups(1), 70)
-    result = load([node], *words, "shared-")
-    assert result.returncode == 77 and "consumer groups: 1" in result.stderr, result.stderr
-    assert node.request("GET", "/v1/rains/shared-plenty", listener="admin").status == 404
-    result = load([node], *words, "shared-", "--feed-consumers")
-    assert result.returncode == 0 and "warning" in result.stderr, result.stderr
+        connection.call("EVENTS.SET before TYPES rain.claimed,order.*,rain.*,room.* AFTER commit")
+        report = play(show, *listeners(node), "--prefix", "quiet-")
+        assert all(pool["outcomes"].keys() & {"granted", "reserved"} for pool in report["pools"])
+        connection.call("RAIN.CREATE real AMOUNT 1 COUNT 1")
+        connection.call("RAIN.GRAB real ann r")
+        connection.call("RAIN.CLOSE real")
+        eventually(lambda: "rain.settled" in stored())
+        assert stored() == {"rain.claimed", "rain.closed", "rain.settled"}
+        connection.call("EVENTS.SET after TYPES rain.claimed,order.*,rain.* START oldest AFTER commit")
+        for group in ("before", "after"):
+            events = []
+            eventually(lambda group=group, events=events:
+                       events.extend(read(connection, group)) or len(events) >= 3)
+            assert [event["subject"] for event in events] == ["real"] * 3
+        audit = downpour("audit", "--data", node.data)
+        assert audit.returncode == 0, audit.stdout + audit.stderr
+
+    play(show, *listeners(node), "--prefix", "loud-", "--feed-consumers")
+    eventually(lambda: stored() >= {"order.reserved", "room.opened", "room.closed"})
+
+
+def test_a_run_waits_for_the_end_of_an_upgrade(scenario):
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Liar) as server:
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        result = downpour("load", scenario(), "--resp", f"127.0.0.1:{server.server_address[1]}")
+        server.shutdown()
+    assert result.returncode == 77 and "finish the upgrade" in result.stderr, result.stderr
 
 
 def test_bad_files_options_and_addresses(scenario, directory):
@@ -193,7 +220,7 @@ def test_what_cannot_be_is_found(scenario):
         server.daemon_threads = True
         threading.Thread(target=server.serve_forever, daemon=True).start()
         result = downpour("load", scenario(), "--users", "100", "--json", "--connections", "2",
-                          "--resp", f"127.0.0.1:{server.server_address[1]}")
+                          "--feed-consumers", "--resp", f"127.0.0.1:{server.server_address[1]}")
         server.shutdown()
     assert result.returncode == 1, result.stderr
     checks = [check["holds"] for check in json.loads(result.stdout)["checks"]]

@@ -136,7 +136,7 @@ def test_a_cluster_that_dies_is_reported_as_unreachable(start_node, directory):
 
 
 def granted(resp):
-    info = resp.call("RAIN.INFO", "t-rain")
+    info = resp.call("RAIN.INFO", "downpour-load.t-rain")
     return info[info.index("granted") + 1]
 
 

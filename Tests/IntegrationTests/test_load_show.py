@@ -77,7 +77,7 @@ def test_the_report_agrees_with_the_node(start_node, directory):
     gifts_fen = 100 * report["requests"]["gift.send"]["served"]
     with node.resp() as connection:
         eventually(lambda: gifts_fen == sum(
-            fen for _, fen in connection.call("GIFT.TOP t-room COUNT 100")))
+            fen for _, fen in connection.call("GIFT.TOP downpour-load.t-room COUNT 100")))
 
 
 class Shedder(socketserver.ThreadingTCPServer):
@@ -153,8 +153,8 @@ def test_books_that_differ_from_the_replies_fail_the_checks(start_node, director
     with ThreadPoolExecutor() as threads, node.resp() as connection:
         run = threads.submit(play, write(directory), *listeners(node), "--prefix", "t-", code=1)
         eventually(lambda: connection.call("ROOM.LIST")[1])
-        eventually(lambda: connection.call("RAIN.GRAB t-rain outsider r")[1] > 0)
-        connection.call("WALLET.TRANSFER external:bank user:t-v0 1 r")
+        eventually(lambda: connection.call("RAIN.GRAB downpour-load.t-rain outsider r")[1] > 0)
+        connection.call("WALLET.TRANSFER external:bank user:downpour-load.t-v0 1 r")
         books, wallets = [one["name"] for one in run.result()["checks"] if not one["holds"]]
     assert "what the cluster says" in books and "wallet" in wallets
 
@@ -189,7 +189,7 @@ def test_the_phones_of_a_killed_node_finish_the_show_elsewhere(directory, make_n
     with ThreadPoolExecutor() as threads, cluster.resp("n1") as connection:
         run = threads.submit(play, write(directory, SALE + BAG, seconds=20), "--prefix", "t-",
                              "--resp", addresses(cluster, 7601), "--http", addresses(cluster, 7600))
-        eventually(lambda: len(connection.call("GIFT.TOP t-room")) > 3)
+        eventually(lambda: len(connection.call("GIFT.TOP downpour-load.t-room")) > 3)
         cluster.nodes["n3"].kill()
         report = run.result()
     assert report["disconnections"] > 0

@@ -62,7 +62,7 @@ def test_events_are_signed_filtered_and_sent_over_tls(start_node, directory):
     assert len({request.port for request in shop.requests}) <= 2
     for request in shop.requests:
         assert request.path == SECRET_PATH
-        assert request.headers["webhook-id"] == request.event["id"]
+        assert request.headers["webhook-id"].startswith(request.event["id"] + "-")
         assert request.headers["Content-Type"].startswith("application/cloudevents+json")
         for secret in (shop.secret, second):
             assert Webhook(secret).verify(request.body, request.headers) == request.event

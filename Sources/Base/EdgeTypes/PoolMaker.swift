@@ -17,7 +17,7 @@ public enum PoolMaker: UInt8, Sendable, CaseIterable {
 
     /// Infers the maker from the id of a pool that has no recorded maker, as release 0.6 did.
     ///
-    /// Stored pools depend on this rule, so it must never change. No other code may infer anything
+    /// Stored pools depend on this rule, so it must never change. No other code may infer a maker
     /// from the shape of an id.
     public init(ofEarlierPool id: String, _ family: PoolFamily) {
         guard family == .rain else {

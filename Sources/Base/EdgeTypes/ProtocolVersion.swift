@@ -16,6 +16,10 @@ public enum ProtocolVersion {
 
     /// The tables of store schema 21 may have rows.
     public static let nextSchema: UInt16 = 26
+    /// A new event's `webhook-id` has its time and source.
+    public static let uniqueWebhookIDs: UInt16 = 26
+    /// No node makes events for the pools and rooms of a load test.
+    public static let silentLoadTests: UInt16 = 26
     /// An installation without trades gets a salt for their ids.
     public static let saltedTrades: UInt16 = 26
     /// An erasure has its user's closed pools archived at once.

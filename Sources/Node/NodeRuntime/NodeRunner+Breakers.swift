@@ -1,23 +1,11 @@
 import EdgeReconciler
-import EdgeServer
 import EdgeStores
 import EdgeTypes
 import RedisStore
 import RedisSync
 import Sinks
-import Synchronization
 
 extension NodeRunner {
-    /// Serves `INFO consumers`.
-    func reportConsumers() {
-        let count = { @Sendable [weak self] () async -> (groups: Int?, sinks: Int) in
-            let sinks = await self?.breakers().count { $0.sink != nil } ?? 0
-            guard let watch = self?.groupWatch else { return (0, sinks) }
-            return (await watch.groups()?.count, sinks)
-        }
-        shared.countConsumers.withLock { $0 = count }
-    }
-
     /// Nil without a store.
     package var groupWatch: GroupWatch? { sinks.groups }
 

@@ -47,6 +47,31 @@ extension NodeRunner {
         await sinks.start()
     }
 
+    /// Once the previous release cannot run any more, fixes the time from which on events have a unique
+    /// `webhook-id`. A new installation has done so when it first opened its store.
+    func beginUniqueWebhookIDs() async {
+        guard let store = try? Self.storeURL(options) else { return }
+        var pause = Duration.milliseconds(100)
+        repeat {
+            if webhookIDs.isKnown { return }
+            guard shared.spoken(options) >= ProtocolVersion.uniqueWebhookIDs else { continue }
+            // Other nodes learn of the protocol a moment later, and send the earlier header until then.
+            let fromMs =
+                options.cluster == nil
+                ? shared.settings.profile.startedMs : shared.settings.clock().wallMs + 5_000
+            do {
+                // The reconciler creates the store, and warns of one that fails.
+                guard installation.agreed != nil else { continue }
+                try reconciler?.checkBreaker()
+                try await BackgroundThread.run { [webhookIDs] in
+                    try webhookIDs.agree(with: store.open(), proposal: fromMs)
+                }
+            } catch {
+                pause = min(pause * 2, .seconds(2))
+            }
+        } while (try? await Task.sleep(for: pause)) != nil
+    }
+
     /// Call it after the sinks have stopped.
     func stopEvents() async {
         await eventService?.stop()

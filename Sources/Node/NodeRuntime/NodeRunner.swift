@@ -62,6 +62,7 @@ public final class NodeRunner: Sendable {
     package let isStoreLogHeld = Atomic(false)
     private let logFacts: LogFacts
     package let installation: InstallationFile
+    let webhookIDs: WebhookIDFile
     let timeKeeper: TimeKeeper
     package let log: Logger
     /// Entries that the start replayed from the journal, beyond snapshots.
@@ -113,6 +114,8 @@ public final class NodeRunner: Sendable {
             isFounding: checked.facts.ends.allSatisfy { $0.sequence == 0 },
             nowMs: time.now().wallMs, log)
         self.installation = installation
+        let webhookIDs = WebhookIDFile(directory, path: options.dataDirectory, log)
+        self.webhookIDs = webhookIDs
         history = try Self.storeURL(options).map { store in
             HistoryPool(primary: store, replicas: options.storeReadURLs) { replica, problem in
                 if let problem {
@@ -192,7 +195,14 @@ public final class NodeRunner: Sendable {
         reconciler = try Self.reconciler(
             options, directory, writers, loops, parts?.shipping, losses, time, log,
             source: parts?.storeSource,
-            prepare: { try installation.agree(with: $0) },
+            prepare: { [options] store in
+                let mayFound =
+                    installation.agreed == nil
+                    && options.newestProtocol >= ProtocolVersion.uniqueWebhookIDs
+                let isNew = try mayFound && store.isUnused()
+                try webhookIDs.agree(with: store, proposal: isNew ? 0 : nil)
+                try installation.agree(with: store)
+            },
             follow: { [voter = parts?.voter] in
                 voter?.noteStore()
                 traces?.didStore($0.ranges)
@@ -205,7 +215,12 @@ public final class NodeRunner: Sendable {
             options.sinks, store: Self.storeURL(options), service: eventFeed?.service, reconciler,
             node: options.name,
             isInCluster: options.cluster != nil, time: time, startedMs: settings.profile.startedMs,
-            log: log)
+            log: log,
+            webhookIDs: { [weak shared, options] in
+                webhookIDs.ids(
+                    spoken: options.cluster == nil
+                        ? options.newestProtocol : shared?.cluster?.agreedProtocol)
+            })
         let wake = reconciler.map { reconciler in { @Sendable in reconciler.wake() } }
         for core in 0..<options.cores { relays[core].connect(loops[core], wake: wake) }
         snapshotted = SavedSnapshots(try directory.snapshots.coveredSequences(keeping: 1))
@@ -426,7 +441,6 @@ public final class NodeRunner: Sendable {
     /// Binds the listeners.
     public func listen() async throws -> (http: SocketAddress?, resp: SocketAddress?) {
         for loop in loops { loop.eventLoop.execute { ThreadName.set("loop-\(loop.index)") } }
-        reportConsumers()
         try await join()
         startProofs()
         try await followAccess()

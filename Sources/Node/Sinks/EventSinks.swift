@@ -13,11 +13,14 @@ package struct EventSinks: Sendable {
     package private(set) var groups: GroupWatch?
     package private(set) var webhooks: [WebhookSink] = []
 
-    /// - Parameter startedMs: a time before this process made its first event.
+    /// - Parameters:
+    ///   - startedMs: a time before this process made its first event.
+    ///   - webhookIDs: webhooks wait while it returns nil.
     package init(
         _ options: SinkOptions, store url: StoreURL?, service: EventService?,
         _ reconciler: Reconciler?, node: String,
-        isInCluster: Bool, time: NodeTime, startedMs: UnixMs, log: Logger
+        isInCluster: Bool, time: NodeTime, startedMs: UnixMs, log: Logger,
+        webhookIDs: @escaping @Sendable () -> WebhookIDs?
     ) throws {
         guard let url, let service else { return }
         groups = GroupWatch(url, service, reconciler, time: time)
@@ -28,7 +31,7 @@ package struct EventSinks: Sendable {
             sinks.append(("kafka", sink, kafka.filter, kafka.isEarly))
         }
         for webhook in options.webhooks {
-            let sink = try WebhookSink(webhook, options, time: time)
+            let sink = try WebhookSink(webhook, options, time: time, ids: webhookIDs)
             webhooks.append(sink)
             sinks.append(("webhook:" + webhook.name, sink, webhook.filter, webhook.isEarly))
         }

@@ -16,11 +16,15 @@ package struct WebhookSink: EventSink {
     private let requests: WebhookRequests
     private let poster: HTTPPoster
     private let time: NodeTime
+    private let ids: @Sendable () -> WebhookIDs?
     /// The connections of all senders together.
     private let concurrency: Int
 
-    init(_ webhook: Webhook, _ options: SinkOptions, time: NodeTime) throws {
-        self.time = time
+    init(
+        _ webhook: Webhook, _ options: SinkOptions, time: NodeTime,
+        ids: @escaping @Sendable () -> WebhookIDs?
+    ) throws {
+        (self.time, self.ids) = (time, ids)
         current = Reloadable(webhook)
         requests = WebhookRequests(batchSize: webhook.batchSize ?? 1)
         concurrency = options.webhookConcurrency
@@ -36,8 +40,12 @@ package struct WebhookSink: EventSink {
     }
 
     package func send(_ events: [QueuedEvent], holding partitions: Partitions) async -> SinkReport {
-        await requests.send(events, concurrency: max(1, partitions.share(of: concurrency))) {
-            await post($0)
+        guard let ids = ids() else {
+            try? await Task.sleep(for: .milliseconds(100))
+            return SinkReport(count: events.count)
+        }
+        return await requests.send(events, concurrency: max(1, partitions.share(of: concurrency))) {
+            await post($0, ids)
         }
     }
 
@@ -45,9 +53,9 @@ package struct WebhookSink: EventSink {
     package func interrupt() {}
     package func rest() async { await requests.forgetResults() }
 
-    private func post(_ events: [QueuedEvent]) async -> SinkReport {
+    private func post(_ events: [QueuedEvent], _ ids: WebhookIDs) async -> SinkReport {
         guard webhook.batchSize != nil else {
-            return await post(Array(events[0].json.utf8), id: events[0].id)
+            return await post(Array(events[0].json.utf8), id: ids.id(of: events[0]))
         }
         let body = Array(("[" + events.map(\.json).joined(separator: ",") + "]").utf8)
         // Receivers skip an id that they know, so only the same events may have the same one.

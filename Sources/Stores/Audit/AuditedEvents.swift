@@ -24,6 +24,8 @@ final class AuditedEvents {
     private let keptMs: Int64
     /// For each shard that was looked up, its first event, or a higher id if it has none.
     private var oldest: [ShardID: Int64] = [:]
+    /// For each pool that was looked up, whether it belongs to a load test.
+    private var loadTests: [PoolKey: Bool] = [:]
 
     init(_ engine: any SQLEngine, rowsAtOnce: Int, nowMs: UnixMs) throws {
         self.engine = engine
@@ -39,11 +41,36 @@ final class AuditedEvents {
         guard let claimMarks, claim.header.sequence > claimMarks[claim.header.shard] ?? 0 else {
             return
         }
-        try expect(.rainClaimed, of: claim.header, &report)
+        if try !isLoadTest(claim.pool) { try expect(.rainClaimed, of: claim.header, &report) }
     }
 
     func check(_ header: EntryHeader, _ entry: Entry, _ report: inout AuditReport) throws {
-        if let type = Self.eventType(of: entry) { try expect(type, of: header, &report) }
+        guard let type = Self.eventType(of: entry) else { return }
+        try expect(type, of: header, &report) { try isLoadTest(entry, header) }
+    }
+
+    private func isLoadTest(_ entry: Entry, _ header: EntryHeader) throws -> Bool {
+        switch EventMaker.outline(of: entry)?.subject {
+        case .order(let order):
+            try isLoadTest(
+                "SELECT sku FROM orders WHERE order_id = ?", .text(OrderIDText.text(order)))
+        case .pool(let key): try isLoadTest(key)
+        case .inEntry: EventMaker(nil).event(of: entry, header) == nil
+        case nil: false
+        }
+    }
+
+    private func isLoadTest(_ pool: PoolKey) throws -> Bool {
+        if let known = loadTests[pool] { return known }
+        let found = try isLoadTest("SELECT name FROM pools WHERE `key` = ?", .key(pool))
+        loadTests[pool] = found
+        return found
+    }
+
+    private func isLoadTest(_ nameQuery: String, _ key: SQLValue) throws -> Bool {
+        var name: Text64?
+        try engine.read(nameQuery, [key]) { name = $0.text64(0) }
+        return name.map(LoadTestID.matches) ?? false
     }
 
     private static func eventType(of entry: Entry) -> EventType? {
@@ -62,15 +89,18 @@ final class AuditedEvents {
         }
     }
 
-    private func expect(_ type: EventType, of header: EntryHeader, _ report: inout AuditReport)
-        throws
-    {
+    /// - Parameter isExempt: called only for an event that would count as missing.
+    private func expect(
+        _ type: EventType, of header: EntryHeader, _ report: inout AuditReport,
+        unless isExempt: () throws -> Bool = { false }
+    ) throws {
         let (shard, id) = (header.shard, EntryID.of(shard: header.shard, sequence: header.sequence))
         _ = try rows.open(shard, at: header.sequence, countsOlder: false)
         while let row = try rows.peek(shard), row.id < id { rows.pop(shard) }
         if try rows.peek(shard)?.id == id {
             report.events += 1
         } else if try !mayHaveExpired(id, ageMs: nowMs - header.timeMs) {
+            if try isExempt() { return }
             report.add(
                 .eventMissing, "event \(shard)-\(header.sequence)", "row", expected: type.rawValue,
                 found: "none")

@@ -210,9 +210,11 @@ public final class BatchBooks {
     }
 
     private func claimed(_ record: ClaimRecord, _ batch: EntryBatch) throws(HistoryFault) {
+        let rain = try named(record.header, record.pool).text
+        if LoadTestID.matches(rain) { return }
         events.append(
             maker.win(
-                record.grantID, at: record.timeMs, rain: try named(record.header, record.pool).text,
+                record.grantID, at: record.timeMs, rain: rain,
                 user: batch.userText(of: record) ?? String(record.user),
                 packet: Int64(record.packet), fen: record.amountFen, installation: installation?.id)
         )
@@ -220,18 +222,17 @@ public final class BatchBooks {
 
     private func apply(_ header: EntryHeader, _ entry: Entry) throws(HistoryFault) {
         try changeRows(header, entry)
+        let event: EventRow?
         switch EventMaker.outline(of: entry)?.subject {
         case .order(let order):
-            events.append(
-                maker.event(of: entry, header, order: try facts(of: order, entry, header)))
+            event = maker.event(of: entry, header, order: try facts(of: order, entry, header))
         case .pool(let key):
             let pool = pools[try poolAt(header, key)].row
-            if let event = maker.event(of: entry, header, pool: pool.name, pool.family) {
-                events.append(event)
-            }
-        case .inEntry: events.append(maker.event(of: entry, header))
-        case nil: break
+            event = maker.event(of: entry, header, pool: pool.name, pool.family)
+        case .inEntry: event = maker.event(of: entry, header)
+        case nil: event = nil
         }
+        if let event { events.append(event) }
     }
 
     /// Nil if the entry is about an archived order whose row is gone.

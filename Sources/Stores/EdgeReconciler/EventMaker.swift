@@ -66,21 +66,26 @@ package struct EventMaker: Sendable {
         }
     }
 
-    package func event(of entry: Entry, _ header: EntryHeader) -> EventRow {
+    /// Nil in a load test.
+    package func event(of entry: Entry, _ header: EntryHeader) -> EventRow? {
         guard let (type, subject, data) = entry.unitsEvent else {
             preconditionFailure("the entry lacks facts of its event")
         }
+        if LoadTestID.matches(subject) { return nil }
         var row = EventRow(type, subject, header, data: data)
         row.source = source
         return row
     }
 
     /// - Parameter facts: nil if the order's row has been exported.
-    package func event(of entry: Entry, _ header: EntryHeader, order facts: OrderFacts?) -> EventRow
+    /// - Returns: nil in a load test.
+    package func event(of entry: Entry, _ header: EntryHeader, order facts: OrderFacts?)
+        -> EventRow?
     {
         guard case (var type, .order(let order))? = Self.outline(of: entry) else {
             preconditionFailure("not an entry of an order")
         }
+        if let facts, LoadTestID.matches(facts.sku) { return nil }
         // Without its order, a settlement cannot say what it settles.
         if facts == nil, type == .refundSettled { type = .orderRefunded }
         let id = Text64(OrderIDText.text(order))
@@ -127,13 +132,15 @@ package struct EventMaker: Sendable {
         }
     }
 
-    /// Nil if the entry has no event in a pool of this family.
+    /// Nil if the entry has no event in a pool of this family, and in a load test.
     package func event(
         of entry: Entry, _ header: EntryHeader, pool name: Text64, _ family: PoolFamily
     )
         -> EventRow?
     {
-        guard let type = Self.outline(of: entry)?.type else { return nil }
+        guard let type = Self.outline(of: entry)?.type, !LoadTestID.matches(name) else {
+            return nil
+        }
         if type == .rainClosed, family != .rain { return nil }
         return row(type, name, header) { json in
             if family == .rain { json.add("rain", name) } else { json.add("sku", name) }
@@ -144,9 +151,11 @@ package struct EventMaker: Sendable {
         }
     }
 
-    /// Nil if the record has no event.
+    /// Nil if the record has no event, and in a load test.
     package func event(of output: Projection.Output, _ header: EntryHeader) -> EventRow? {
-        guard var event = EventRow(output, header) else { return nil }
+        guard let (type, subject, _) = output.event, !LoadTestID.isSubject(subject, of: type),
+            var event = EventRow(output, header)
+        else { return nil }
         if output.precedesClaim, let id = installation?.id {
             let key = JSONObject.text { Self.addKey(id, header.id + 1, header.timeMs, to: &$0) }
             event.data = event.data.dropLast() + "," + key.dropFirst()

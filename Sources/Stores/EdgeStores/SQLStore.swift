@@ -134,6 +134,16 @@ public final class SQLStore: LedgerStore {
         try run { try StoredInstallation.offer(own, isAgreed: isAgreed, engine) }
     }
 
+    /// See `StoredWebhookIDs.offer`.
+    package func offer(uniqueWebhookIDsFromMs proposal: Int64?) throws(StoreError) -> Int64? {
+        try run { try StoredWebhookIDs.offer(proposal, engine) }
+    }
+
+    /// See `StoredWebhookIDs.isUnused`.
+    package func isUnused() throws(StoreError) -> Bool {
+        try run { try StoredWebhookIDs.isUnused(engine) }
+    }
+
     /// Records for audits whether this node makes an event for each claim. Call it before `apply`.
     package func noteEvents(of node: String) throws(StoreError) { try writer.noteEvents(of: node) }
 

@@ -15,6 +15,13 @@ enum EventTable {
     /// Its parameters are a range's `bounds`.
     var condition: String { "\(key) BETWEEN ? AND ?" }
 
+    /// Begins a condition, and leaves out the rows that are no events.
+    var whereEvents: String {
+        let prefix = LoadTestID.prefix
+        return self == .outbox
+            ? " WHERE " : " WHERE SUBSTR(pool, 1, \(prefix.utf8.count)) <> '\(prefix)' AND "
+    }
+
     func anyOf(_ ranges: [OutboxRange]) -> String {
         ranges.map { _ in condition }.joined(separator: " OR ")
     }
@@ -23,7 +30,8 @@ enum EventTable {
     func select(_ engine: any SQLEngine) -> String {
         let claims =
             "SELECT grant_id, granted_at, pool, user, user_text, packet, amount, installation FROM claims"
-        return "\(self == .outbox ? LedgerTables.selectEvents : claims)\(engine.byKey) WHERE "
+        return
+            "\(self == .outbox ? LedgerTables.selectEvents : claims)\(engine.byKey)\(whereEvents)"
     }
 
     func event(_ row: any SQLRow, _ maker: EventMaker) throws -> QueuedEvent {

@@ -43,18 +43,13 @@ package struct ListedLetter: Sendable {
 }
 
 extension ListedLetter {
-    /// True if the event happened so long ago that a transfer made for it is no longer recognised by its
-    /// request id. A handler that has paid once would then pay again.
-    package func outlivesRequestIDs(nowMs: UnixMs) -> Bool {
+    /// When the event happened. If its text does not say, the time of its last failure.
+    package var happenedMs: UnixMs {
         let fields = (try? JSONSerialization.jsonObject(with: Data(event.utf8))) as? [String: Any]
         let format = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
         let happened = (fields?["time"] as? String).flatMap { try? format.parse($0) }
-        let happenedMs = happened.map { UnixMs($0.timeIntervalSince1970 * 1_000) } ?? timeMs
-        return nowMs - happenedMs > Self.requestDays * 86_400_000
+        return happened.map { UnixMs($0.timeIntervalSince1970 * 1_000) } ?? timeMs
     }
-
-    /// How long wallets remember the request id of a transfer.
-    package static let requestDays: Int64 = 90
 
     package init(_ letter: DeadLetter) {
         self.init(

@@ -53,12 +53,13 @@ extension QueueStanding {
         nowMs: UnixMs
     ) throws -> [Self] {
         func times(_ table: EventTable) -> String {
-            "SELECT \(table.time) AS time FROM \(table.name)\(connection.engine.byKey) WHERE "
+            "SELECT \(table.time) AS time FROM \(table.name)\(connection.engine.byKey)"
+                + table.whereEvents
         }
         let counted = try connection.fetch {
             try lists.map { table, all in
                 try connection.statements(for: all).map { ranges in
-                    let rows = times(table) + table.anyOf(ranges) + " LIMIT \(countLimit)"
+                    let rows = times(table) + "(\(table.anyOf(ranges))) LIMIT \(countLimit)"
                     let query = "SELECT COUNT(*), MIN(time) FROM (\(rows)) e"
                     return (ranges, try connection.rows(query, ranges.flatMap(\.bounds), tally))
                 }

@@ -1,46 +1,23 @@
-import ArgumentParser
 import CLIShared
+import EdgeTypes
 import Glibc
 
 extension LoadCommand {
-    /// The nodes' replies to `INFO consumers`.
-    private struct Consumers {
-        /// The largest value of each key.
-        private var values: [Substring: Int] = [:]
-
-        init(asking control: LoadDriver, nodes: Int) {
-            for case let reply? in control.send(Array(repeating: "INFO consumers", count: nodes)) {
-                for line in reply.text.split(whereSeparator: \.isNewline) {
-                    let parts = line.split(separator: ":")
-                    guard parts.count == 2, let value = Int(parts[1]) else { continue }
-                    values.merge([parts[0]: value], uniquingKeysWith: max)
-                }
-            }
+    /// Ends the command while a node of the previous release may run, which would make the run's events.
+    func requireSilence(of control: LoadDriver) throws {
+        guard !feedConsumers else { return }
+        // A cluster that has just started may not know its protocol yet.
+        for _ in 0..<10 {
+            let lines = try control.require(["INFO cluster"])[0].text.split(
+                whereSeparator: \.isNewline)
+            let line = lines.first { $0.hasPrefix("downpour_protocol:") }
+            guard let spoken = line.flatMap({ UInt16($0.drop { !$0.isNumber }) }) else { break }
+            if spoken >= ProtocolVersion.silentLoadTests { return }
+            usleep(200_000)
         }
-
-        /// Negative if no node can read the store.
-        var groups: Int { values["consumer_groups"] ?? 0 }
-        var sinks: Int { values["event_sinks"] ?? 0 }
-    }
-
-    /// Ends the command if other services would take the run's events for real ones. With
-    /// `--feed-consumers`, it only warns.
-    func checkConsumers(_ control: LoadDriver, nodes: Int) throws {
-        var found = Consumers(asking: control, nodes: nodes)
-        // A new cluster may still be creating its tables.
-        for _ in 0..<10 where found.groups < 0 && !feedConsumers {
-            sleep(1)
-            found = Consumers(asking: control, nodes: nodes)
-        }
-        guard found.groups != 0 || found.sinks > 0 else { return }
-        let groups = found.groups < 0 ? "unknown, as the store cannot be read" : "\(found.groups)"
-        let risk =
-            "the cluster's consumers get this run's orders, payments and wins as real events "
-            + "(consumer groups: \(groups); sinks, with Redis: \(found.sinks))"
-        guard feedConsumers else {
-            Console.note("downpour load: \(risk). Use a test cluster, or add --feed-consumers")
-            throw Exit.refused
-        }
-        Console.note("downpour load: warning: \(risk)")
+        Console.note(
+            "downpour load: until the cluster's upgrade is finished, its consumers would get this run's "
+                + "orders and wins as real events; finish the upgrade, or add --feed-consumers")
+        throw Exit.refused
     }
 }

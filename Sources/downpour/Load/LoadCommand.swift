@@ -33,7 +33,7 @@ package struct LoadCommand: ParsableCommand {
             the name:password of an operator.
 
             Exit code 0: the SLO and all checks hold; 1: one does not; 65: bad file; 69: no reply; \
-            77: the cluster rejected the user, or needs --feed-consumers.
+            77: the cluster rejected the user, or its upgrade is unfinished.
             """)
 
     @Argument(help: "The scenario file (kind: capacity or show).") var scenario: String
@@ -53,7 +53,7 @@ package struct LoadCommand: ParsableCommand {
     var admin: String?
     @Flag(help: "Let a show create money for its gifts and funded rains. Only for a test cluster.")
     var playMoney = false
-    @Flag(help: "Run even if consumer groups, sinks or Redis get the run's events as real ones.")
+    @Flag(help: "Make events, which consumer groups, sinks and Redis get as real ones.")
     var feedConsumers = false
     @Flag(help: "Send users to the nodes in turn, not each to its own. --compare implies this.")
     var noRoute = false
@@ -70,7 +70,12 @@ package struct LoadCommand: ParsableCommand {
     var connections: Int?
     @Option(help: "The random seed of the users' arrival times. The default is the scenario's.")
     var seed: UInt64?
-    @Option(help: "The prefix of the pools' names. The default is load-TIME-.") var prefix: String?
+    @Option(
+        help: """
+            The prefix of the pools' names. The default is load-TIME-. Without --feed-consumers, \
+            \(LoadTestID.prefix) comes before it.
+            """)
+    var prefix: String?
     @Flag(help: "Print one JSON document.") var json = false
 
     package init() {}
@@ -131,7 +136,7 @@ package struct LoadCommand: ParsableCommand {
         target.login = try login()
         let keys = wanted.entrance.hasTokens || !wanted.rooms.isEmpty ? try tokenKeys() : nil
         let control = try LoadDriver(connectingTo: target, count: target.resp.count)
-        try checkConsumers(control, nodes: target.resp.count)
+        try requireSilence(of: control)
         let routes = routes(wanted, target, control)
         if let routes, wanted.entrance.via != .resp {
             target.http = routes.addresses
@@ -257,7 +262,8 @@ package struct LoadCommand: ParsableCommand {
     }
 
     func checkedPrefix(of names: [String]) throws -> String {
-        let prefix = prefix ?? "load-\(Int(Date().timeIntervalSince1970))-"
+        let chosen = prefix ?? "load-\(Int(Date().timeIntervalSince1970))-"
+        let prefix = feedConsumers ? chosen : LoadTestID.prefix + chosen
         for own in names {
             guard let name = Text64((prefix + own).utf8), PoolDraft.isID(name) else {
                 throw ValidationError("--prefix: \(prefix + own) cannot name a pool or a room")

@@ -6,6 +6,7 @@ import EventDelivery
 import EventQueues
 import Foundation
 import RedisSync
+import Wallets
 
 /// Dead letters, and the sinks that the store keeps positions for.
 package struct OutboxCommand: ParsableCommand {
@@ -111,7 +112,9 @@ package struct OutboxCommand: ParsableCommand {
             func agreed<Letter>(_ letters: [Letter], _ listed: (Letter) -> ListedLetter) -> [Letter]
             {
                 let nowMs = UnixMs(Date().timeIntervalSince1970 * 1_000)
-                let recent = letters.filter { !listed($0).outlivesRequestIDs(nowMs: nowMs) }
+                let recent = letters.filter {
+                    nowMs - listed($0).happenedMs <= WalletLimits.requestMs
+                }
                 let oldCount = letters.count - recent.count
                 if oldCount == 0 || yes || confirms(oldCount) { return letters }
                 keptCount += oldCount
@@ -145,7 +148,7 @@ package struct OutboxCommand: ParsableCommand {
 
         private func confirms(_ oldCount: Int) -> Bool {
             Console.note(
-                "Dead letters whose event is over \(ListedLetter.requestDays) days old: \(oldCount). "
+                "Dead letters whose event is over 90 days old: \(oldCount). "
                     + "Wallets have forgotten the request ids of that time, so a handler that has "
                     + "already paid for such an event would pay again.")
             return Console.confirms("Replay them too? Type yes:")

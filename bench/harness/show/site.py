@@ -87,7 +87,8 @@ class Site(StoredCluster):
         prefix = next(self.prefixes)
         path, output = self.directory / "show.yaml", self.directory / "report.json"
         path.write_text(scenario)
-        words = [str(self.binary), "load", str(path), "--json", "--play-money", "--prefix", prefix]
+        words = [str(self.binary), "load", str(path), "--json", "--play-money", "--prefix", prefix,
+                 "--feed-consumers"]
         if not is_routed:
             words.append("--no-route")
         for listener in ("resp", "http", "admin"):

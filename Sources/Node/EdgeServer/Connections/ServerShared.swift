@@ -121,8 +121,6 @@ public final class ServerShared: Sendable {
     let isBadlyLinked = Atomic<Bool>(false)
     /// True while new work is rejected because of `--max-memory`.
     package let isMemoryFull = Atomic<Bool>(false)
-    /// Counts what receives the cluster's events. `groups` is nil if the store cannot be read.
-    package let countConsumers = Mutex<@Sendable () async -> (groups: Int?, sinks: Int)>({ (0, 0) })
     /// See `ReplicaHost.isMemoryExhausted`.
     package let isMemoryExhausted = Atomic<Bool>(false)
     /// The part of `--max-memory` that is in use.

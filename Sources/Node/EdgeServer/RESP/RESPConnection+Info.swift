@@ -18,7 +18,6 @@ extension RESPConnection {
     func info(_ bytes: RawSpan) {
         var wanted: Set<String> = []
         for index in 1..<loop.arguments.count { wanted.insert(word(bytes, index).lowercased()) }
-        if wanted == ["consumers"] { return describeConsumers() }
         let wantsAll = wanted.isEmpty || !wanted.isDisjoint(with: ["all", "default", "everything"])
         var blocks: [String] = []
         for section in Section.allCases where wantsAll || wanted.contains(section.rawValue) {
@@ -26,18 +25,6 @@ extension RESPConnection {
             blocks.append("# \(title)\r\n" + lines(of: section).map { "\($0)\r\n" }.joined())
         }
         value(.text(blocks.joined(separator: "\r\n")))
-    }
-
-    /// This section waits for the store, so it is given only to a client that asks for it alone.
-    private func describeConsumers() {
-        let count = loop.shared.countConsumers.withLock { $0 }
-        Task { [loop = loop as ServerLoop, ticket] in
-            let (groups, sinks) = await count()
-            let text =
-                "# Consumers\r\nconsumer_groups:\(groups ?? -1)\r\nevent_sinks:\(sinks)\r\n"
-            loop.eventLoop.execute { loop.coordinator.reply(.body(.text(text)), to: ticket) }
-        }
-        sent()
     }
 
     private func lines(of section: Section) -> [String] {
@@ -76,7 +63,9 @@ extension RESPConnection {
         case .replication: return ["role:master", "connected_slaves:0", "master_repl_offset:0"]
         case .cluster:
             let nodes = loop.shared.cluster?.plan.nodes.count ?? 1
-            return ["cluster_enabled:0", "downpour_nodes:\(nodes)"]
+            return [
+                "cluster_enabled:0", "downpour_nodes:\(nodes)", "downpour_protocol:\(loop.spoken)",
+            ]
         case .keyspace: return []
         }
     }

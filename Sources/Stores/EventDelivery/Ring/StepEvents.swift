@@ -15,7 +15,7 @@ struct StepEvents {
     private let maker: EventMaker
     /// Nil unless a captured type comes from the records of domains.
     private let rows: FlatRows?
-    private var lastRain: (key: PoolKey, name: String)?
+    private var lastRain: (key: PoolKey, name: String, isLoadTest: Bool)?
     /// By order: the step's refunds that have not been read yet. Nil until one is met.
     private var laterRefunds: [OrderID: Fen]?
 
@@ -49,10 +49,12 @@ struct StepEvents {
     ) -> RecentEvent? {
         switch frame.kind {
         case .claim, .claimOnce, .textClaim:
-            guard types.contains(.wins), let claim = frame.claim else { return nil }
+            guard types.contains(.wins), let claim = frame.claim,
+                let content = content(of: claim, log)
+            else { return nil }
             return RecentEvent(
-                sequence: frame.sequence, timeMs: frame.timeMs, type: Self.winType,
-                content: content(of: claim, log))
+                sequence: frame.sequence, timeMs: frame.timeMs, type: Self.winType, content: content
+            )
         case .orderReserved, .tracedReserved, .textReserved, .notedReserved:
             guard types.contains(Self.reservations) else { return nil }
         case .record: guard rows != nil else { return nil }
@@ -65,30 +67,33 @@ struct StepEvents {
         guard let (type, subject) = EventMaker.outline(of: entry),
             types.has(EventTypes.number(of: type))
         else { return nil }
-        var row: EventRow?
+        let row: EventRow?
         switch subject {
         case .order(let order):
             // An erasure renames the user in the rows of a closed sale, but not in memory.
             guard let found = log.subject(order), !found.isClosing || order.number >= unerasedFrom
-            else { break }
+            else { return Self.recent(type, header, nil) }
             let facts = OrderFacts(
                 sku: found.sku, user: found.user, quantity: found.quantity,
                 refundedFen: found.refundedFen - later)
             row = maker.event(of: entry, header, order: facts)
         case .pool(let key):
-            guard let pool = log.subject(key) else { break }
+            guard let pool = log.subject(key) else { return Self.recent(type, header, nil) }
             row = maker.event(of: entry, header, pool: pool.name, pool.family)
-            if row == nil { return nil }
         case .inEntry: row = maker.event(of: entry, header)
         }
-        return Self.recent(type, header, row)
+        return row.map { Self.recent(type, header, $0) }
     }
 
-    private mutating func content(of claim: Claim, _ log: any TappedLog) -> RecentEvent.Content {
+    /// Nil in a load test.
+    private mutating func content(of claim: Claim, _ log: any TappedLog) -> RecentEvent.Content? {
         if lastRain?.key != claim.pool {
-            lastRain = log.subject(claim.pool).map { (claim.pool, $0.name.description) }
+            lastRain = log.subject(claim.pool).map {
+                (claim.pool, $0.name.description, LoadTestID.matches($0.name))
+            }
         }
-        guard let rain = lastRain?.name else { return .stored }
+        guard let (_, rain, isLoadTest) = lastRain else { return .stored }
+        if isLoadTest { return nil }
         return .win(
             rain: rain, user: claim.userText?.description ?? String(claim.user),
             packet: UInt32(claim.packet), fen: claim.amountFen)
@@ -100,7 +105,7 @@ struct StepEvents {
         guard let output = projection.write(record, header, rows), let type = output.event?.type,
             types.has(EventTypes.number(of: type))
         else { return nil }
-        return Self.recent(type, header, maker.event(of: output, header))
+        return maker.event(of: output, header).map { Self.recent(type, header, $0) }
     }
 
     private static func recent(_ type: EventType, _ header: EntryHeader, _ row: EventRow?)

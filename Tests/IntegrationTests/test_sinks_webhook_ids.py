@@ -1,0 +1,102 @@
+"""A `webhook-id` is unique and never changes, and an old dead letter is not replayed unasked."""
+
+import re
+import shutil
+import sqlite3
+from contextlib import closing
+
+import pytest
+
+from node import downpour, eventually
+from sinks import Receiver, dead_letters, fire, wait_for
+
+SHOP = "webhook:shop"
+
+
+@pytest.fixture
+def receiver():
+    with Receiver() as made:
+        yield made
+
+
+def headers(receiver, subject):
+    return [one.headers["webhook-id"] for one in receiver.requests
+            if one.event["subject"] == subject]
+
+
+def change_store(node, statement, *values):
+    with closing(sqlite3.connect(node.data / "store.sqlite")) as store, store:
+        assert store.execute(statement, values).rowcount > 0
+
+
+@pytest.mark.parametrize("option", ["", " batch=2"])
+def test_two_installations_share_no_id(start_node, receiver, directory, option):
+    env = {"DOWNPOUR_WEBHOOKS": receiver.env["DOWNPOUR_WEBHOOKS"] + option}
+    for count in (1, 2):
+        node = start_node(env=env)
+        fire(node, "t")
+        eventually(lambda count=count: len(receiver.requests) == count)
+        assert node.stop() == 0
+        shutil.rmtree(node.data)
+    first, second = (one.event[0] if option else one.event for one in receiver.requests)
+    assert first["id"] == second["id"]
+    assert len({one.headers["webhook-id"] for one in receiver.requests}) == 2
+
+
+def test_an_entry_that_is_issued_again_after_a_restore_has_another_id(
+        start_node, receiver, directory):
+    node = start_node(env=receiver.env)
+    fire(node, "before")
+    receiver.wait_for(["before"])
+    assert node.stop() == 0
+    shutil.copytree(node.data, directory / "copy")
+    for count in (1, 2):
+        node.start()
+        fire(node, "t")
+        eventually(lambda count=count: len(headers(receiver, "t")) == count)
+        assert node.stop() == 0
+        shutil.rmtree(node.data)
+        shutil.copytree(directory / "copy", node.data)
+    assert len({one.event["id"] for one in receiver.requests if one.event["subject"] == "t"}) == 1
+    assert len(set(headers(receiver, "t"))) == 2
+
+
+def test_an_earlier_event_keeps_its_id(start_node, receiver):
+    receiver.reply = lambda event: 422
+    node = start_node("--protocol", 25, env=receiver.env)
+    fire(node, "old")
+    wait_for(node, SHOP, deadLetters=1)
+    assert node.stop() == 0
+    node.options = node.options[:node.options.index("--protocol")]
+    node.start()
+    fire(node, "new")
+    wait_for(node, SHOP, deadLetters=2)
+    assert node.stop() == 0
+    # As in a store that is restored from before the upgrade.
+    change_store(node, "DELETE FROM cursors WHERE lane = '#webhook-ids'")
+    node.start()
+    receiver.reply = lambda event: 204
+    assert downpour("outbox", "replay", "--all", "--data", node.data).stdout == "2 replayed\n"
+    receiver.wait_for(["old", "new"])
+    [old], [new] = set(headers(receiver, "old")), set(headers(receiver, "new"))
+    assert re.fullmatch(r"\d+-\d+", old) and re.fullmatch(r"\d+-\d+-\d{13}-[0-9a-f]{16}", new)
+
+
+def test_an_old_dead_letter_needs_consent(start_node, receiver):
+    receiver.reply = lambda event: 422
+    node = start_node(env=receiver.env)
+    fire(node, "old", "recent")
+    wait_for(node, SHOP, deadLetters=2)
+    eventually(lambda: len(dead_letters("--data", node.data)) == 2)
+    assert node.stop() == 0
+    [time] = [one["event"]["time"] for one in dead_letters("--data", node.data)
+              if one["event"]["subject"] == "old"]
+    change_store(node, "UPDATE sink_retries SET body = REPLACE(body, ?, ?) WHERE subject = 'old'",
+                 time, "2020-01-01T00:00:00.000Z")
+
+    result = downpour("outbox", "replay", "--all", "--data", node.data)
+    assert (result.returncode, result.stdout) == (1, "1 replayed\n")
+    assert "over 90 days old: 1" in result.stderr and "--yes" in result.stderr
+    assert [one["event"]["subject"] for one in dead_letters("--data", node.data)] == ["old"]
+    result = downpour("outbox", "replay", "--all", "--yes", "--data", node.data)
+    assert (result.returncode, result.stdout) == (0, "1 replayed\n")
