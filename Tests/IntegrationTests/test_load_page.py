@@ -131,7 +131,8 @@ def attend(start_node, directory, page_url):
             tab.route("**/session", lambda route: sign_ins.append(route))
             with tab.expect_request("**/session"):
                 tab.goto(page_url, wait_until="commit")
-            load = threads.submit(play, directory / "show.yaml", "--feed-consumers", "--prefix", "t-",
+            load = threads.submit(play, directory / "show.yaml", "--feed-consumers",
+                                  "--prefix", "t-",
                                   "--resp", node.ready["resp"], "--http", generated.address,
                                   code=code)
             eventually(lambda: connection.call("ROOM.LIST")[1])
