@@ -4,9 +4,11 @@
 #   install nodes [USER]                         all nodes of topology.yaml, at its hosts
 #   install NODE=USER@HOST...                    some of them, such as n1=root@10.0.0.11
 #   install nginx=USER@HOST [CERTIFICATE KEY]    nginx; it keeps its PEM files if none are given
+#   install certificates [HOST...]               only issues them, and makes the authority if needed
 #
 # The user is root, or may use sudo without a password. A replaced file stays as NAME~, and so does
 # a node's file that this script has installed, and that is no longer in this folder.
+# Installing nodes also issues and renews their certificates, if this folder has an authority.
 # Nodes are started, but never restarted. nginx is reloaded if it accepts the new files.
 set -eu
 umask 077
@@ -87,6 +89,7 @@ install_node() {
     # systemd reads the settings as root. The node itself reads the other files.
     put 600 root /etc/downpour ./*.env
     put 640 downpour /etc/downpour accounts.txt
+    for pem in authority/hosts/*; do [ ! -e "$pem" ] || mv "$pem" tls/node.pem; done
     for pem in tls/*; do [ ! -e "$pem" ] || put_tls "$pem"; done
     set_aside "$1"
     if has_files "$data" && [ "$(realpath -m "$(data_of "$1")")" != "$(realpath "$data")" ]; then
@@ -131,8 +134,98 @@ on() (
 )
 
 usage() {
-    fail 64 "usage: install nodes [USER], install NODE=USER@HOST..., or install nginx=USER@HOST [CERTIFICATE KEY]"
+    fail 64 "usage: install nodes [USER], install NODE=USER@HOST..., install nginx=USER@HOST [CERTIFICATE KEY], or install certificates"
 }
+
+# The functions down to certify run in this folder, with temporary files in $work.
+
+ssl() { openssl "$@" 2>"$work/errors" || fail 70 "openssl $1 failed: $(cat "$work/errors")"; }
+
+is_address() { case $1 in *:*) ;; *[!0-9.]*) return 1 ;; esac; }
+
+# sign KEY SUBJECT DAYS OPTION...: prints a certificate for that key, with $work/extensions.
+sign() {
+    printf '[req]\ndistinguished_name=name\n[name]\n' >"$work/config"
+    ssl req -new -config "$work/config" -key "$1" -subj "/CN=$2" -out "$work/request"
+    days=$3
+    shift 3
+    ssl x509 -req -in "$work/request" -sha256 -days "$days" -extfile "$work/extensions" \
+        -set_serial "0x$(openssl rand -hex 16)" "$@"
+}
+
+new_key() { ssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$1"; }
+
+# permit NAME...: lets the authority certify these names, beside its earlier ones, and no others.
+# It has no constraint on addresses, because clients that use BoringSSL would reject that.
+permit() {
+    known='' added=''
+    if [ -e tls/cluster-ca.pem ]; then
+        known=$(openssl x509 -in tls/cluster-ca.pem -noout -text | sed -n 's/^ *DNS://p')
+    fi
+    for name; do
+        # shellcheck disable=SC2086
+        is_address "$name" || printf '%s\n' $known $added | grep -qxF -- "$name" || added="$added $name"
+    done
+    [ -n "$added" ] || return 0
+    # shellcheck disable=SC2086
+    printf '%s\n' basicConstraints=critical,CA:TRUE,pathlen:0 keyUsage=critical,keyCertSign \
+        extendedKeyUsage=serverAuth subjectKeyIdentifier=hash \
+        "nameConstraints=critical$(printf ',permitted;DNS:%s' $known $added)" >"$work/extensions"
+    # The key and the subject stay the same, so all certificates remain valid.
+    id=$(openssl pkey -in authority/key.pem -pubout | openssl dgst -sha256 -r | cut -c 1-12)
+    sign authority/key.pem "Downpour authority $id" 36500 -signkey authority/key.pem >"$work/new"
+    chmod 644 "$work/new"
+    mv -f "$work/new" tls/cluster-ca.pem
+    [ -z "$known" ] || echo "install: warning: tls/cluster-ca.pem now also covers$added. Run" \
+        "'install nodes', and give the new file to back ends and browsers, or they reject those names" >&2
+}
+
+# issue HOST NAME...: leaves the host a certificate for all these names, with over five years to go.
+issue() {
+    pem=authority/hosts/$1.pem later=$(($(date +%s) + 5 * 365 * 86400)) names='' is_good=true
+    for name; do
+        if is_address "$name"; then kind=IP check=-verify_ip; else kind=DNS check=-verify_hostname; fi
+        names=$names,$kind:$name
+        openssl verify -CAfile tls/cluster-ca.pem -attime "$later" "$check" "$name" "$pem" \
+            >/dev/null 2>&1 || is_good=false
+    done
+    if "$is_good"; then return; fi
+    printf '%s\n' basicConstraints=critical,CA:FALSE keyUsage=critical,digitalSignature \
+        extendedKeyUsage=serverAuth authorityKeyIdentifier=keyid "subjectAltName=${names#,}" \
+        >"$work/extensions"
+    new_key "$work/key"
+    sign "$work/key" "Downpour node" 3653 -CA tls/cluster-ca.pem -CAkey authority/key.pem >"$work/new"
+    cat "$work/key" >>"$work/new"
+    [ ! -e "$pem" ] || echo "$1 has a new certificate, which its node uses after a reload or a restart"
+    mv -f "$work/new" "$pem"
+}
+
+# certify [HOST...]: by default, the hosts of topology.yaml.
+certify() (
+    command -v openssl >/dev/null || fail 69 "install openssl on this machine first"
+    hosts=$*
+    if [ -z "$hosts" ]; then
+        hosts=$(downpour topology check "$folder/topology.yaml" --hosts)
+        hosts=$(echo "$hosts" | cut -d ' ' -f 2)
+    fi
+    CDPATH='' cd -- "$folder"
+    set -f
+    # Loopback is for tunnels.
+    aliases="localhost 127.0.0.1 $([ ! -e authority/aliases ] || sed 's/#.*//' authority/aliases | tr -d '\r')"
+    for name in $hosts $aliases; do
+        case $name in [.-]* | *[!A-Za-z0-9.:_-]*) fail 65 "'$name' is not a host's name or address" ;; esac
+    done
+    [ -e authority/key.pem ] || [ ! -e tls/cluster-ca.pem ] ||
+        fail 78 "$folder/authority/key.pem is missing; restore it from a copy of this folder"
+    mkdir -p authority/hosts tls
+    work=$(mktemp -d authority/work.XXXXXX)
+    trap 'rm -rf "$work"' EXIT
+    [ -e authority/key.pem ] || new_key authority/key.pem
+    # shellcheck disable=SC2086
+    permit $hosts $aliases
+    # shellcheck disable=SC2086
+    for host in $hosts; do issue "$host" $aliases; done
+)
 
 deploy_nginx() {
     [ $# = 1 ] || [ $# = 3 ] || usage
@@ -158,9 +251,12 @@ deploy_nodes() {
         printf '%s' "$report" | grep -qF "\"${node%%=*}\"" ||
             fail 65 "$folder/topology.yaml has no node ${node%%=*}"
     done
+    [ ! -e "$folder/tls/cluster-ca.pem" ] || certify
+    hosts=$(downpour topology check "$folder/topology.yaml" --hosts)
     for node; do
+        pem=authority/hosts/$(echo "$hosts" | awk -v name="${node%%=*}" '$1 == name { print $2 }').pem
         files="topology.yaml secrets.env accounts.txt"
-        for file in "${node%%=*}.env" tls; do [ ! -e "$folder/$file" ] || files="$files $file"; done
+        for file in "${node%%=*}.env" tls "$pem"; do [ ! -e "$folder/$file" ] || files="$files $file"; done
         # shellcheck disable=SC2086
         on "$node" install_node $files || fail $? "cannot install $node; no node was started"
     done
@@ -188,6 +284,10 @@ case ${1:-} in
     [ "$(id -u)" = 0 ] || exec sudo -n sh "$0" "$@"
     cd "$folder"
     "$2" "$3"
+    ;;
+certificates)
+    shift
+    certify "$@"
     ;;
 nodes) deploy_all_nodes "$@" ;;
 nginx=?*) deploy_nginx "$@" ;;

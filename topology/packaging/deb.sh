@@ -84,7 +84,7 @@ Version: $version
 Architecture: $architecture
 Maintainer: $maintainer
 Installed-Size: $size_kib
-Depends: $depends, passwd
+Depends: $depends, openssl, passwd
 CONTROL
     install -m 755 -t "$package/DEBIAN" "$debian"/{postinst,prerm,postrm}
     (cd "$package" && find lib usr -type f -print0 | sort -z | xargs -0 md5sum >DEBIAN/md5sums)

@@ -1,3 +1,4 @@
+import Authentication
 import EdgeServer
 import Glibc
 import HummingbirdCore
@@ -18,6 +19,7 @@ struct AdminChannel: HTTPChannelHandler {
 
     let responder: HTTPChannelHandler.Responder
     let shared: ServerShared
+    let tls: TLSHolder?
 
     func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Value> {
         channel.eventLoop.makeCompletedFuture {
@@ -36,9 +38,10 @@ struct AdminChannel: HTTPChannelHandler {
             try options?.setOption(.tcpOption(.tcp_nodelay), value: 1)
             let decoder = RequestDecoder(headerBytes: 80 * 1_024, headerFields: 1_000)
             let pipeline = channel.pipeline.syncOperations
+            let connection = AdminConnection(shared, decoder)
+            if let tls { try pipeline.addHandler(TLSDetector(tls, for: connection)) }
             try pipeline.addHandler(HTTPResponseEncoder())
             try pipeline.addHandler(ByteToMessageHandler(decoder))
-            let connection = AdminConnection(shared, decoder)
             try pipeline.addHandler(connection)
             try pipeline.addHandler(HTTP1ToHTTPServerCodec(secure: false))
             try pipeline.addHandler(HTTPConnectionStateHandler(logger: logger))

@@ -27,7 +27,12 @@ final class AdminConnection: ChannelDuplexHandler {
         case firstRequest, nextRequest, head, body, handler, reader, close
     }
 
+    /// All that is served without TLS if the listener has a certificate.
+    private static let plainPaths: Set = ["/healthz", "/readyz", "/servingz", "/metrics"]
+
     let departure = ClientDeparture()
+    /// True if the listener has a certificate, and this connection does not use it.
+    var lacksTLS = false
     private let shared: ServerShared
     private let decoder: RequestDecoder
     private var isCounted = false
@@ -176,11 +181,20 @@ final class AdminConnection: ChannelDuplexHandler {
     private func take(_ given: HTTPRequestHead, _ context: ChannelHandlerContext) {
         let hosts = given.headers["host"].count
         let hasHost = hosts == 1 || (hosts == 0 && given.version == .http1_0)
-        guard hasHost, exchanges.count < Self.pipelineDepth else {
+        let target = RequestTarget(given.uri)
+        let needsTLS = lacksTLS && !Self.plainPaths.contains(String(target.path))
+        guard hasHost, !needsTLS, exchanges.count < Self.pipelineDepth else {
             guard exchanges.isEmpty else {
                 // The earlier requests get their replies, and the last one ends the connection.
                 exchanges[exchanges.index(before: exchanges.endIndex)].keepsAlive = false
                 return isFinishing = true
+            }
+            guard !needsTLS else {
+                let detail =
+                    "this port serves only health checks and metrics without TLS; use https://, and "
+                    + "trust the cluster's tls/cluster-ca.pem. For downpour's commands, load "
+                    + "operator.env, or set DOWNPOUR_CLUSTER_CA to that file"
+                return reject(.forbidden, "forbidden", detail, context)
             }
             return reject(.badRequest, "bad-request", HTTPProblem.hostCount.detail, context)
         }
@@ -191,7 +205,6 @@ final class AdminConnection: ChannelDuplexHandler {
             head.version != .http1_0 && head.isKeepAlive && (ignoresUpgrade || !hasUpgrade)
         exchanges.append(Exchange(isHead: head.method == .HEAD, keepsAlive: keepsAlive))
         if head.method == .HEAD { head.method = .GET }
-        let target = RequestTarget(head.uri)
         head.uri = target.path + target.query
         if let host = target.authority { head.headers.replaceOrAdd(name: "host", value: host) }
         head.headers.replaceOrAdd(

@@ -102,10 +102,12 @@ struct AdminPeers {
         timeoutMs: Int64 = AdminPeers.timeoutMs
     ) async throws -> Reply {
         let address = (peer.host.contains(":") ? "[\(peer.host)]" : peer.host) + ":\(peer.admin)"
-        guard let url = OutboundURL("http://" + address + route.rawValue),
+        guard let url = OutboundURL(runner.options.adminScheme + address + route.rawValue),
             let ticket = PeerTicket.route(route.rawValue, node: peer.name).make(runner)
         else { throw Failure(description: "\(address) is not a valid address") }
-        let poster = try HTTPPoster(url, timeoutMs: timeoutMs, replyLimitBytes: 8 << 20)
+        let poster = try HTTPPoster(
+            url, timeoutMs: timeoutMs, replyLimitBytes: 8 << 20,
+            authorities: runner.options.clusterAuthority)
         let reply = try await poster.post(
             Array(try JSONEncoder().encode(body)),
             headers: [

@@ -88,7 +88,9 @@ package final class AdminServer: AdminListener {
         let sockets = shared.settings.limits.adminConnections + DescriptorBudget.rejectedSockets
         let application = Application(
             responder: responder(runner),
-            server: HTTPServerBuilder { AdminChannel(responder: $0, shared: shared) },
+            server: HTTPServerBuilder {
+                AdminChannel(responder: $0, shared: shared, tls: runner.clusterTLS)
+            },
             configuration: .init(
                 address: .hostname(listener.host, port: listener.port), backlog: 4_096,
                 availableConnectionsDelegate: MaximumAvailableConnections(sockets, logger: silent)),

@@ -61,7 +61,9 @@ actor ClusterAuditor {
         )
         let process = Process()
         process.executableURL = URL(fileURLWithPath: ChildProcess.launcher ?? "/proc/self/exe")
-        process.arguments = ["audit", "--json", "--admin", address] + (isFull ? ["--full"] : [])
+        process.arguments =
+            ["audit", "--json", "--admin", runner.options.adminScheme + address]
+            + (isFull ? ["--full"] : [])
         process.environment = environment(runner.options, ticket: ticket, folder: folder.path)
         process.standardInput = FileHandle.nullDevice
         do {
@@ -115,6 +117,9 @@ actor ClusterAuditor {
         }
         variables["DOWNPOUR_ADMIN_TOKEN"] = ticket
         variables["DOWNPOUR_STORE_URL"] = options.storeURL
+        if options.clusterCertificate != nil {
+            variables["DOWNPOUR_CLUSTER_CA"] = options.clusterAuthority
+        }
         // A full audit keeps its position there, and goes on from it.
         variables["XDG_STATE_HOME"] = options.dataDirectory
         (variables["TMPDIR"], variables["no_proxy"]) = (folder, "*")

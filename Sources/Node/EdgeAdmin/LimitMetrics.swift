@@ -37,8 +37,9 @@ extension MetricsText {
         gauge("downpour_journal_bytes", "The size of the journal's files.", disk.journalBytes)
         gauge("downpour_snapshot_bytes", "The size of the snapshots.", disk.snapshotBytes)
         gauge(
-            "downpour_certificate_expiry_timestamp_seconds", "When the TLS certificate expires.",
-            runner.tls?.validSeconds.upperBound)
+            "downpour_certificate_expiry_timestamp_seconds",
+            "When the first of the TLS certificates expires.",
+            runner.certificates.map(\.validSeconds.upperBound).min())
         gauge(
             "downpour_reload_rejected", "Secrets and certificates that the last SIGHUP rejected.",
             runner.shared.rejectedReloads.load(ordering: .relaxed))

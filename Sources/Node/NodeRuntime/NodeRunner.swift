@@ -51,6 +51,9 @@ public final class NodeRunner: Sendable {
     /// nil where there is no Redis behind the store.
     public let follower: RedisFollower?
     public let tls: TLSHolder?
+    /// For the admin and RESP listeners.
+    public let clusterTLS: TLSHolder?
+    package var certificates: [TLSHolder] { [tls, clusterTLS].compactMap { $0 } }
     let listeners = Mutex<ClientListeners?>(nil)
     private let joined = Mutex<ClusterService?>(nil)
     private let snapshotted: SavedSnapshots
@@ -162,6 +165,9 @@ public final class NodeRunner: Sendable {
         shared.setReady(false)
         tls = try options.tlsCertificate.map {
             try TLSHolder(certificatePath: $0, keyPath: options.tlsKey ?? "")
+        }
+        clusterTLS = try options.clusterCertificate.map {
+            try TLSHolder(certificatePath: $0, keyPath: $0)
         }
         group = MultiThreadedEventLoopGroup(numberOfThreads: options.cores)
         let relays = (0..<options.cores).map { _ in CommitRelay() }
@@ -450,7 +456,7 @@ public final class NodeRunner: Sendable {
         eventService?.start()
         let started = try await ClientListeners.start(
             group: group, loops: loops, resp: options.resp, http: options.http,
-            loopPorts: options.cluster?.loopPorts ?? 0..<0, tls: tls)
+            loopPorts: options.cluster?.loopPorts ?? 0..<0, tls: tls, respTLS: clusterTLS)
         listeners.withLock { $0 = started }
         // With replicas: once the arbiter has answered.
         if replicas == nil { shared.setReady(true) }

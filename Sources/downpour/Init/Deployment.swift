@@ -68,6 +68,7 @@ struct Deployment {
     /// - Parameter folder: the absolute path at which they will be.
     func files(in folder: String) throws -> [NewFile] {
         var settings = paths(in: Self.nodeFolder)
+        settings["DOWNPOUR_CLUSTER_CERT"] = Self.nodeFolder + "/tls/node.pem"
         if !balancers.isEmpty {
             settings["DOWNPOUR_TRUSTED_PROXIES"] = balancers.joined(separator: ",")
         }
@@ -76,15 +77,40 @@ struct Deployment {
             NewFile("topology.yaml", topologyText),
             NewFile("operator.env", operatorSettings(in: folder), mode: 0o600),
             NewFile("install", EmbeddedFile.example("install.sh"), mode: 0o755),
+            NewFile("authority/aliases", aliases),
         ]
         files += StarterFiles.common(settings: settings, cores: cores)
         files += urls.flatMap(\.copies).map(\.file)
         return try files + frontFiles()
     }
 
+    private var aliases: String {
+        let lines = [
+            "# Further names and addresses for every node's certificate, one a line: those of",
+            "# balancers that pass connections on to the nodes' RESP or admin ports.",
+        ]
+        return (lines + balancers.filter { !$0.contains("/") }).map { $0 + "\n" }.joined()
+    }
+
+    /// Has the folder's script `install` make the authority and the hosts' certificates.
+    ///
+    /// - Returns: false if that failed, after the script has said why.
+    func makeCertificates(in folder: URL) -> Bool {
+        let process = Process()
+        process.executableURL = URL(fileURLWithPath: "/bin/sh")
+        process.arguments =
+            [folder.appendingPathComponent("install").path, "certificates"]
+            + source.addresses.map(\.host)
+        process.standardOutput = FileHandle.nullDevice
+        guard (try? process.run()) != nil else { return false }
+        process.waitUntilExit()
+        return process.terminationStatus == 0
+    }
+
     /// The settings that may name files.
     private func paths(in folder: String) -> [String: String] {
         var settings = ["DOWNPOUR_ADMIN_ACCOUNTS_FILE": folder + "/accounts.txt"]
+        settings["DOWNPOUR_CLUSTER_CA"] = folder + "/tls/cluster-ca.pem"
         for url in urls { settings[url.server.variable] = url.text(withFilesIn: folder) }
         return settings
     }
@@ -99,6 +125,7 @@ struct Deployment {
             . \(StarterFiles.quoted(folder + "/secrets.env"))
             \(own.map { "\($0.key)=\(StarterFiles.quoted($0.value))" }.sorted().joined(separator: "\n"))
             set +a
+            unset DOWNPOUR_CLUSTER_CERT
 
             """
     }

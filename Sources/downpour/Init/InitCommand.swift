@@ -17,8 +17,8 @@ package struct InitCommand: ParsableCommand {
             A file that exists is never changed.
 
             With --hosts, it first checks the hosts, the database, Redis and etcd. It also writes the \
-            files of nginx, HAProxy and Prometheus, and a script that installs nodes and nginx \
-            over SSH. If a check fails or one of the files exists, it writes none.
+            files of nginx, HAProxy and Prometheus, a private certificate authority, for which it \
+            needs openssl, and a script that installs nodes and nginx over SSH. If a check fails or one of the files exists, it writes none.
             """)
 
     @Argument(help: "The directory to write to; it is created if needed.") var directory = "."
@@ -129,12 +129,18 @@ package struct InitCommand: ParsableCommand {
         }
         let files = try deployment.files(in: folder.standardized.path) + exampleFiles
         try NewFile.createAll(files, in: folder)
+        guard deployment.makeCertificates(in: folder) else {
+            NewFile.remove(files, from: folder)
+            Console.note("downpour init: cannot make the certificates, which needs sh and openssl")
+            throw Exit.configuration
+        }
         if hosts.count == 1 {
             Console.note(
                 "downpour init: warning: one host keeps a single copy of each shard, and cannot "
                     + "fail over; give --hosts several machines, with commas between them")
         }
-        return Result(written: files.map(\.path), next: deployment.nextSteps(in: directory))
+        let written = files.map(\.path) + ["authority/key.pem", "tls/cluster-ca.pem"]
+        return Result(written: written, next: deployment.nextSteps(in: directory))
     }
 
     private func writeLocalCluster() throws -> Result {

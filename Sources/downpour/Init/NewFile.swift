@@ -27,12 +27,14 @@ struct NewFile {
                 )
                 throw Exit.configuration
             } catch {
-                for made in files[..<index] {
-                    unlink(folder.appendingPathComponent(made.path).path)
-                }
+                remove(Array(files[..<index]), from: folder)
                 throw error
             }
         }
+    }
+
+    static func remove(_ files: [NewFile], from folder: URL) {
+        for file in files { unlink(folder.appendingPathComponent(file.path).path) }
     }
 
     /// Creates the file, with its mode set before it has any content.

@@ -99,7 +99,8 @@ struct AdminGuard<Context: RequestContext>: RouterMiddleware {
         guard NodeOptions.isLoopback(options.admin.host), origins.count == 1,
             let host = request.head.authority?.trimmingHeaderSpace
         else { return false }
-        return origins[0].trimmingHeaderSpace.lowercased() == "http://" + host.lowercased()
+        return origins[0].trimmingHeaderSpace.lowercased() == options.adminScheme
+            + host.lowercased()
     }
 
     private static func matches(_ header: String, anyOf tokens: [String]) -> Bool {

@@ -83,7 +83,7 @@ package final class LimitWatch: Sendable {
         if let space = disk.space {
             use.note("disk", space.usedBytes, of: space.usedBytes &+ space.freeBytes)
         }
-        if let validity = runner.tls?.validSeconds {
+        for validity in runner.certificates.map(\.validSeconds) {
             let age = Int(shared.time.now().wallMs / 1_000) - validity.lowerBound
             use.note("certificate", age, of: validity.count)
         }

@@ -5,7 +5,7 @@ import Logging
 import NodeBasics
 import Synchronization
 
-/// Rereads the certificate and the files of secrets, and ends the overlap of old and new secrets.
+/// Rereads the certificates and the files of secrets, and ends the overlap of old and new secrets.
 ///
 /// Each file is judged by itself: one that is rejected leaves its old value in use.
 actor SecretReloader {
@@ -28,14 +28,17 @@ actor SecretReloader {
 
     func reload() {
         var rejected = 0
-        do {
-            try runner.tls?.reload(nowSeconds: Int(runner.shared.time.now().wallMs / 1_000))
-            if runner.tls != nil { runner.log.info("reloaded the certificate") }
-        } catch {
-            rejected += 1
-            runner.log.error(
-                "cannot reload the certificate; keeping the previous one",
-                metadata: ["error": "\(error)"])
+        for tls in runner.certificates {
+            do {
+                try tls.reload(nowSeconds: Int(runner.shared.time.now().wallMs / 1_000))
+                runner.log.info(
+                    "reloaded the certificate", metadata: ["file": "\(tls.certificatePath)"])
+            } catch {
+                rejected += 1
+                runner.log.error(
+                    "cannot reload the certificate; keeping the previous one",
+                    metadata: ["error": "\(error)"])
+            }
         }
         for index in secrets.indices {
             do { try reload(index) } catch {
