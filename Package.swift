@@ -343,7 +343,7 @@ targets += layer(
             "StoreQueries", "UserRequests", "StrictYAML", "TopologyFiles", "EdgeReplica", "Bills",
             "Providers",
             "ChildNodes", "RoomTypes", "NIOCore", "NIOPosix", "NIOHTTP1", "Logging", "Hummingbird",
-            "HummingbirdCore",
+            "HummingbirdCore", "NIOSSL",
             exclude: ["Console/Page"]),
     ])
 

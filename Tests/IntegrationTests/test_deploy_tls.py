@@ -71,7 +71,8 @@ def test_install_issues_and_renews_certificates_and_keeps_the_authoritys_key(dir
     assert "now also covers n4.example" in add("n4", "n4.example")
     assert is_valid(hosts / "n4.example.pem", "-verify_hostname", "n4.example") and is_valid(first)
 
-    first.write_text(sign_again(home, first, "IP:10.0.0.11,IP:10.0.0.8,IP:127.0.0.1,DNS:localhost", 400))
+    names = "IP:10.0.0.11,IP:10.0.0.8,IP:127.0.0.1,DNS:localhost"
+    first.write_text(sign_again(home, first, names, 400))
     assert install(home, "nodes").count("has a new certificate") == 1
     assert openssl("x509", "-in", first, "-checkend", str(3_650 * 86_400)).returncode == 0
     machines = list((directory / "sent").iterdir())
@@ -99,8 +100,8 @@ def cluster(directory):
             nodes.append(subprocess.Popen(
                 [BINARY, "node", "--topology", etc / "topology.yaml", "--name", f"n{number}",
                  "--data", etc / "data"], env=clean_environment(settings)))
-        for host in hosts:
-            eventually(lambda: call(HTTPConnection(host, 7603), "/readyz")[0] == 200, 120)
+        eventually(lambda: all(
+            call(HTTPConnection(host, 7603), "/readyz")[0] == 200 for host in hosts), 120)
         yield home, hosts
     finally:
         for node in nodes:
@@ -109,8 +110,9 @@ def cluster(directory):
 
 
 def call(connection, path, method="GET", token=None):
+    headers = {"Authorization": f"Bearer {token}"} if token else {}
     try:
-        connection.request(method, path, headers={"Authorization": f"Bearer {token}"} if token else {})
+        connection.request(method, path, headers=headers)
         reply = connection.getresponse()
         return reply.status, reply.read().decode()
     finally:
@@ -127,9 +129,7 @@ def test_only_health_checks_and_metrics_are_in_clear(cluster):
 
     for path in ("/healthz", "/servingz", "/metrics"):
         assert call(HTTPConnection(host, 7603), path)[0] == 200
-    assert 'limit="certificate"' in eventually(
-        lambda: [line for line in call(HTTPConnection(host, 7603), "/metrics")[1].splitlines()
-                 if "certificate" in line and "limit" in line], 60)[0]
+    eventually(lambda: 'limit="certificate"' in secure("/metrics")[1], 60)
     for method, path in [("GET", "/"), ("POST", "/v1/session"), ("GET", "/v1/cluster")]:
         status, text = call(HTTPConnection(host, 7603), path, method, token)
         assert status == 403 and "use https://" in text
@@ -178,5 +178,6 @@ def test_a_database_on_another_address_needs_a_trusted_certificate_for_it(direct
 
     for rejected in (migrate("127.0.0.2"), migrate("127.0.0.3", f"?ca={files.ca}")):
         assert rejected.returncode == 77 and "ca=FILE" in rejected.stderr, rejected.stderr
-    for accepted in (migrate("127.0.0.2", f"?ca={files.ca}"), migrate("127.0.0.3", "?tls=required")):
+    for host, query in [("127.0.0.2", f"?ca={files.ca}"), ("127.0.0.3", "?tls=required")]:
+        accepted = migrate(host, query)
         assert accepted.returncode == 0, accepted.stderr
