@@ -6,6 +6,7 @@ import socket
 import ssl
 import subprocess
 from http.client import HTTPConnection, HTTPSConnection
+from types import SimpleNamespace
 
 import pytest
 import redis
@@ -13,7 +14,8 @@ import redis
 from cluster import free_ports
 from front import own_network
 from machines import write_script
-from node import BINARY, clean_environment, downpour, eventually
+from market import Market
+from node import BINARY, _die_with_parent, clean_environment, downpour, eventually
 from servers import MariaDB
 from store_fixtures import make_certificates
 from test_deploy_files import init, settings_in
@@ -99,7 +101,8 @@ def cluster(directory):
                         for name, value in settings_in(etc / "secrets.env").items()}
             nodes.append(subprocess.Popen(
                 [BINARY, "node", "--topology", etc / "topology.yaml", "--name", f"n{number}",
-                 "--data", etc / "data"], env=clean_environment(settings)))
+                 "--data", etc / "data"], env=clean_environment(settings),
+                preexec_fn=_die_with_parent))
         eventually(lambda: all(
             call(HTTPConnection(host, 7603), "/readyz")[0] == 200 for host in hosts), 120)
         yield home, hosts
@@ -119,7 +122,7 @@ def call(connection, path, method="GET", token=None):
         connection.close()
 
 
-def test_only_health_checks_and_metrics_are_in_clear(cluster):
+def test_only_health_checks_and_metrics_are_in_clear(cluster, directory, request):
     home, (host, other) = cluster
     env, authority = settings_in(home / "operator.env"), home / "tls/cluster-ca.pem"
     token, trust = env["DOWNPOUR_ADMIN_TOKEN"], ssl.create_default_context(cafile=authority)
@@ -142,6 +145,15 @@ def test_only_health_checks_and_metrics_are_in_clear(cluster):
     with socket.create_connection((host, 7601), 20) as plain:
         plain.sendall(b"PING\r\n")
         assert plain.recv(1) in (b"", b"\x15")
+
+    # The shop's TLS is BoringSSL, which accepts fewer kinds of authority than OpenSSL does.
+    shop = Market(directory / "shop", SimpleNamespace(ready={"resp": f"{host}:7601"}),
+                  edge_user=user, edge_password=password, edge_ca=authority)
+    shop.variables["DOWNPOUR_TOKEN_KEY"] = env["DOWNPOUR_TOKEN_KEY"]
+    request.addfinalizer(shop.kill)
+    shop.start()
+    eventually(lambda: '"reachable"' in call(HTTPConnection("127.0.0.1", shop.port), "/readyz")[1])
+    shop.kill()
 
     def run(*words):
         done = downpour(*words, env=env)
