@@ -221,13 +221,13 @@ struct ReplicaAgentTests {
         outputs = []
         backup.tick(nowNs: nowNs, into: &outputs)
         #expect(outputs.contains(.graceIsOver(id(0))))
-        // It was only slow: what was begun is brought to its end all the same.
+        // It was only slow. It gets no lease until every core has withdrawn its takeover.
         outputs = []
         nowNs += 50_000_000
         backup.beacon(2, from: id(0), nowNs: nowNs, into: &outputs)
         backup.tick(nowNs: nowNs, into: &outputs)
         #expect(!outputs.contains(.beaconAnswer(number: 2, to: id(0))))
-        #expect(outputs.contains(.graceIsOver(id(0))))
+        #expect(outputs.contains(.withdraw(id(0), round: 1)))
         let taken = row(3, id(1), [id(1)])
         let change = ConfigurationChange(expected: row(2, id(0), members), next: taken)
         backup.answered([change], [.applied], nowNs: nowNs, into: &outputs)

@@ -124,7 +124,8 @@ struct ShortLogTests {
         #expect(node.outputs.contains(.restore(0)))
         #expect(node.reopenedAt == nil)
         node.agent.restored(0, to: ReplicaAgent.Held(logEpoch: 4, last: 12), nowNs: node.nowNs)
-        node.tick()
+        // It first waits 5 s for the silent nodes, which may have a longer copy.
+        for _ in 0..<28 where node.reopenedAt == nil { node.tick() }
         #expect(node.isQuarantined)
         #expect(node.reopenedAt == 12)
     }
