@@ -75,7 +75,7 @@ def await_export(folder, sql, tables=EMPTIED):
 
 def assert_retries_change_nothing(node, order):
     assert callback(node, TOP_UP) == "repeat"
-    assert [command(node, RAIN), command(node, SALE)] == ["OK", "OK"]
+    assert [rejection(node, RAIN), rejection(node, SALE)] == ["EXISTS", "EXISTS"]
     assert command(node, f"RAIN.GRAB rain {WINNER}")[0] == "closed"
     assert command(node, "STOCK.RESERVE sale ann 1 r")[0] == "closed"
     assert command(node, "STOCK.INFO sale")["sold"] == 1
