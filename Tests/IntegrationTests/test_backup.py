@@ -164,6 +164,11 @@ def replace_rows(backup, change):
         bytes=len(content), sha256=hashlib.sha256(content).hexdigest()))
 
 
+def test_a_node_does_not_start_inside_a_backup(source):
+    [data] = source[1].glob("node-*")
+    fails(78, "is part of the backup", "node", "--data", data, "--check-config")
+
+
 def test_verify_audits_the_rows_against_the_journal(source, directory):
     node = source[0]
     wait_for_lag([node])

@@ -518,8 +518,9 @@ def test_the_example_of_secrets_is_what_a_node_on_a_network_needs():
     names = re.findall(r"^(DOWNPOUR_\w+)=replace-me$", (DEPLOY / "secrets.env.example").read_text(),
                        re.MULTILINE)
     good = {"DOWNPOUR_CLUSTER_KEY": KEY, "DOWNPOUR_TOKEN_KEY": tokens.KEY,
-            "DOWNPOUR_RESP_USERS": "shop:0123456789abcdef:app", "DOWNPOUR_ADMIN_TOKEN": "a" * 32,
-            "DOWNPOUR_ADMIN_READ_TOKEN": "b" * 32,
+            "DOWNPOUR_RESP_USERS": "shop:0123456789abcdef:app",
+            "DOWNPOUR_ADMIN_TOKEN": "the-token-of-the-operators",
+            "DOWNPOUR_ADMIN_READ_TOKEN": "the-token-of-prometheus",
             "DOWNPOUR_STORE_URL": "mysql://downpour:secret@10.0.0.31/downpour"}
     assert set(names) == set(good)
     check = ("node", "--check-config", "--topology", DEPLOY / "topology.yaml", "--name", "n1")

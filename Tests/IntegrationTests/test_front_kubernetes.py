@@ -24,7 +24,7 @@ OBJECTS = {one["kind"]: one for one in
 SET = OBJECTS["StatefulSet"]
 CONTAINER, = SET["spec"]["template"]["spec"]["containers"]
 PORTS = {port["name"]: port["containerPort"] for port in CONTAINER["ports"]}
-SECRET = "0123456789abcdef" * 2
+SECRET, PASSWORD = "0123456789abcdef" * 2, "the-password-of-op"
 
 
 class Pod(Server):
@@ -40,8 +40,8 @@ class Pod(Server):
     def start(self, has_own_network=False):
         shared = self.directory.parent
         fields = {"metadata.name": self.name, "status.podIP": self.address}
-        env = {"DOWNPOUR_CLUSTER_KEY": KEY, "DOWNPOUR_TOKEN_KEY": SECRET,
-               "DOWNPOUR_ADMIN_TOKEN": SECRET, "DOWNPOUR_RESP_USERS": f"op:{SECRET}:operator",
+        env = {"DOWNPOUR_CLUSTER_KEY": KEY, "DOWNPOUR_TOKEN_KEY": SECRET[::-1],
+               "DOWNPOUR_ADMIN_TOKEN": SECRET, "DOWNPOUR_RESP_USERS": f"op:{PASSWORD}:operator",
                "DOWNPOUR_STORE_URL": f"sqlite:{shared}/store.sqlite"}
         for item in CONTAINER["env"]:
             value = item.get("value") or fields[item["valueFrom"]["fieldRef"]["fieldPath"]]
@@ -76,7 +76,7 @@ class Pod(Server):
     def call(self, *words):
         def attempt():
             with Connection(PORTS["resp"], host=self.address) as resp, contextlib.suppress(Failure):
-                resp.call("AUTH", "op", SECRET)
+                resp.call("AUTH", "op", PASSWORD)
                 return resp.call(*words)
 
         return eventually(attempt, 30, words[0])

@@ -48,9 +48,13 @@ def test_a_placeholder_is_refused_on_a_public_address(variable, value):
 @pytest.mark.parametrize(("variable", "value", "problem"), [
     ("TOKEN_KEY", "abc123", "is weak"),
     ("TOKEN_KEY", f"new:{A},old:{'ab' * 32}", "is weak"),
+    ("ADMIN_TOKEN", "admin", "is weak"),
+    ("RESP_USERS", "till:123456:pay", "is weak"),
+    ("ADMIN_READ_TOKEN", C, "are identical"),
+    ("RESP_USERS", f"ship:{B}:events,till:{B}:pay", "are identical"),
     ("PAYMENT_PROVIDERS", '{"play": {"format": "demo"}}', "has the format demo"),
-], ids=["short", "repetitive", "demo"])
-def test_a_weak_token_key_or_play_money_is_refused_on_a_public_address(variable, value, problem):
+], ids=["short", "repetitive", "admin", "password", "same-token", "same-password", "demo"])
+def test_a_weak_or_shared_secret_or_play_money_is_refused_in_public(variable, value, problem):
     changes = {"DOWNPOUR_" + variable: value}
     public = check(changes, *PUBLIC)
     assert public.returncode == 78 and problem in public.stderr

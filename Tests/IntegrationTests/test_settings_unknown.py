@@ -11,9 +11,17 @@ def check(directory, variables):
 
 @pytest.mark.parametrize(("given", "nearest"), [
     ("TOKEN_AUDIANCE", "TOKEN_AUDIENCE"), ("STORE", "STORE_URL"), ("TLS_CERT_FILE", "TLS_CERT"),
-    ("HTTP_PORT", "HTTP"), ("cores", "CORES"), ("ADMIN_TOKNE_FILE", "ADMIN_TOKEN_FILE")])
-def test_a_check_warns_with_the_nearest_name_and_hides_the_value(directory, given, nearest):
+    ("cores", "CORES"), ("ADMIN_TOKNE_FILE", "ADMIN_TOKEN_FILE")])
+def test_a_misspelt_setting_is_rejected_with_its_name_and_no_value(directory, given, nearest):
     result = check(directory, {f"DOWNPOUR_{given}": "hunter2"})
+    assert result.returncode == 78
+    assert f"DOWNPOUR_{given} is not a setting; rename it to DOWNPOUR_{nearest}," in result.stderr
+    assert "hunter2" not in result.stderr + result.stdout
+
+
+@pytest.mark.parametrize(("given", "nearest"), [("HTTP_PORT", "HTTP"), ("STORE", "STORE_URL")])
+def test_a_check_warns_with_the_nearest_name_and_hides_the_value(directory, given, nearest):
+    result = check(directory, {f"DOWNPOUR_{given}": "hunter2", "DOWNPOUR_STORE_URL": "none"})
     assert result.returncode == 0
     assert (f"warning: DOWNPOUR_{given} is not a setting and is ignored; "
             f"the nearest is DOWNPOUR_{nearest}\n") in result.stderr
@@ -31,6 +39,6 @@ def test_variables_of_kubernetes_and_of_other_commands_get_no_warning(directory)
 
 
 def test_a_start_logs_the_warning(start_node):
-    node = start_node(env={"DOWNPOUR_STORE": "none"})
+    node = start_node(env={"DOWNPOUR_HTTP_PORT": "80"})
     assert node.stop() == 0
-    assert "the nearest is DOWNPOUR_STORE_URL" in node.log()
+    assert "the nearest is DOWNPOUR_HTTP" in node.log()

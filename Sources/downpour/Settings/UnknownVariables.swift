@@ -12,16 +12,39 @@ package enum UnknownVariables {
     /// Read by other commands and scripts, which often share a node's environment.
     private static let others: Set = ["RESP_USER", "RESP_USER_FILE", "BINARY", "IMAGE"]
 
-    /// One warning for each unknown variable. Values are left out, since they may be secrets.
-    package static func warnings(_ environment: [String: String]) -> [String] {
-        environment.keys.sorted().compactMap { variable in
-            guard variable.hasPrefix(prefix), !settings.contains(variable) else { return nil }
-            let name = String(variable.dropFirst(prefix.count))
-            if others.contains(name) || name.hasPrefix("MARKET_") { return nil }
-            if isFromKubernetes(name, value: environment[variable] ?? "") { return nil }
-            return
-                "\(variable) is not a setting and is ignored; the nearest is \(nearest(variable))"
+    /// One problem for each variable that was plainly meant as a setting which is not set.
+    package static func problems(_ environment: [String: String]) -> [String] {
+        unknown(environment).compactMap { variable in
+            meant(by: variable, environment).map {
+                "\(variable) is not a setting; rename it to \($0), or remove it"
+            }
         }
+    }
+
+    /// One warning for each other unknown variable. Values are left out, since they may be secrets.
+    package static func warnings(_ environment: [String: String]) -> [String] {
+        unknown(environment).filter { meant(by: $0, environment) == nil }.map {
+            "\($0) is not a setting and is ignored; the nearest is \(nearest($0))"
+        }
+    }
+
+    private static func unknown(_ environment: [String: String]) -> [String] {
+        environment.keys.sorted().filter { variable in
+            guard variable.hasPrefix(prefix), !settings.contains(variable) else { return false }
+            let name = String(variable.dropFirst(prefix.count))
+            if others.contains(name) || name.hasPrefix("MARKET_") { return false }
+            return !isFromKubernetes(name, value: environment[variable] ?? "")
+        }
+    }
+
+    /// The unset setting from which a variable differs only by a typing error, a missing `_URL`
+    /// or an extra `_FILE`. A wrong or swapped letter is two differences.
+    private static func meant(by variable: String, _ environment: [String: String]) -> String? {
+        let (given, setting) = (variable.uppercased(), nearest(variable))
+        let isNear =
+            given.difference(from: setting).count <= 2 || setting == given + "_URL"
+            || given == setting + "_FILE"
+        return isNear && environment[setting] == nil ? setting : nil
     }
 
     /// Kubernetes describes each service in variables: for one named `downpour-bus`, in

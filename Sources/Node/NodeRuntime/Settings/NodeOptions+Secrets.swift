@@ -18,6 +18,8 @@ extension NodeOptions {
         let bytes: [UInt8]
         /// Any user holds a token, and so can try keys against it without asking a node.
         var isTokenKey = false
+        /// The node signs its own requests with it, and admits no caller by it.
+        var isOutbound = false
 
         private var advisedBytes: Int { isTokenKey ? 32 : 16 }
 
@@ -77,14 +79,31 @@ extension NodeOptions {
         }
         for webhook in sinks.webhooks {
             let name = "a secret of \(webhook.name) in DOWNPOUR_WEBHOOKS"
-            found += webhook.keys.map { Credential(name: name, bytes: $0.bytes) }
+            found += webhook.keys.map { Credential(name: name, bytes: $0.bytes, isOutbound: true) }
         }
         for key in chatReview?.keys ?? [] {
-            found.append(Credential(name: "DOWNPOUR_CHAT_REVIEW_SECRET", bytes: key.bytes))
+            let name = "DOWNPOUR_CHAT_REVIEW_SECRET"
+            found.append(Credential(name: name, bytes: key.bytes, isOutbound: true))
         }
         if let key = clusterKeys?.first {
             let digits = key.bytes.map { String(format: "%02x", $0) }.joined()
             found.append(Credential(name: "DOWNPOUR_CLUSTER_KEY", bytes: Array(digits.utf8)))
+        }
+        return found
+    }
+
+    /// The pairs of identical secrets, and whether one gives its holder more rights on this node.
+    private var sharedSecrets: [(note: String, admitsCallers: Bool)] {
+        var found: [(note: String, admitsCallers: Bool)] = []
+        let all = credentials
+        for (index, one) in all.enumerated() {
+            for other in all[..<index] where other.bytes == one.bytes && other.name != one.name {
+                let note =
+                    "\(one.name) and \(other.name) are identical, so the holder of one can use both"
+                let isHarmless =
+                    (one.isOutbound && other.isOutbound) || (one.isTokenKey && other.isTokenKey)
+                found.append((note, !isHarmless))
+            }
         }
         return found
     }
@@ -98,9 +117,12 @@ extension NodeOptions {
         for credential in credentials {
             if credential.isPlaceholder {
                 found.append("\(credential.name) is a placeholder, \(exposure); \(Self.advice)")
-            } else if credential.isTokenKey, let weakness = credential.weakness {
+            } else if !credential.isOutbound, let weakness = credential.weakness {
                 found.append("\(credential.name) is weak: \(weakness), \(exposure); \(Self.advice)")
             }
+        }
+        for shared in sharedSecrets where shared.admitsCallers {
+            found.append("\(shared.note), \(exposure); \(Self.advice)")
         }
         return found + playMoneyNotes.map { "\($0), \(exposure); remove it (or use --insecure)" }
     }
@@ -129,20 +151,12 @@ extension NodeOptions {
     /// Secrets that are weak, or used for more than one purpose.
     public func secretWarnings() -> [String] {
         var warnings: [String] = []
-        var owners: [[UInt8]: String] = [:]
         for credential in credentials {
             if let weakness = credential.weakness {
                 warnings.append("\(credential.name) is weak: \(weakness); \(Self.advice)")
             }
-            if let other = owners[credential.bytes] {
-                warnings.append(
-                    "\(credential.name) and \(other) are identical, so the holder of one can use "
-                        + "both; do not use the same secret twice")
-            } else {
-                owners[credential.bytes] = credential.name
-            }
         }
-        return warnings + playMoneyNotes
+        return warnings + sharedSecrets.map { "\($0.note); \(Self.advice)" } + playMoneyNotes
     }
 
     /// How the keys of users' tokens were read.

@@ -44,6 +44,8 @@ package struct NodeCommand: AsyncParsableCommand {
     package func run() async throws {
         let environment = ProcessInfo.processInfo.environment
         let unknown = UnknownVariables.warnings(environment)
+        let misspelt = UnknownVariables.problems(environment)
+        guard misspelt.isEmpty else { throw reject(misspelt, unknown) }
         var options: NodeOptions
         let isCheck: Bool
         do {
@@ -55,7 +57,7 @@ package struct NodeCommand: AsyncParsableCommand {
         } catch let error as SettingError {
             throw reject(["\(error)"], unknown)
         }
-        let problems = options.problems()
+        let problems = options.problems() + Self.backupProblems(options.dataDirectory)
         guard problems.isEmpty else { throw reject(problems, unknown) }
         options.unknownVariables = unknown
         if isCheck {
@@ -74,6 +76,16 @@ package struct NodeCommand: AsyncParsableCommand {
             Console.note("downpour node: \(error)\(remedy)", as: .error)
             throw Exit.ofStart(error)
         }
+    }
+
+    /// A node would change the files, so that the backup could no longer be restored.
+    private static func backupProblems(_ dataDirectory: String) -> [String] {
+        let data = URL(fileURLWithPath: dataDirectory).resolvingSymlinksInPath()
+        let backup = data.deletingLastPathComponent().path
+        guard data.lastPathComponent.hasPrefix("node-"),
+            FileManager.default.fileExists(atPath: backup + "/manifest.sha256")
+        else { return [] }
+        return ["--data is part of the backup \(backup); use `downpour restore` to make a copy"]
     }
 
     /// A misspelt variable is often the reason why a setting is missing.
