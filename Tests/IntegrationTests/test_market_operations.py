@@ -6,8 +6,10 @@ import subprocess
 import pytest
 
 from cluster import free_ports
+from market import Market
 from node import BINARY, ROOT, eventually
 from servers import Redis
+from sign_in_providers import WeChat
 from store_fixtures import Relay
 
 DEPLOY = ROOT / "topology/deploy"
@@ -15,8 +17,7 @@ TOKEN = "the-token-of-prometheus"
 
 
 def test_requests_are_counted_by_route_and_logged_without_secrets(marketplace):
-    market = marketplace.start(metrics_token=TOKEN, request_log=True, databse_url="hush",
-                               edge_admin_token="replace-me")
+    market = marketplace.start(metrics_token=TOKEN, request_log=True, databse_url="hush")
     user = market.user()
     for path in ("/v1/listings/1", "/v1/listings/2?x=hush", "/no/such/route"):
         assert user.problem("GET", path)[0] == 404
@@ -28,9 +29,32 @@ def test_requests_are_counted_by_route_and_logged_without_secrets(marketplace):
     assert b'jobs_failing{kind="coupon-reminder"} 0\n' in text
     log = market.log_tail(100_000)
     assert re.search(rf'account={user.id} .*path="/v1/listings/2" status=404', log)
-    assert re.findall(r"(\w+) has a placeholder", log) == ["DOWNPOUR_MARKET_EDGE_ADMIN_TOKEN"]
     assert "hush" not in log and user.token not in log
     assert re.findall(r"(\w+) is not a setting", log) == ["DOWNPOUR_MARKET_DATABSE_URL"]
+
+
+def rejection(marketplace, **settings):
+    """The log of a copy that exits for a wrong setting."""
+    market = Market(marketplace.directory, marketplace.node, "rejected",
+                    **marketplace.settings | settings)
+    marketplace.copies.append(market.launch())
+    assert market.process.wait(60) == 78
+    return market.log_tail()
+
+
+def test_an_example_value_or_a_misspelt_setting_stops_the_start(marketplace):
+    log = rejection(marketplace, metrics_token="replace-me-before-the-launch")
+    assert "METRICS_TOKEN has a placeholder" in log
+    log = rejection(marketplace, comission_rate=500)
+    assert "rename it to DOWNPOUR_MARKET_COMMISSION_RATE," in log
+
+
+def test_the_app_of_wechat_cannot_change_once_it_has_users(marketplace):
+    with WeChat() as wechat:
+        other = wechat.settings() | {"wechat_app_id": "wx-other"}
+        marketplace.start(**other).kill()
+        wechat.user(marketplace.start(**wechat.settings()), "阿青")
+        assert f"WECHAT_APP_ID must stay {wechat.app}" in rejection(marketplace, **other)
 
 
 def test_the_unit_is_sound_and_the_example_has_only_known_settings(marketplace, directory):

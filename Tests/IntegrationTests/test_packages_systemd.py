@@ -159,7 +159,7 @@ class TestDeployed:
         node.output(f"systemctl enable --now {SHOP} && curl -sS http://{node.address}:7700/healthz")
         eventually(lambda: '"edge":"reachable"' in node.output(ready))
         warnings = node.output(f"journalctl --quiet --output cat --unit {SHOP} --priority warning")
-        assert "METRICS_TOKEN has a placeholder" in warnings and "listening" not in warnings
+        assert "COLOUR is not a setting" in warnings and "listening" not in warnings
 
         node.output("chmod 600 /etc/downpour/tls/store-ca.pem")
         try:
@@ -211,8 +211,9 @@ def prepare_shop(site, node):
         **dict(re.findall(r"(?m)^(DOWNPOUR_TOKEN_KEY|DOWNPOUR_ADMIN_ERASE_TOKEN)=(.*)", secrets)),
         "DOWNPOUR_MARKET_EDGE_USER": user,
         "DOWNPOUR_MARKET_EDGE_PASSWORD": password,
+        "DOWNPOUR_MARKET_METRICS_TOKEN": "the-token-of-prometheus",
         # The shop warns of it.
-        "DOWNPOUR_MARKET_METRICS_TOKEN": "replace-me-before-the-launch",
+        "DOWNPOUR_MARKET_COLOUR": "red",
         "DOWNPOUR_MARKET_DATABASE_URL":
             f"mysql://market:PASSWORD@{DATABASE}/market?ca=/etc/downpour/tls/store-ca.pem",
     }

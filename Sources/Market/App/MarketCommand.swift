@@ -51,11 +51,9 @@ struct Serve: AsyncParsableCommand {
 
     func run() async throws {
         try await MarketCommand.reportingErrors {
-            var registry = Registry(try await Platform(Settings()))
-            for name in registry.platform.settings.placeholders {
-                registry.platform.log.warning(
-                    "\(name) has a placeholder; replace it with a real value")
-            }
+            let settings = Settings()
+            try settings.rejectMistakes()
+            var registry = Registry(try await Platform(settings))
             try await Services.register(in: &registry)
             try await MarketServer(registry).run(on: http) {
                 [log = registry.platform.log] address in

@@ -31,7 +31,7 @@ enum Services {
         Orders.escrowMigration,
         Orders.afterSaleMigration,
         Orders.stepsMigration,
-        DiskPhotos.migration,
+        .settings,
     ]
 
     static func register(in registry: inout Registry, isDemo: Bool = false) async throws {
@@ -42,6 +42,9 @@ enum Services {
         try Storefront(platform, isDemo: isDemo).register(in: &registry)
         PlayMoney(platform: platform, isDemo: isDemo).register(in: &registry)
         let accounts = try Accounts(platform, isDemo: isDemo)
+        if !isDemo, let weChat = accounts.weChat {
+            try await platform.database.write { try weChat.checkIsSameApp($0) }
+        }
         try accounts.register(in: &registry)
         let lists = try await Lists(platform)
         lists.register(in: &registry)
@@ -80,4 +83,14 @@ enum Services {
             platform, valuations: valuations, comments: comments.store, search: search)
         try await DetailPages(platform, parts: parts, cache: cache).register(in: &registry)
     }
+}
+
+extension Migration {
+    /// The settings on which stored data depends, which a copy compares with its own when it starts.
+    static let settings = Migration(
+        31,
+        [
+            .table("market_photo_folder", "folder VARCHAR(64) PRIMARY KEY"),
+            .table("market_wechat_app", "app VARCHAR(255) NOT NULL PRIMARY KEY"),
+        ])
 }

@@ -82,6 +82,27 @@ struct Settings: Sendable {
         }
     }
 
+    /// Rejects a placeholder, which anyone can guess, and a typing error in the name of a setting,
+    /// which would leave that setting at its default. A wrong or swapped letter is two differences.
+    func rejectMistakes() throws(SettingError) {
+        let unfilled = placeholders
+        if let first = unfilled.first {
+            let others = unfilled.dropFirst().map { ", and so has \($0)" }.joined()
+            throw SettingError(
+                variable: first, "has a placeholder\(others); give a real value, or remove it")
+        }
+        let unset = Self.names.sorted().map { Self.prefix + $0 }
+            .filter { environment[$0] == nil && environment[$0 + "_FILE"] == nil }
+            .flatMap { [$0, $0 + "_FILE"] }
+        for variable in unknown {
+            let given = variable.uppercased()
+            if let meant = unset.first(where: { given.difference(from: $0).count <= 2 }) {
+                throw SettingError(
+                    variable: variable, "is not a setting; rename it to \(meant), or remove it")
+            }
+        }
+    }
+
     /// Any variable by its full name, such as one that the market shares with the edge.
     func variable(_ name: String) throws(SettingError) -> String? {
         guard let path = environment[name + "_FILE"] else { return environment[name] }

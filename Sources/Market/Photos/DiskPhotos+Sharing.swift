@@ -5,13 +5,10 @@ import Foundation
 /// The first copy writes a random id into its folder and into the database. Every later copy must
 /// find that id in its own folder.
 extension DiskPhotos {
-    static let migration = Migration(
-        31, [.table("market_photo_folder", "folder VARCHAR(64) PRIMARY KEY")])
-
     /// - Throws: `SettingError` if the shop's photos are in another folder.
     func checkIsShared(_ db: any Connection) throws {
         guard db.dialect == .mysql else { return }
-        try Self.migration.lockTables(in: db)
+        try Migration.settings.lockTables(in: db)
         let file = URL(fileURLWithPath: "\(folder)/folder-id")
         let own = (try? String(contentsOf: file, encoding: .utf8))?
             .trimmingCharacters(in: .whitespacesAndNewlines)
