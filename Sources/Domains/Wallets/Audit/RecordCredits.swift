@@ -43,6 +43,7 @@ struct RecordCredits: Books {
                 Charge(record).map { add($0, step: type) }
             case .tradeChanged: TradeChange(record)?.enter(in: &self)
             case .tradeForgotten: ()
+            case .briefRequestsForgotten, .requestsRetired, .requestSetDropped: ()
             case .winsBooked: BookedWins(record)?.enter(in: &self)
             case .escrowReturned: EscrowReturn(record)?.enter(in: &self)
             case .held, .requestsForgotten, .holdForgotten, .giftSet, .paymentForgotten,
