@@ -213,7 +213,7 @@ def coordination(ask: Asker) -> None:
         ask("LOCK.RENEW", name="l~", owner=owner, token=token, ttl=600_000)
         ask("LOCK.RELEASE", name="l~", owner=owner, token=token)
     ask("LOCK.BREAK", name="l~")
-    ask("TIMER.SET", name="t~", cron="0 0 1 1 *", data="1")
+    ask("TIMER.SET", name="t~", cron="0 0 1 1 *", zone="UTC", data="1")
     ask("TIMER.LIST", until=has("names"))
     for verb in "INFO", "CANCEL", "INFO", "CANCEL":
         ask(f"TIMER.{verb}", name="t~")
