@@ -142,11 +142,11 @@ struct GroupTests {
         #expect(try core.delivered("group.set g wins 2 slices 3") == .text("badArgument"))
         #expect(try core.word("RAIN.CREATE x AMOUNT 9 COUNT 9 SLICES 3 GROUP g") == "badArgument")
         #expect(try core.delivered("group.drop g") == .text("badArgument"))
-        for line in ["unpaid 3", "off fen", "off wins,win", "wins 3 off wins", "wins 2 per day"] {
+        for line in ["unpaid 3", "fen off", "wins 0", "wins of", "wins 2 per day"] {
             #expect(try core.delivered("group.set g \(line)") == .text("badArgument"), "\(line)")
         }
         #expect(try grabs("c") == ["limit"])
-        try core.delivered("group.set g off wins")
+        try core.delivered("group.set g wins off")
         #expect(try grabs("c") == ["granted"])
         try core.pool("RAIN.CLOSE r")
         try core.delivered("group.drop g")

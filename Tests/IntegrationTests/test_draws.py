@@ -144,7 +144,7 @@ def test_a_group_limits_a_user_on_every_node_and_a_ban_releases_orders(trio, roo
     rooms.wait_for(lambda: command(trio[1], "STOCK.INFO", sizes[0])["pending"], 8, "the release")
     refused = downpour("group", "drop", room, "--admin", trio[1].ready["admin"])
     assert refused.returncode != 0 and "is not closed" in refused.stderr
-    command(trio[1], "GROUP.SET", room, "OFF", "wins,per")
+    command(trio[1], "GROUP.SET", room, "WINS", "off", "PER", "off")
     again = ["STOCK.RESERVE", sizes[1], users[1], 1, "k"]
     eventually(lambda: command(trio[2], *again)[0] == "reserved")
 

@@ -220,15 +220,14 @@ extension Command<Void> {
         layout: Bool = false, hasAllRegions: Bool = false, off: [String] = []
     ) -> Self {
         let shares = regions?.map { "\($0)=\($1)" }.sorted().joined(separator: ",")
-        return Self(
-            Request("GROUP.SET", .idempotent).with(name).option("WINS", limits.wins)
-                .option("FEN", limits.fen).option("UNPAID", limits.unpaid)
-                .option("PER", limits.dailyInZone == nil ? nil : "day")
-                .option("ZONE", limits.dailyInZone).option("SLICES", slices)
-                .option("REGIONS", hasAllRegions ? "all" : shares).option(
-                    "LAYOUT", layout ? "current" : nil
-                )
-                .option("OFF", off.isEmpty ? nil : off.joined(separator: ",")))
+        var request = Request("GROUP.SET", .idempotent).with(name).option("WINS", limits.wins)
+            .option("FEN", limits.fen).option("UNPAID", limits.unpaid)
+            .option("PER", limits.dailyInZone == nil ? nil : "day")
+            .option("ZONE", limits.dailyInZone).option("SLICES", slices)
+            .option("REGIONS", hasAllRegions ? "all" : shares)
+            .option("LAYOUT", layout ? "current" : nil)
+        for limit in off { request = request.option(limit.uppercased(), "off") }
+        return Self(request)
     }
 
     /// `GROUP.DROP`: removes a group. It fails while one of the group's pools is open.

@@ -61,6 +61,7 @@ package struct Declarations: ParsableCommand {
         switch argument.kind {
         case .id: kind = argument.regionPlace == .whole ? "label" : "id"
         case .label, .user, .request, .json: break
+        case .text where argument.placeholder.hasSuffix("|off"): kind = "limit"
         case .text: kind = quantity(pool) ?? (argument.placeholder == "fen" ? "fen" : "text")
         case .choice(let choices): (kind, words) = ("choice", choices)
         case .number(let limits):

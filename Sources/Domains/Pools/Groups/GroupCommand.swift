@@ -24,7 +24,7 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
                 "group.set", [name] + Self.options, role: .operator, reply: .ok,
                 route: .post("/v1/groups/{name}"),
                 help: "Creates a group of pools, or changes its limits. "
-                    + "Each limit that it has must be given again, or named in OFF.",
+                    + "Each limit that it has must be given again, or as `off`, which removes it.",
                 replyHelp: "`OK`")
         case .info:
             CommandSpec(
@@ -43,17 +43,19 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
     }
 
     private static var options: [CommandSpec.Argument] {
-        let counts = CommandSpec.Argument.Kind.number(1...UInt64(Limits.unitsPerPool))
-        return [
+        [
             .init(
-                "wins", counts, .option, value: "n", help: "The most packets and units of a user."),
+                "wins", .text, .option, value: "n|off",
+                help: "The most packets and units of a user."),
             .init(
-                "fen", .number(1...UInt64(Limits.amountFen)), .option, value: "fen",
+                "fen", .text, .option, value: "fen|off",
                 help: "A user who has won this much gets no more packets."),
             .init(
-                "unpaid", counts, .option, value: "n",
+                "unpaid", .text, .option, value: "n|off",
                 help: "A user with so many cancelled or expired orders cannot reserve."),
-            .init("per", .choice(["day"]), .option, help: "Begin the counts again at midnight."),
+            .init(
+                "per", .choice(["day", "off"]), .option, help: "Begin the counts again at midnight."
+            ),
             .init(
                 "zone", .label, .option, value: "z",
                 help: "The time zone of PER, such as Asia/Shanghai. PER needs it."),
@@ -66,9 +68,6 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
             .init(
                 "layout", .choice(["current"]), .option,
                 help: "Give its pools a slice on each event loop, in place of SLICES."),
-            .init(
-                "off", .text, .option, value: "wins,fen,unpaid,per",
-                help: "The limits to remove from the group."),
         ]
     }
 }

@@ -90,11 +90,11 @@ extension PoolMachine {
             group = try newGroup(draft, wantsLayout: wantsLayout, local, &log)
         }
         try Self.checkLimits(given, of: group)
-        group.wins = given.number("wins").map { Int64($0) }
-        group.fen = given.number("fen").map { Int64($0) }
-        group.unpaid = given.number("unpaid").map { Int64($0) }
+        group.wins = try Self.limit("wins", given, atMost: Limits.unitsPerPool)
+        group.fen = try Self.limit("fen", given, atMost: Limits.amountFen)
+        group.unpaid = try Self.limit("unpaid", given, atMost: Limits.unitsPerPool)
         group.zone = given.text("zone")
-        guard (given["per"] == nil) == (group.zone == nil) else {
+        guard (given.text("per") == "day") == (group.zone != nil) else {
             throw GroupError(
                 text: group.zone == nil
                     ? "PER day needs the zone whose midnight ends the day, such as ZONE Asia/Shanghai"
@@ -108,6 +108,17 @@ extension PoolMachine {
         return group
     }
 
+    /// Nil if the limit is left out, or is `off`.
+    private static func limit(_ name: String, _ given: CommandArguments, atMost most: Int64)
+        throws(GroupError) -> Int64?
+    {
+        guard let text = given.text(name), text.lowercased() != "off" else { return nil }
+        guard let value = Int64(text), (1...most).contains(value) else {
+            throw GroupError(text: "\(name) must be a whole number from 1 to \(most), or off")
+        }
+        return value
+    }
+
     /// Rejects a call that would remove one of the group's limits without saying so.
     private static func checkLimits(_ given: CommandArguments, of group: GroupDefinition)
         throws(GroupError)
@@ -116,17 +127,11 @@ extension PoolMachine {
             ("wins", group.wins?.description), ("fen", group.fen?.description),
             ("unpaid", group.unpaid?.description), ("per", group.zone.map { "day ZONE \($0)" }),
         ]
-        let off = (given.text("off") ?? "").lowercased().split(separator: ",").map(String.init)
-        for name in off where given[name] != nil || !limits.contains(where: { $0.name == name }) {
-            throw GroupError(
-                text: "OFF cannot remove \(QuantityError.quoted(name)); "
-                    + "name wins, fen, unpaid or per, and do not give that limit too")
-        }
-        for (name, value) in limits where given[name] == nil && !off.contains(name) {
+        for (name, value) in limits where given[name] == nil {
             guard let value else { continue }
             throw GroupError(
                 text: "group '\(group.name)' has \(name.uppercased()) \(value); "
-                    + "give that limit again, or remove it with OFF \(name)")
+                    + "give that limit again, or remove it with \(name.uppercased()) off")
         }
     }
 
@@ -142,7 +147,7 @@ extension PoolMachine {
             else { continue }
             throw GroupError(
                 text: "\(place.isStock ? "SKU" : "rain") '\(pools[pool].definition.name)' of group "
-                    + "'\(group.name)' is not closed; close it, or lift the limits with GROUP.SET … OFF"
+                    + "'\(group.name)' is not closed; close it, or lift the limits with GROUP.SET"
             )
         }
         return group

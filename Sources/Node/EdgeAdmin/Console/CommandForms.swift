@@ -49,7 +49,7 @@ enum CommandForms {
     }
 
     private static func type(of argument: CommandSpec.Argument) -> String {
-        if argument.placeholder == "fen" { return "fen" }
+        if ["fen", "fen|off"].contains(argument.placeholder) { return "fen" }
         if let unitMs = argument.durationUnitMs { return unitMs == 1 ? "ms" : "seconds" }
         return argument.kind == .request ? "request" : argument.kind == .json ? "json" : "text"
     }

@@ -11,7 +11,9 @@ extension APIOperation {
         self.init(replyOf: spec)
         let needsRequestID = !spec.mayLackRequestID
         for argument in spec.arguments {
-            let isAmount = argument.kind == .text && argument.placeholder == "fen"
+            let isAmount =
+                argument.kind == .text
+                && ["fen", "fen|off", "n|off"].contains(argument.placeholder)
             let field = Schema.Field(
                 name: argument.name, schema: isAmount ? Self.quantity : Self.schema(argument.kind),
                 isRequired: argument.isRequired && (needsRequestID || argument.kind != .request),

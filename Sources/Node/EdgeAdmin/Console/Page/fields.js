@@ -65,8 +65,8 @@ const TYPES = {
 export const labelOf = (command, { name }) => label(`${command.name} ${name}`, name);
 /** The text that `read` turns into this value. */
 export const write = ({ type }, value) => (TYPES[type]?.write ?? String)(value);
-export const read = ({ type }, text) => (TYPES[type]?.read ?? String)(text);
-export const show = ({ type, words }, value) => (words.length ? word : TYPES[type]?.show ?? String)(value);
+export const read = ({ type }, text) => (type === "fen" && text === "off" ? text : (TYPES[type]?.read ?? String)(text));
+export const show = ({ type, words }, value) => (words.length || (type === "fen" && value === "off") ? word : TYPES[type]?.show ?? String)(value);
 
 export const inputOf = ({ type, words }, value, attributes) => (words?.length
   ? h("select", attributes, h("option"), words.map((one) => h("option", { value: one, selected: one === value }, word(one))))
