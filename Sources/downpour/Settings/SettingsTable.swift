@@ -546,7 +546,7 @@ package enum JournalSection: SettingSection {
         ) { $0.payments.booksOrders = try Parse.flag($1) }.shared,
         .value(
             "wallet-retention", "duration", default: "`24h`",
-            "How long wallets remember request ids and ended holds, 1s to 365d."
+            "How long wallets keep request ids and ended holds in memory, 1s to 365d."
         ) { $0.wallets.retentionMs = try Parse.durationMs($1, from: "1s", to: "365d") }.shared,
         .value(
             "wallet-requests", "n",
