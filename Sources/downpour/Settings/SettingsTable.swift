@@ -551,7 +551,7 @@ package enum JournalSection: SettingSection {
         .value(
             "wallet-requests", "n",
             default: "what fits in a quarter of `--max-memory`, at least 50000000",
-            "The most request ids of wallets on one event loop; each takes about 28 bytes."
+            "The most request ids of wallets on one event loop; each takes about 28 bytes, later 4."
         ) { $0.wallets.requestLimit = try Parse.integer($1, 1...1_000_000_000) },
         .value(
             "external-wallets", "list", default: "any",
