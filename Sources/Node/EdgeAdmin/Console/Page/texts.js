@@ -1001,7 +1001,7 @@ export const NAMES = {
   "wallet?": ["Such as merchant:shop or user:7", "如 merchant:shop、user:7"],
   "group.set zone?": ["At whose midnight the counts begin again, such as Asia/Shanghai. A daily limit needs it.", "按该时区的零点重新计数，如 Asia/Shanghai。按天计数时必填"],
   "group.set wins?": ["Give each limit of an existing group again. To remove one, write off.", "已有活动组的各项限制都要重新填写，取消某项请填 off"],
-  "timer.set zone?": ["Of the cron expression, such as Asia/Shanghai. Empty: UTC.", "Cron 表达式的时区，如 Asia/Shanghai，留空为 UTC"],
+  "timer.set zone?": ["Of the cron expression, such as Asia/Shanghai. Required if it names an hour or a date.", "Cron 表达式的时区，如 Asia/Shanghai，指定了小时或日期时必填"],
   "at?": ["Such as +5m or 2027-01-01T20:00:00+08:00", "如 +5m 或 2027-01-01T20:00:00+08:00"],
   "user.ban seconds?": ["Such as 7d. Empty: for good.", "如 7天，留空为永久"],
   "room.ban seconds?": ["Such as 7d. Empty: for good.", "如 7天，留空为永久"],
