@@ -90,11 +90,12 @@ package final class MySQLEngine: SQLEngine {
     /// Brings a schema up to date. Only a migration needs another connection.
     package func prepare(_ schema: MySQLSchema) throws(StoreError) {
         do {
-            try schema.check(usable(), address)
+            let pending = try schema.pending(usable(), address)
+            if pending.first.isEmpty, pending.migrations.isEmpty { return }
         } catch {
-            guard case .olderSchema = error else { throw error }
-            try schema.prepare(address)
+            throw StoreError.of(error)
         }
+        try schema.prepare(address)
     }
 
     package func close() {
