@@ -176,7 +176,7 @@ extension ServerTests {
                 #expect(try client.command("SHARDS r1 7 REGION hz").hasPrefix("-BADARG pool 'r1' "))
                 #expect(
                     try client.command("SHARDS none 7")
-                        == "-NORAIN this node knows no rain or SKU 'none'; check the id")
+                        == "-NORAIN rain 'none' does not exist; check the id, or use RAIN.CREATE")
                 #expect(try client.command("SHARDS r1").hasPrefix("-ERR syntax error"))
                 #expect(
                     try client.command("SHARDS r1 \(String(repeating: "x", count: 129))")
