@@ -205,6 +205,7 @@ struct EventQueueTests {
     @Test("queues that were handed back lose nothing when they are imported again")
     func handBack() throws {
         let store = try store(.sqlite, shards: 1, events: 3)
+        defer { withExtendedLifetime(store) {} }
         let first = try hub(store)
         #expect(try first.take(2) == [2: 1, 4: 1] && first.settle(.acknowledge, [2]) == 1)
         first.save()
@@ -213,7 +214,11 @@ struct EventQueueTests {
         try StoredLeases.handBack(store.url)
         let rows = ["event_terms", "sink_terms", "sinks", "event_partitions WHERE leases = ''"]
         #expect(try rows.map(store.count) == [0, 0, 1, 16])
-        #expect(try LoneHub(store).take(9, atMs: 100) == [4: 2, 6: 1])
+        // The text of a retry is fetched by itself, so it may miss the page of the new event.
+        let second = try LoneHub(store)
+        let pages = try (0..<3).map { _ in try second.take(9, atMs: 100) }
+        #expect(
+            pages.reduce([Int64: Int]()) { $0.merging($1, uniquingKeysWith: +) } == [4: 2, 6: 1])
     }
 
     @Test("senders share a sink's partitions, and keep one while it is busy")

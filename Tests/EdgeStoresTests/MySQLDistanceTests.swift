@@ -54,11 +54,16 @@ struct MySQLDistanceTests {
     func batchTrips() throws {
         let (proxy, relayed) = try counted()
         let store = try SQLStore(relayed)
-        for shards in [0..<1, 1..<151] {
+        let installation = try #require(
+            Installation(id: Installation.ids.lowerBound, isInSource: true, drawnMs: 1))
+        #expect(try store.offer(installation, isAgreed: false) == installation)
+        // Only the first batch reads the installation.
+        try store.apply(rains(on: 0..<1), cursors: [])
+        for shards in [1..<2, 2..<152] {
             let batch = try rains(on: shards)
             #expect(try proxy.roundTrips { try store.apply(batch, cursors: []) } <= 3)
         }
-        #expect(try maria(server, database, "SELECT count(seed) FROM rains") == "151")
+        #expect(try maria(server, database, "SELECT count(seed) FROM rains") == "152")
         #expect(try maria(server, database, "SELECT min(control_version) FROM pools") == "1")
     }
 

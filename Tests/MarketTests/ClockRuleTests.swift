@@ -30,20 +30,28 @@ struct ClockRuleTests {
     @Test("a copy whose clock is behind swaps the offers to the right week")
     func slowClock() async throws {
         try await TestMarket.with { market in
-            let car = try await market.publish(by: market.user("sam", as: .seller))
+            let sam = try await market.user("sam", as: .seller)
+            let (car, other) = (
+                try await market.publish(by: sam), try await market.publish(by: sam)
+            )
             let staff = try await market.user("op", as: .operator).api
+            func agree(on listing: Int64, price: Int64) async throws {
+                let offer = try await staff.call(
+                    "POST /v1/offers", #"{"listing":\#(listing),"price":\#(price)}"#)
+                try await sam.api.call("PUT /v1/offers/\(try TestShop.id(offer))/consent")
+            }
             func column(_ name: String, of path: String) async throws -> [Int64] {
                 let items = try await staff.call("GET \(path)")["items"]?.elements ?? []
                 return items.compactMap { $0[name]?.integer }
             }
             try market.setClock(toMs: monday(-3) - 30_000)
-            try await staff.call("POST /v1/offers", #"{"listing":\#(car),"price":5000}"#)
+            try await agree(on: car, price: 5_000)
             try await swap(market, firedAtMs: monday(-3))
             #expect(try await column("price", of: "/v1/offers") == [5_000])
 
             // The edge returns from an outage at 10:00, with an event for the first missed Monday.
-            try await staff.call("POST /v1/offers", #"{"listing":\#(car),"price":6000}"#)
             try market.setClock(toMs: monday(-1) - 30_000)
+            try await agree(on: other, price: 6_000)
             try await swap(market, firedAtMs: monday(-2))
             try market.setClock(toMs: monday(-1))
             try await waitUntil("the new offer stands") {
@@ -96,16 +104,23 @@ struct ClockRuleTests {
         }
     }
 
-    @Test("an order keeps the price of the weekly offer, and takes no coupon beside it")
+    @Test("an order keeps the price of a stored offer, and takes no coupon beside it")
     func offerPrice() async throws {
         try await TestMarket.with { market in
             let car = try await market.publish(by: market.user("sam", as: .seller))
             let (ann, price) = (try await market.user("ann").api, TestMarket.deposit - 1)
             try await ann.call("PUT /v1/cart/\(car)", #"{"quantity":1}"#)
-            try await market.user("op", as: .operator).api.call(
-                "POST /v1/offers", #"{"listing":\#(car),"price":\#(price)}"#)
-            try market.setClock(toMs: monday(2))
-            try await swap(market, firedAtMs: monday(2))
+            // Earlier releases began offers without consent. Those have no sale, and apply in the cart.
+            let endsMs = monday(3)
+            try await market.platform.database.write { db in
+                try db.execute(
+                    "INSERT INTO market_offer_swaps VALUES (99990101, 0, \(endsMs), 0, 1)")
+                try db.execute(
+                    """
+                    INSERT INTO market_offers (listing_id, listing_version, price, week, queued_ms)
+                    VALUES (\(car), 1, \(price), 99990101, 0)
+                    """)
+            }
             let coupons = try await ann.call("GET /v1/me/coupons")["items"]
             let coupon = try #require(coupons?.elements.first?["id"]?.integer)
             let rejected = try await ann.with("Idempotency-Key", "a")
