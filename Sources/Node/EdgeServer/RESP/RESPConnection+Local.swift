@@ -230,7 +230,7 @@ extension RESPConnection {
         }
         do throws(RESPRefusal) {
             let whose = try RESPRequests.whose(bytes, loop.arguments)
-            if asksHome(of: whose.pool, whose.user, region: whose.region, bytes) { return }
+            if asksHome(of: whose.pool, whose.user, region: whose.region) { return }
             value(row(Int(try shard(whose.pool, whose.user, region: whose.region))))
         } catch {
             refuse(error, of: RESPCommand.shards.spec, bytes)
@@ -240,16 +240,13 @@ extension RESPConnection {
     /// A name that this node does not know may be a pool that only its home shard knows.
     ///
     /// - Returns: true if the home shard was asked, and the reply follows.
-    private func asksHome(of name: Text64, _ user: UserName, region: UInt32, _ bytes: RawSpan)
-        -> Bool
-    {
+    private func asksHome(of name: Text64, _ user: UserName, region: UInt32) -> Bool {
         let key = PoolKey.of(.rain, name)
         guard
             case .noPool = loop.shard(of: user, in: key, region: region),
             case .noPool = loop.shard(of: user, in: .of(.stock, name), region: region)
         else { return false }
         let placement = Placement(shards: loop.shared.settings.profile.shards, cores: 1)
-        noteSubject(bytes, rain: RequestSubjects.noRain)
         loop.coordinator.reply(
             to: ticket, homeOf: name, rain: row(Int(placement.home(of: key))),
             stock: row(Int(placement.home(of: .of(.stock, name)))))
