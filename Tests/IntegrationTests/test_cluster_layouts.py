@@ -70,7 +70,7 @@ def test_users_are_served_by_their_nodes_until_the_pools_have_retired(directory,
     call(first, "ORDER.REFUND", orders["1"], "back", 90, "RESTOCK", 1)
     info = fields(call(first, "STOCK.INFO", "sale"))
     assert (info["sold"], {info["layout"]}) == (len(USERS) - 1, layouts)
-    assert pipe(first, [RAIN, SALE]) == ["OK", "OK"]
+    assert [reply.code for reply in pipe(first, [RAIN, SALE])] == ["EXISTS", "EXISTS"]
 
 
 def test_a_group_keeps_its_layout_when_the_loops_change(make_node):
@@ -78,7 +78,7 @@ def test_a_group_keeps_its_layout_when_the_loops_change(make_node):
     node.start()
     sizes = [("STOCK.CREATE", size, "UNITS", 20, "GROUP", "dress") for size in "sm"]
     assert call(node, "GROUP.SET", "dress", "WINS", 1, "LAYOUT", "current") == "OK"
-    assert pipe(node, [sizes[0], RAIN, ("GROUP.SET", "plain")]) == ["OK"] * 3
+    assert pipe(node, [sizes[0], RAIN, ("GROUP.SET", "plain", "SLICES", 1)]) == ["OK"] * 3
     buyers = USERS[50:70]
     assert {call(node, "STOCK.RESERVE", "s", user, 1, "r")[0] for user in buyers} == {"reserved"}
     node.stop()

@@ -183,6 +183,7 @@ def test_a_short_evening_forgives_slips(start, open_tab):
     node, t = start(), translator("zh-CN")
     lin, wei = person(node, "小林"), person(node, "wei")
     command(node, "ROOM.OPEN gala HOST anan TITLE 跨年夜")
+    wei("prizes/set", {"prize": "iPhone 16 Pro", "fen": 400_000})
     for group in "night", "day":
         command(node, "GROUP.SET", group, "WINS", 1)
     eventually(lambda: lin("search/wallets")["wallets"] and lin("search/shows")["rooms"])
@@ -421,6 +422,7 @@ def test_the_evening(evening, browser, open_tab, locale, width):
 
     command(node, "ROOM.OPEN gala HOST anan TITLE 跨年夜")
     command(node, "GROUP.SET night WINS 1")
+    person(node, "wei")("prizes/set", {"prize": "券", "fen": 1_000})
     for name, terms in {
         "last": "AMOUNT 88800 COUNT 88 OPENS +3d", "third": "AMOUNT 100 COUNT 1 OPENS +3h",
         "prizes": "AMOUNT 0 COUNT 3 TIERS 1x0=手机,2x0=券 OPENS +2h GROUP night",
@@ -484,14 +486,12 @@ def test_the_evening(evening, browser, open_tab, locale, width):
         expect(phone.locator(".packet")).to_have_count(0)
         expect(order.locator(".badge")).to_have_text([t("paused")] * 6)
         look(phone, "paused")
-        # The rain without a wallet is a back end's, so a manager may pause it, but not resume it.
+        # The rain without a wallet is a back end's, but her pause has stopped it, so it resumes.
         button(order, t("Resume all")).click()
-        tab.locator("dialog button.solid").click()
-        expect(tab.locator("dialog .notice")).to_contain_text("prizes")
-        assert ("created" in tab.locator("dialog .notice").inner_text()) == (locale == "en")
-        expect(tab.locator("body")).to_contain_text(t("incomplete"))
+        expect(tab.get_by_role("dialog")).to_be_visible()
         look(tab, "resume")
         confirm()
+        assert not command(node, "RAIN.INFO prizes").get("paused")
         phone.locator(".packet:not(.caught)").last.dispatch_event("pointerdown")
         expect(phone.locator("#result h2")).to_have_text("开场红包")
         expect(phone.locator("#result .accept")).to_be_enabled()
@@ -499,7 +499,6 @@ def test_the_evening(evening, browser, open_tab, locale, width):
         look(phone, "won")
         assert not errors
 
-    command(node, "RAIN.RESUME prizes")
     for name in "prizes", "bag", "fifth":
         command(node, "RAIN.ALTER", name, "cue", "OPENS", "now")
     for user in EVIL, "13800138000", "bo":

@@ -74,6 +74,7 @@ def test_staff_mend_their_slips(node):
 
     # A wrong tag, wallet and group cost nothing more of the limit.
     command(node, "GROUP.SET night WINS 2")
+    wei("prizes/set", {"prize": "iPhone 16 Pro", "fen": 50_000})
     assert lin("rains", RAIN | {"require": "vpi", "tiers": "1x0=iPhone 16 Pro",
                                 "title": "开场"})["ok"]
     assert fault(lin("rains", RAIN | {"amount": 9})) == ("id", "exists")
@@ -82,7 +83,7 @@ def test_staff_mend_their_slips(node):
     assert fault(lin("rains/a/replace", {"group": "no"})) == ("group", "missing")
     mended = {"require": "vip", "from": "merchant:7", "group": "night"}
     assert [kind(lin("rains/a/replace", mended)) for _ in range(2)] == ["replaced", "repeat"]
-    assert lin("approvals")["used"] == 900_000
+    assert lin("approvals")["used"] == 950_000
     shown = lin("rains/a.fix/definition")
     assert (shown["title"], shown["maker"], shown["replaceable"]) == ("开场", "staff", True)
     assert shown["definition"].items() >= (mended | {"tiers": "1x0=iPhone 16 Pro"}).items()

@@ -87,8 +87,8 @@ def test_one_node_forgets_closed_rains_and_keeps_their_names(make_node):
     fill(node, rains)
     assert set(pipe(node, [("RAIN.CLOSE", rain) for rain in closed])) == {"OK"}
     before = heard(node, closed[-8:])
-    assert [before[1], before[2].code, before[4][0], before[5][0], before[6][0]] == [
-        "OK", "EXISTS", "repeat", "repeat", "closed"]
+    assert [before[1].code, before[2].code, before[4][0], before[5][0], before[6][0]] == [
+        "EXISTS", "EXISTS", "repeat", "repeat", "closed"]
     eventually(lambda: metric([node], "downpour_retired_rains_total") == len(closed), 60)
 
     def same():
