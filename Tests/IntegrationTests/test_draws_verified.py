@@ -222,7 +222,8 @@ def test_verify_says_when_a_seed_was_chosen(start_node):
         command(node, "RAIN.GRAB", rain, 1)
         command(node, "RAIN.CLOSE", rain)
         verdict = eventually(lambda rain=rain: cli(node, "rain", "verify", rain))
-        assert verdict["seedChosen"] == bool(seed)
+        assert ("creator chose the seed" in verdict) == bool(seed)
+        assert json.loads(cli(node, "rain", "verify", rain, "--json"))["seedChosen"] == bool(seed)
 
 
 def test_a_draw_takes_no_seed(start_node):

@@ -240,7 +240,7 @@ def test_pem_may_hold_keys_and_certificates(start_node, directory, run_tool):
     assert "(alg)" in verdict(node, tokens.token(claims(), text))
     assert node.as_user(7, "GET", "/v1/rains/none").status == 401
     assert node.stop() == 0
-    assert node.log().count("DOWNPOUR_TOKEN_AUDIENCE") == 1
+    assert node.log().count("check DOWNPOUR_TOKEN_AUDIENCE") == 1
 
 
 def test_unusable_public_keys_are_refused_at_start(directory):
