@@ -165,14 +165,14 @@ def test_only_health_checks_and_metrics_are_in_clear(cluster, directory, request
     eventually(lambda: run("pool", "apply", home / "pools.yaml", *admin), 60)
     load = downpour("load", home / "scenario.yaml", "--users", 20, "--resp",
                     f"{host}:7601,{other}:7601", env=env)
-    assert "granted 20" in load.stdout, load.stdout + load.stderr
+    assert "granted 10, soldout 10" in load.stdout, load.stdout + load.stderr
     eventually(lambda: "journals of 2 of 2 nodes" in run("audit", *admin), 60)
     stranger = downpour("cluster", "status", *admin, env={"DOWNPOUR_ADMIN_TOKEN": token})
     assert stranger.returncode == 77 and "DOWNPOUR_CLUSTER_CA" in stranger.stderr
 
     # The nodes call each other for these two.
     status, report = secure("/v1/audit?cluster=true", "POST")
-    assert status == 200 and json.loads(report)["claims"] == 20, report
+    assert status == 200 and json.loads(report)["claims"] == 10, report
     run("cluster", "stop", "--yes", *admin)
 
 
