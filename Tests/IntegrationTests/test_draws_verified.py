@@ -221,6 +221,8 @@ def test_verify_says_when_a_seed_was_chosen(start_node):
         command(node, "RAIN.CREATE", rain, "AMOUNT", 5, "COUNT", 1, *seed)
         command(node, "RAIN.GRAB", rain, 1)
         command(node, "RAIN.CLOSE", rain)
+        info = node.request("GET", f"/v1/rains/{rain}", listener="admin").json()
+        assert info.get("seedChosen") == (1 if seed else None)
         verdict = eventually(lambda rain=rain: cli(node, "rain", "verify", rain))
         assert ("creator chose the seed" in verdict) == bool(seed)
         assert json.loads(cli(node, "rain", "verify", rain, "--json"))["seedChosen"] == bool(seed)

@@ -71,7 +71,7 @@ package struct RainVerify: AsyncParsableCommand {
         guard let definition = definition(id, info, seed) else {
             return Verdict(problem: "the node's reply lacks the rain's kind, count or amounts")
         }
-        var verdict = Verdict(isSeedChosen: info.integer("seed_chosen") == 1)
+        var verdict = Verdict(isSeedChosen: info.integer("seedChosen") == 1)
         guard info.string("commitment") == PoolSeed.commitment(to: seed).hex else {
             verdict.problem = "the seed does not match the commitment"
             return verdict
