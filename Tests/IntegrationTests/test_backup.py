@@ -83,7 +83,8 @@ def test_a_restore_pauses_open_pools_once(directory, make_node, verb, outcomes):
                  "RAIN.CREATE large AMOUNT 9000 COUNT 900 SLICES 8"):
         command(node, line)
     back_up(node, directory / "backup")
-    assert command(node, "ORDER.PAY", command(node, "STOCK.RESERVE sku ann 1 r")[1], "p") == "paid"
+    order = command(node, "STOCK.RESERVE sku ann 1 r")[1]
+    assert command(node, "ORDER.PAY", order, "p") == ["paid"]
     node.kill()
     shutil.rmtree(node.data)
     advice = succeeds("restore", directory / "backup", "--data", node.data).stderr

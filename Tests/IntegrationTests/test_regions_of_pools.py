@@ -48,7 +48,7 @@ def test_the_audit_names_a_user_of_two_regions(directory, make_node):
 
     for region in "here", "east":
         order = rooms.command(node, f"STOCK.RESERVE sale ann 1 r REGION {region}")[1]
-        assert rooms.command(node, "ORDER.PAY", order, region) == "paid"
+        assert rooms.command(node, "ORDER.PAY", order, region) == ["paid"]
     assert "ann" in eventually(finding, 60, "the buyer")
     for region in "here", "east":
         assert rooms.command(node, f"RAIN.GRAB rain bo REGION {region}")[0] == "granted"

@@ -21,7 +21,7 @@ def test_an_erasure_archives_the_users_closed_pools(start_node):
     for sku, user in ("tea", USER), ("cups", "bo"):
         command(node, f"STOCK.CREATE {sku} UNITS 8 PRICE 5 SLICES 2")
         orders[sku] = command(node, f"STOCK.RESERVE {sku} {user} 1 r")[1]
-        assert command(node, "ORDER.PAY", orders[sku], "p") == "paid"
+        assert command(node, "ORDER.PAY", orders[sku], "p") == ["paid"]
         command(node, "STOCK.CLOSE", sku)
 
     result = downpour("user", "erase", USER, "--json", "--admin", node.ready["admin"], timeout=300)

@@ -6,9 +6,10 @@ import pytest
 
 import facts
 import providers
+from cluster import Cluster
 from node import eventually
 from rooms import command
-from wallets import info
+from wallets import attempt, info
 
 TOP_UP = "PAYMENT.CREATE {} order-1001 5000 WALLET user:ann"
 PAYOUT = "PAYOUT.CREATE {} order-1001 2000 WALLET user:ann ACCOUNT o1"
@@ -53,3 +54,13 @@ def test_a_payment_from_before_its_record_is_a_case(make_node):
         assert info(second, "user:ann") == (0, 0)
         (case,) = eventually(lambda: facts.cases(second, "suspense"))
         assert "another installation" in case["reason"]
+
+
+@pytest.mark.parametrize("arbiter", ["store", "none"])
+def test_the_nodes_of_a_new_cluster_share_one_salt(directory, make_node, arbiter):
+    with providers.WeChatPay() as wechat:
+        env = providers.settings(wechat)
+        unsalted = make_node("--protocol", 25, "--shards", 8, name="earlier", env=env).start()
+        cluster = Cluster(directory, make_node, cores=1, shards=8, arbiter=arbiter, env=env).start()
+        ids = {attempt(node, TOP_UP.format("wx"))["id"] for node in cluster.nodes.values()}
+        assert len(ids) == 1 and command(unsalted, TOP_UP.format("wx"))["id"] not in ids
