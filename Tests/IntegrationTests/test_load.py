@@ -9,10 +9,13 @@ from contextlib import closing
 
 import pytest
 
+import test_retired
 from cluster import Cluster
 from node import BINARY, clean_environment, downpour, eventually
 from rooms import SIGNED, metric
 from test_load_show import SALE, listeners, play, write
+
+maria = test_retired.maria
 
 SCENARIO = """
 kind: capacity
@@ -81,7 +84,7 @@ def test_every_user_comes_and_is_told_of(start_node, scenario):
 
     # The same names again are refused; others are found by themselves.
     result = load([node], scenario(), "--prefix", "first-")
-    assert result.returncode == 1 and "name another --prefix" in result.stderr
+    assert result.returncode == 1 and "use another id" in result.stderr
     result = load([node], scenario(), "--users", "1000")
     assert result.returncode == 0, result.stdout + result.stderr
     assert result.stdout.startswith("The SLO holds: ") and "scarce: soldout 300" in result.stdout
@@ -178,6 +181,18 @@ def test_a_run_has_no_events_unless_it_asks(start_node, directory):
 
     play(show, *listeners(node), "--prefix", "loud-", "--feed-consumers")
     eventually(lambda: stored() >= {"order.reserved", "room.opened", "room.closed"})
+
+
+def test_a_later_group_gets_no_win_of_a_run_from_mariadb(start_node, scenario, maria):
+    node = start_node(env={"DOWNPOUR_STORE_URL": maria.url})
+    assert load([node], scenario(), "--users", "100").returncode == 0
+    with node.resp() as connection:
+        connection.call("RAIN.CREATE real AMOUNT 2 COUNT 2")
+        connection.call("RAIN.GRAB real ann r")
+        eventually(lambda: maria.sql("SELECT 1 FROM claims WHERE pool = 'real'", "dp"))
+        connection.call("EVENTS.SET g TYPES rain.claimed START oldest AFTER commit")
+        events = eventually(lambda: connection.call("EVENTS.READ g COUNT 1000"))
+        assert [json.loads(text)["subject"] for _, text in events] == ["real"]
 
 
 def test_a_run_waits_for_the_end_of_an_upgrade(scenario):
