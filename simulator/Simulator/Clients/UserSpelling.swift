@@ -6,7 +6,7 @@ enum UserSpelling {
     /// The id that a user's commands carry.
     static func id(of user: UserID, _ scenario: Scenario) -> String {
         guard scenario.has(.textUsers) else { return "\(user)" }
-        return text(of: user) ?? (user % 2 == 0 ? "00\(user)" : "\(user)")
+        return text(of: user) ?? "\(user)"
     }
 
     /// The user as a node understands the id.
