@@ -11,7 +11,19 @@ import tokens
 from issuer import KeyPair, KeyServer, jwks, socket_verdict, verdict
 from node import downpour, eventually
 
-OLD, NEW = KeyPair("RS256", "old"), KeyPair("ES256", "new")
+ISSUER = "https://login.example.com/ours"
+
+
+class OurKeyPair(KeyPair):
+    def token(self, header=None, **changes):
+        return super().token(header, **{"iss": ISSUER, **changes})
+
+
+OLD, NEW = OurKeyPair("RS256", "old"), OurKeyPair("ES256", "new")
+
+
+def keys_at(url):
+    return {"DOWNPOUR_TOKEN_PUBLIC_KEYS": url, "DOWNPOUR_TOKEN_ISSUER": ISSUER}
 
 
 @pytest.fixture
@@ -21,7 +33,7 @@ def server():
 
 
 def test_a_new_key_is_fetched_and_a_removed_key_is_forgotten(start_node, server):
-    node = start_node(env={"DOWNPOUR_TOKEN_PUBLIC_KEYS": server.url})
+    node = start_node(env=keys_at(server.url))
     old = OLD.token()
     kept = http.client.HTTPConnection("127.0.0.1", node.port("http"), timeout=10)
 
@@ -49,7 +61,7 @@ def test_a_new_key_is_fetched_and_a_removed_key_is_forgotten(start_node, server)
     ids=["down", "page", "endless"],
 )
 def test_the_last_keys_outlast_a_broken_issuer(start_node, server, status, body, cause):
-    node = start_node(env={"DOWNPOUR_TOKEN_PUBLIC_KEYS": server.url})
+    node = start_node(env=keys_at(server.url))
     server.status, server.body = status, body
     server.is_answering.clear()
     assert "(kid)" in verdict(node, NEW.token())
@@ -63,7 +75,7 @@ def test_the_last_keys_outlast_a_broken_issuer(start_node, server, status, body,
 
 def test_a_node_starts_while_the_issuer_is_down(start_node, server):
     server.status = 500
-    node = start_node(env={"DOWNPOUR_TOKEN_PUBLIC_KEYS": server.url})
+    node = start_node(env=keys_at(server.url))
     assert verdict(node, OLD.token()).startswith("503")
     assert "3013" in socket_verdict(node, OLD.token())
     server.status = 200
@@ -82,8 +94,16 @@ def test_https_needs_a_trusted_certificate_of_that_host(start_node, directory, r
             ("other-host", "127.0.0.1", trust, "503"),
         ):
             url = f"https://{host}:{server.port}/keys?tenant=1"
-            node = start_node("--token-public-keys", url, name=name, env=env)
+            node = start_node(name=name, env=env | keys_at(url))
             assert verdict(node, OLD.token()).startswith(expected), name
+
+
+def test_a_url_admits_only_the_named_issuer(start_node, server):
+    result = downpour("node", "--check-config", "--token-public-keys", server.url)
+    assert result.returncode == 78 and "set DOWNPOUR_TOKEN_ISSUER" in result.stderr
+    node = start_node(env=keys_at(server.url))
+    assert verdict(node, OLD.token()) == "ok"
+    assert verdict(node, OLD.token(iss="https://login.example.com/theirs")).startswith("401")
 
 
 def test_plain_http_is_for_loopback_only():
@@ -105,7 +125,7 @@ def test_a_file_is_read_again_on_sighup(start_node, directory):
 
 @pytest.mark.parametrize("keys", ["[]", '[{"kty":"future"}]'])
 def test_the_last_key_can_be_withdrawn(start_node, server, keys):
-    node = start_node(env={"DOWNPOUR_TOKEN_PUBLIC_KEYS": server.url})
+    node = start_node(env=keys_at(server.url))
     token = OLD.token()
     assert verdict(node, token) == "ok"
     server.body = f'{{"keys":{keys}}}'
@@ -115,7 +135,7 @@ def test_the_last_key_can_be_withdrawn(start_node, server, keys):
 
 
 def test_an_sdk_may_return_with_a_key_that_cannot_be_fetched(start_node, server):
-    node = start_node(env={"DOWNPOUR_TOKEN_PUBLIC_KEYS": server.url})
+    node = start_node(env=keys_at(server.url))
     server.status = 503
     assert "3013" in socket_verdict(node, NEW.token())
 

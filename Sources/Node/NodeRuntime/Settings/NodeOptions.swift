@@ -202,7 +202,17 @@ public struct NodeOptions: Sendable {
         }
         if let tokenKeys { check("DOWNPOUR_TOKEN_KEY") { _ = try TokenKeyRing(tokenKeys) } }
         if let tokenPublicKeys {
-            check("DOWNPOUR_TOKEN_PUBLIC_KEYS") { _ = try IssuerKeys(tokenPublicKeys) }
+            var isURL = false
+            // Only a URL has no keys before the node runs.
+            check("DOWNPOUR_TOKEN_PUBLIC_KEYS") {
+                isURL = try IssuerKeys(tokenPublicKeys).current.isEmpty
+            }
+            if isURL, tokenIssuer == nil {
+                found.append(
+                    "DOWNPOUR_TOKEN_PUBLIC_KEYS is a URL, whose keys may also sign for other "
+                        + "tenants; set DOWNPOUR_TOKEN_ISSUER to the iss of your tokens, or give "
+                        + "the keys in a file if your tokens have no iss")
+            }
         }
         if let storeURL, storeURL != "none" {
             check("DOWNPOUR_STORE_URL") { _ = try StoreURL(storeURL) }
