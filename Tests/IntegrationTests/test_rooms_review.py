@@ -72,7 +72,8 @@ def test_after_delivery_a_refusal_deletes_also_after_an_outage(start_node, join,
 @pytest.mark.parametrize("mode", ["before", "after"])
 def test_a_service_that_is_always_too_slow_still_deletes(start_node, join, service, mode):
     service.delay, service.env["DOWNPOUR_CHAT_REVIEW_TIMEOUT"] = 0.4, "100ms"
-    ann = join(start_node("--chat-review", mode, env=service.env), "ann", "a")
+    node = start_node("--chat-review", mode, "--chat-review-fallback", "deliver", env=service.env)
+    ann = join(node, "ann", "a")
     ann.say("a", "spam")
     assert ann.await_chat("a", 1)[0]["id"] == ann.await_message("a", "delete")["id"]
 
@@ -117,6 +118,7 @@ def test_a_replaced_secret_signs_the_next_request(start_node, join, service, dir
 
 @pytest.mark.parametrize("flags, missing, complaint", [
     (["--chat-review", "before"], "URL", "needs DOWNPOUR_CHAT_REVIEW_URL"),
+    (["--chat-review", "before"], "", "needs --chat-review-fallback"),
     ([], "SECRET", "needs DOWNPOUR_CHAT_REVIEW_SECRET"),
     (["--chat-review-fallback", "drop"], "", "expected deliver or reject"),
     (["--chat-review", "before", "--chat-review-timeout", "5s"], "", "100ms to 3s"),

@@ -122,6 +122,12 @@ package struct NodeSettings: Sendable {
         try takeChatReview(&options)
         takeStandardVariables(&options.telemetry)
         for setting in Setting.all where setting.isLate { try apply(setting, to: &options) }
+        if options.rooms.review?.mode == .before, values["chat-review-fallback"] == nil {
+            throw SettingError(
+                description: "--chat-review before needs --chat-review-fallback: reject to show "
+                    + "no message without a verdict, or deliver to keep chat going while the "
+                    + "service is down")
+        }
         deriveDefaults(&options)
         return options
     }
