@@ -535,6 +535,24 @@ struct MySQLEngineTests {
         }
     }
 
+    @Test("A server whose replication skips rows is only read, until the setting is removed")
+    func skippedRows() throws {
+        let server = try MariaServer()
+        let database = try server.newDatabase()
+        try maria(server, database, "SET GLOBAL slave_exec_mode = 'IDEMPOTENT'")
+        do {
+            _ = try MySQLEngine(server.address(database))
+            Issue.record("connected")
+        } catch StoreError.readOnly(let text) {
+            #expect(text.contains("_exec_mode = IDEMPOTENT"))
+        }
+        var options = MySQLOptions()
+        options.needsWriting = false
+        _ = try MySQLEngine(server.address(database), options)
+        try maria(server, database, "SET GLOBAL slave_exec_mode = 'STRICT'")
+        try MySQLEngine(server.address(database)).run("CREATE TABLE x (a INT PRIMARY KEY)", [])
+    }
+
     @Test("A server that only reads is no place to write to")
     func readOnly() throws {
         let server = try MariaServer()

@@ -1,6 +1,7 @@
 """Two writable servers replicate to each other, and one address moves between them."""
 
 import contextlib
+import re
 import time
 
 import pytest
@@ -30,9 +31,9 @@ def follow(server, source):
 @pytest.fixture
 def start(directory, make_node):
     with contextlib.ExitStack() as stack:
-        def start(*options, shards=8):
+        def start(shards=8):
             old, new = (MariaDB(directory / f"maria-{number}", port, number,
-                                ["--binlog-format=ROW", *options])
+                                ["--binlog-format=ROW"])
                         for number, port in enumerate(free_ports(2), 1))
             for server in (old, new):
                 stack.callback(server.kill)
@@ -133,16 +134,19 @@ def test_a_switchover_that_waits_for_a_dead_node_asks_seldom(start):
 
 
 def test_status_names_a_server_that_skips_duplicate_keys(start):
-    database, cluster, first = start(f"--{REPLICA.lower()}-skip-errors=1062")
-    assert "_skip_errors = 1062, so its replication can apply half" in status(first).stdout
+    database, cluster, first = start()
     command(first, "RAIN.CREATE", "rain", "AMOUNT", 1000, "COUNT", 100)
     wait_for_lag(cluster.nodes.values())
+    # The nodes are connected already.
+    database.old.sql(f"SET GLOBAL {REPLICA.lower()}_exec_mode = 'IDEMPOTENT'")
+    warning = "_exec_mode = IDEMPOTENT, so its replication can apply half"
+    eventually(lambda: warning in status(first).stdout, 90, "the warning")
     # As if the applier had left out these rows, and moved the watermarks.
     database.old.sql("DELETE FROM rains; DELETE FROM pools; DELETE FROM slices", "dp")
     command(first, "RAIN.GRAB", "rain", 1)
 
     def names_the_cause():
         told = status(first).stdout
-        assert "most likely because the server has" in told, told
+        assert re.search(r"the server has \w+_exec_mode = IDEMPOTENT", told), told
         return True
     eventually(names_the_cause, 30, "the cause")

@@ -151,18 +151,19 @@ extension MySQLConnection {
 
     /// The setting by which the server's replication leaves out rows that collide; nil if none does.
     func rowSkippingSetting() throws -> String? {
-        var found: String?
-        try query(
-            """
-            SHOW GLOBAL VARIABLES WHERE variable_name IN
-                ('slave_skip_errors', 'replica_skip_errors', 'slave_exec_mode', 'replica_exec_mode')
-            """
-        ) { row in
-            let values = row.text(1).uppercased().split(separator: ",")
-            let skipping: Set<Substring> = ["1032", "1062", "ALL", "IDEMPOTENT"]
-            guard !skipping.isDisjoint(with: values) else { return }
-            found = found ?? "\(row.text(0)) = \(row.text(1))"
+        Self.rowSkippingSetting(among: try globals(Self.skippingVariables))
+    }
+
+    static let skippingVariables = [
+        "slave_skip_errors", "replica_skip_errors", "slave_exec_mode", "replica_exec_mode",
+    ]
+
+    static func rowSkippingSetting(among globals: [(name: String, value: String)]) -> String? {
+        let skipping: Set<Substring> = ["1032", "1062", "ALL", "IDEMPOTENT"]
+        for (name, value) in globals where skippingVariables.contains(name) {
+            let values = value.uppercased().split(separator: ",")
+            if !skipping.isDisjoint(with: values) { return "\(name) = \(value)" }
         }
-        return found
+        return nil
     }
 }

@@ -67,10 +67,27 @@ package final class MySQLConnection {
     let endpoint: MySQLAddress.Endpoint?
     /// Where the server takes rows in bulk.
     private(set) var bulk: MySQLBulk?
+    /// What `rowSkippingSetting` would have returned when it connected.
+    private var skipsRowsBy: String?
 
     /// Connects to the address's server; `MySQLHosts` chooses among several.
+    ///
+    /// - Throws: `.readOnly` for a writer if the server's replication skips rows. That is checked
+    ///   after the choice, or this process would write to another host than those still connected.
     package static func open(
         _ address: MySQLAddress, _ options: MySQLOptions = MySQLOptions()
+    ) throws(StoreError) -> MySQLConnection {
+        let made = try choose(address, options)
+        if options.needsWriting, let setting = made.skipsRowsBy {
+            throw .readOnly(
+                "\(made.place): the server has \(setting), so its replication can apply half of a "
+                    + "batch and make the books wrong; writes wait until you remove that setting")
+        }
+        return made
+    }
+
+    private static func choose(
+        _ address: MySQLAddress, _ options: MySQLOptions
     ) throws(StoreError) -> MySQLConnection {
         guard address.endpoints.count > 1 else {
             return try signIn(address, address.endpoints.first, options)
@@ -195,7 +212,10 @@ package final class MySQLConnection {
                 Hash64.bytes($0)
             }
         }
-        let on = try enabled(Self.readOnlyVariables + ["innodb_snapshot_isolation"], after: setup)
+        let names = Self.readOnlyVariables + Self.skippingVariables + ["innodb_snapshot_isolation"]
+        let values = try globals(names, after: setup)
+        skipsRowsBy = found.flavor.isDistributed ? nil : Self.rowSkippingSetting(among: values)
+        let on = values.filter { Self.isReadOnly($0.value) }.map { $0.name }
         let readOnly = on.filter(Self.readOnlyVariables.contains)
         found.isReadOnly = !readOnly.isEmpty
         server = found
@@ -365,13 +385,18 @@ package final class MySQLConnection {
     ]
 
     /// Those of these global variables that the server has and that are not off.
-    private func enabled(_ names: [String], after pipeline: MySQLPipeline = MySQLPipeline())
-        throws(StoreError) -> [String]
+    private func enabled(_ names: [String]) throws(StoreError) -> [String] {
+        try globals(names).filter { Self.isReadOnly($0.value) }.map { $0.name }
+    }
+
+    /// The values of those global variables that the server has.
+    func globals(_ names: [String], after pipeline: MySQLPipeline = MySQLPipeline())
+        throws(StoreError) -> [(name: String, value: String)]
     {
         let list = names.map { "'\($0)'" }.joined(separator: ", ")
-        var found: [String] = []
+        var found: [(name: String, value: String)] = []
         pipeline.query("SHOW GLOBAL VARIABLES WHERE variable_name IN (\(list))") { row in
-            if Self.isReadOnly(row.text(1)) { found.append(row.text(0)) }
+            found.append((row.text(0), row.text(1)))
         }
         do { try run(pipeline) } catch { throw StoreError.of(error) }
         return found
