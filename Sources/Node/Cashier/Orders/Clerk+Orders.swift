@@ -112,6 +112,11 @@ extension Clerk {
         -> PricedOrder
     {
         guard let order = try once({ try order(id) }) else { throw Rejection.missing(order: id) }
+        guard goodsFen != nil || order.listedFen > 0 else {
+            throw Rejection(
+                .badArgument,
+                "the SKU of \(order.name) has no price; give GOODS, which may be 0")
+        }
         var terms = wanted
         (terms.listedFen, terms.goodsFen) = (order.listedFen, goodsFen ?? order.listedFen)
         guard Cashier.amounts.contains(terms.totalFen) else {
