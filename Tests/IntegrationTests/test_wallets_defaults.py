@@ -34,6 +34,14 @@ def test_a_wallet_pays_an_order_only_at_its_own_price(start_node):
     assert info(node, "user:ann") == (50_000 - 9900, 0)
 
 
+def test_an_order_without_a_price_is_free_only_if_its_pricing_says_so(start_node):
+    node = start_node()
+    command(node, "STOCK.CREATE tea UNITS 1")
+    order = reserve(node, "tea", "ann")
+    assert rejection(node, f"ORDER.PRICE {order} TO merchant:tea") == "BADARG"
+    assert command(node, f"ORDER.PRICE {order} TO merchant:tea GOODS 0")["fen"] == 0
+
+
 def test_order_refund_does_not_record_a_refund_of_the_cashiers_money(start_node):
     node = start_node(env=providers.settings(demo={"format": "demo"}))
     command(node, "STOCK.CREATE tea UNITS 2 PRICE 1000")
@@ -69,3 +77,14 @@ def test_one_member_of_staff_cannot_move_a_million_yuan(start_node):
     assert waiting["fen"] == 100_000_000
     assert transfer(100).json()["outcome"] == "transferred"
     await_balances(node, {"user:ann": 100})
+
+
+def test_staff_cannot_hide_a_rain_among_the_load_tests(start_node):
+    password = "a password of op's own"
+    account = subprocess.check_output(
+        [BINARY, "account", "op", "--roles", "operator"], input=password, text=True)
+    node = start_node(env={"DOWNPOUR_ADMIN_ACCOUNTS": account})
+    op = {"Authorization": "Basic " + base64.b64encode(f"op:{password}".encode()).decode()}
+    for rain, status in ("downpour-load.eve", 400), ("eve", 200):
+        body = {"id": rain, "amount": 100, "count": 1}
+        assert node.request("POST", "/v1/rains", op, body, listener="admin").status == status

@@ -111,7 +111,7 @@ struct AdminPools: Sendable {
     }
 
     /// Staff cannot pass a pool off as a viewer's, which pausing a show would leave running. Nor can
-    /// they choose its seed, which tells where the prizes are.
+    /// they choose its seed, which tells where the prizes are, or an id that has no events.
     private static func madeByStaff(_ asked: RESPRequest) throws -> RESPRequest {
         guard case .create(let request, var draft) = asked else { return asked }
         guard draft.maker == nil else {
@@ -121,6 +121,11 @@ struct AdminPools: Sendable {
         guard draft.seed == nil else {
             throw AdminProblem.badRequest("staff cannot choose a rain's seed; leave it out")
                 .at(.seed, .notAllowed)
+        }
+        guard !LoadTestID.matches(draft.name) else {
+            throw AdminProblem.badRequest(
+                "ids that begin with \(LoadTestID.prefix) are for load tests; choose another"
+            ).at(.id, .notAllowed)
         }
         draft.maker = .staff
         return .create(request, draft)
