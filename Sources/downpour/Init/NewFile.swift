@@ -33,8 +33,13 @@ struct NewFile {
         }
     }
 
+    /// Also removes the subfolders that this leaves empty.
     static func remove(_ files: [NewFile], from folder: URL) {
-        for file in files { unlink(folder.appendingPathComponent(file.path).path) }
+        for file in files {
+            let url = folder.appendingPathComponent(file.path)
+            unlink(url.path)
+            if file.path.contains("/") { rmdir(url.deletingLastPathComponent().path) }
+        }
     }
 
     /// Creates the file, with its mode set before it has any content.
