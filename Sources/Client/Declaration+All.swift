@@ -26,7 +26,7 @@ extension Declaration {
         Declaration("GROUP.SET", .mixed, [.id("name")], options: [.number("wins", 1, 1000000000),
                 .number("fen", 1, 100000000000000000), .number("unpaid", 1, 1000000000),
                 .text("per"), .label("zone"), .number("slices", 1, 256), .text("regions"),
-                .text("layout")]),
+                .text("layout"), .text("off")]),
         Declaration("LOCK.ACQUIRE", .keyed, [.text("name"), .label("owner"), .number("ttl", 1,
                 86400000)], options: [.number("wait", 0, 30000)]),
         Declaration("LOCK.BREAK", .keyed, [.text("name")]),
@@ -148,8 +148,7 @@ extension Declaration {
                 1000000000), .number("price", 0, .max), .text("hold"), .text("opens"),
                 .text("closes"), .number("limit", 1, 10000), .text("slices"), .text("durability"),
                 .text("regions"), .text("require"), .id("room"), .text("exclude"), .text("draw"),
-                .number("rounds", 1, 10000), .id("group"), .text("seed"), .text("maker"),
-                .request("request")]),
+                .number("rounds", 1, 10000), .id("group"), .text("maker"), .request("request")]),
         Declaration("STOCK.DRAW", .mixed, [.id("id"), .request("request")], options:
                 [.number("round", 1, 1000000)]),
         Declaration("STOCK.ENTRIES", .store, [.id("id")], options: [.number("cursor", 0, .max),
