@@ -209,7 +209,7 @@ def test_install_sets_deleted_files_aside_and_lets_the_shop_read_certificates(di
         install("n1", "n2")
         names = [str(path.relative_to(etc)) for path in etc.rglob("*") if path.is_file()]
         assert set(filter(stranger_reads, names)) == {
-            "topology.yaml", "tls/store-ca.pem", "tls/store-cert.pem"}
+            "topology.yaml", "tls/cluster-ca.pem", "tls/store-ca.pem", "tls/store-cert.pem"}
 
         for name in ("n2.env", "tls/spare key.pem", "tls/store-ca.pem"):
             (live / name).unlink()
