@@ -216,7 +216,8 @@ def test_install_sets_deleted_files_aside_and_lets_the_shop_read_certificates(di
         said = install("n2")
         assert "no longer in the folder, so it is set aside as /etc/downpour/n2.env~" in said
         assert "keeps /etc/downpour/tls/store-ca.pem" in said
-        assert {path.name for path in etc.rglob("*~")} == {"n2.env~", "spare key.pem~"}
+        # The two nodes have different hosts, so the second one has replaced the certificate.
+        assert {path.name for path in etc.rglob("*~")} == {"n2.env~", "spare key.pem~", "node.pem~"}
         assert (etc / "n1.env").exists() and not (etc / "n2.env").exists()
         assert "aside" not in install("n1", "n2")
 
