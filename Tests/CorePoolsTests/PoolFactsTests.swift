@@ -46,7 +46,7 @@ struct PoolFactsTests {
         let early = creation + " SLICES 3 MAKER shop"
         let late = early.split(separator: " ").map { $0 == "p" ? "q" : String($0) }.joined(
             separator: " ")
-        try core.createStored(early) { $0.hasOptionBlock = false }
+        try core.createStored(early) { ($0.hasOptionBlock, $0.isUnpriced) = (false, false) }
         #expect(try core.word(early) == "ok")
         try core.pool(late)
         let blocks: [Bool] = core.journal.compactMap {
