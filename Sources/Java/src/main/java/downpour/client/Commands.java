@@ -433,7 +433,8 @@ public final class Commands {
     }
 
     /**
-     * GROUP.SET: Creates a group of pools, or replaces its limits. It needs the role operator.
+     * GROUP.SET: Creates a group of pools, or changes its limits. Each limit that it has must
+     * be given again, or as `off`, which removes it. It needs the role operator.
      *
      * @param name The group's name.
      */
@@ -452,33 +453,51 @@ public final class Commands {
             super(SIGNATURE, values);
         }
 
-        /** The most packets and units of a user. */
+        /** Sets WINS, in units or fen. */
         public GroupSetCall wins(long wins) {
-            return new GroupSetCall(with(1, Check.number("GROUP.SET", "wins", wins, 1,
-                    1000000000L)));
+            return new GroupSetCall(with(1, Check.number("GROUP.SET", "wins", wins, 0,
+                    Long.MAX_VALUE)));
         }
 
-        /** A user who has won this much gets no more packets. */
+        /** The most packets and units of a user. It takes a text such as off. */
+        public GroupSetCall wins(String wins) {
+            return new GroupSetCall(with(1, Check.text("GROUP.SET", "wins", wins)));
+        }
+
+        /** Sets FEN, in units or fen. */
         public GroupSetCall fen(long fen) {
-            return new GroupSetCall(with(2, Check.number("GROUP.SET", "fen", fen, 1,
-                    100000000000000000L)));
+            return new GroupSetCall(with(2, Check.number("GROUP.SET", "fen", fen, 0,
+                    Long.MAX_VALUE)));
         }
 
-        /** A user with so many cancelled or expired orders cannot reserve. */
+        /** A user who has won this much gets no more packets. It takes a text such as off. */
+        public GroupSetCall fen(String fen) {
+            return new GroupSetCall(with(2, Check.text("GROUP.SET", "fen", fen)));
+        }
+
+        /** Sets UNPAID, in units or fen. */
         public GroupSetCall unpaid(long unpaid) {
-            return new GroupSetCall(with(3, Check.number("GROUP.SET", "unpaid", unpaid, 1,
-                    1000000000L)));
+            return new GroupSetCall(with(3, Check.number("GROUP.SET", "unpaid", unpaid, 0,
+                    Long.MAX_VALUE)));
+        }
+
+        /**
+         * A user with so many cancelled or expired orders cannot reserve. It takes a text such
+         * as off.
+         */
+        public GroupSetCall unpaid(String unpaid) {
+            return new GroupSetCall(with(3, Check.text("GROUP.SET", "unpaid", unpaid)));
         }
 
         /** The values of PER. */
-        public enum Per { DAY }
+        public enum Per { DAY, OFF }
 
         /** Begin the counts again at midnight. */
         public GroupSetCall per(GroupSetCall.Per per) {
             return new GroupSetCall(with(4, Check.choice("GROUP.SET", "per", per)));
         }
 
-        /** The time zone of PER, such as Asia/Shanghai (UTC). */
+        /** The time zone of PER, such as Asia/Shanghai. PER needs it. */
         public GroupSetCall zone(String zone) {
             return new GroupSetCall(with(5, Check.label("GROUP.SET", "zone", zone)));
         }
@@ -1521,7 +1540,7 @@ public final class Commands {
             return new RainCreateCall(with(5, Check.text("RAIN.CREATE", "max", max)));
         }
 
-        /** 64 hexadecimal digits. Anyone who knows the seed knows all amounts. */
+        /** 64 hexadecimal digits, for tests. Staff cannot give one, and `verify` reports it. */
         public RainCreateCall seed(String seed) {
             return new RainCreateCall(with(6, Check.text("RAIN.CREATE", "seed", seed)));
         }
@@ -2658,7 +2677,7 @@ public final class Commands {
     public static StockCreateCall stockCreate(String sku, long units) {
         return new StockCreateCall(new String[] {Check.id("STOCK.CREATE", "sku", sku),
                 Check.number("STOCK.CREATE", "units", units, 1, 1000000000L), null, null, null,
-                null, null, null, null, null, null, null, null, null, null, null, null, null,
+                null, null, null, null, null, null, null, null, null, null, null, null,
                 Call.newRequestId()});
     }
 
@@ -2667,7 +2686,7 @@ public final class Commands {
         private static final Signature<Void> SIGNATURE = new Signature<>("STOCK.CREATE", Retry.SAFE,
                 new String[] {null, "UNITS", "PRICE", "HOLD", "OPENS", "CLOSES", "LIMIT", "SLICES",
                 "DURABILITY", "REGIONS", "REQUIRE", "ROOM", "EXCLUDE", "DRAW", "ROUNDS", "GROUP",
-                "SEED", "MAKER", "REQUEST"}, 18, -1, reply -> null);
+                "MAKER", "REQUEST"}, 17, -1, reply -> null);
 
         private StockCreateCall(String[] values) {
             super(SIGNATURE, values);
@@ -2679,7 +2698,10 @@ public final class Commands {
                     Long.MAX_VALUE)));
         }
 
-        /** The price of a unit. It takes a text such as ¥19.90. */
+        /**
+         * The price of a unit. Without it, no wallet can pay; a free SKU says 0. It takes a
+         * text such as ¥19.90.
+         */
         public StockCreateCall price(String price) {
             return new StockCreateCall(with(2, Check.text("STOCK.CREATE", "price", price)));
         }
@@ -2785,22 +2807,17 @@ public final class Commands {
             return new StockCreateCall(with(15, Check.id("STOCK.CREATE", "group", group)));
         }
 
-        /** The draw's seed. Anyone who knows it knows every user's rank. */
-        public StockCreateCall seed(String seed) {
-            return new StockCreateCall(with(16, Check.text("STOCK.CREATE", "seed", seed)));
-        }
-
         /** The values of MAKER. */
         public enum Maker { VIEWER, SHOP }
 
         /** `viewer` for a red packet that you send for a viewer. Our shop gives `shop`. */
         public StockCreateCall maker(StockCreateCall.Maker maker) {
-            return new StockCreateCall(with(17, Check.choice("STOCK.CREATE", "maker", maker)));
+            return new StockCreateCall(with(16, Check.choice("STOCK.CREATE", "maker", maker)));
         }
 
         /** An id by which a retry gets `OK` even if the pool has closed since. */
         public StockCreateCall request(String request) {
-            return new StockCreateCall(with(18, Check.request("STOCK.CREATE", "request", request)));
+            return new StockCreateCall(with(17, Check.request("STOCK.CREATE", "request", request)));
         }
     }
 
@@ -3264,7 +3281,10 @@ public final class Commands {
             return new TimerSetCall(with(2, Check.text("TIMER.SET", "cron", cron)));
         }
 
-        /** The time zone of CRON, by its IANA name, such as Asia/Shanghai. */
+        /**
+         * The time zone of CRON, by its IANA name, such as Asia/Shanghai. Required if CRON
+         * names an hour, a day, a month or a year.
+         */
         public TimerSetCall zone(String zone) {
             return new TimerSetCall(with(3, Check.label("TIMER.SET", "zone", zone)));
         }

@@ -499,7 +499,7 @@ public final class Replies {
 
         /** UNRECOGNIZED is a word that is newer than this client; reply() has it. */
         public enum Outcome {
-            PAID, REPEAT, LATE, REFUND, INSUFFICIENT, RETURNED, UNRECOGNIZED;
+            PAID, REPEAT, LATE, REFUND, INSUFFICIENT, RETURNED, REFUNDED, UNRECOGNIZED;
 
             private static final Map<String, Outcome> byWord = words(values());
         }
@@ -588,18 +588,18 @@ public final class Replies {
     }
 
     /**
-     * Null where they do not apply: commitment, seed, draw, rounds, drawsAt, round, roundState,
-     * entrants, salted, require, room, exclude, group, exportedBefore, layout, regionRule,
-     * regions, openedAt, paused, pauses, replacedBy, plannedCloses, maker, from, tiers. reply()
-     * has all that the node has sent.
+     * Null where they do not apply: commitment, seed, seedChosen, draw, rounds, drawsAt, round,
+     * roundState, entrants, salted, require, room, exclude, group, exportedBefore, layout,
+     * regionRule, regions, openedAt, paused, pauses, replacedBy, plannedCloses, maker, soldOut,
+     * from, tiers. reply() has all that the node has sent.
      */
     public record Rain(String id, String kind, State state, long pending, long leased, long
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
             long archived, String durability, long created, String commitment, String seed, Long
-            draw, Long rounds, Long drawsAt, String require, String room, String exclude, String
-            group, Long exportedBefore, long amount, long count, long granted, long grantedFen, long
-            remaining, long returnedFen, long min, long max, String from, String tiers, Reply reply)
-            {
+            seedChosen, Long draw, Long rounds, Long drawsAt, String require, String room, String
+            exclude, String group, Long exportedBefore, long amount, long count, long granted, long
+            grantedFen, long remaining, long returnedFen, long min, long max, Long soldOut, String
+            from, String tiers, Reply reply) {
         static Rain of(Reply reply) {
             return new Rain(
                     reply.get("id").text(),
@@ -619,6 +619,7 @@ public final class Replies {
                     reply.get("created").integer(),
                     reply.get("commitment").orNull(r0 -> r0.text()),
                     reply.get("seed").orNull(r0 -> r0.text()),
+                    reply.get("seed_chosen").orNull(r0 -> r0.integer()),
                     reply.get("draw").orNull(r0 -> r0.integer()),
                     reply.get("rounds").orNull(r0 -> r0.integer()),
                     reply.get("draws_at").orNull(r0 -> r0.integer()),
@@ -635,6 +636,7 @@ public final class Replies {
                     reply.get("returned_fen").integer(),
                     reply.get("min").integer(),
                     reply.get("max").integer(),
+                    reply.get("sold_out").orNull(r0 -> r0.integer()),
                     reply.get("from").orNull(r0 -> r0.text()),
                     reply.get("tiers").orNull(r0 -> r0.text()),
                     reply);
@@ -911,17 +913,17 @@ public final class Replies {
     }
 
     /**
-     * Null where they do not apply: commitment, seed, draw, rounds, drawsAt, round, roundState,
-     * entrants, salted, require, room, exclude, group, exportedBefore, layout, regionRule,
-     * regions, openedAt, paused, pauses, replacedBy, plannedCloses, maker, withdrawing. reply()
-     * has all that the node has sent.
+     * Null where they do not apply: commitment, seed, seedChosen, draw, rounds, drawsAt, round,
+     * roundState, entrants, salted, require, room, exclude, group, exportedBefore, layout,
+     * regionRule, regions, openedAt, paused, pauses, replacedBy, plannedCloses, maker,
+     * withdrawing. reply() has all that the node has sent.
      */
     public record Stock(String id, String kind, State state, long pending, long leased, long
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
             long archived, String durability, long created, String commitment, String seed, Long
-            draw, Long rounds, Long drawsAt, String require, String room, String exclude, String
-            group, Long exportedBefore, long units, long available, long sold, long price, long
-            hold, Reply reply) {
+            seedChosen, Long draw, Long rounds, Long drawsAt, String require, String room, String
+            exclude, String group, Long exportedBefore, long units, long available, long sold, long
+            price, long hold, Reply reply) {
         static Stock of(Reply reply) {
             return new Stock(
                     reply.get("id").text(),
@@ -941,6 +943,7 @@ public final class Replies {
                     reply.get("created").integer(),
                     reply.get("commitment").orNull(r0 -> r0.text()),
                     reply.get("seed").orNull(r0 -> r0.text()),
+                    reply.get("seed_chosen").orNull(r0 -> r0.integer()),
                     reply.get("draw").orNull(r0 -> r0.integer()),
                     reply.get("rounds").orNull(r0 -> r0.integer()),
                     reply.get("draws_at").orNull(r0 -> r0.integer()),
