@@ -69,10 +69,12 @@ def test_a_wrong_app_stops_the_payouts_until_staff_ask_for_a_probe(start_node):
         wechat.payee_errors = {f"o{number}": "PARAM_ERROR Openid格式错误" for number in range(60)}
         node = start_node(env=providers.settings(wechat))
         assert "no payouts have stopped" in probe(node, "--retry").stdout
-        withdraw(node, wechat, 60)
+        # Calls that are under way at the stop fail too, so the other payouts come after it.
+        withdraw(node, wechat, 10)
+        eventually(lambda: "Openid" in str(api(node, "GET", "/v1/status").get("providerRejections")))
+        withdraw(node, wechat, 50, first=10)
         (case,) = eventually(lambda: facts.cases(node))
         assert "payout after payout fails" in case["reason"]
-        assert "Openid" in str(api(node, "GET", "/v1/status")["providerRejections"])
         assert "tries one payout of wx" in probe(node, "--retry").stdout
         wechat.payee_errors = {}
         eventually(lambda: len(wechat.trades) + count(node, "payout.failed") == 60, 60)

@@ -20,12 +20,13 @@ from wallets import await_events, fund, info, retried
 pytest_plugins = ["provider_fixtures"]
 
 
-def withdraw(node, provider, count):
+def withdraw(node, provider, count, first=0):
     """The ids of that many winners' payouts of ¥1."""
-    fund(node, 100, *(f"user:{number}" for number in range(count)))
+    numbers = range(first, first + count)
+    fund(node, 100, *(f"user:{number}" for number in numbers))
     return [reply["id"] for reply in retried(node, [
         f"PAYOUT.CREATE {provider.name} p 100 WALLET user:{number} ACCOUNT o{number}"
-        for number in range(count)])]
+        for number in numbers])]
 
 
 def count(node, event):
