@@ -71,7 +71,8 @@ def test_a_wrong_app_stops_the_payouts_until_staff_ask_for_a_probe(start_node):
         assert "no payouts have stopped" in probe(node, "--retry").stdout
         # Calls that are under way at the stop fail too, so the other payouts come after it.
         withdraw(node, wechat, 10)
-        eventually(lambda: "Openid" in str(api(node, "GET", "/v1/status").get("providerRejections")))
+        eventually(
+            lambda: "Openid" in str(api(node, "GET", "/v1/status").get("providerRejections")))
         withdraw(node, wechat, 50, first=10)
         (case,) = eventually(lambda: facts.cases(node))
         assert "payout after payout fails" in case["reason"]
