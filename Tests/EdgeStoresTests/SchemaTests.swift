@@ -150,6 +150,7 @@ struct SchemaTests {
     @Test("So does a MySQL store", arguments: [14, 17, 19])
     func deferredInMySQL(shown: Int) throws {
         let store = try RetentionStore(.mysql)
+        try store.run("DELETE FROM schema_migrations WHERE number > 20")
         for sql in deferring(after: shown, upTo: 20) { try store.run(sql) }
         try store.url.open().close()
         let plain = "schema_migrations WHERE number > 0 AND name NOT LIKE '%deferred'"
