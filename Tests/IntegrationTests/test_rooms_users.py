@@ -5,6 +5,8 @@ from unittest.mock import ANY
 import pytest
 
 import rooms
+from raw_websocket import Ended
+from resp import Failure
 from rooms import command
 
 
@@ -61,11 +63,11 @@ def test_a_user_without_connections_is_offline(trio, join, room):
     assert command(trio[1], "USER.DISCONNECT", user) == 0
 
 
-def test_leading_zeros_name_the_same_user(trio, join):
-    viewer = join(trio[0], "00700700")
-    rooms.await_connections(trio[1], "700700", 1)
-    _, identifier = command(trio[2], "USER.SEND", "0700700", "r", "{}")
-    assert viewer.await_inbox(1)[0]["id"] == identifier
+def test_an_id_with_leading_zeros_reaches_no_inbox(trio, join):
+    with pytest.raises(Ended, match="begins with a zero"):
+        join(trio[0], "00700700")
+    with pytest.raises(Failure, match="begins with a zero"):
+        command(trio[2], "USER.SEND", "0700700", "r", "{}")
 
 
 def test_a_kick_takes_one_user_out_of_one_room(trio, devices, join, room):
