@@ -247,6 +247,7 @@ def test_order_ids_stay_unique_after_crashes_and_a_failed_first_start(directory,
             node.launch()
             assert node.process.wait(60) == 75
     start(cluster)
+    backups.resume(nodes[0])
     reserve(2000)
     # Every shard has gone beyond the floor: an id's last 8 digits are its number, in base 32.
     assert all(order[-8] >= "8" for order in issued[-60:])
