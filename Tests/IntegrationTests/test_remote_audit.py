@@ -67,7 +67,9 @@ def test_a_journal_is_for_operators_only(cluster):
     # Space that is reserved for later is not sent.
     held = asked(f"/v1/journal/{segment}").body
     assert 0 < len(held) < sizes[segment] and held[-1] != 0
-    assert asked(f"/v1/journal/{segment}?from={len(held)}").body == b""
+    # The node may append to the segment between the two reads.
+    path = f"/v1/journal/{segment}"
+    eventually(lambda: asked(f"{path}?from={len(asked(path).body)}").body == b"")
     assert asked("/v1/journal", "read-secret").status == 403
     assert asked("/v1/journal/boot", "read-secret").status == 403
     assert asked("/v1/journal/boot", "guessed").status == 401
