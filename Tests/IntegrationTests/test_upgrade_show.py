@@ -57,7 +57,8 @@ def test_a_busy_room_and_waiting_payouts_go_through_an_upgrade(directory, make_n
         wechat.rates["payout"] = 1
         payouts = withdraw(first, wechat, 300)
         playing = background.submit(
-            play, show, "--resp", addresses(cluster, "resp"), "--http", addresses(cluster, "http"))
+            play, show, "--feed-consumers", "--resp", addresses(cluster, "resp"),
+            "--http", addresses(cluster, "http"))
         for binary in (None, old) if goes_back else (None,):
             for node in cluster.nodes.values():
                 time.sleep(4 if goes_back else 8)
