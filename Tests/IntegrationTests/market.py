@@ -63,7 +63,6 @@ class Market:
         }
         self.variables = {"DOWNPOUR_TOKEN_KEY": TOKEN_KEY}
         self.process = self.port = self._operator = None
-        self.program = COMMAND
 
     def environment(self):
         own = {
@@ -84,7 +83,7 @@ class Market:
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 [
-                    *self.program,
+                    *COMMAND,
                     "serve",
                     "--http",
                     f"127.0.0.1:{self.port or 0}",
@@ -126,18 +125,13 @@ class Market:
         )
 
     @property
-    def is_release(self):
-        """An earlier release, whose defaults need no verification and no review of goods."""
-        return self.program != COMMAND
-
-    @property
     def url(self):
         return f"http://127.0.0.1:{self.port}"
 
     def command(self, *arguments):
         """Runs a subcommand with this copy's settings."""
         return subprocess.run(
-            [*self.program, *map(str, arguments)],
+            [*COMMAND, *map(str, arguments)],
             env=self.environment(),
             capture_output=True,
             text=True,
@@ -174,7 +168,7 @@ class Market:
             **fields,
         }
         user = User(self, self.guest.post("/v1/accounts", body))
-        return self.verify(user) if verified and not self.is_release else user
+        return self.verify(user) if verified else user
 
     def verify(self, user, operator=None):
         """Returns the user with a new token, since only that says that the account is verified."""
@@ -186,7 +180,7 @@ class Market:
         user = self.user(verified=False)
         result = self.command("operator", user.email)
         assert result.returncode == 0, result.stderr
-        return user if self.is_release else self.verify(user, operator=user)
+        return self.verify(user, operator=user)
 
     @property
     def operator(self):
@@ -209,8 +203,6 @@ class Market:
     def product(self, seller, fields):
         """A product that an operator has approved."""
         product = seller.post("/v1/products", fields)
-        if self.is_release:
-            return product
         return self.operator.post(f"/v1/products/{product['id']}/approval", {"revision": 1})
 
 

@@ -34,7 +34,6 @@ class Demo(Market):
             **(env or {}),
         }
         self.process = self.port = self.ready = self._operator = None
-        self.program = COMMAND
 
     def launch(self):
         self.ready_path.unlink(missing_ok=True)

@@ -11,7 +11,6 @@ import pytest
 from cluster import free_ports
 from market import TOKEN_KEY, Market
 from node import Node
-from releases import released
 from servers import OCEANBASE, MariaDB
 
 ON_MYSQL = os.environ.get("DOWNPOUR_MARKET_TEST_MYSQL") == "1"
@@ -59,13 +58,6 @@ class Marketplace:
         name = f"market-{len(self.copies) + 1}"
         self.copies.append(Market(self.directory, self.node, name, **{**self.settings, **settings}))
         return self.copies[-1].start()
-
-    def start_release(self, version):
-        """Starts a copy of an earlier release, to fill the database."""
-        old = Market(self.directory, self.node, "old", **self.settings)
-        old.program = [released(version), "market"]
-        self.copies.append(old.start())
-        return old
 
     def close(self):
         for one in [*self.copies, self.node]:

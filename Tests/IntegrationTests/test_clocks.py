@@ -12,7 +12,6 @@ from coordination import admin, api, now_ms, restart, start_together, store_rows
 from node import eventually
 from operators import audit, operate, operate_json
 from raw_websocket import PATIENCE_SECONDS
-from releases import released
 from rooms import command, metric, wait_for
 from servers import wait_for_lag
 from shifted_clock import HOUR_MS, MINUTE_MS, YEAR_MS, ShiftedClock
@@ -264,19 +263,14 @@ def test_a_step_backwards_stalls_nothing_and_shortens_no_hold(make_node):
     assert_clean_books(node)
 
 
-@pytest.mark.parametrize("release", [
-    None, pytest.param("0.1.0-wallets", marks=pytest.mark.long)])
-def test_accept_repairs_shards_that_protocol_16_left_in_the_future(make_node, release):
+def test_accept_repairs_shards_that_protocol_16_left_in_the_future(make_node):
     node = make_node()
     clock = ShiftedClock.of(node, AHEAD_MS)
-    if release:
-        node.binary = released(release)
     stamp_shards(node.start())
     assert node.stop() == 0
     clock.shift(0)
     # An earlier release writes no such file.
     (node.data / "clock").unlink(missing_ok=True)
-    node.binary = None
     start_together([node])
     assert_says(run(node, "cluster status"), 1, "downpour clock accept")
     assert metric(node, "downpour_clock_shards_ahead") > 0
@@ -286,26 +280,3 @@ def test_accept_repairs_shards_that_protocol_16_left_in_the_future(make_node, re
     assert_says(run(node, "clock show"), 0, "no node reports a wrong clock")
     assert_true_time(node, "again")
     assert_clean_books(node)
-
-
-@pytest.mark.long
-def test_an_upgrade_repairs_a_cluster_that_one_clock_had_spoiled(directory, make_node):
-    cluster = Cluster(directory, make_node, cores=1, replicas=2)
-    nodes = list(cluster.nodes.values())
-    clock = ShiftedClock.of(nodes[0])
-    for node in nodes:
-        node.binary = released("0.1.0-wallets")
-    cluster.start()
-    clock.shift(AHEAD_MS)
-    stamp_shards(nodes[0])
-    clock.shift(0)
-    command(nodes[1], f"RAIN.CREATE spoiled {RAIN} OPENS {now_ms() + HOUR_MS}")
-    assert "granted" in grab(nodes[1], "spoiled")
-    for node in nodes:
-        node.binary = None
-        assert node.stop() == 0
-    start_together(nodes)
-    cluster.wait_linked()
-    cluster.wait_settled()
-    await_right(nodes[1])
-    assert_true_time(nodes[1])

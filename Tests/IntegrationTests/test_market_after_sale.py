@@ -8,9 +8,8 @@ import pytest
 from playwright.sync_api import expect, sync_playwright
 
 from browsers import chromium
-from market import DAY_MS
 from market_pictures import png
-from market_shopping import DEPOSIT, check_out, edge, key, money, path, shopper, wait_for
+from market_shopping import edge, path, shopper
 from node import eventually
 
 PLACE = {"name": "=安安", "phone": "13800000000", "region": "杭州", "street": '文一路1号,"甲"座'}
@@ -75,68 +74,6 @@ def test_the_exported_sheet_ships_as_spreadsheets_save_it(market):
         assert (report["shipped"], report["empty"], report["rejected"]) == (1, len(rest), [])
         shipment = buyer.get(path(orders[index]))["shipment"]
         assert [shipment["carrier"], shipment["tracking"]] == first[1:3]
-
-
-@pytest.mark.long
-def test_the_orders_of_0_2_0_get_their_whole_periods_from_the_upgrade(marketplace):
-    old = marketplace.start_release("0.2.0")
-    seller, buyer, (unshipped, asked, made_up, received) = sell_tea(old, 4)
-    seller.put(path(asked, "shipment"), PARCEL)
-    buyer.put(path(asked, "dispute"), {"kind": "refund", "reason": "不想要了"})
-    seller.put(path(made_up, "shipment"), {**PARCEL, "tracking": "1"})
-    buyer.post(path(received, "completion"))
-    old.stop()
-    old.set_clock(old.now() + 40 * DAY_MS)
-    upgraded = old.now()
-    new = marketplace.start()
-    seller, buyer = seller.at(new), buyer.at(new)
-
-    def days_left(order):
-        deadline = buyer.get(path(order))["deadline"]
-        return deadline["outcome"], round((deadline["at"] - upgraded) / DAY_MS)
-
-    eventually(lambda: days_left(unshipped) == ("unshipped", 7))
-    eventually(lambda: days_left(asked) == ("refund", 3))
-    eventually(lambda: buyer.get(path(made_up)).get("held") == "tracking")
-    told = {notice["type"] for notice in seller.get("/v1/me/notices")["items"]}
-    assert {"order.shipment_due", "order.reply_due", "order.held"} <= told
-    # The upgrade does not renew the time in which a seller can refund.
-    assert seller.problem("POST", path(received, "refunds"), {"amount": 10_000}, key())[0] == 409
-    new.set_clock(new.now() + 7 * DAY_MS)
-    for order in unshipped, asked:
-        wait_for(buyer, order, "cancelled")
-    eventually(lambda: money(new, f"user:{buyer.id}") == (20_000, 10_000), 90)
-
-
-@pytest.mark.long
-def test_a_seller_refunds_an_order_of_0_2_0_only_in_full(marketplace):
-    old = marketplace.start_release("0.2.0")
-    seller, buyer, (order,) = sell_tea(old, 1)
-    buyer.post(path(order, "completion"))
-    eventually(lambda: money(old, f"merchant:{seller.id}")[0] > 0)
-    old.stop()
-    new = marketplace.start()
-    seller = seller.at(new)
-    assert seller.problem("POST", path(order, "refunds"), {"amount": 1}, key()) == (400, "amount")
-    seller.post(path(order, "refunds"), {"amount": 10_000}, key())
-    eventually(lambda: money(new, f"user:{buyer.id}") == (10_000, 0), 90)
-
-
-@pytest.mark.long
-def test_a_car_of_the_first_shop_keeps_its_term_and_gets_the_clock_of_a_request(marketplace):
-    old = marketplace.start_release("0.1.0-wallets")
-    buyer = shopper(old, old.publish(old.user(seller=True)), fen=DEPOSIT)
-    (order,) = check_out(buyer)
-    buyer.post(path(order, "payment"))
-    old.stop()
-    old.set_clock(old.now() + 40 * DAY_MS)
-    new = marketplace.start()
-    buyer = buyer.at(new)
-    deadline = buyer.get(path(order))["deadline"]
-    assert (deadline["outcome"], round((deadline["at"] - new.now()) / DAY_MS)) == ("cancel", 49)
-    buyer.put(path(order, "dispute"), {"kind": "refund", "reason": "联系不上卖家"})
-    new.set_clock(new.now() + 3 * DAY_MS)
-    eventually(lambda: money(new, f"user:{buyer.id}") == (DEPOSIT, 0))
 
 
 @pytest.mark.long

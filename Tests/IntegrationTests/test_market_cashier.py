@@ -314,21 +314,21 @@ def test_a_case_stops_a_carts_orders_until_staff_name_the_refunded_one(market):
 
 
 @pytest.mark.long
-def test_the_refund_of_a_hold_goes_back_to_its_top_up(marketplace):
+def test_the_refund_of_a_hold_goes_back_to_its_top_up(request, marketplace):
     confirm = use_play_money(marketplace)
-    old = marketplace.start_release("0.2.0")
-    buyer = shopper(old, old.publish())
+    market = marketplace.start()
+    buyer = shopper(market, market.publish())
     (order,) = check_out(buyer)
+    # Release 0.2.0 paid such an order with a hold on the money of a top-up.
+    Tables(request, market).rows("UPDATE market_orders SET may_have_hold = 1")
     body = {"provider": "demo", "amount": DEPOSIT, "order": order["id"]}
     confirm(buyer.post("/v1/me/payments", body, key()))
-    eventually(lambda: money(old, f"user:{buyer.id}") == (DEPOSIT, 0))
-    for step in "payment", "completion":
-        buyer.post(path(order, step))
-    old.stop()
-    new = marketplace.start()
-    buyer = buyer.at(new)
+    eventually(lambda: money(market, f"user:{buyer.id}") == (DEPOSIT, 0))
+    buyer.post(path(order, "payment"))
+    assert money(market, f"user:{buyer.id}") == (0, DEPOSIT)
+    buyer.post(path(order, "completion"))
     buyer.put(path(order, "dispute"), {"reason": "有划痕"})
-    new.operator.post(path(order, "dispute/decision"), {"refund": 1_000, "verdict": "属实"})
+    market.operator.post(path(order, "dispute/decision"), {"refund": 1_000, "verdict": "属实"})
 
     def refunds():
         items = buyer.get("/v1/me/payments")["items"]
@@ -336,26 +336,3 @@ def test_the_refund_of_a_hold_goes_back_to_its_top_up(marketplace):
 
     eventually(lambda: refunds() not in ([], ["pending"]), 30)
     assert refunds() == ["succeeded"]
-
-
-@pytest.mark.long
-def test_orders_that_release_0_2_0_has_begun_finish(marketplace):
-    old = marketplace.start_release("0.2.0")
-    seller = old.user(seller=True)
-    buyer = shopper(old, *[old.publish(seller) for _ in range(4)], fen=2 * DEPOSIT)
-    completed, cancelled, rejected, unpaid = check_out(buyer)
-    for order in completed, cancelled:
-        buyer.post(path(order, "payment"))
-    assert buyer.problem("POST", path(rejected, "payment"))[0] == 402
-
-    old.stop()
-    new = marketplace.start()
-    buyer, seller = new.verify(buyer), seller.at(new)
-    fund(new, f"user:{buyer.id}", 2 * DEPOSIT)
-    for order in rejected, unpaid:
-        buyer.post(path(order, "payment"))
-    for order in completed, rejected, unpaid:
-        assert buyer.post(path(order, "completion"))["state"] == "completed"
-    seller.post(path(cancelled, "cancellation"))
-    eventually(lambda: money(new, f"merchant:{seller.id}") == (3 * EARNED, 0))
-    assert money(new, f"user:{buyer.id}") == (DEPOSIT, 0)

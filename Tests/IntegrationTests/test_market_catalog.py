@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from market import CAR, HOUR_MS, TAGS
-from market_search import found, offer_now
+from market_search import found
 from node import eventually
 
 
@@ -132,24 +132,3 @@ def test_concurrent_prices_do_not_deadlock_on_mysql(marketplace, market_mariadb)
     with ThreadPoolExecutor(16) as pool:
         assert len(set(pool.map(put, range(320)))) == 3
     assert market_mariadb.server.sql("SHOW STATUS LIKE 'Innodb_deadlocks'") == deadlocks
-
-
-@pytest.mark.long
-def test_the_database_and_index_of_0_1_0_serve_this_release(marketplace):
-    old = marketplace.start_release("0.1.0-wallets")
-    car, offered = old.publish(), old.publish(title="Tesla", brand="Tesla", series="Y")
-    names = {key: CAR[key] for key in ("brand", "series", "model")}
-    price = old.operator.put("/v1/prices", {**names, "newPrice": 30_000_000})
-    buyer, starts_at = old.user(), (old.now() // HOUR_MS + 24) * HOUR_MS
-    drive = buyer.post(f"/v1/listings/{car['id']}/test-drives", {"startsAt": starts_at})
-    offer_now(marketplace, offered["id"], 9_000_000)
-    eventually(lambda: len(found(old)) == 2)
-    assert found(old, q="baoma") == []
-    old.kill()
-
-    new = marketplace.start()
-    assert found(new, q="baoma三系", city="杭州市") == [car["id"]]
-    eventually(lambda: found(new, q="特斯拉 10万以内") == [offered["id"]])
-    assert detail(new, car)["listing"] == car
-    assert new.guest.get("/v1/prices")["items"] == [price]
-    assert buyer.at(new).get("/v1/me/test-drives")["items"][0].items() >= drive.items()

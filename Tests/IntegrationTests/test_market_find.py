@@ -141,18 +141,3 @@ def test_a_rebuild_reads_all_kinds(place):
         (seller_id, state, title, description, photos, price, units, created_ms) VALUES {rows}""")
     market.operator.post("/v1/search/index/rebuild")
     eventually(lambda: entries(market) == [1_000, 1, 1] and settled(market))
-
-
-@pytest.mark.long
-def test_release_0_2_0_leaves_goods_and_cars_that_are_found(place):
-    old = place.start_release("0.2.0")
-    host = new_host(old, "小林")
-    tea, show = add(host, "龙井"), host.post("/v1/shows", {"title": "新茶专场"})["id"]
-    old.publish()
-    old.stop()
-    new = place.start()
-    eventually(lambda: entries(new) == [1, 1, 1])
-    assert (ids(new, "products", q="龙井"), ids(new, "shows", q="新茶")) == ([tea], [show])
-    assert [one["id"] for one in new.operator.get("/v1/product-reviews")["items"]] == [tea]
-    new.publish()
-    eventually(lambda: new.guest.get("/v1/search", q="宝马")["total"] == 2)

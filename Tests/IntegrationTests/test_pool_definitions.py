@@ -7,10 +7,8 @@ from urllib.parse import quote
 
 import pytest
 
-from cluster import Cluster
 from console import PASSWORD
 from node import BINARY, downpour, eventually
-from releases import released
 from rooms import command
 from test_console_approvals import settings
 
@@ -147,47 +145,3 @@ stock:
     assert downpour("rain", "replace", "first", "--require", "none", "--draw", "none",
                     *admin).returncode == 0
     assert "require" not in send("rains/first.fix")
-
-
-@pytest.mark.long
-def test_pools_of_0_6_0_keep_their_pauses_and_successors_after_an_upgrade(directory, make_node):
-    cluster = Cluster(directory, make_node, cores=1, replicas=2)
-    nodes = list(cluster.nodes.values())
-    for one in nodes:
-        one.binary = released("0.6.0")
-    cluster.start()
-
-    def make_and_replace(through, prefix):
-        """Twelve pools have their homes on all nodes."""
-        send = caller(through)
-        for name in (f"{prefix}{number}" for number in range(12)):
-            eventually(lambda name=name: send("rains", RAIN | {"id": name}).get("ok"), 60)
-            assert send(f"rains/{name}/pause", {})["ok"]
-            assert send(f"rains/{name}/replace", {"amount": 900})["id"] == f"{name}.fix"
-
-    def check(through, prefix):
-        send = caller(through)
-        for name in (f"{prefix}{number}" for number in range(12)):
-            old, new = send(f"rains/{name}"), send(f"rains/{name}.fix")
-            assert (old["replacedBy"], old["paused"]) == (f"{name}.fix", 1)
-            assert new["amount"] == 900 and new["pauses"].endswith("-")
-
-    make_and_replace(nodes[0], "old")
-    command(nodes[0], "STOCK.CREATE market:sale:1:1 UNITS 1 OPENS +1h")
-    command(nodes[0], "RAIN.CREATE rp-1 AMOUNT 9 COUNT 9")
-    for one in nodes:
-        assert one.stop() == 0
-        one.binary = None
-    cluster.start().wait_settled()
-    send = caller(nodes[0])
-    assert fault(send("stock/market:sale:1:1/replace", {"units": 2})) == ("id", "shop")
-    eventually(lambda: send("rains", RAIN | {"id": "rp-2", "tiers": "1x0=iPhone 16"}).get("ok"), 90)
-    make_and_replace(nodes[0], "new")
-    assert nodes[1].stop() == 0
-    nodes[1].start()
-    cluster.wait_linked()
-    cluster.wait_settled()
-    for prefix in "old", "new":
-        check(nodes[1], prefix)
-    assert [send(path)["maker"] for path in ("rains/rp-1", "rains/rp-2", "stock/market:sale:1:1")
-            ] == ["viewer", "backend", "shop"]

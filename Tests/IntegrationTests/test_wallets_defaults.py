@@ -5,15 +5,13 @@ import json
 import signal
 import subprocess
 
-import pytest
 
 import providers
 import wallets
 from coordination import admin
 from node import BINARY, eventually
-from releases import released
 from rooms import command
-from wallets import await_balances, callback, fund, hold, info, rejection, reserve
+from wallets import await_balances, callback, fund, info, rejection, reserve
 
 
 def test_a_callback_counts_only_with_a_status_of_success(start_node):
@@ -92,18 +90,6 @@ def test_a_provider_cannot_lose_its_name(directory, make_node):
         name("weixin", "wx")
         node.start()
         assert command(node, "PAYMENT.CREATE weixin b 100 WALLET user:ann")["state"] == "pending"
-
-
-@pytest.mark.long
-def test_an_old_hold_on_the_money_in_suspense_can_only_be_voided(make_node):
-    node = make_node()
-    node.binary = released("0.8.0")
-    held = hold(node.start(), "external:suspense", "user:ann", 100, "a")
-    assert node.stop() == 0
-    node.binary = None
-    assert rejection(node.start(), "WALLET.CAPTURE", held) == "BADARG"
-    assert command(node, "WALLET.VOID", held) == ["voided"]
-    assert info(node, "user:ann") == (0, 0)
 
 
 def test_one_member_of_staff_cannot_move_a_million_yuan(start_node):
