@@ -1,4 +1,4 @@
-"""The archives in frozen_data/, which hold states that only earlier releases write.
+"""The archives in frozen_data/, which hold what each release has stored.
 
 make_frozen_data.py packs them. test_released_states.py and test_released_orders.py open them.
 """
@@ -17,21 +17,25 @@ from cluster import Cluster
 from coordination import insist
 from node import Node, eventually
 from provider_keys import Key
+from releases import TODAYS
 from shifted_clock import MINUTE_MS, ShiftedClock
 from sinks import Receiver
 
 FOLDER = Path(__file__).with_name("frozen_data")
 SHARDS = 8
 SINK = "webhook:shop"
+SINGLE = ("node", "shop", "refund", "backup")
 # How long after its making an archive is opened, by the nodes' clocks.
 PAUSE_MS = 2 * MINUTE_MS
 
 
 @dataclass(frozen=True)
 class Fixture:
-    """`node` and `shop` have one node. The others have three, with one store unless `own-files`."""
+    """A shape of `SINGLE` has one node. Others have three, with one store unless `own-files`."""
 
-    shape: Literal["node", "cluster", "regions", "own-files", "shop", "orders"]
+    shape: Literal[
+        "node", "shop", "refund", "backup", "cluster", "regions", "own-files", "orders", "retired"
+    ]
     protocol: int
 
     @property
@@ -45,12 +49,15 @@ class Fixture:
 
 FIXTURES = [
     *(Fixture("node", protocol) for protocol in (20, 24)),
-    *(Fixture("cluster", protocol) for protocol in (11, 16, 19, 20, 21, 22, 23, 24, 25)),
+    *(Fixture("cluster", protocol) for protocol in (11, 16, 19, 20, 21, 22, 23, 24, 25, 26)),
     *(Fixture("regions", protocol) for protocol in (20, 25)),
-    *(Fixture("own-files", protocol) for protocol in (20, 25)),
+    *(Fixture("own-files", protocol) for protocol in (20, 25, 26)),
 ]
 SHOP = Fixture("shop", 19)
-ORDERS = Fixture("orders", 25)
+ORDERS = [Fixture("orders", protocol) for protocol in (25, 26)]
+RETIRED = Fixture("retired", 26)
+LONG_REFUND = Fixture("refund", 25)
+BACKUPS = [Fixture("backup", protocol) for protocol in (25, 26)]
 
 
 class ShiftedWeChatPay(providers.WeChatPay):
@@ -69,12 +76,13 @@ class Site:
 
     def __init__(self, fixture: Fixture, directory: Path, make_node: Callable[..., Node]) -> None:
         self.fixture, self.directory, self.cluster = fixture, directory, None
-        if fixture.shape in ("node", "shop"):
+        if fixture.shape in SINGLE:
             self.nodes = [make_node("--cores", 1, "--shards", SHARDS, env={})]
         else:
             shape = {
                 "cluster": {"replicas": 2},
                 "orders": {"replicas": 2},
+                "retired": {"replicas": 2},
                 "regions": {"arbiter": "store", "regions": {"n2": "east"}},
                 "own-files": {},
             }[fixture.shape]
@@ -136,3 +144,18 @@ class Site:
         self.clock = ShiftedClock(self.directory, "wall", self.shift_ms)
         self.set(self.clock.env)
         return recorded
+
+
+def thaw(
+    fixture: Fixture,
+    directory: Path,
+    make_node: Callable[..., Node],
+    settings: dict[str, str] | None = None,
+) -> tuple[Site, dict[str, Any]]:
+    """The running nodes of an archive, without a provider or a sink, and what was recorded."""
+    site = Site(fixture, directory, make_node)
+    recorded = site.unpack()
+    site.set(settings or {})
+    site.start()
+    site.await_protocol(TODAYS)
+    return site, recorded

@@ -1,10 +1,10 @@
-"""Makes the archives in frozen_data/, or those that are named.
+"""Makes the archives in frozen_data/ that are named.
 
-    DOWNPOUR_BINARY=PATH/TO/downpour python3 Tests/IntegrationTests/make_frozen_data.py [NAME...]
+    DOWNPOUR_BINARY=PATH/TO/downpour python3 Tests/IntegrationTests/make_frozen_data.py NAME...
 
-The executable is release 0.8.0 (dfc04c38), which is the last one that writes all these states: with
-`--protocol`, and, except for `orders`, with its strict rules off. Never replace an archive that has
-been committed.
+Release 0.9.0 (fc7abbe1) has made the archives of protocol 26, and with `--protocol` also
+`refund-25` and `backup-25`. Release 0.8.0 (dfc04c38) has made the others: with `--protocol`, and,
+except for `orders`, with its strict rules off. Never replace an archive that has been committed.
 
 Each state is made twice. That of the prefix `snap` is in snapshots, and that of `tail` only in the
 journals of nodes that were killed. `recorded.json` has what the release replied about them.
@@ -13,6 +13,7 @@ journals of nodes that were killed. `recorded.json` has what the release replied
 import io
 import itertools
 import json
+import shutil
 import sqlite3
 import sys
 import tarfile
@@ -23,16 +24,31 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
+import backups
+import cart_lives
 import order_lives
 import providers
 from coordination import api, insist
-from frozen import FIXTURES, FOLDER, ORDERS, SHOP, SINK, Fixture, Site
+from frozen import (
+    BACKUPS,
+    FIXTURES,
+    FOLDER,
+    LONG_REFUND,
+    ORDERS,
+    RETIRED,
+    SHOP,
+    SINK,
+    Fixture,
+    Site,
+)
 from make_released_data import anonymous
 from market import TOKEN_KEY, Market
 from market_shopping import DEPOSIT, check_out, shopper, wait_for
-from node import Node, eventually
+from node import Node, downpour, eventually
+from resp import Failure
 from servers import wait_for_lag
 from sinks import Receiver, breaker, fire
+from wallets import attempt, await_balances, fund
 
 Record = dict[str, Any]
 DAY_SECONDS = 24 * 3600
@@ -40,7 +56,7 @@ HOUR_MS = 3_600_000
 # It has passed when the archive is opened.
 BRIEF_MS = 60_000
 USERS = range(1, 13)
-ALL = [*FIXTURES, SHOP, ORDERS]
+ALL = [*FIXTURES, SHOP, *ORDERS, RETIRED, LONG_REFUND, *BACKUPS]
 # An arbiter remembers its nodes' addresses, and a starting node calls them. No test uses these.
 FIRST_PORT = 19_000
 
@@ -110,7 +126,10 @@ def make_show(site: Site, record: Record, prefix: str) -> None:
 
 def make_draws(site: Site, record: Record, prefix: str) -> None:
     """Draws in their first round. At protocol 20 they are those of 0.3.0."""
-    for kind, seed in (("draw", ""), ("seeded", f"SEED {'5e' * 32}")):
+    seeds = {"draw": "", "seeded": f"SEED {'5e' * 32}"}
+    if site.fixture.protocol >= 26:
+        del seeds["seeded"]
+    for kind, seed in seeds.items():
         pool, draw = f"{prefix}-{kind}", f"DRAW {DAY_SECONDS} {seed}"
         site.call(f"RAIN.CREATE {pool} AMOUNT 500 COUNT 5 {draw}")
         site.call(f"STOCK.CREATE {pool} UNITS 5 PRICE 500 {draw}")
@@ -184,7 +203,7 @@ def make_deliveries(site: Site, receivers: list[Receiver]) -> list[Record]:
     fire(site.nodes[0], *(f"early-{number}" for number in range(count)))
     eventually(lambda: sum(map(len, statuses)) == count)
     stores = []
-    for nodes, given in zip(site.stores, statuses, strict=True):
+    for nodes, given, receiver in zip(site.stores, statuses, receivers, strict=True):
         eventually(
             lambda nodes=nodes: any(
                 (found := breaker(node, SINK))["deadLetters"] == 1 and found["retrying"] == 1
@@ -192,6 +211,9 @@ def make_deliveries(site: Site, receivers: list[Receiver]) -> list[Record]:
             )
         )
         stores.append({"sink": dict(given), "group": make_group(nodes[0], has_options)})
+        stores[-1]["webhookIds"] = {
+            one.event["subject"]: one.headers["webhook-id"] for one in receiver.requests
+        }
     # The sink saves its position a moment later.
     time.sleep(2)
     for receiver in receivers:
@@ -229,6 +251,66 @@ def make_group(node: Node, has_dead_letter: bool) -> Record:
     return states
 
 
+def make_queues(site: Site, record: Record) -> list[Record]:
+    """For each store, the group `both`, with events in each state in both of its queues."""
+
+    def take(nodes: list[Node], group: str) -> dict[str, Record]:
+        events, line = {}, f"EVENTS.READ {group} COUNT 1000 WAIT 1000 LEASE {HOUR_MS}"
+        while page := insist(nodes, line):
+            events |= {key: json.loads(text) for key, text in page}
+        return events
+
+    def play(users: range) -> None:
+        for user in users:
+            wins.append([user, *site.call("RAIN.GRAB", "tail-queued", user, "tap")[1:3]])
+            orders.append(site.call("STOCK.RESERVE", "tail-queued", user, 1, "tap")[1])
+        wait_for_lag(site.nodes)
+
+    # Nodes with a store each reject `AFTER commit`.
+    after = "commit" if len(site.stores) == 1 else "store"
+    options = f"TYPES rain.claimed,order.reserved ATTEMPTS 2 START next AFTER {after}"
+    wait_for_lag(site.nodes)
+    for nodes, group in itertools.product(site.stores, ("both", "witness")):
+        insist(nodes, f"EVENTS.SET {group} {options}")
+    create(site, record, "RAIN.CREATE tail-queued AMOUNT 9000 COUNT 200 SLICES 8")
+    create(site, record, f"STOCK.CREATE tail-queued UNITS 200 PRICE 5 HOLD {DAY_SECONDS} SLICES 8")
+    wins, orders = record["wins"]["tail-queued"], record["orders"]["tail-queued"] = [], []
+    count = 16 * len(site.stores)
+    play(range(1, count + 1))
+    stores = []
+    for nodes in site.stores:
+        taken, states = take(nodes, "both"), {}
+        for kind in "rain.claimed", "order.reserved":
+            keys = [key for key, event in taken.items() if event["type"] == kind]
+            assert len(keys) > 5, (kind, keys)
+            for state in "dead", "leased", "lapsed", "delayed", "due":
+                states.setdefault(state, []).append(keys.pop(0))
+            states.setdefault("done", []).extend(keys)
+        ids = {state: ",".join(keys) for state, keys in states.items()}
+        assert insist(nodes, f"EVENTS.NACK both {ids['dead']} DELAY 0") == 2
+        assert take(nodes, "both").keys() == {*states["dead"]}
+        for line in (
+            f"EVENTS.NACK both {ids['dead']} REASON unreadable",
+            f"EVENTS.EXTEND both {ids['lapsed']} LEASE {BRIEF_MS}",
+            f"EVENTS.NACK both {ids['delayed']} DELAY {HOUR_MS}",
+            f"EVENTS.NACK both {ids['due']} DELAY {BRIEF_MS}",
+            f"EVENTS.ACK both {ids['done']}",
+        ):
+            assert insist(nodes, line) >= 2, line
+        stores.append(states)
+    for order in orders[:4]:
+        assert site.call("ORDER.PAY", order, f"p-{order}") == ["paid"]
+    play(range(count + 1, count + count // 2 + 1))
+    for nodes, states in zip(site.stores, stores, strict=True):
+        events = take(nodes, "witness")
+        insist(nodes, "EVENTS.DROP witness")
+        unread = [key for key in events if all(key not in keys for keys in states.values())]
+        assert len({events[key]["type"] for key in unread}) == 2
+        states |= {"unread": unread, "events": events}
+    assert sum(len(states["events"]) for states in stores) == 2 * len(wins)
+    return stores
+
+
 def make_states(site: Site) -> Record:
     fixture = site.fixture
     record = {"creations": [], "wins": {}, "orders": {}, "draws": [], "regional": {}, "refunds": []}
@@ -249,8 +331,14 @@ def make_states(site: Site) -> Record:
                 make_failed_refunds(site, record, prefix, wechat)
             if fixture.shape == "regions":
                 make_regional_pools(site, record, prefix)
+            if fixture.protocol >= 26:
+                # The snapshots' carts must not expire before the nodes are killed.
+                lives = [one for one in cart_lives.LIVES if (prefix, one) != ("snap", "expiring")]
+                record.setdefault("carts", []).extend(cart_lives.begin(site, prefix, lives))
             if prefix == "snap":
                 site.stop()
+        if fixture.protocol >= 26:
+            record["queues"] = make_queues(site, record)
         # Timers, which make the events, came with protocol 14.
         record["deliveries"] = make_deliveries(site, receivers) if fixture.protocol >= 14 else []
         wait_for_lag(site.nodes)
@@ -319,8 +407,18 @@ def make_orders(site: Site) -> Record:
                 for node, name in itertools.product(site.nodes, brief):
                     del node.env[name]
             wait_for_lag(site.nodes)
-            site.kill() if prefix == "tail" else site.stop()
-        return {"purchases": order_lives.stored(purchases), "provider": wechat.books()}
+            if prefix != "tail":
+                site.stop()
+        questions = [
+            f"ORDER.{verb} {order}"
+            for one in purchases
+            for order in one.orders
+            for verb in ("INFO", "DETAILS")
+        ]
+        replies = {question: site.call(question) for question in questions}
+        site.kill()
+        stored = order_lives.stored(purchases)
+        return {"purchases": stored, "provider": wechat.books(), "replies": replies}
 
 
 def archive(site: Site, purchases: list[order_lives.Purchase]) -> None:
@@ -335,6 +433,79 @@ def archive(site: Site, purchases: list[order_lives.Purchase]) -> None:
     time.sleep(15)
 
 
+def make_retired(site: Site) -> Record:
+    """What has left memory: the request ids of transfers, holds and gifts, and archived carts."""
+
+    def used(line: str) -> str | None:
+        reply = attempt(site.nodes[0], line)
+        return reply.text if isinstance(reply, Failure) and reply.code == "USED" else None
+
+    def retire(*lines: str) -> None:
+        for line in lines:
+            assert site.call(line)[0] in ("transferred", "held", "sent"), line
+        record["used"] |= {line: eventually(lambda line=line: used(line)) for line in lines}
+
+    record = {"used": {}, "balances": {}, "carts": []}
+    site.set({"DOWNPOUR_WALLET_RETENTION": "1s"})
+    site.set(dict.fromkeys(["DOWNPOUR_ARCHIVE_AFTER", "DOWNPOUR_ARCHIVE_ORDERS_AFTER"], "1s"))
+    for prefix in "snap", "tail":
+        site.start()
+        site.await_protocol(site.fixture.protocol)
+        ended = [life for life, (before, *_) in cart_lives.LIVES.items() if before]
+        carts = cart_lives.begin(site, prefix, ended)
+        for sku in cart_lives.skus(carts):
+            site.call("STOCK.CLOSE", sku)
+        fan, shop, host = f"user:{prefix}", f"merchant:{prefix}", f"{prefix}-host"
+        site.call(f"GIFT.SET {prefix} PRICE 100")
+        site.call(f"ROOM.OPEN {prefix} HOST {host}")
+        retire(f"WALLET.TRANSFER external:bank {fan} 1000 in-{prefix}")
+        # Until a shard has retired an id, it forgets those of gifts.
+        retire(f"WALLET.TRANSFER {fan} {shop} 1 transfer")
+        holds = [f"WALLET.HOLD {fan} {shop} 70 {fate} TTL 600" for fate in ("captured", "voided")]
+        for line, verb in zip(holds, ("CAPTURE", "VOID"), strict=True):
+            site.call(f"WALLET.{verb}", site.call(line)[1])
+        gift = f"GIFT.SEND {prefix} {prefix} {prefix} 1 g"
+        retire(f"WALLET.HOLD {fan} {shop} 70 expired TTL 1", gift)
+        record["used"] |= {line: eventually(lambda line=line: used(line)) for line in holds}
+        record["balances"] |= {fan: 829, shop: 71, f"user:{host}": 50}
+        await_balances(site.nodes[0], record["balances"])
+        for sku in cart_lives.skus(carts):
+            eventually(
+                lambda sku=sku: (info := site.call("STOCK.INFO", sku))["archived"] == info["slices"]
+            )
+        record["carts"] += carts
+        wait_for_lag(site.nodes)
+        site.kill() if prefix == "tail" else site.stop()
+    return record
+
+
+def make_long_refund(site: Site) -> Record:
+    """An order without books of its own, refunded with a request id that is too long to keep."""
+    request = "L" * 70
+    site.start()
+    fund(site.nodes[0], 1000, "user:ann")
+    site.call("STOCK.CREATE tea UNITS 1 PRICE 1000")
+    order = site.call("STOCK.RESERVE tea ann 1 r")[1]
+    site.call(f"ORDER.PAY {order} p WALLET merchant:tea")
+    await_balances(site.nodes[0], {"merchant:tea": 1000})
+    assert site.call(f"REFUND.CREATE {order} {request} 400")["state"] == "succeeded"
+    assert not order_lives.has_own_books(order)
+    site.stop()
+    return {"order": order, "request": request}
+
+
+def make_backup(site: Site) -> Record:
+    """The archive has only the folder `backup`."""
+    site.start()
+    [node] = site.nodes
+    backups.prepare(node)
+    wait_for_lag([node])
+    backups.back_up(node, site.directory / "backup")
+    site.kill()
+    shutil.rmtree(node.data)
+    return {}
+
+
 def make(fixture: Fixture) -> None:
     def make_node(*options: object, name: str = "node", **rest: Any) -> Node:
         return Node(directory / name, *options, "--protocol", fixture.protocol, **rest)
@@ -344,9 +515,17 @@ def make(fixture: Fixture) -> None:
         first_port = FIRST_PORT + 16 * ALL.index(fixture)
         with patch("cluster.claim_ports", return_value=(first_port, None)):
             site = Site(fixture, directory, make_node)
-        site.set({"DOWNPOUR_STRICT": "0.8" if fixture == ORDERS else "false"})
+        if downpour("--version").stdout.strip() == "0.8.0":
+            site.set({"DOWNPOUR_STRICT": "0.8" if fixture in ORDERS else "false"})
+        makers = {
+            "shop": make_shop,
+            "orders": make_orders,
+            "retired": make_retired,
+            "refund": make_long_refund,
+            "backup": make_backup,
+        }
         try:
-            record = {SHOP: make_shop, ORDERS: make_orders}.get(fixture, make_states)(site)
+            record = makers.get(fixture.shape, make_states)(site)
         except BaseException:
             print(*(node.log_tail() for node in site.nodes), sep="\n", file=sys.stderr)
             raise
@@ -360,7 +539,11 @@ def make(fixture: Fixture) -> None:
             with closing(sqlite3.connect(path)) as store:
                 store.execute("PRAGMA wal_checkpoint(TRUNCATE)")
         with tarfile.open(fixture.archive, "w:xz") as archive:
-            for path in [*(node.data for node in site.nodes), *directory.glob("*.sqlite*")]:
+            for path in [
+                *directory.glob("*/data"),
+                *directory.glob("*.sqlite*"),
+                *directory.glob("backup"),
+            ]:
                 archive.add(path, path.relative_to(directory), filter=anonymous)
             member = tarfile.TarInfo("recorded.json")
             member.size = len(text)
@@ -370,5 +553,5 @@ def make(fixture: Fixture) -> None:
 
 if __name__ == "__main__":
     for one in ALL:
-        if one.name in sys.argv[1:] or not sys.argv[1:]:
+        if one.name in sys.argv[1:]:
             make(one)

@@ -7,9 +7,10 @@ import pytest
 
 import backups
 from backups import back_up, succeeds
+from frozen import BACKUPS, SHARDS, Site
 from node import clean_environment
 from operators import admin_url
-from releases import PREVIOUS, PROTOCOLS, released
+from releases import FORMER, previous_binary
 from rooms import command
 from servers import wait_for_lag
 from test_backup_cluster import ENV, maria  # noqa: F401
@@ -26,8 +27,8 @@ def versions(node, path):
     return manifest["version"], manifest["stores"][0]["schema"]
 
 
-def run(release, *words):
-    subprocess.run([released(release), *words], check=True, timeout=120, env=clean_environment())
+def run_previous(*words):
+    subprocess.run([previous_binary(), *words], check=True, timeout=120, env=clean_environment())
 
 
 @pytest.fixture(params=["sqlite", "mariadb"])
@@ -39,8 +40,8 @@ def settings(server):
     return ENV | ({"DOWNPOUR_STORE_URL": server.url} if server else {})
 
 
-def check_restore(make_node, server, backup):
-    env = settings(server)
+def check_restore(make_node, server, backup, extra=()):
+    env = settings(server) | dict(extra)
     if server:
         server.sql("DROP DATABASE dp; CREATE DATABASE dp")
     restored = make_node(name="restored", env=env)
@@ -61,23 +62,29 @@ def test_an_old_store_is_backed_up_with_the_newest_schema(directory, start_node)
     succeeds("backup", "verify", directory / "backup")
 
 
-# The first release makes no backups.
+@pytest.mark.parametrize("fixture", BACKUPS, ids=lambda fixture: fixture.name)
+def test_a_frozen_backup_restores(directory, make_node, fixture):
+    site = Site(fixture, directory, make_node)
+    site.unpack()
+    extra = site.clock.env | {"DOWNPOUR_SHARDS": str(SHARDS)}
+    check_restore(make_node, None, directory / "backup", extra)
+
+
 @pytest.mark.long
-@pytest.mark.parametrize("release", [one for one in PROTOCOLS if one != "0.1.0"])
-def test_the_backup_of_each_release_restores(directory, make_node, server, release):
+def test_the_backup_of_the_previous_release_restores(directory, make_node, server):
     node = make_node(env=settings(server))
-    node.binary = released(release)
+    node.binary = previous_binary()
     backups.prepare(node.start())
     wait_for_lag([node])
-    run(release, "backup", directory / "old", "--admin", admin_url(node))
+    run_previous("backup", directory / "old", "--admin", admin_url(node))
     node.kill()
     check_restore(make_node, server, directory / "old")
 
 
 @pytest.mark.long
 def test_each_release_reads_the_others_backup_around_a_rollback(directory, make_node, server):
-    node = make_node("--protocol", PROTOCOLS[PREVIOUS], env=settings(server))
-    old = node.binary = released(PREVIOUS)
+    node = make_node("--protocol", FORMER, env=settings(server))
+    old = node.binary = previous_binary()
     backups.prepare(node.start())
     for user, binary in enumerate((None, old)):
         wait_for_lag([node])
@@ -85,9 +92,9 @@ def test_each_release_reads_the_others_backup_around_a_rollback(directory, make_
         node.binary = binary
         command(node.start(), "RAIN.GRAB", "rain", user)
         wait_for_lag([node])
-        assert versions(node, directory / f"new-{user}") == (2, 20)
-        run(PREVIOUS, "backup", "verify", directory / f"new-{user}")
-        run(PREVIOUS, "backup", directory / f"old-{user}", "--admin", admin_url(node))
+        assert versions(node, directory / f"new-{user}") == NEWEST
+        run_previous("backup", "verify", directory / f"new-{user}")
+        run_previous("backup", directory / f"old-{user}", "--admin", admin_url(node))
         succeeds("backup", "verify", directory / f"old-{user}")
     node.kill()
     check_restore(make_node, server, directory / "old-1")

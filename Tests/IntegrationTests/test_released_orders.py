@@ -1,4 +1,4 @@
-"""Orders that the previous release has left in each of their states go on to their ends."""
+"""Orders that earlier releases have left in each of their states go on to their ends."""
 
 import random
 import threading
@@ -9,28 +9,32 @@ import pytest
 
 import order_lives
 import providers
+from cart_lives import assert_kept
 from cluster import Cluster
 from coordination import api
-from frozen import ORDERS, Site
+from frozen import LONG_REFUND, ORDERS, Site, thaw
 from node import eventually
 from order_lives import Provider, Purchase, check_books, check_money, each
-from releases import PREVIOUS, TODAYS, released
-from rooms import command
-from wallets import await_balances, fund, reserve
+from releases import TODAYS, previous_binary
+from wallets import await_balances
 
 
-@pytest.fixture
-def thawed(directory, make_node):
+@pytest.fixture(params=ORDERS, ids=lambda fixture: fixture.name)
+def thawed(request, directory, make_node):
     """The frozen cluster after its upgrade, its purchases and their provider."""
-    site = Site(ORDERS, directory, make_node)
+    site = Site(request.param, directory, make_node)
     recorded = site.unpack()
     with Provider(site.shift_ms) as wechat:
         wechat.restore(recorded["provider"])
         site.set(providers.settings(wechat))
         site.start()
         site.await_protocol(TODAYS)
-        yield site, [
-            Purchase(**one).attach(site.nodes, wechat) for one in recorded["purchases"]], wechat
+        for question, reply in recorded.get("replies", {}).items():
+            assert_kept(site.call(question), reply, question)
+        purchases = [Purchase(**one).attach(site.nodes, wechat) for one in recorded["purchases"]]
+        assert {order_lives.has_own_books(one.order) for one in purchases} == {
+            request.param.protocol >= 26}
+        yield site, purchases, wechat
 
 
 def test_frozen_orders_go_on_to_their_ends(thawed):
@@ -44,22 +48,10 @@ def test_frozen_orders_go_on_to_their_ends(thawed):
     check_money(purchases, site.nodes[0], wechat)
 
 
-@pytest.mark.long
-def test_a_refund_with_a_long_request_id_is_not_paid_again_after_the_upgrade(make_node):
-    node, request = make_node(), "L" * 70
-    node.binary = released(PREVIOUS)
-    node.start()
-    fund(node, 1000, "user:ann")
-    command(node, "STOCK.CREATE tea UNITS 1 PRICE 1000")
-    order = reserve(node, "tea", "ann")
-    command(node, f"ORDER.PAY {order} p WALLET merchant:tea")
-    await_balances(node, {"merchant:tea": 1000})
-    assert command(node, f"REFUND.CREATE {order} {request} 400")["state"] == "succeeded"
-    assert node.stop() == 0
-
-    node.binary = None
-    node.start()
-    assert command(node, f"ORDER.REFUND {order} {request} 400") == ["repeat"]
+def test_a_refund_with_a_long_request_id_is_not_paid_again_after_the_upgrade(directory, make_node):
+    site, recorded = thaw(LONG_REFUND, directory, make_node)
+    [node], order, request = site.nodes, recorded["order"], recorded["request"]
+    assert site.call(f"ORDER.REFUND {order} {request} 400") == ["repeat"]
     body = {"request": request, "fen": 400}
     assert api(node, "POST", f"/v1/orders/{order}/refund", body)["outcome"] == "repeat"
     await_balances(node, {"user:ann": 400, "merchant:tea": 600})
@@ -90,9 +82,9 @@ def test_frozen_orders_go_on_while_nodes_are_killed(thawed):
 @pytest.mark.long
 @pytest.mark.load
 def test_orders_are_paid_and_refunded_throughout_a_rolling_upgrade(directory, make_node):
-    old = released(PREVIOUS)
+    old = previous_binary()
     with Provider() as wechat:
-        env = providers.settings(wechat) | {"DOWNPOUR_STRICT": "0.8"}
+        env = providers.settings(wechat)
         cluster = Cluster(directory, make_node, cores=1, shards=8, replicas=2, env=env)
         nodes = list(cluster.nodes.values())
         for node in nodes:
@@ -141,4 +133,3 @@ def test_orders_are_paid_and_refunded_throughout_a_rolling_upgrade(directory, ma
         each(waiting, Purchase.finish)
         each(purchases, Purchase.repeat)
         check_books(nodes, purchases, wechat)
-        assert {order_lives.has_own_books(one.order) for one in purchases} == {False, True}

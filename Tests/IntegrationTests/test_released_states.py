@@ -1,13 +1,15 @@
-"""States that only earlier releases write go on to their end: see make_frozen_data.py."""
+"""What each release has stored goes on to its end: see make_frozen_data.py."""
 
 import json
+import re
 from contextlib import ExitStack
 
 import pytest
 
+import cart_lives
 import rooms
 from coordination import insist, store_rows
-from frozen import FIXTURES, SHOP, SINK, ShiftedWeChatPay, Site
+from frozen import FIXTURES, RETIRED, SHOP, SINK, ShiftedWeChatPay, Site, thaw
 from market import PASSWORD, TOKEN_KEY, Market, User
 from market_shopping import DEPOSIT, money, path, wait_for
 from node import downpour, eventually
@@ -15,7 +17,7 @@ from releases import TODAYS
 from servers import wait_for_lag
 from shifted_clock import HOUR_MS
 from sinks import Receiver, fire
-from wallets import await_balances
+from wallets import attempt, await_balances, info
 
 NEW_USERS = range(100, 104)
 
@@ -129,7 +131,8 @@ def finish_refunds(site, recorded, wechat):
         wechat.add("payment", one["payment"], 10000, state="done", transaction=one["transaction"])
         assert site.call(f"REFUND.CREATE {order} r")["state"] == "failed"
         if fate == "booked":
-            site.call(f"PAYMENT.DECIDE {case} book why WALLET user:{buyer}")
+            for node in site.nodes[:2]:
+                insist([node], f"PAYMENT.DECIDE {case} book why WALLET user:{buyer}")
             await_field(site, f"REFUND.CREATE {order} r", "state", "succeeded")
         elif fate == "retried":
             await_field(site, f"REFUND.CREATE {order} {one['refund']} 10000", "state", "succeeded")
@@ -181,7 +184,8 @@ def finish_deliveries(site, recorded, receivers):
         group, sink, subjects = states["group"], states["sink"], timers(nodes[0])
         kept = {group["dead"], group["leased"], group["delayed"], *group["done"]}
         events = take(nodes, subjects.keys() - kept)
-        assert {event["source"] for event in events.values()} == {group["source"]} == {"/downpour"}
+        assert {event["source"] for event in events.values()} == {group["source"]}
+        assert (group["source"] == "/downpour") == (site.fixture.protocol < 26)
         assert {key for key, event in events.items() if event["deliveries"] == 2} == {
             group["lapsed"], group["due"]}
         if group["dead"]:
@@ -195,6 +199,46 @@ def finish_deliveries(site, recorded, receivers):
         [dead] = (key for key, subject in subjects.items() if sink.get(subject) == 422)
         replay(nodes[0], SINK, dead)
         receiver.wait_for([subjects[dead]])
+        for one in receiver.requests:
+            subject, webhook_id = one.event["subject"], one.headers["webhook-id"]
+            assert states.get("webhookIds", {}).get(subject, webhook_id) == webhook_id
+            is_short = site.fixture.protocol < 26 and not subject.startswith("new-")
+            assert bool(re.fullmatch(r"\d+-\d+", webhook_id)) == is_short, (subject, webhook_id)
+
+
+def finish_queues(site, recorded):
+    """Call it before anything else wins or reserves."""
+    def read(nodes, states, keys):
+        """Reads until these events have come. Of the recorded ones, no other may come."""
+        found = {}
+
+        def has_all():
+            for one, text in insist(nodes, "EVENTS.READ both COUNT 1000 WAIT 200 COUNTED yes"):
+                (found if one in states["events"] else last_wins)[one] = json.loads(text)
+            return found.keys() >= {*keys}
+        eventually(has_all, what="the events of both queues")
+        assert found.keys() == {*keys}
+        for one, event in found.items():
+            cart_lives.assert_kept(event, states["events"][one], one)
+        assert not keys or insist(nodes, "EVENTS.ACK", "both", *keys) == len(keys)
+        return found
+
+    # The maker's last wins came after it had recorded the events.
+    last_wins = {}
+    stores = list(zip(site.stores, recorded["queues"], strict=True))
+    for nodes, states in stores:
+        again = states["lapsed"] + states["due"]
+        events = read(nodes, states, states["unread"] + again)
+        assert {one: event["deliveries"] for one, event in events.items()} == (
+            dict.fromkeys(states["unread"], 1) | dict.fromkeys(again, 2))
+        for one in states["dead"]:
+            replay(nodes[0], "both", one)
+        read(nodes, states, states["dead"])
+        assert insist(nodes, "EVENTS.ACK", "both", *states["leased"], *states["delayed"]) == 4
+        assert insist(nodes, "EVENTS.ACK", "both", *states["done"]) == 0
+    eventually(lambda: [read(nodes, states, []) for nodes, states in stores] and len(last_wins) > 3)
+    assert [(one["type"], str(one["data"]["user"])) for one in last_wins.values()] == (
+        [("rain.claimed", "99")] * 4)
 
 
 def audit(site):
@@ -224,20 +268,41 @@ def test_pools_refunds_and_deliveries_go_on_to_their_end(directory, make_node, f
             # The states must also last in today's snapshots.
             site.stop()
             site.start()
+        if "queues" in recorded:
+            finish_queues(site, recorded)
         if recorded["deliveries"]:
             finish_deliveries(site, recorded, receivers)
         finish_shows(site, recorded)
         finish_rains(site, recorded)
         finish_regional_rains(site, recorded)
         finish_sales(site, recorded)
+        cart_lives.finish(site, carts := recorded.get("carts", []))
         finish_refunds(site, recorded, wechat)
         finish_draws(site, recorded)
         report = audit(site)
     draws = 5 * len(recorded["draws"])
     assert report["claims"] == draws + sum(
         map(len, [*recorded["wins"].values(), *recorded["regional"].values()]))
-    assert report["orders"] == draws + len(recorded["refunds"]) + sum(
+    assert report["orders"] == draws + len(recorded["refunds"]) + 2 * len(carts) + sum(
         map(len, recorded["orders"].values()))
+
+
+def test_retired_request_ids_stay_used_and_archived_carts_go_on(directory, make_node):
+    site, recorded = thaw(RETIRED, directory, make_node)
+    for is_restarted in False, True:
+        if is_restarted:
+            site.stop()
+            site.start()
+        for number, (line, text) in enumerate(recorded["used"].items()):
+            reply = attempt(site.nodes[number % 3], line)
+            assert getattr(reply, "code", reply) == "USED", line
+            # The reply names the day of the first request.
+            assert re.search(r"\d{4}-\d\d-\d\d", text)[0] in reply.text
+    assert {wallet: info(site.nodes[0], wallet) for wallet in recorded["balances"]} == {
+        wallet: (fen, 0) for wallet, fen in recorded["balances"].items()}
+    assert site.call("WALLET.TRANSFER user:snap user:tail 29 new") == ["transferred", 800]
+    cart_lives.finish(site, recorded["carts"])
+    assert audit(site)["orders"] == 2 * len(recorded["carts"])
 
 
 def test_the_shop_finishes_orders_that_are_paid_with_a_hold(request, directory, make_node):
@@ -265,5 +330,11 @@ def test_the_shop_finishes_orders_that_are_paid_with_a_hold(request, directory, 
         f"user:{buyer.id}": DEPOSIT, f"merchant:{seller.id}": 2 * DEPOSIT * 9 // 10,
         "platform:commission": 2 * DEPOSIT // 10})
     assert money(market, f"user:{buyer.id}") == (DEPOSIT, 0)
+    # A seller refunds such an order only in full.
+    refunds = path(completed, "refunds")
+    assert seller.problem("POST", refunds, {"amount": 1}, {"Idempotency-Key": "part"}) == (
+        400, "amount")
+    seller.post(refunds, {"amount": DEPOSIT}, {"Idempotency-Key": "all"})
+    await_balances(site.nodes[0], {f"user:{buyer.id}": 2 * DEPOSIT})
     assert market.stop() == 0
     audit(site)
