@@ -1,14 +1,12 @@
-"""Packages of the executable under test and of release 0.8.0, made by Tests/quick-package."""
+"""Packages of the tested executable and of the previous release, made by Tests/quick-package."""
 
 import re
 from pathlib import Path
 
 from node import BINARY, ROOT
-from releases import released
+from releases import PREVIOUS, PREVIOUS_COMMIT, previous_binary
 from sandbox import run
 from servers import program
-
-RELEASE_COMMIT = "dfc04c38"
 
 
 def pack(sources: Path, executable: Path | str, version: str, kind: str, folder: Path) -> Path:
@@ -28,9 +26,9 @@ def released_deb(folder: Path) -> Path:
     """It has the release's own units and maintainer scripts."""
     sources, archive = folder / "sources", folder / "sources.tar"
     sources.mkdir(parents=True)
-    run("git", "-C", ROOT, "archive", "--output", archive, RELEASE_COMMIT, "topology", "Sources")
+    run("git", "-C", ROOT, "archive", "--output", archive, PREVIOUS_COMMIT, "topology", "Sources")
     run("tar", "-C", sources, "-xf", archive)
-    return pack(sources, released("0.8.0"), "0.8.0", "deb", folder)
+    return pack(sources, previous_binary(), PREVIOUS, "deb", folder)
 
 
 def swift_runtimes(*executables: Path | str) -> set[str]:

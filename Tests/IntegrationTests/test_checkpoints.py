@@ -9,12 +9,13 @@ import pytest
 import wallets
 from backups import back_up, succeeds
 from cluster import Cluster, free_ports
+from frozen import Fixture, thaw
 from lost_books import PAYMENTS, LostBooks
 from node import eventually
 from recovery import record_loss, recover
-from releases import released
 from rooms import command
 from servers import MariaDB, wait_for_lag
+from test_released_data import check_replies, unpack
 from test_short_logs import (
     accept_loss,
     assert_paid,
@@ -65,22 +66,21 @@ def await_cut(store, *nodes):
 class Shop:
     """Remembers what its users have won, bought and paid."""
 
-    def __init__(self, node, has_wallets=True):
-        self.node, self.has_wallets = node, has_wallets
+    def __init__(self, node):
+        self.node = node
         self.prizes, self.orders, self.balances = {}, [], {}
         command(node, "RAIN.CREATE rain AMOUNT 100000 COUNT 200 SLICES 4")
         command(node, "STOCK.CREATE sku UNITS 100 PRICE 5 SLICES 4")
 
     def serve(self, store):
         users = range(len(self.prizes) + 1, len(self.prizes) + 11)
-        if self.has_wallets:
-            self.balances |= {f"user:{user}": 7 for user in users}
-            wallets.fund(self.node, 7, *(f"user:{user}" for user in users))
+        self.balances |= {f"user:{user}": 7 for user in users}
+        wallets.fund(self.node, 7, *(f"user:{user}" for user in users))
         with self.node.resp() as connection:
             for user in users:
                 self.prizes[user] = insist(connection, "RAIN.GRAB", "rain", user)[1:3]
             self.orders += pay_orders(connection, users)
-        for rows in ["claims", "payments"] + ["v1_wallets WHERE balance = 7"] * self.has_wallets:
+        for rows in "claims", "payments", "v1_wallets WHERE balance = 7":
             eventually(lambda rows=rows: store.number_of(f"SELECT count(*) FROM {rows}")
                        == len(self.orders), 60, rows)
 
@@ -88,8 +88,7 @@ class Shop:
         with self.node.resp() as connection:
             assert_remembered(connection, self.prizes)
             assert_paid(connection, self.orders)
-        if self.has_wallets:
-            wallets.await_balances(self.node, self.balances)
+        wallets.await_balances(self.node, self.balances)
 
 
 def assert_clean(node):
@@ -189,24 +188,23 @@ def test_a_request_renews_the_checkpoints_before_their_time(make_node, store):
     assert store.number_of("SELECT min(sequence) FROM log_cuts") > 0
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("release", ["0.1.0-wallets", "0.1.0"])
-def test_an_earlier_log_is_converted_with_the_new_protocol(make_node, store, release):
-    node = single(make_node, store)
-    usual = node.env
-    node.binary = released(release)
-    shop = Shop(node.start(), has_wallets=release != "0.1.0")
-    # Earlier releases are ready before their store has its tables.
-    wait_for_lag([node])
-    shop.serve(store)
-    assert node.stop() == 0
-    node.binary, node.env = None, usual | OFTEN
+def test_the_log_of_0_1_0_is_converted_with_the_new_protocol(make_node, store):
+    node, recorded = unpack(make_node, DOWNPOUR_STORE_URL=store.url, **OFTEN)
+    for file in node.data.glob("store.sqlite*"):
+        file.rename(store.path.with_suffix(file.suffix))
     await_cut(store, node.start())
     assert_clean(node)
     node.kill()
     shutil.rmtree(node.data)
-    accept_loss(node).close()
-    shop.assert_intact()
+    with accept_loss(node) as connection:
+        check_replies(connection, [one for one in recorded["replies"]
+                                   if one[0][0] in ("RAIN.CLAIMS", "ORDER.INFO")])
+
+
+def test_a_log_with_wallets_is_converted_with_the_new_protocol(directory, make_node, store):
+    site, _ = thaw(Fixture("cluster", 16), directory, make_node, OFTEN)
+    await_cut(store, *site.nodes)
+    assert_clean(site.nodes[0])
 
 
 class CheckpointedBooks(LostBooks):

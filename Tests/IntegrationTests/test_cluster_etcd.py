@@ -13,7 +13,6 @@ from etcd_servers import Etcd
 from failover import status, wait_suspended, wait_works
 from node import downpour, eventually, never
 from operators import admin_url
-from releases import find_release
 from resp import Closed, Failure
 from servers import MariaDB, wait_for_lag
 from store_fixtures import make_certificates
@@ -365,10 +364,6 @@ def test_a_running_cluster_moves_its_arbiter_to_etcd(make_etcd, maria, directory
     maria.start()
     shop.file.write_text(old_topology)
     assert stale.launch().wait() != 0 and "arbiter is in etcd" in stale.log()
-    if previous := find_release("0.1.0-wallets"):
-        shutil.rmtree(stale.data)
-        stale.binary = previous
-        assert stale.launch().wait() != 0 and "schema 1000001" in stale.log()
 
 
 @pytest.mark.long

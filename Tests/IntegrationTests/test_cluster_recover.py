@@ -19,7 +19,7 @@ from cluster import NAMES, Cluster
 from failover import status
 from node import BINARY, clean_environment, eventually
 from recovery import recover, recovered
-from releases import PREVIOUS, released
+from releases import previous_binary
 from resp import Closed, Failure
 from rooms import command, wait_for
 from servers import wait_for_lag
@@ -38,7 +38,7 @@ def open_show(directory, make_node, spare=(), earlier=()):
     cluster.file = cluster.file_of(cluster.names)
     cluster.nodes = {name: cluster.make(name, cores=1) for name in cluster.names}
     for name in earlier:
-        cluster.nodes[name].binary = released(PREVIOUS)
+        cluster.nodes[name].binary = previous_binary()
     node = cluster.start().nodes["n1"]
     wallets.fund(node, FUNDS, "merchant:m")
     assert wallets.retried(node, [RAIN, SALE]) == ["OK", "OK"]
@@ -147,10 +147,7 @@ def test_a_person_answers_two_questions_in_the_middle_of_an_upgrade(directory, m
         os.close(descriptor)
     assert (done.returncode, screen.count("Type yes or no")) == (0, 2), screen
     assert [reply[:3] for reply in grab(node, range(100))] == [["repeat", *win] for win in wins]
-    assert command(node, "STOCK.INFO", "sku")["available"] == PACKETS
-    # A home of the earlier release proves nothing, so its rain with money is closed.
-    outcomes = {reply[0] for reply in grab(node, range(1000, 1100))}
-    assert outcomes == {"granted"} or command(node, "RAIN.INFO", "rain")["state"] == "closed"
+    assert {reply[0] for reply in grab(node, range(1000, 1100))} == {"granted"}
 
 
 class Viewers(threading.Thread):

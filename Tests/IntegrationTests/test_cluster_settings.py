@@ -5,6 +5,7 @@ import json
 import pytest
 from cluster import Cluster
 from node import downpour, eventually
+from releases import FORMER
 
 
 def test_status_names_each_difference_until_it_is_gone(directory, make_node):
@@ -70,7 +71,7 @@ def test_the_variables_that_an_earlier_release_wrote_only_cause_warnings(start_n
     node = start_node(env={"DOWNPOUR_STRICT": "0.8", "DOWNPOUR_STRICT_CRON": "false",
                            "DOWNPOUR_PROTOCOL": "24"})
     for text in ("DOWNPOUR_STRICT is not a setting", "DOWNPOUR_STRICT_CRON is not a setting",
-                 "--protocol 24 counts as 25"):
+                 f"--protocol 24 counts as {FORMER}"):
         eventually(lambda text=text: text in node.log(), what=text)
 
 

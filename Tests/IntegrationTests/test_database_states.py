@@ -19,15 +19,13 @@ import pytest
 import wallets
 from cluster import KEY, Cluster, free_ports
 from failover import status, wait_suspended, wait_works
-from node import ROOT, clean_environment, downpour, eventually
-from releases import find_release
+from node import ROOT, downpour, eventually
+from releases import previous_binary
 from resp import Failure
 from servers import ORACLE, SEES_APPLIERS, MariaDB, program
 from store_fixtures import ReadSplitter, Relay, make_certificates
 from test_wallets_closings import await_closings
 
-RELEASE_0_1_0 = find_release("0.1.0")
-RELEASE_0_8_0 = find_release("0.8.0")
 WAITS = "waits for the arbiter"
 
 
@@ -294,34 +292,9 @@ def test_a_cluster_fails_over_after_its_database_has_moved(make_database, direct
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not RELEASE_0_1_0, reason="needs release 0.1.0")
-def test_an_identity_pinned_by_the_release_still_matches(make_database):
-    def former(*words):
-        return subprocess.run(
-            [RELEASE_0_1_0, "cluster", "arbiter", *words], capture_output=True, text=True,
-            timeout=60, check=False,
-            env=clean_environment({"DOWNPOUR_STORE_URL": url_of(server.port)}))
-
-    server = make_database(1).start()
-    name = json.loads(former("status", "--json").stdout)["accepted"]
-    assert standing(server.url) == (0, name)
-    assert former("status").returncode == 0
-    first, second = free_ports(2)
-    restart_elsewhere(server, first)
-    assert standing(url_of(first)) == (0, name)
-    # The release knows nothing of pins: its acceptance counts all the same.
-    assert former("accept").returncode == 0
-    code, name = standing(url_of(first))
-    assert code == 0
-    restart_elsewhere(server, second)
-    assert standing(url_of(second)) == (0, name)
-
-
-@pytest.mark.long
-@pytest.mark.skipif(not RELEASE_0_8_0, reason="needs release 0.8.0")
 def test_nodes_of_two_releases_fail_over_at_one_arbiter(database, directory, make_node):
     cluster = Cluster(directory, make_node, replicas=2, shards=16, store=database.url)
-    cluster.nodes["n2"].binary = RELEASE_0_8_0
+    cluster.nodes["n2"].binary = previous_binary()
     cluster.start()
     grant(cluster.nodes["n1"], database, 1)
     assert arbiter(database.url, "accept").returncode == 0

@@ -9,11 +9,12 @@ import sqlite3
 import pytest
 
 import wallets
-from cluster import Cluster, free_ports
+from cluster import free_ports
+from frozen import Fixture, thaw
 from node import ROOT, downpour, eventually
-from releases import released
 from rooms import command, wait_for
 from servers import MariaDB, wait_for_lag
+from shifted_clock import HOUR_MS
 from test_draws import cli, draw_now, entries_of
 
 ODD_USERS = ["a,b", "100%", "%2C", "张三", "two\nlines", "Ann", "ann ", str(2**64 - 1), str(2**64)]
@@ -238,35 +239,19 @@ def test_a_draw_takes_no_seed(start_node):
     assert "SEED" in str(reply) and reply != "OK"
 
 
-@pytest.mark.long
 def test_draws_of_0_3_0_finish_and_verify_after_an_upgrade(directory, make_node):
-    cluster = Cluster(directory, make_node, replicas=2)
-    nodes = list(cluster.nodes.values())
-    for node in nodes:
-        node.binary = released("0.3.0")
-    cluster.start()
-    cluster.wait_settled()
-    first = nodes[0]
-    for rain in ("held", "done"):
-        command(first, "RAIN.CREATE", rain, "AMOUNT", 900, "COUNT", 9, "DRAW", 10)
-        assert {reply[0] for reply in grab(first, rain)} == {"entered"}
-        command(first, "ROOM.ATTACH", "hall", "RAIN", rain)
-        # The pause keeps this draw under way, however long the upgrade takes.
-        command(first, "RAIN.PAUSE", "held")
-    wait_for(lambda: command(first, "RAIN.INFO", "done")["granted"], 9, "the earlier draw")
-    for node in nodes:
-        assert node.stop() == 0
-        node.binary = None
-    cluster.start()
-    cluster.wait_settled()
-    assert wallets.attempt(first, "RAIN.EXTEND", "held", "k", 60).code == "BADARG"
-    command(first, "RAIN.RESUME", "held")
-    wait_for(lambda: command(first, "RAIN.INFO", "held")["granted"], 9, "the draw")
-    command(first, "RAIN.CREATE", "new", "AMOUNT", 900, "COUNT", 9, "DRAW", 600)
-    grab(first, "new")
-    draw_now(first, "RAIN", "new")
-    for rain in ("done", "held", "new"):
-        reveal(first, rain)
-        found = verdict(first, "rain", "verify", rain)
-        assert (found["winners"], found["undrawn"], found["salted"]) == (9, 0, rain == "new")
-    eventually(lambda: cli(first, "audit"))
+    site, recorded = thaw(Fixture("cluster", 20), directory, make_node)
+    node = site.nodes[0]
+    assert wallets.attempt(node, "RAIN.EXTEND", recorded["draws"][0], "k", 60).code == "BADARG"
+    site.stop()
+    site.clock.shift(site.shift_ms + 24 * HOUR_MS)
+    site.start()
+    command(node, "RAIN.CREATE", "new", "AMOUNT", 500, "COUNT", 5, "DRAW", 600)
+    grab(node, "new")
+    draw_now(node, "RAIN", "new")
+    for rain in (*recorded["draws"], "new"):
+        wait_for(lambda rain=rain: command(node, "RAIN.INFO", rain)["granted"], 5, "the draw")
+        reveal(node, rain)
+        found = verdict(node, "rain", "verify", rain)
+        assert (found["winners"], found["undrawn"], found["salted"]) == (5, 0, rain == "new")
+    eventually(lambda: cli(node, "audit"))

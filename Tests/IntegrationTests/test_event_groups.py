@@ -12,7 +12,7 @@ import pytest
 from cluster import Cluster, free_ports
 from node import downpour, eventually
 from operators import operate, operate_json
-from releases import released
+from releases import previous_binary
 from resp import Failure, encode
 from servers import MariaDB
 from sinks import Receiver, dead_letters, metric
@@ -222,10 +222,7 @@ def test_readers_at_all_nodes_share_the_events_of_a_group(directory, make_node, 
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("release", ["0.3.0", "0.7.0", "0.8.0"])
-def test_groups_and_sinks_keep_their_places_through_an_upgrade(
-    directory, make_node, request, release
-):
+def test_groups_and_sinks_keep_their_places_through_an_upgrade(directory, make_node, request):
     maria = MariaDB(directory / "maria", free_ports(1)[0]).start()
     request.addfinalizer(maria.kill)
     with Receiver() as shop:
@@ -235,19 +232,14 @@ def test_groups_and_sinks_keep_their_places_through_an_upgrade(
                           env={**shop.env, "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms"})
         nodes = list(cluster.nodes.values())
         for node in nodes:
-            node.binary = released(release)
+            node.binary = previous_binary()
         cluster.start().wait_settled()
         names, leased = [], {}
-        # Only the last release allows a rolling upgrade.
-        steps = [[node] for node in nodes] if release == "0.8.0" else [nodes]
-        for upgraded in [[], *steps]:
-            for node in upgraded:
-                assert node.stop() == 0
-                node.binary = None
-            if upgraded == nodes:
-                cluster.start()
-            elif upgraded:
-                upgraded[0].start()
+        for upgraded in [None, *nodes]:
+            if upgraded:
+                assert upgraded.stop() == 0
+                upgraded.binary = None
+                upgraded.start()
             cluster.wait_settled()
             # Each node acknowledges what the one before it has delivered.
             for node in nodes:

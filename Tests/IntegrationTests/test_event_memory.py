@@ -13,7 +13,7 @@ import pytest
 
 from cluster import Cluster, free_ports
 from node import downpour, eventually
-from releases import released
+from releases import FORMER, previous_binary
 from resp import Closed, Failure, encode
 from servers import MariaDB, wait_for_lag
 from sinks import Kafka, Receiver, breaker, fire, metric
@@ -359,8 +359,8 @@ def test_nodes_with_a_store_each_deliver_their_own_events(directory, make_node):
 def test_nodes_with_a_store_each_lose_nothing_through_an_upgrade_and_back(directory, make_node):
     with Receiver() as shop:
         cluster = Cluster(directory, make_node, shards=16, env={
-            **shop.env, "DOWNPOUR_PROTOCOL": "25", "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms"})
-        nodes, previous = list(cluster.nodes.values()), released("0.8.0")
+            **shop.env, "DOWNPOUR_PROTOCOL": str(FORMER), "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms"})
+        nodes, previous = list(cluster.nodes.values()), previous_binary()
         for node in nodes:
             node.binary = previous
         cluster.start()
@@ -394,7 +394,7 @@ def test_consumers_lose_nothing_through_a_rolling_upgrade_under_load(directory, 
     cluster = Cluster(directory, make_node, replicas=2, store=maria.url)
     nodes = list(cluster.nodes.values())
     for node in nodes:
-        node.binary = released("0.8.0")
+        node.binary = previous_binary()
     cluster.start().wait_settled()
     fired, read, running = [], [], [True]
 

@@ -8,7 +8,7 @@ import pytest
 
 from node import Node
 from raw_http import Client, request
-from releases import find_release, released
+from test_released_data import unpack
 from resp import Failure
 from servers import need_jdk
 
@@ -85,18 +85,12 @@ def test_long_request_ids_at_every_entrance(node, client, sku):
         assert again.json()["outcome"] == "repeat"
 
 
-@pytest.mark.skipif(not find_release("0.1.0"), reason="needs release 0.1.0")
-def test_keys_that_release_0_1_0_stored_still_match(make_node):
-    node, keys = make_node(), ["k", "eight-by", "x" * 63, "y" * 64]
-    node.binary = released("0.1.0")
-    with node.start().resp() as resp:
-        resp.call("STOCK.CREATE s UNITS 100 LIMIT 50")
-        orders = [resp.call("STOCK.RESERVE", "s", 7, 1, key)[1] for key in keys]
-    assert node.stop() == 0
-    node.binary = None
+def test_a_key_that_release_0_1_0_stored_still_matches(make_node):
+    node, recorded = unpack(make_node)
     with Client(node.start().port("http")) as client:
-        again = [reserve(client, "s", f"Idempotency-Key: {key}").json()["order"] for key in keys]
-    assert again == orders
+        again = client.ask("POST", "/v1/stock/reserved/reserve", "X-User: 1",
+                           "Idempotency-Key: tap", body=QUANTITY)
+    assert again.json()["order"] == recorded["orders"]["reserved"]
 
 
 @pytest.mark.parametrize("key", ['"quoted"', "space "])

@@ -13,6 +13,7 @@ import pytest
 from cluster import Cluster
 from jdks import CLIENT, EXAMPLE, JDK, built_jars, compile_shop, run
 from node import BINARY, ROOT, downpour, eventually
+from releases import PREVIOUS_COMMIT
 from test_proxies_tls import certificate
 from test_retired import metric
 
@@ -93,8 +94,8 @@ def test_both_jars_have_the_same_classes_and_methods():
 
 @pytest.mark.long
 def test_programs_of_the_last_release_still_compile_and_link(directory):
-    run("git", "-C", ROOT, "archive", f"--output={directory}/old.tar", "dfc04c38", "Sources/Java",
-        "Tests/JavaClient")
+    run("git", "-C", ROOT, "archive", f"--output={directory}/old.tar", PREVIOUS_COMMIT,
+        "Sources/Java", "Tests/JavaClient")
     run("tar", "-C", directory, "-xf", directory / "old.tar")
     run(directory / "Sources/Java/build", directory / "old.jar")
     jdk = JDK(17)
@@ -102,10 +103,6 @@ def test_programs_of_the_last_release_still_compile_and_link(directory):
     for head, members in public_members(directory / "old.jar").items():
         assert members <= now[head], head
     sources = [one for one in directory.glob("Tests/JavaClient/*.java") if one.stem != "Guide"]
-    # This case expects a creation to be repeated without its request id, for nodes before 0.7.0.
-    scripts = directory / "Tests/JavaClient/WithScripts.java"
-    scripts.write_text(
-        scripts.read_text().replace("public void aCreationKeeps", "void aCreationKeeps"))
     java = jdk.compile(directory, sources)
     run("javac", "-encoding", "UTF-8", "-cp", directory / "old.jar", "-d", directory, *sources)
     assert "aNewerNodeBreaksNothing" in run(*java, "WithScripts")

@@ -15,11 +15,11 @@ from cluster import NAMES, Cluster
 from coordination import store_rows
 from node import downpour, eventually
 from recovery import record_loss
-from releases import released
 from resp import Failure
 from rooms import command
 from servers import wait_for_lag
 from sinks import Receiver
+from test_released_data import unpack
 from test_retired import metric, pipe
 
 maria = test_retired.maria
@@ -307,42 +307,20 @@ def test_nodes_agree_on_the_id_in_mariadb(directory, make_node, maria):
             assert int(step[8]) < 100, (query, step)
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("engine", ["sqlite", "mariadb"])
-def test_an_upgrade_from_0_6_0_keeps_the_source_and_then_gives_wins_their_keys(
-        request, directory, make_node, engine):
-    server = request.getfixturevalue("maria") if engine == "mariadb" else None
-    url = server.url if server else f"sqlite:{directory}/shared.sqlite"
-    cluster = Cluster(directory, make_node, replicas=2, cores=1, shards=8,
-                      env=CLAIMS | {"DOWNPOUR_STORE_URL": url})
-    nodes = [cluster.nodes[name] for name in NAMES]
-    for node in nodes:
-        node.binary = released("0.6.0")
-    cluster.start()
-
-    def rows(sql):
-        return server.sql(sql, "dp") if server else store_rows(nodes[0], sql)
-
-    def schema():
-        return int(rows("SELECT max(number) FROM schema_migrations")[0][0])
-
-    eventually(lambda: schema() == 18)
-    pipe(nodes[0], [RAIN.split(), ("RAIN.GRAB", "r", "before")])
-    for number, node in enumerate(nodes):
-        pipe(node, [("RAIN.GRAB", "r", f"before-{number}")])
-    wait_for_lag(nodes)
-    for node in nodes:
-        assert node.stop(60) == 0
-        node.binary = None
-    cluster.start().wait_settled()
-    eventually(lambda: schema() >= 20, 60)
-    pipe(nodes[0], [("RAIN.GRAB", "r", "after"), ("RAIN.CLOSE", "r")])
-    eventually(lambda: rows("SELECT 1 FROM outbox WHERE type = 'rain.settled'"))
-    wait_for_lag(nodes)
-    found = events(nodes[0])
+def test_an_upgrade_from_0_1_0_keeps_the_source_and_then_gives_wins_their_keys(make_node):
+    node, _ = unpack(make_node)
+    wait_for_lag([node.start()])
+    command(node, "RAIN.GRAB open after")
+    command(node, "RAIN.CLOSE open")
+    eventually(lambda: store_rows(
+        node, "SELECT 1 FROM outbox WHERE type = 'rain.settled' AND subject = 'open'"))
+    found = [event for event in events(node) if event["subject"] == "open"]
     assert {event["source"] for event in found} == {"/downpour"}
-    keyed = {one["user"]: one["grantKey"] for one in data(found, "rain.claimed")
-             if "grantKey" in one}
-    assert list(keyed) == ["after"] and data(found, "rain.settled")[0]["granted"] == 5
-    assert keyed == dict(rows(
-        "SELECT user_text, grant_key FROM v1_claims WHERE grant_key IS NOT NULL"))
+    wins = data(found, "rain.claimed")
+    keyed = {one["user"]: one["grantKey"] for one in wins if "grantKey" in one}
+    # The release has stored 20 wins without keys. Ten more were only in its journal.
+    assert keyed.keys() == {"after", *map(str, range(20, 30))}
+    assert len(wins) == data(found, "rain.settled")[0]["granted"] == 31
+    assert keyed == dict(store_rows(
+        node, "SELECT coalesce(user_text, '' || user), grant_key FROM v1_claims"
+              " WHERE grant_key IS NOT NULL"))

@@ -10,12 +10,12 @@ import re
 import pytest
 
 import quick_packages
-from node import BINARY, ROOT, eventually
-from releases import released
+from node import BINARY, eventually
+from releases import FORMER, TODAYS, previous_binary
 from remote_shell import script_with
 from sandbox import needs_root
 from systemd_site import boot, install, prepared_site
-from test_deploy_guide import DATABASE, GRAB, REDIS, STEPS, follow, grab, output_of
+from test_deploy_guide import DATABASE, GRAB, STEPS, follow, grab, output_of
 from test_manual import DEPLOY_GUIDE, EVENING_GUIDE, steps_of
 
 pytestmark = [pytest.mark.long, pytest.mark.load, needs_root]
@@ -228,11 +228,11 @@ def prepare_shop(site, node):
                example + "".join(f"{name}={value}\n" for name, value in settings.items()))
 
 
-def test_an_upgrade_from_the_package_of_0_8_0_restarts_no_node_and_has_a_way_back(deb, tmp_path):
+def test_an_upgrade_from_the_previous_package_restarts_no_node_and_has_a_way_back(deb, tmp_path):
     old = quick_packages.released_deb(tmp_path)
-    with prepared_site(3, [old, deb], [released("0.8.0"), BINARY]) as site:
+    with prepared_site(3, [old, deb], [previous_binary(), BINARY]) as site:
         for step in STEPS[:GRAB]:
-            output_of(site, step.command.replace("?tls=off", ""))
+            output_of(site, step.command)
         first, wins = site.nodes[0], itertools.count(1)
 
         def protocols():
@@ -240,15 +240,6 @@ def test_an_upgrade_from_the_package_of_0_8_0_restarts_no_node_and_has_a_way_bac
             view = json.loads(output_of(site, 'curl -fsS --oauth2-bearer "$DOWNPOUR_ADMIN_TOKEN" '
                                               "http://10.0.0.11:7603/v1/cluster"))
             return view["protocol"], view["protocolFloor"]
-
-        def redis_url_for(package, file):
-            """As Upgrading.md says: this release needs `tls=off`, and 0.8.0 rejects it."""
-            query = "?tls=off" if package == deb else ""
-            return f"sed -i -E 's/(@{REDIS})([?]tls=off)?/\\1{query}/' {file}"
-
-        def switch(node, package):
-            node.output(redis_url_for(package, "/etc/downpour/secrets.env"))
-            return install(node, package)
 
         def restart_and_win(node):
             restart(site, node)
@@ -264,28 +255,26 @@ def test_an_upgrade_from_the_package_of_0_8_0_restarts_no_node_and_has_a_way_bac
         healthy(site, 3)
 
         output_of(site, f"downpour backup /root/before {ADMIN}")
-        output_of(site, "echo DOWNPOUR_PROTOCOL=25 >>live/secrets.env && live/install nodes")
+        output_of(site, f"echo DOWNPOUR_PROTOCOL={FORMER} >>live/secrets.env && live/install nodes")
         install(site.operator, deb)
-        output_of(site, redis_url_for(deb, "live/secrets.env") + " && . live/operator.env")
         for node in site.nodes:
             process = process_of(node)
-            printed = switch(node, deb)
+            printed = install(node, deb)
             assert "keep the old version" in printed and f"{unit_of(node)}.service" in printed
             assert node.unit(unit_of(node), "SubState") == "running"
             assert process_of(node) == process, printed
             restart_and_win(node)
             node.output(f"cmp /proc/{process_of(node)}/exe /usr/bin/downpour")
-        assert protocols() == (25, 25)
+        assert protocols() == (FORMER, FORMER)
 
         for package in (old, deb):
-            switch(first, package)
+            install(first, package)
             restart_and_win(first)
 
-        site.operator.write("live/install", (ROOT / "topology/deploy/install.sh").read_text())
         output_of(site, "sed -i /^DOWNPOUR_PROTOCOL=/d live/secrets.env && live/install nodes")
         for node in site.nodes:
             restart_and_win(node)
-        eventually(lambda: protocols() == (26, 26), what="the end of the upgrade")
+        eventually(lambda: protocols() == (TODAYS, TODAYS), what="the end of the upgrade")
         output_of(site, "downpour backup verify /root/before")
 
         first.output("apt-get purge -y downpour")

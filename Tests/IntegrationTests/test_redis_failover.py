@@ -12,13 +12,12 @@ from cluster import Cluster
 from node import ROOT, clean_environment, downpour, eventually
 from redis_fixtures import (
     PASSWORD, SENTINEL_PASSWORD, RedisCluster, Sentinels, Servers, cut, is_primary, slot_of)
-from releases import find_release
+from releases import previous_binary
 from resp import Failure, encode
 from servers import MariaDB, wait_for_lag
 from store_fixtures import make_certificates
 
 EXAMPLES = ROOT / "topology/deploy/redis"
-RELEASE_0_8_0 = find_release("0.8.0")
 SKUS = [f"sku-{number}" for number in range(12)]
 QUICK = {"DOWNPOUR_EVENT_DELIVERIES": "1", "DOWNPOUR_EVENT_BACKOFF": "50ms:50ms",
          "DOWNPOUR_INVALIDATION_DELAY": "100ms", "DOWNPOUR_CACHE_KEYS": "stock=cache:{id}"}
@@ -495,7 +494,6 @@ def test_the_example_consumer_follows_a_failover(servers, directory, start_node,
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not RELEASE_0_8_0, reason="needs the released program")
 def test_released_and_new_nodes_share_one_redis(servers, directory, make_node):
     server = servers.start()
     store = MariaDB(directory / "maria", next(servers.ports))
@@ -503,7 +501,7 @@ def test_released_and_new_nodes_share_one_redis(servers, directory, make_node):
     nodes = Cluster(directory, make_node, arbiter="store", shards=8, store=store.start().url,
                     env={"DOWNPOUR_REDIS_URL": server.url, **QUICK})
     for node in nodes.nodes.values():
-        node.binary = RELEASE_0_8_0
+        node.binary = previous_binary()
     nodes.start()
     shop = Shop(nodes.nodes["n1"])
     for node in nodes.nodes.values():

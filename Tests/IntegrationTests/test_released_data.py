@@ -32,12 +32,17 @@ def check_replies(resp, replies):
         )
 
 
-def test_released_data_opens_complete_and_its_due_refunds_can_be_settled(make_node):
-    node = make_node("--shards", SHARDS, env={"DOWNPOUR_RETENTION": "3650d"})
+def unpack(make_node, **env):
+    """The node, not yet started, and what the release recorded."""
+    node = make_node("--shards", SHARDS, env={"DOWNPOUR_RETENTION": "3650d", **env})
     # Debian 12's Python lacks the filters of tarfile.
     node.directory.mkdir()
     subprocess.run(["tar", "--no-same-owner", "-xf", FIXTURE, "-C", node.directory], check=True)
-    recorded = json.loads((node.directory / "replies.json").read_text())
+    return node, json.loads((node.directory / "replies.json").read_text())
+
+
+def test_released_data_opens_complete_and_its_due_refunds_can_be_settled(make_node):
+    node, recorded = unpack(make_node)
     orders = recorded["orders"]
     assert any((node.data / "snapshots").iterdir())
     assert rows(node, "SELECT count(*) FROM claims") == [(40,)], "the tail is only in the journal"

@@ -12,7 +12,7 @@ import twin_journeys as journeys
 from cluster import Cluster
 from node import BINARY, clean_environment, downpour, eventually
 from one_owner import OTHER, OWNER, SHARDS, gather_shards
-from releases import released
+from releases import previous_binary
 from room_fixtures import shared_nodes, show_logs
 from twins import OverHTTP, OverRESP, operator
 from wallets import SECRET
@@ -187,7 +187,7 @@ def test_a_show_is_controlled_from_a_node_that_is_not_its_home(cluster, name, ch
 
 @pytest.mark.long
 def test_a_show_is_controlled_during_an_upgrade(directory, make_node):
-    cluster = make_cluster(directory, make_node, released("0.8.0"))
+    cluster = make_cluster(directory, make_node, previous_binary())
     upgraded = cluster.nodes[OTHER]
     assert upgraded.stop() == 0
     upgraded.binary = None

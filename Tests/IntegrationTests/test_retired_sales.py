@@ -5,14 +5,14 @@ import shutil
 import pytest
 
 from cluster import Cluster, free_ports
+from make_released_data import ask
 from node import downpour, eventually
 from recovery import record_loss, recovered
-from releases import find_release
 from servers import MariaDB
+from test_released_data import check_replies, unpack
 from test_retired import USERS, metric, pipe
 
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "200ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "200ms"}
-RELEASE_0_1_0_WALLETS = find_release("0.1.0-wallets")
 SLICES = {"one": 1, "three": 3}
 RAIN = ("RAIN.CREATE", "rain", "AMOUNT", 9_000, "COUNT", 90, "SLICES", 4)
 
@@ -96,19 +96,24 @@ def stop_and_audit(nodes, store):
     assert audit.returncode == 0, audit.stdout + audit.stderr
 
 
-@pytest.mark.parametrize("closed_by", ["this", pytest.param("0.1.0-wallets", marks=[
-    pytest.mark.long,
-    pytest.mark.skipif(not RELEASE_0_1_0_WALLETS, reason="needs release 0.1.0 with wallets")])])
-def test_retired_pools_keep_their_replies_and_take_refunds(make_node, closed_by):
+def test_a_sale_that_0_1_0_has_archived_retires_with_its_replies(make_node):
+    node, recorded = unpack(make_node, **ARCHIVE)
+    node.start()
+    eventually(lambda: metric([node], "downpour_retired_skus_total") >= 1)
+    with node.resp() as connection:
+        check_replies(connection, recorded["replies"])
+        order = recorded["orders"]["archived/paid"]
+        assert [ask(connection, "ORDER.REFUND", order, "x", 200, "RESTOCK", 1)
+                for _ in range(2)] == [["refunded"], ["repeat"]]
+    stop_and_audit([node], f"sqlite:{node.data}/store.sqlite")
+
+
+def test_retired_pools_keep_their_replies_and_take_refunds(make_node):
     node = make_node("--cores", "2", "--shards", "8")
-    if closed_by == "0.1.0-wallets":
-        node.binary, node.env = RELEASE_0_1_0_WALLETS, ARCHIVE
     orders = sell_and_close(node.start())
-    if closed_by == "0.1.0-wallets":
-        eventually(lambda: metric([node], "downpour_archived_orders_total") == 6, 60)
     before = replies(node, orders)
     assert node.stop() == 0
-    node.binary, node.env = None, ARCHIVE
+    node.env = ARCHIVE
     wait_until_retired([node.start()])
     assert replies(node, orders) == before
     for row in pipe(node, [("SHARDS", name, 7) for name in ("open", "one", "three", "rain")]):

@@ -7,6 +7,7 @@ from contextlib import closing
 
 import pytest
 
+from frozen import Fixture, thaw
 from node import downpour, eventually
 from sinks import Receiver, dead_letters, fire, wait_for
 
@@ -40,7 +41,9 @@ def test_two_installations_share_no_id(start_node, receiver, directory, option):
         shutil.rmtree(node.data)
     first, second = (one.event[0] if option else one.event for one in receiver.requests)
     assert first["id"] == second["id"]
-    assert len({one.headers["webhook-id"] for one in receiver.requests}) == 2
+    ids = {one.headers["webhook-id"] for one in receiver.requests}
+    assert len(ids) == 2
+    assert option or all(re.fullmatch(r"\d+-\d+-\d{13}-[0-9a-f]{16}", one) for one in ids)
 
 
 def test_an_entry_that_is_issued_again_after_a_restore_has_another_id(
@@ -61,14 +64,12 @@ def test_an_entry_that_is_issued_again_after_a_restore_has_another_id(
     assert len(set(headers(receiver, "t"))) == 2
 
 
-def test_an_earlier_event_keeps_its_id(start_node, receiver):
-    receiver.reply = lambda event: 422
-    node = start_node("--protocol", 25, env=receiver.env)
-    fire(node, "old")
-    wait_for(node, SHOP, deadLetters=1)
-    assert node.stop() == 0
-    node.options = node.options[:node.options.index("--protocol")]
-    node.start()
+def test_an_earlier_event_keeps_its_id(directory, make_node, receiver):
+    receiver.reply = lambda event: 422 if event["subject"] == "new" else 204
+    hook = {"DOWNPOUR_WEBHOOKS": receiver.env["DOWNPOUR_WEBHOOKS"] + " events=timer.*"}
+    site, recorded = thaw(Fixture("node", 24), directory, make_node, hook)
+    [node], statuses = site.nodes, recorded["deliveries"][0]["sink"]
+    [dead] = (subject for subject, status in statuses.items() if status == 422)
     fire(node, "new")
     wait_for(node, SHOP, deadLetters=2)
     assert node.stop() == 0
@@ -76,10 +77,12 @@ def test_an_earlier_event_keeps_its_id(start_node, receiver):
     change_store(node, "DELETE FROM cursors WHERE lane = '#webhook-ids'")
     node.start()
     receiver.reply = lambda event: 204
-    assert downpour("outbox", "replay", "--all", "--data", node.data).stdout == "2 replayed\n"
-    receiver.wait_for(["old", "new"])
-    [old], [new] = set(headers(receiver, "old")), set(headers(receiver, "new"))
-    assert re.fullmatch(r"\d+-\d+", old) and re.fullmatch(r"\d+-\d+-\d{13}-[0-9a-f]{16}", new)
+    replay = downpour("outbox", "replay", "--all", "--data", node.data, env=site.clock.env)
+    # The third is a group's dead letter.
+    assert replay.stdout == "3 replayed\n"
+    receiver.wait_for([dead, "new"])
+    [old], [new] = set(headers(receiver, dead)), set(headers(receiver, "new"))
+    assert re.fullmatch(r"\d+-\d+", old) and re.fullmatch(r"\d+-\d+-\d{13}-downpour", new)
 
 
 def test_the_route_replays_an_old_dead_letter_only_with_consent(start_node, receiver):

@@ -10,9 +10,9 @@ import pytest
 import tokens
 from cluster import Cluster, free_ports
 from node import downpour, eventually
-from releases import released
 from resp import Failure
-from servers import MariaDB, Redis
+from servers import MariaDB, Redis, wait_for_lag
+from test_released_data import unpack
 
 OPENID = "oXk3a5Lq9ZtYbW0cVdE1fGhIjK_m"
 # Among them are pairs that a careless comparison takes for one user.
@@ -278,21 +278,22 @@ def test_text_users_survive_a_failover(directory, make_node, store):
     assert result.returncode == 0, result.stdout
 
 
-@pytest.mark.long
-def test_the_pools_of_0_1_0_take_text_users_after_an_upgrade(make_node, store):
-    node = make_node(env={"DOWNPOUR_STORE_URL": store.url})
-    node.binary = released("0.1.0")
-    with node.start().resp() as connection:
-        create(connection, 3 + len(USERS))
-        won = take(connection, ["1", "2", "18446744073709551615"])
-        with pytest.raises(Failure, match="BADARG"):
-            connection.call("RAIN.GRAB", "rain", OPENID)
-    assert node.stop() == 0
-    node.binary = None
-    node.start()
-    won |= take(node.resp(), USERS)
+def test_the_pools_of_0_1_0_take_text_users_after_an_upgrade(make_node):
+    node, _ = unpack(make_node)
+    # The release's users were the numbers below 30.
+    users = [user for user in USERS if user != "7"]
+
+    def tap():
+        with node.start().resp() as connection:
+            return [(ask(connection, "RAIN.GRAB", "open", user)[:3],
+                     ask(connection, "STOCK.RESERVE", "kettle", user, 1, "r")[:2])
+                    for user in users]
+
+    won = tap()
+    assert {(grab[0], order[0]) for grab, order in won} == {("granted", "reserved")}
     node.kill()
-    check(node.start(), won)
-    store.wait_for(won)
-    assert set(store.users("v1_users", "claims")) == set(won)
+    assert tap() == [(["repeat", *grab[1:]], ["repeat", order[1]]) for grab, order in won]
+    wait_for_lag([node])
+    store = Store(node.data / "store.sqlite")
+    assert set(store.users("v1_users", "claims")) == {*users, *map(str, range(30))}
     assert audit(store, node).returncode == 0

@@ -6,15 +6,14 @@ import pytest
 
 from cluster import NAMES, Cluster, Crowd, assert_few_rejections
 from node import downpour, eventually
-from releases import PREVIOUS, PROTOCOLS, TODAYS, released
+from releases import FORMER, TODAYS, previous_binary
 from resp import Failure
 
-FORMER = PROTOCOLS[PREVIOUS]
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "500ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"}
 
 
 # Today's executable held back to the former protocol, and the release that has that protocol.
-@pytest.fixture(params=["held", pytest.param(PREVIOUS, marks=pytest.mark.long)])
+@pytest.fixture(params=["held", pytest.param("previous", marks=pytest.mark.long)])
 def former(request):
     return request.param
 
@@ -31,7 +30,7 @@ def make_former(node, former):
     if former == "held":
         node.env["DOWNPOUR_PROTOCOL"] = str(FORMER)
     else:
-        node.binary = released(former)
+        node.binary = previous_binary()
 
 
 def make_todays(node):

@@ -9,10 +9,10 @@ import pytest
 
 from cluster import Cluster
 from node import Node, downpour, eventually
-from releases import PROTOCOLS, TODAYS, released
+from releases import FORMER, TODAYS, previous_binary
 from test_console_approvals import person, settings, transfer
 from test_topology_document import restorable  # noqa: F401
-from test_upgrade import FORMER, spoken
+from test_upgrade import spoken
 
 MakeNode = Callable[..., Node]
 
@@ -90,17 +90,11 @@ def test_the_arbiter_keeps_the_floor_against_an_old_executable(restorable: Any) 
     await_floor(fleet, TODAYS)
     node = fleet.nodes["n3"]
     assert node.stop() == 0
-    node.binary = released("0.4.0")
+    node.binary = previous_binary()
     node.launch()
-    await_rejection(fleet.admin, PROTOCOLS["0.4.0"])
+    await_rejection(fleet.admin, FORMER)
     assert fleet.seen_by("n1")["protocol"] == TODAYS
     node.binary = None
-    try:
-        restart_pinned(node, is_emptied=True)
-    except AssertionError:
-        # 0.4.0 drops the floor from the arbiter. A node that starts before it is back must end.
-        assert node.process.wait(30) == 1
-        assert "start this node again, without --protocol" in node.log()
-        restart_pinned(node, is_emptied=True)
+    restart_pinned(node, is_emptied=True)
     fleet.wait_whole()
     assert set(spoken(fleet).values()) == {TODAYS}

@@ -5,7 +5,7 @@ import pytest
 import wallets
 from cluster import NAMES, Cluster, Crowd
 from coordination import insist
-from releases import PREVIOUS, released
+from releases import previous_binary
 from servers import wait_for_lag
 from wallets import await_balances, fund
 
@@ -56,13 +56,10 @@ def check(nodes, turns):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("level", ["false", "0.8"])
 @pytest.mark.load
-def test_every_domain_serves_while_nodes_are_upgraded_and_one_goes_back(
-        directory, make_node, level):
-    old = released(PREVIOUS)
-    cluster = Cluster(directory, make_node, replicas=2,
-                      env=wallets.SETTINGS | {"DOWNPOUR_STRICT": level})
+def test_every_domain_serves_while_nodes_are_upgraded_and_one_goes_back(directory, make_node):
+    old = previous_binary()
+    cluster = Cluster(directory, make_node, replicas=2, env=wallets.SETTINGS)
     nodes = list(cluster.nodes.values())
     for node in nodes:
         node.binary = old

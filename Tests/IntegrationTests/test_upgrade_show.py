@@ -9,11 +9,11 @@ import providers
 import rooms
 from cluster import NAMES, Cluster
 from node import eventually
-from releases import PREVIOUS, TODAYS, released
+from releases import FORMER, TODAYS, previous_binary
 from servers import wait_for_lag
 from test_cluster_audit import audit
 from test_load_show import play
-from test_upgrade import FORMER, spoken
+from test_upgrade import spoken
 from test_wallets_payouts import await_paid, count, withdraw
 
 SHOW = """
@@ -41,8 +41,8 @@ def addresses(cluster, listener):
 @pytest.mark.load
 @pytest.mark.parametrize("goes_back", [False, True], ids=["finished", "way-back"])
 def test_a_busy_room_and_waiting_payouts_go_through_an_upgrade(directory, make_node, goes_back):
-    old = released(PREVIOUS)
-    settings = rooms.UNLIMITED | {"DOWNPOUR_STRICT": "0.8"}
+    old = previous_binary()
+    settings = dict(rooms.UNLIMITED)
     if goes_back:
         settings["DOWNPOUR_PROTOCOL"] = str(FORMER)
     show = directory / "show.yaml"

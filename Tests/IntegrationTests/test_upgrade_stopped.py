@@ -12,16 +12,15 @@ from cluster import Cluster
 from coordination import insist, pipeline, start_together, store_rows
 from frozen import Fixture, Site
 from node import eventually
-from releases import PREVIOUS, PROTOCOLS, TODAYS, released
+from releases import FORMER, TODAYS, previous_binary
 from servers import wait_for_lag
 from test_cluster_audit import audit
-from test_upgrade import FORMER, spoken
+from test_upgrade import spoken
 from test_upgrade_floor import await_rejection
 from test_upgrade_previous import check, prepare, spend
 
-# Each release at its own protocol, and the previous one while its own upgrade is not finished.
-OUTDATED = [*((name, protocol) for name, protocol in PROTOCOLS.items() if name != PREVIOUS),
-            (PREVIOUS, FORMER - 1)]
+# While its own upgrade is not finished, the previous release speaks as the one before it.
+OUTDATED = FORMER - 1
 
 
 def contents(folder):
@@ -29,11 +28,11 @@ def contents(folder):
             for path in folder.rglob("*")}
 
 
-def old_cluster(directory, make_node, release, protocol):
+def old_cluster(directory, make_node, protocol):
     cluster = Cluster(directory, make_node, cores=1, shards=16, replicas=2, env=wallets.SETTINGS)
     for node in cluster.nodes.values():
-        node.binary = released(release)
-        if protocol != PROTOCOLS[release]:
+        node.binary = previous_binary()
+        if protocol != FORMER:
             node.env["DOWNPOUR_PROTOCOL"] = str(protocol)
     return cluster.start()
 
@@ -59,17 +58,14 @@ def grab(nodes, users):
 
 @pytest.mark.long
 @pytest.mark.parametrize("is_one_down", [False, True], ids=["all", "one-down"])
-@pytest.mark.parametrize("release, protocol", [*OUTDATED, (PREVIOUS, FORMER)])
-def test_a_stopped_cluster_of_each_release_is_upgraded(
-        directory, make_node, release, protocol, is_one_down):
-    cluster = old_cluster(directory, make_node, release, protocol)
+@pytest.mark.parametrize("protocol", [OUTDATED, FORMER])
+def test_a_stopped_cluster_is_upgraded(directory, make_node, protocol, is_one_down):
+    cluster = old_cluster(directory, make_node, protocol)
     *others, last = nodes = list(cluster.nodes.values())
     insist(nodes, "RAIN.CREATE early AMOUNT 10000 COUNT 100 SLICES 8")
     _, won = grab(nodes, range(40))
-    has_wallets = release != "0.1.0"
-    if has_wallets:
-        prepare(nodes)
-        spend(nodes, 0)
+    prepare(nodes)
+    spend(nodes, 0)
     if is_one_down:
         assert last.stop() == 0
         cluster.wait_settled(among=["n1", "n2"])
@@ -80,9 +76,6 @@ def test_a_stopped_cluster_of_each_release_is_upgraded(
     start_together(running)
     assert grab(running, range(40)) == ({"repeat"}, won)
     assert grab(running, range(40, 60))[0] == {"granted"}
-    if not has_wallets:
-        prepare(running)
-        spend(running, 0)
     spend(running, 1)
     if is_one_down:
         assert cluster.seen_by("n1")["protocol"] == FORMER
@@ -107,15 +100,14 @@ def test_a_stopped_cluster_of_each_release_is_upgraded(
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("release, protocol", OUTDATED)
-def test_a_new_node_does_not_start_beside_an_outdated_one(directory, make_node, release, protocol):
+def test_a_new_node_does_not_start_beside_an_outdated_one(directory, make_node):
     def shared():
         """The store's schema, whose rows the other nodes go on writing, and the whole arbiter."""
         with closing(sqlite3.connect(directory / "shared.sqlite.arbiter", timeout=30)) as arbiter:
             return list(arbiter.iterdump()), [store_rows(node, sql) for sql in (
                 "SELECT name, sql FROM sqlite_master ORDER BY name", "PRAGMA user_version")]
 
-    cluster = old_cluster(directory, make_node, release, protocol)
+    cluster = old_cluster(directory, make_node, OUTDATED)
     node, *_ = nodes = list(cluster.nodes.values())
     insist(nodes, "RAIN.CREATE early AMOUNT 10000 COUNT 100 SLICES 8")
     _, won = grab(nodes, range(20))
@@ -126,7 +118,7 @@ def test_a_new_node_does_not_start_beside_an_outdated_one(directory, make_node, 
 
     install(node)
     assert node.launch().wait() == 78
-    assert f"node n2 is running with protocol {protocol}" in node.log()
+    assert f"node n2 is running with protocol {OUTDATED}" in node.log()
     assert (contents(node.data), shared()) == (files, tables)
 
     node.binary, node.env = old
@@ -134,21 +126,23 @@ def test_a_new_node_does_not_start_beside_an_outdated_one(directory, make_node, 
     cluster.wait_linked()
     cluster.wait_settled()
     assert grab(nodes, range(20)) == ({"repeat"}, won)
-    assert set(spoken(cluster).values()) == {protocol}
+    assert set(spoken(cluster).values()) == {OUTDATED}
 
 
-def test_a_pin_cannot_keep_the_way_back_to_an_outdated_release(directory, make_node):
-    site = Site(Fixture("node", 24), directory, make_node)
+@pytest.mark.parametrize("fixture", [Fixture("node", 24), Fixture("cluster", OUTDATED)],
+                         ids=lambda fixture: fixture.name)
+def test_a_pin_cannot_keep_the_way_back_to_an_outdated_release(directory, make_node, fixture):
+    site = Site(fixture, directory, make_node)
     site.unpack()
-    [node] = site.nodes
+    node = site.nodes[0]
     files = contents(node.data)
-    node.env["DOWNPOUR_PROTOCOL"] = "24"
+    node.env["DOWNPOUR_PROTOCOL"] = str(fixture.protocol)
     assert node.launch().wait() == 78
-    assert "--protocol 24 cannot keep the way back" in node.log()
+    assert f"--protocol {fixture.protocol} cannot keep the way back" in node.log()
     assert contents(node.data) == files
 
 
-@pytest.mark.parametrize("protocol", [11, 24])
+@pytest.mark.parametrize("protocol", [11, OUTDATED])
 def test_a_node_that_stays_down_holds_the_upgrade_open(directory, make_node, protocol):
     site = Site(Fixture("cluster", protocol), directory, make_node)
     recorded = site.unpack()

@@ -1,12 +1,15 @@
 """Installations that share a merchant account, and their request ids."""
 
+import itertools
 from datetime import timedelta
+from functools import partial
 
 import pytest
 
 import facts
 import providers
 from cluster import Cluster
+from frozen import Fixture, ShiftedWeChatPay, Site
 from node import eventually
 from rooms import command
 from wallets import attempt, info
@@ -41,14 +44,24 @@ def test_two_installations_use_one_request_id(make_node, directory, stand_in):
         facts.run("audit", "--admin", node.ready["admin"])
 
 
-def test_a_payment_from_before_its_record_is_a_case(make_node):
-    with providers.WeChatPay() as wechat:
-        # Protocol 25 founds an installation without a salt.
-        first, second = (
-            make_node("--protocol", 25, name=name, env=providers.settings(wechat)).start()
-            for name in ("rehearsal", "live"))
+def unpack_unsalted(directory, make_node, name):
+    """An installation that has had trades before protocol 26, and so has no salt."""
+    (directory / name).mkdir()
+    site = Site(Fixture("node", 24), directory / name, partial(make_node, name=f"{name}/node"))
+    site.unpack()
+    return site
+
+
+def test_a_payment_from_before_its_record_is_a_case(directory, make_node, monkeypatch):
+    # The archive already has the provider's first transactions.
+    monkeypatch.setattr(providers, "_numbers", itertools.count(10**9))
+    sites = [unpack_unsalted(directory, make_node, name) for name in ("rehearsal", "live")]
+    with ShiftedWeChatPay(sites[0].shift_ms) as wechat:
+        for site in sites:
+            site.set(providers.settings(wechat))
+        first, second = (site.nodes[0].start() for site in sites)
         payment = command(first, TOP_UP.format("wx"))
-        wechat.pay(payment["id"]).at -= timedelta(hours=1)
+        wechat.pay(payment["id"]).at += timedelta(hours=-1, milliseconds=wechat.shift_ms)
         again = command(second, TOP_UP.format("wx"))
         assert (again["id"], again["state"]) == (payment["id"], "unapplied")
         assert info(second, "user:ann") == (0, 0)
@@ -58,9 +71,11 @@ def test_a_payment_from_before_its_record_is_a_case(make_node):
 
 @pytest.mark.parametrize("arbiter", ["store", "none"])
 def test_the_nodes_of_a_new_cluster_share_one_salt(directory, make_node, arbiter):
-    with providers.WeChatPay() as wechat:
-        env = providers.settings(wechat)
-        unsalted = make_node("--protocol", 25, "--shards", 8, name="earlier", env=env).start()
+    earlier = unpack_unsalted(directory, make_node, "earlier")
+    with ShiftedWeChatPay(earlier.shift_ms) as wechat:
+        env = providers.settings(wechat) | earlier.clock.env
+        earlier.set(env)
+        unsalted = earlier.nodes[0].start()
         cluster = Cluster(directory, make_node, cores=1, shards=8, arbiter=arbiter, env=env).start()
         ids = {attempt(node, TOP_UP.format("wx"))["id"] for node in cluster.nodes.values()}
         assert len(ids) == 1 and command(unsalted, TOP_UP.format("wx"))["id"] not in ids

@@ -4,11 +4,10 @@ import pytest
 
 import facts
 import providers
-from cluster import Cluster
 from coordination import insist
+from frozen import Fixture, thaw
 from node import Node, downpour, eventually
 from provider_keys import Key
-from releases import released
 from resp import Failure
 from rooms import command
 from wallets import await_balances
@@ -47,24 +46,20 @@ def test_a_dismissal_writes_the_money_off(start_node):
         assert command(node, f"REFUND.CREATE {order} r")["state"] == "waived"
 
 
-@pytest.mark.long
-def test_the_audit_reports_money_that_a_dismissal_has_left_in_escrow(make_node):
+def test_the_audit_reports_money_that_a_dismissal_has_left_in_escrow(directory, make_node):
     """A dismissal of release 0.4.0 writes nothing off."""
-    with providers.WeChatPay() as wechat:
-        node = make_node(env=providers.settings(wechat))
-        node.binary = released("0.4.0")
-        node.start()
-        going_on, _ = buy(node, wechat, "ann")
-        owed, _ = reject(node, wechat, "bob")
-        order, case = reject(node, wechat, "cai")
-        command(node, f"PAYMENT.DECIDE {case} dismiss why")
-        assert node.stop() == 0
-        node.binary = None
-        node.start()
-        code, text = eventually(lambda: order in (found := audit(node))[1] and found)
-        assert code == 1 and going_on not in text and owed not in text
-        command(node, f"ORDER.COMPLETE {order}")
-        eventually(lambda: audit(node)[0] == 0)
+    site, recorded = thaw(Fixture("cluster", 21), directory, make_node)
+    node, refunds = site.nodes[0], recorded["refunds"]
+    left = [one["order"] for one in refunds if one["fate"] == "was-dismissed"]
+    while left:
+        # The audit names only the first order, and counts none that has an open case.
+        finding = f"{len(left)} ended orders with money in escrow"
+        code, text = eventually(lambda text=finding: text in (found := audit(node))[1] and found)
+        [order] = (one for one in left if one in text)
+        assert code == 1
+        site.call(f"ORDER.COMPLETE {order}")
+        left.remove(order)
+    eventually(lambda: audit(node)[0] == 0)
 
 
 def test_a_refund_that_went_to_the_merchants_bank_is_still_owed(start_node):
@@ -111,31 +106,3 @@ def test_rejected_keys_open_one_case(start_node, kind):
                     connection.call(f"PAYMENT.CREATE {provider.name} r{number} 100 WALLET user:ann")
         (case,) = eventually(lambda: facts.cases(node))
         assert case["problem"] == "account" and "sign" in case["reason"].lower()
-
-
-@pytest.mark.long
-def test_refunds_that_an_earlier_release_has_rejected_are_paid_once(directory, make_node):
-    with providers.WeChatPay() as wechat:
-        cluster = Cluster(directory, make_node, replicas=2, env=providers.settings(wechat))
-        node, other, last = nodes = list(cluster.nodes.values())
-        for each in nodes:
-            each.binary = released("0.4.0")
-        cluster.start().wait_settled()
-        refunds = {buyer: reject(node, wechat, buyer) for buyer in ("ann", "bob", "cai", "dan")}
-
-        for each in nodes:
-            assert each.stop() == 0
-            each.binary = None
-        cluster.start().wait_settled()
-        for buyer, deciders in ("ann", [node, other]), ("bob", [other, node]), ("cai", [last]):
-            order, case = refunds[buyer]
-            for each in deciders:
-                insist([each], f"PAYMENT.DECIDE {case} book why WALLET user:{buyer}")
-            eventually(lambda order=order: insist(
-                nodes, f"REFUND.CREATE {order} r")["state"] == "succeeded")
-        insist(nodes, f"PAYMENT.DECIDE {refunds['dan'][1]} dismiss why")
-        await_balances(node, {
-            "external:write-offs": 10000,
-            **{f"user:{buyer}": 0 if buyer == "dan" else 10000 for buyer in refunds},
-            **{f"escrow:order={order}": 0 for order, _ in refunds.values()}})
-        eventually(lambda: facts.cases(node) == [])

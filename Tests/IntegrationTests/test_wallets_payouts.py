@@ -11,7 +11,7 @@ import providers
 from cluster import Cluster
 from coordination import api, store_rows
 from node import downpour, eventually
-from releases import released
+from releases import previous_binary
 from room_fixtures import start_cluster
 from rooms import command, metric, wait_for
 from test_manual import PAYOUT_GUIDES, Shell, run_steps, steps_of
@@ -143,7 +143,7 @@ def test_a_crowd_is_paid_once_through_a_kill(directory, make_node, stand_in, win
 def test_old_and_new_nodes_take_over_each_others_payouts(directory, make_node):
     with providers.WeChatPay() as wechat:
         cluster = Cluster(directory, make_node, cores=1, replicas=2, env=providers.settings(wechat))
-        cluster.nodes["n3"].binary = released("0.8.0")
+        cluster.nodes["n3"].binary = previous_binary()
         cluster.start()
         ids = withdraw(cluster.nodes["n1"], wechat, 300)
         for name in "n2", "n3":
