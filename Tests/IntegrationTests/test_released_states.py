@@ -202,7 +202,11 @@ def finish_deliveries(site, recorded, receivers):
         for one in receiver.requests:
             subject, webhook_id = one.event["subject"], one.headers["webhook-id"]
             assert states.get("webhookIds", {}).get(subject, webhook_id) == webhook_id
-            is_short = site.fixture.protocol < 26 and not subject.startswith("new-")
+            is_earlier, is_new = site.fixture.protocol < 26, subject.startswith("new-")
+            if is_earlier and is_new and site.cluster:
+                # A cluster begins the unique ids 5 s after its upgrade.
+                continue
+            is_short = is_earlier and not is_new
             assert bool(re.fullmatch(r"\d+-\d+", webhook_id)) == is_short, (subject, webhook_id)
 
 
