@@ -91,8 +91,10 @@ def test_the_arbiter_keeps_the_floor_against_an_old_executable(restorable: Any) 
     node = fleet.nodes["n3"]
     assert node.stop() == 0
     node.binary = previous_binary()
-    node.launch()
-    await_rejection(fleet.admin, FORMER)
+    # Even without its disk, it learns the floor from the arbiter.
+    shutil.rmtree(node.data)
+    assert node.launch().wait() == 78
+    assert f"protocol {TODAYS}" in node.log().splitlines()[-1]
     assert fleet.seen_by("n1")["protocol"] == TODAYS
     node.binary = None
     restart_pinned(node, is_emptied=True)
