@@ -6,7 +6,7 @@
 
   <groupId>downpour</groupId>
   <artifactId>downpour-client</artifactId>
-  <version>0.9.0</version>
+  <version>0.10.0</version>
   <packaging>jar</packaging>
 
   <name>Downpour client</name>

@@ -97,8 +97,6 @@ struct SliceRetirementTests {
         arguments: [1, 3, 10] as [UInt32], [false, true])
     func sale(slices: UInt32, isGrouped: Bool) throws {
         let (kept, shop) = (Self.shop(retires: false), Self.shop())
-        // With release 0.8.0, refunds quarantine their units, which RESOLVE then returns.
-        for node in [kept.node, shop.node] { node.spoken = ProtocolVersion.oldestPeer }
         var group: String?
         for node in [kept.node, shop.node] where isGrouped {
             group = try Self.group(node, slices: slices, apartFrom: .of(.stock, "s"))
@@ -126,7 +124,7 @@ struct SliceRetirementTests {
             #expect(try shop.hear(ask).without("archived") == kept.hear(ask).without("archived"))
         }
         let last = try Self.replies(kept.node, reads, storeOf: kept)
-        #expect(["sold", "quarantined", "returned"].map(last[0].integer) == [5, 1, 401])
+        #expect(["sold", "quarantined", "returned"].map(last[0].integer) == [5, 0, 402])
         let events = try [kept.node, shop.node].map { node in
             try node.journal.compactMap { frame in
                 try frame.bytes.withUnsafeBytes {
@@ -174,11 +172,18 @@ struct SliceRetirementTests {
         let shop = Self.shop()
         let orders = Self.sell(shop.node, slices: 1)
         try Self.retire(shop)
-        for (order, spoken) in zip(orders, [ProtocolVersion.oldestPeer, ProtocolVersion.newest]) {
-            shop.node.spoken = spoken
-            #expect(try shop.hear(.refund(order, "x", 200, restock: 1)).result == .refunded)
-        }
-        #expect(try shop.hear(.info("s", .stock)).integer("quarantined") == 2)
+        shop.follows = false
+        #expect(try shop.hear(.refund(orders[0], "x", 200, restock: 1)).result == .refunded)
+        let stored = StoredNode(try shop.node.restartedWithEarlierRefund())
+        try stored.store.take(stored.node)
+        #expect(try stored.hear(.refund(orders[1], "x", 200, restock: 1)).result == .refunded)
+        let before = try stored.hear(.info("s", .stock))
+        #expect(before.integer("quarantined") == 2)
+        for _ in 0..<2 { #expect(try stored.hear(.resolve("s", .retire, "back", .stock)).isOK) }
+        let after = try stored.hear(.info("s", .stock))
+        #expect(after.integer("quarantined") == 0)
+        #expect(after.integer("returned") == before.integer("returned") + 2)
+        #expect(stored.store.fold.checkEnd().isClean)
     }
 
     @Test(

@@ -105,14 +105,4 @@ struct WatchedPoolTests {
         #expect(notified(inMs: 4_000).isEmpty)
         #expect(notified(inMs: 3_000) == [first])
     }
-
-    @Test("beside nodes of the last release, a home promises nothing")
-    func upgrade() {
-        node.spoken = ProtocolVersion.watchedPools - 1
-        node.tick()
-        create(slices: 8)
-        #expect(!read(as: first))
-        node.send(.grab("r", 1))
-        #expect(notified(inMs: 1_000).isEmpty)
-    }
 }

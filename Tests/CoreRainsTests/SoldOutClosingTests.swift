@@ -74,11 +74,9 @@ struct SoldOutClosingTests {
             try ["7", "bob"].map { try core.word("RAIN.GRAB r \($0)") } == ["soldout", "soldout"])
     }
 
-    @Test("other rains stay open: with packets left, paused, a viewer's, or made during an upgrade")
+    @Test("other rains stay open: with packets left, paused, a viewer's, or stored by 0.8.0")
     func staysOpen() throws {
-        core.step { $0.spoken = ProtocolVersion.oldestPeer }
-        try core.pool("RAIN.CREATE old AMOUNT 9 COUNT 1")
-        core.step { $0.spoken = ProtocolVersion.poolDefaults }
+        try core.createStored("RAIN.CREATE old AMOUNT 9 COUNT 1") { $0.closesWhenSoldOut = false }
         for line in [
             "left AMOUNT 9 COUNT 2", "sliced AMOUNT 9 COUNT 4 SLICES 2", "paused AMOUNT 9 COUNT 1",
             "packet AMOUNT 9 COUNT 1 MAKER viewer",

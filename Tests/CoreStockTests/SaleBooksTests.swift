@@ -93,8 +93,6 @@ struct SaleBooksTests {
         }
         #expect(try core.word("ORDER.PAY \(order) p") == "refunded")
         #expect(try core.word("ORDER.PAY \(order) q") == "refund")
-        core.step { $0.spoken = ProtocolVersion.oldestPeer }
-        #expect(try core.word("ORDER.PAY \(order) p") == "refund")
     }
 
     @Test("a wallet cannot pay for a SKU without PRICE", arguments: [false, true])

@@ -228,9 +228,7 @@ struct SaleEndingTests {
 
     @Test("a resolution that comes while slices seal waits for the totals")
     func resolutionWhileSealing() throws {
-        let node = TestNode(cores: 2)
-        // With release 0.8.0, the refund quarantines its unit.
-        node.spoken = ProtocolVersion.oldestPeer
+        var node = TestNode(cores: 2)
         node.send(.stock("s", units: 80, slices: 8))
         let order = node.send(.reserve("s", 1)).order
         node.send(.pay(order, "p"))
@@ -240,6 +238,7 @@ struct SaleEndingTests {
         }
         node.send(.on(.poolClose, "s", .stock))
         node.send(.refund(order, "x", 0, restock: 1))
+        node = try node.restartedWithEarlierRefund()
         var owed: UInt64?
         node.loses = { frame, _ in
             guard case .inquire(_, _, let id) = frame else { return false }

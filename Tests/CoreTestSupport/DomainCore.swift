@@ -11,7 +11,7 @@ final class DomainCore {
     static let startMs: UnixMs = 1_800_000_000_000
 
     var node: EdgeNode
-    let configuration: NodeConfiguration
+    private(set) var configuration: NodeConfiguration
     var now = Instant(wallMs: DomainCore.startMs, monotonicNs: 1_000_000_000)
     var journal: [(header: EntryHeader, entry: Entry)] = []
     /// By the number that `send` gave. An error is its code as text.
@@ -123,6 +123,12 @@ final class DomainCore {
         node = fresh
         nextLayout = ownLayout
         take(effects)
+    }
+
+    /// See `NodeConfiguration.givesOrdersOwnBooks`.
+    func restart(givingOrdersOwnBooks: Bool) throws {
+        configuration.givesOrdersOwnBooks = givingOrdersOwnBooks
+        try restart(fromSnapshots: false)
     }
 
     var records: [DomainRecord] {

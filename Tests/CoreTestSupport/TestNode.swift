@@ -4,6 +4,7 @@ import EdgeTypes
 import EdgeWire
 import Pools
 import Procedures
+import Testing
 
 /// One answer, with its body, as a test compares it.
 struct Answer: Equatable, CustomStringConvertible {
@@ -112,8 +113,6 @@ final class TestNode {
     private(set) var deadlineMs: [UnixMs]
     var nowMs: UnixMs = TestNode.startMs
     var storageIsFull = false
-    /// The cluster's protocol, if it is not the newest.
-    var spoken: UInt16?
     /// See `RequestBatch.stalledStreams`.
     var stalledStreams: UInt64?
     /// Whether the journal holds all that the cores asked to be durable.
@@ -173,12 +172,13 @@ final class TestNode {
     convenience init(
         replaying entries: some Sequence<Entry>, cores: Int = 1, shards: Int = 8, nowMs: UnixMs,
         cleanStop: Bool = true, archiveAfterMs: Int64 = .max, archiveOrdersAfterMs: Int64 = .max,
-        smallRains: SmallRainSettings = .init()
+        smallRains: SmallRainSettings = .init(),
+        loses: @escaping (ShardMessage, Int) -> Bool = { _, _ in false }
     ) throws {
         self.init(
             cores: cores, shards: shards, archiveAfterMs: archiveAfterMs,
             archiveOrdersAfterMs: archiveOrdersAfterMs, smallRains: smallRains)
-        self.nowMs = nowMs
+        (self.nowMs, self.loses) = (nowMs, loses)
         for entry in entries { try replay(entry) }
         for core in 0..<cores {
             nodes[core].finishRecovery(
@@ -186,6 +186,27 @@ final class TestNode {
             collect(core)
         }
         run()
+    }
+
+    /// A restarted node whose journal ends with its last refund, as releases up to 0.8.0 stored it: the
+    /// units that it restocks in a closed sale stay quarantined.
+    func restartedWithEarlierRefund() throws -> TestNode {
+        let decoded = try journal.map { entry in
+            try entry.bytes.withUnsafeBytes {
+                let frame = try JournalFrame.parse($0)
+                return (header: frame.header, entry: try frame.entry())
+            }
+        }
+        let place = try #require(
+            decoded.lastIndex { if case .orderRefunded = $0.entry { true } else { false } })
+        // The refund takes the place of the entry that begins its unit.
+        var refund = ByteSink(capacity: 256)
+        JournalCodec.encode(decoded[place].entry, header: decoded[place - 1].header, into: &refund)
+        let stored = Entry(core: journal[place].core, bytes: Array(refund.bytes))
+        return try TestNode(
+            replaying: journal[..<(place - 1)] + [stored], cores: cores, shards: shards,
+            nowMs: nowMs, archiveAfterMs: archiveAfterMs,
+            archiveOrdersAfterMs: archiveOrdersAfterMs, loses: loses)
     }
 
     private func replay(_ entry: Entry) throws {
@@ -307,7 +328,7 @@ final class TestNode {
 
     private func step(_ core: Int) {
         batch.removeAll()
-        (batch.storageIsFull, batch.spoken) = (storageIsFull, spoken)
+        batch.storageIsFull = storageIsFull
         batch.stalledStreams = stalledStreams
         batch.isCaughtUp = isCaughtUp
         for shard in stored.keys.sorted() where Int(shard) % cores == core {

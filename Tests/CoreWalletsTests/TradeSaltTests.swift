@@ -14,8 +14,6 @@ struct TradeSaltTests {
 
     @Test("the first salt outlives the retention, a restart and another proposal")
     func saltStays() throws {
-        till.salt = .unknown(proposal: nil)
-        #expect(try till.run(.create, Self.topUp) == ["error": "tryAgain"])
         till.salt = .unknown(proposal: "a")
         let id = try till.paid(Self.topUp)
         #expect(try id != Till().paid(Self.topUp))

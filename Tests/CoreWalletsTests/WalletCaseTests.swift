@@ -340,7 +340,7 @@ struct WalletCaseTests {
 
     @Test("records keep the columns that earlier releases read")
     func releasedColumns() throws {
-        till.core.step { $0.spoken = ProtocolVersion.oldestPeer }
+        try till.core.restart(givingOrdersOwnBooks: false)
         let order = try till.bought(fromWallet: false)
         try till.order(.complete, order)
         let id = try #require(try till.order(.refund, "\(order) a 330 restock 1")["id"])

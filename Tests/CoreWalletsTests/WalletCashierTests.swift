@@ -50,8 +50,7 @@ final class Till {
     var cashier: Cashier {
         Cashier(
             shards: 2, nowMs: core.now.wallMs + aheadMs,
-            accounts: accounts, booksOrders: false, quietMs: 30_000, salt: salt,
-            spoken: core.node.spoken
+            accounts: accounts, booksOrders: false, quietMs: 30_000, salt: salt
         ) { bytes in
             (0..<16).map { salt in
                 UInt8(truncatingIfNeeded: bytes.withUnsafeBytes { Hash64.bytes($0, salt: salt) })

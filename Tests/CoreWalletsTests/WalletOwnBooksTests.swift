@@ -1,21 +1,21 @@
-import Cashier
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Testing
 
+@testable import Cashier
 @testable import CoreTestSupport
 @testable import Wallets
 
 extension Till {
-    /// Runs `body` as a cluster of the previous release would, and then ends the upgrade.
-    func beforeUpgrade<Output>(if isEarlier: Bool, _ body: () throws -> Output) rethrows
-        -> Output
-    {
-        if isEarlier { core.step { $0.spoken = ProtocolVersion.oldestPeer } }
-        defer { core.step { $0.spoken = ProtocolVersion.newest } }
-        return try body()
+    /// With `isEarlier`, the orders that `body` reserves are numbered as by releases up to 0.8.0.
+    func beforeUpgrade<Output>(if isEarlier: Bool, _ body: () throws -> Output) throws -> Output {
+        guard isEarlier else { return try body() }
+        try core.restart(givingOrdersOwnBooks: false)
+        let output = try body()
+        try core.restart(givingOrdersOwnBooks: true)
+        return output
     }
 
     /// An order of 1,000 fen from the wallet `user:1`.
@@ -181,7 +181,14 @@ struct WalletOwnBooksTests {
         let (id, name) = (
             try till.purchase(points: points, isEarlier: true), String(repeating: "L", count: 100)
         )
-        _ = try till.beforeUpgrade(if: true) { try till.order(.refund, "\(id) \(name) 200") }
+        // Release 0.8.0 hashed the whole request id.
+        let stored = RefundRequest(
+            id: till.cashier.id(.repayment, of: id, name), fen: 200, restock: 0, payer: "",
+            actor: "", name: Array(name.utf8).withUnsafeBytes(RequestID.shortened).description)
+        try till.run(
+            CashierProcedure(till.cashier) {
+                try .body($0.refund(order: id, stored).repayment.reply)
+            })
         #expect(try till.plainRefund(id, name, 200) == "repeat")
         #expect(try till.plainRefund(id, name, 201) == "mismatch")
         #expect(try till.purchaseBalances() == (points == nil ? [200, 800, 0] : [200, 760, 40]))

@@ -137,18 +137,6 @@ struct WalletRequestTests {
         #expect(try core.settled(transfer).parts[0] == .text("transferred"))
     }
 
-    @Test("nothing is retired while a node of the previous release may run")
-    func previousProtocol() throws {
-        let core = try funded()
-        core.step { $0.spoken = ProtocolVersion.oldestPeer }
-        _ = try core.settled(gift)
-        pass(days: 2, core)
-        let types = Set(core.records.map(\.type))
-        #expect(types.contains(WalletRecordType.requestsForgotten.rawValue))
-        #expect(!types.contains(WalletRecordType.requestsRetired.rawValue))
-        #expect(types.contains(WalletRecordType.giftPaid.rawValue))
-    }
-
     @Test(
         "an id takes at most 4 bytes, and at most 1 in 10,000 new ones needs the store",
         arguments: [1, 119])

@@ -17,7 +17,6 @@ private final class Primary {
 
     init() {
         host = DomainHost([wallets], shards: 4)
-        log.spoken = ProtocolVersion.newest
         log.now = Instant(wallMs: DomainCore.startMs, monotonicNs: 1_000_000_000)
         for local in 0..<4 {
             log.owners[local] = 0

@@ -30,7 +30,8 @@ struct WalletTradeFormatTests {
         #expect(reader.isComplete)
     }
 
-    @Test("an account has fields of its own, unless 0.8.0 may read it", arguments: [true, false])
+    @Test(
+        "an account has fields of its own, unless its order is of 0.8.0", arguments: [true, false])
     func account(hasOwnBooks: Bool) throws {
         var order = try #require(OrderID(text: "1001z00000001"))
         order.rawValue &= ~OrderID.ownBooksBit

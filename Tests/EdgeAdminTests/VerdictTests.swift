@@ -77,11 +77,10 @@ struct VerdictTests {
         #expect(world.problems.map(\.subjects) == [["west"]])
     }
 
-    @Test("a running node that does not reply is a problem, unless its release cannot be asked")
+    @Test("a running node that does not reply is a problem")
     func silentNode() {
         var world = World()
         world.nodes.removeLast()
         #expect(world.kinds == ["node_unasked"])
-        #expect(Verdict(cluster: world.cluster, nodes: world.nodes, excused: ["n2"]).problems == [])
     }
 }

@@ -28,17 +28,18 @@ struct SpokenVersionsTests {
 
     @Test("only handshakes raise the floor, so a pinned node keeps the way back open")
     func pinned() {
-        var versions = SpokenVersions(own: 0, newest: 26, nodes: 3, remembered: 26)
+        let (previous, newest) = (ProtocolVersion.oldestPeer, ProtocolVersion.newest)
+        var versions = SpokenVersions(own: 0, newest: newest, nodes: 3, remembered: newest)
         versions.found()
-        versions.adopt(recorded: 26)
-        versions.hear(1, newest: 26, agreed: 26)
+        versions.adopt(recorded: newest)
+        versions.hear(1, newest: newest, agreed: newest)
         #expect(versions.dueFloor == ProtocolVersion.oldest)
-        versions.hear(2, newest: 25)
-        #expect(versions.dueFloor == 25)
-        let isAdopted = [25, 16, 27].map { versions.adopt(floor: $0) }
+        versions.hear(2, newest: previous)
+        #expect(versions.dueFloor == previous)
+        let isAdopted = [previous, 16, newest + 1].map { versions.adopt(floor: $0) }
         #expect(isAdopted == [true, true, false])
-        #expect(versions.floor == 25)
-        #expect(versions.agree() == 25)
+        #expect(versions.floor == previous)
+        #expect(versions.agree() == previous)
     }
 
     @Test(

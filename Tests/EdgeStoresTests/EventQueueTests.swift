@@ -236,27 +236,6 @@ struct EventQueueTests {
         #expect(try store.count("event_deliveries") == 0)
     }
 
-    @Test("queues that were handed back lose nothing when they are imported again")
-    func handBack() throws {
-        let store = try store(.sqlite, shards: 1, events: 3)
-        defer { withExtendedLifetime(store) {} }
-        let first = try hub(store)
-        #expect(try first.take(2) == [2: 1, 4: 1] && first.settle(.acknowledge, [2]) == 1)
-        first.save()
-        try SinkLedger(store.url, sink: "s", node: "a")
-            .register(
-                SinkWish(EventFilter(), isEarly: false), mayNarrow: true, startMs: 0,
-                winsSinceMs: 0, nowMs: 0)
-        try StoredLeases.handBack(store.url)
-        let rows = ["event_terms", "sink_terms", "sinks", "event_partitions WHERE leases = ''"]
-        #expect(try rows.map(store.count) == [0, 0, 1, 16])
-        // The text of a retry is fetched by itself, so it may miss the page of the new event.
-        let second = try LoneHub(store)
-        let pages = try (0..<3).map { _ in try second.take(9, atMs: 100) }
-        #expect(
-            pages.reduce([Int64: Int]()) { $0.merging($1, uniquingKeysWith: +) } == [4: 2, 6: 1])
-    }
-
     @Test("senders share a sink's partitions, and keep one while it is busy")
     func senders() {
         var holders = Dictionary(uniqueKeysWithValues: Partitions.all.numbers.map { ($0, "") })

@@ -15,7 +15,6 @@ final class LoneHub: EventHost {
     var wallMs: UnixMs = 0
     let installation: Installation? = nil
     let peers: [Int] = []
-    var spoken = ProtocolVersion.newest
 
     private var settings = EventHub.Settings(shards: 512, cores: 1)
     private lazy var hub = EventHub(settings, host: self)

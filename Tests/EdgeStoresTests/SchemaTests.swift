@@ -69,7 +69,7 @@ struct SchemaTests {
             "wallets", "postings", "holds", "gifts", "provider_payments", "wallet_transit",
             "purchases", "transfers", "reversals", "frozen_wallets", "trades",
         ]
-        for table in StoreSchema.tables where table.schema > NextSchema.previous {
+        for table in StoreSchema.tables where table.schema > 20 {
             try tamper(path, "DROP VIEW IF EXISTS v1_\(table.name); DROP TABLE \(table.name)")
         }
         for view in views + ["refunds", "stock_movements", "events"] + projected {
@@ -130,7 +130,7 @@ struct SchemaTests {
 
     @Test(
         "A store shows the migrations that an earlier release has deferred",
-        arguments: [(14, 16), (14, 20), (16, 17), (17, 19), (18, 20), (19, 20)])
+        arguments: [(14, 16), (14, 20), (16, 17), (17, 19), (18, 20), (19, 20), (20, 21)])
     func deferred(shown: Int, applied: Int) throws {
         let scratch = try Scratch()
         let path = scratch.file()
@@ -147,50 +147,21 @@ struct SchemaTests {
         #expect(try SQLiteFile.pendingScripts(path).isEmpty)
     }
 
-    @Test("So does a MySQL store", arguments: [14, 17, 19])
+    @Test("So does a MySQL store", arguments: [14, 17, 19, 20])
     func deferredInMySQL(shown: Int) throws {
         let store = try RetentionStore(.mysql)
-        try store.run("DELETE FROM schema_migrations WHERE number > 20")
-        for sql in deferring(after: shown, upTo: 20) { try store.run(sql) }
+        try store.run("DELETE FROM schema_migrations WHERE number > 21")
+        for sql in deferring(after: shown, upTo: 21) { try store.run(sql) }
         try store.url.open().close()
         let plain = "schema_migrations WHERE number > 0 AND name NOT LIKE '%deferred'"
         #expect(try store.count(plain) == Int64(SQLiteSchema.migrations.count))
     }
 
-    @Test("A store of the previous release shows its number until the next one is published")
-    func nextSchema() throws {
-        let scratch = try Scratch()
-        let path = scratch.file()
-        defer { withExtendedLifetime(scratch) {} }
-        let all = SQLiteSchema.migrations
-        let previous = Array(all.prefix(NextSchema.previous))
-        try SQLiteEngine(writing: path, migrations: previous).close()
-        for _ in 0..<2 { try SQLStore(path: path).close() }
-        #expect(try number(path, "PRAGMA user_version") == Int64(previous.count))
-        #expect(try SQLiteFile.pendingScripts(path).isEmpty)
-        try NextSchema.requireUnused(SQLiteDumpConnection(path))
-        try tamper(path, "INSERT INTO request_ids VALUES (1, 1)")
-        #expect(throws: StoreError.self) {
-            try NextSchema.requireUnused(SQLiteDumpConnection(path))
-        }
-
-        for _ in 0..<2 { try NextSchema.publish(in: .sqlite(path: path), nowMs: 1) }
-        #expect(try number(path, "PRAGMA user_version") == Int64(all.count))
-        let plain = "SELECT count(*) FROM schema_migrations WHERE name NOT LIKE '%deferred'"
-        #expect(try number(path, plain) == Int64(all.count))
-    }
-
-    @Test("The next schema adds no column, which the previous release could not restore")
-    func nextSchemaColumns() {
-        for table in StoreSchema.tables {
-            #expect(StoreSchema.columns(of: table.name, after: NextSchema.previous).isEmpty)
-        }
-    }
-
-    /// Records migrations as releases up to 0.8.0 did during an upgrade.
+    /// Records migrations as releases up to 0.9.0 did during an upgrade.
     private func deferring(after shown: Int, upTo applied: Int) -> [String] {
         let marks = [
             18: "tables; 18 is deferred", 19: "views; 19 is deferred", 20: "+20 is deferred",
+            21: "+21 is deferred",
         ]
         return (shown + 1...applied).flatMap { number -> [String] in
             let row = " WHERE number = \(number)"
@@ -214,8 +185,6 @@ struct SchemaTests {
         try await withThrowingDiscardingTaskGroup { tasks in
             for _ in 0..<2 { tasks.addTask { try SQLStore(path: path).close() } }
         }
-        // The later one may have found the previous release's version.
-        try NextSchema.publish(in: .sqlite(path: path), nowMs: 1)
         #expect(try number(path, "PRAGMA user_version") == Int64(all.count))
         #expect(try number(path, "SELECT count(*) FROM schema_migrations") == Int64(all.count))
     }

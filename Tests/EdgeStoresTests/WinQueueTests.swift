@@ -78,28 +78,29 @@ struct WinQueueTests {
     @Test("a group keeps its wins and leases when they get their own queue", arguments: kinds)
     func upgrade(_ kind: RetentionStore.Kind) throws {
         let store = try store(kind, wins: 4)
+        let earlier = try LoneHub(store)
+        try set(earlier, "rain.claimed,order.paid", isEarly: true)
+        #expect(try earlier.take(3, types: "rain.claimed") == [1: 1, 2: 1, 3: 1])
+        #expect(try earlier.settle(.acknowledge, [1, 3]) == 2)
+        earlier.save()
+        // Release 0.8.0 kept one position for the wins and the other events.
+        try store.run(
+            "UPDATE event_terms SET takes_wins = 1", "DELETE FROM event_win_starts",
+            "REPLACE INTO event_positions VALUES ('g', 0, 3)")
         let hub = try LoneHub(store)
-        hub.spoken = ProtocolVersion.oldestPeer
-        try set(hub, "rain.claimed,order.paid", isEarly: true)
-        #expect(try hub.take(3) == [1: 1, 2: 1, 3: 1] && hub.settle(.acknowledge, [1, 3]) == 2)
-        hub.save()
-        #expect(try store.count("event_terms WHERE takes_wins = 1") == 1)
-        hub.spoken = ProtocolVersion.winQueues
         #expect(try drain(hub) == [4, 5] && hub.terms()?.wins == .ownQueue)
         #expect(try hub.take(9, atMs: 100) == [2: 2])
     }
 
-    @Test("a group that is made during an upgrade gets its wins afterwards")
+    @Test("a group that 0.9.0 has made during its upgrade gets its wins")
     func awaited() throws {
         let store = try store(wins: 2)
-        defer { withExtendedLifetime(store) {} }
-        let hub = try LoneHub(store)
-        hub.spoken = ProtocolVersion.oldestPeer
-        try set(hub, "*")
-        #expect(try drain(hub) == [3])
-        hub.save()
-        hub.spoken = ProtocolVersion.winQueues
-        #expect(try drain(hub) == [1, 2])
+        try store.run(
+            "INSERT INTO event_groups VALUES ('g', 0)",
+            "INSERT INTO event_terms VALUES ('g', 1, 1, 0, 4, NULL)",
+            "INSERT INTO event_positions VALUES ('g', 0, 3)")
+        #expect(try drain(LoneHub(store)) == [1, 2])
+        withExtendedLifetime(store) {}
     }
 
     @Test("a stored pattern keeps what it got, until its types change", arguments: [false, true])

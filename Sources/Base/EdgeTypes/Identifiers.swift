@@ -40,7 +40,7 @@ public struct OrderID: BitwiseCopyable, Hashable, Sendable {
     @inlinable public var number: UInt64 { rawValue & ((1 << 40) - 1) }
     @inlinable public var isWellFormed: Bool { (rawValue >> 56) == 0x10 }
 
-    /// Set in the number of each order that was reserved with `ProtocolVersion.ownBooks`.
+    /// Set in the number of each order that was reserved since protocol 26.
     @inlinable public static var ownBooksBit: UInt64 { 1 << 39 }
 
     /// True if the order's shard keeps its price, escrow, fee and refunds, and its entries have the

@@ -15,7 +15,7 @@ public struct LogPosition: BitwiseCopyable, Hashable, Comparable, Sendable {
 
 extension Entry {
     /// Where the log ended that an entry continues after skipping sequences; nil for any other entry,
-    /// and for one from before `ProtocolVersion.namedHistory`.
+    /// and for one from before protocol 26.
     public var follows: LogPosition? {
         if case .orderNumbersSkipped(_, let follows) = self { follows } else { nil }
     }

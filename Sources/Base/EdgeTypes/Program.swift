@@ -1,4 +1,4 @@
 package enum Program {
     /// The release, as `--version`, the packages and the nodes report it.
-    package static let version = "0.9.0"
+    package static let version = "0.10.0"
 }

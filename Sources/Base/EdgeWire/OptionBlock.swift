@@ -10,7 +10,7 @@ public enum OptionBlock {
     private enum Tag: UInt8, CaseIterable {
         case regionRule = 1
         case maker = 2
-        // These need `ProtocolVersion.poolDefaults`, and have no value.
+        // These have no value.
         case closesWhenSoldOut = 3
         case unpriced = 4
     }

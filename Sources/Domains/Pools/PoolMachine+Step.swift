@@ -59,12 +59,6 @@ extension PoolMachine {
         }
         let first = effects.replies.count
         defer { if configuration.isReplicated { mark(first, request, payload, &effects, log) } }
-        if log.spoken < ProtocolVersion.carts,
-            request.operation.isOfCart || payload?.options?.priceFen != nil
-        {
-            let text = "carts and PRICE need every node to be upgraded; retry after that"
-            return effects.fail(request.ticket, .tryAgain, text, waits: false)
-        }
         switch request.operation {
         case .grab: preconditionFailure("grabs go in runs")
         case .domain: preconditionFailure("`EdgeNode` gives these to the domains")

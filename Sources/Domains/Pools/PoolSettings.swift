@@ -18,6 +18,7 @@ package struct PoolSettings: Sendable {
     /// The protocol under which this node's logs were written, as its directory remembers it.
     package var rememberedProtocol = ProtocolVersion.newest
     package var takesLayoutAtAnySize = false
+    package var givesOrdersOwnBooks = true
     package var warn: @Sendable (String) -> Void = { _ in }
     package var zoneOffsetSeconds: @Sendable (String, UnixMs) -> Int? = { _, _ in nil }
     package var compactedRecords = Limits.compactedRecords

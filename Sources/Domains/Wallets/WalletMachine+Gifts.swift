@@ -92,8 +92,8 @@ extension WalletMachine {
             hostFen: fen.share(basisPoints: gift.share))
         precondition(paid.hostFen <= fen, "a host's share exceeds the gift")
         let itemsBefore = accounts.transit.count
-        let lasts = isBackEnd && step.spoken >= ProtocolVersion.retiredRequests
-        commit(lasts ? .backEndGiftPaid : .giftPaid, paid, by: attribution, debiting: giver, &step)
+        commit(
+            isBackEnd ? .backEndGiftPaid : .giftPaid, paid, by: attribution, debiting: giver, &step)
         if given.number(at: 9) != nil {
             accounts.transit.postpone(
                 itemsFrom: itemsBefore,

@@ -215,10 +215,6 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         isPrimary = true
         findUnannouncedDebts(step)
         nextForgettingMs = requestsDueMs(step)
-        // A node that has just started may not know yet that its cluster retires request ids.
-        if !retired.isUsed, step.spoken < ProtocolVersion.retiredRequests {
-            nextForgettingMs = max(nextForgettingMs, step.timeMs + 60_000)
-        }
         for slot in holds.slots { watchHold(slot, step) }
         for slot in payments.rows.slots { watchPayment(slot, step) }
         watchAllTrades(step)

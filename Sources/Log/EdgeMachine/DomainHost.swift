@@ -338,7 +338,6 @@ public struct DomainHost: ~Copyable {
             step.mayAddItems && counters[place].bytes < domains[place].byteLimit
             && !log.lacksOnlyMemory
         step.isDiskFull = log.isDiskFull && domains[place].isDurable
-        step.spoken = log.spoken
         step.mayWait = waiting < Self.waitingLimit
         step.maySend = outboxes[local].count < ShardOutbox.limit
         step.maySendInGroup =

@@ -23,7 +23,6 @@ public struct Cashier: Sendable {
     /// How long after its last attempt a refund or payout can no longer be on its way to the provider.
     let quietMs: Int64
     let salt: SaltKnowledge
-    let spoken: UInt16
     private let digest: @Sendable ([UInt8]) -> [UInt8]
 
     /// When a surplus whose refund was rejected is sent again.
@@ -34,10 +33,9 @@ public struct Cashier: Sendable {
         shards: Int, nowMs: UnixMs,
         accounts: [String: ProviderAccount], booksOrders: Bool, hasStore: Bool = true,
         hasAllPostings: Bool = true, isPausing: Bool = false, quietMs: Int64 = 30 * 60_000,
-        salt: SaltKnowledge = .known(""), spoken: UInt16 = ProtocolVersion.newest,
-        digest: @escaping @Sendable ([UInt8]) -> [UInt8]
+        salt: SaltKnowledge = .known(""), digest: @escaping @Sendable ([UInt8]) -> [UInt8]
     ) {
-        (self.shards, self.nowMs, self.salt, self.spoken) = (shards, nowMs, salt, spoken)
+        (self.shards, self.nowMs, self.salt) = (shards, nowMs, salt)
         (self.accounts, self.booksOrders) = (accounts, booksOrders)
         (self.hasStore, self.hasAllPostings) = (hasStore, hasAllPostings)
         (self.isPausing, self.quietMs, self.digest) = (isPausing, quietMs, digest)

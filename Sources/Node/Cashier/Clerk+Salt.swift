@@ -5,9 +5,8 @@ import Wallets
 /// What a node knows about its installation's `TradeSalt`.
 public enum SaltKnowledge: Sendable {
     case known(String)
-    /// The proposal counts if the log has no salt, and nothing shows an earlier trade. It is empty
-    /// below protocol 26, and nil while the cluster's protocol is unknown.
-    case unknown(proposal: String?)
+    /// The proposal counts if the log has no salt, and nothing shows an earlier trade.
+    case unknown(proposal: String)
 }
 
 extension Cashier {
@@ -37,14 +36,11 @@ extension Clerk {
         }
     }
 
-    private func settleSalt(_ proposal: String?) throws -> String {
+    private func settleSalt(_ proposal: String) throws -> String {
         if let known = try load(TradeSalt.self, TradeSalt.id) { return known.text }
-        guard let proposal else {
-            throw Rejection(.tryAgain, "the node has not reached its cluster yet; try again")
-        }
         var new = TradeSalt(id: TradeSalt.id, state: .closed)
         // The retry of an earlier request must find its trade.
-        if try !proposal.isEmpty && !hasEarlierTrades() { new.text = proposal }
+        if try !hasEarlierTrades() { new.text = proposal }
         return try add(new).text
     }
 

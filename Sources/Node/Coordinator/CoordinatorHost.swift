@@ -20,8 +20,6 @@ package protocol CoordinatorHost: AnyObject {
     /// True while the node knows of a `HistoryGap` whose pause is not in the log yet.
     var isPausingPayments: Bool { get }
     var tradeSalt: SaltKnowledge { get }
-    /// The newest protocol that every node is known to speak.
-    var spoken: UInt16 { get }
 
     /// Adds a request to the core's next step.
     func submit(_ request: Request, _ payload: Payload?)
@@ -75,11 +73,11 @@ package struct CoordinatorSettings: Sendable {
     /// The node's cashier. The defaults suffice for computing the ids of orders' accounts.
     package func cashier(
         nowMs: UnixMs = 0, accounts: [String: ProviderAccount] = [:], isPausing: Bool = false,
-        salt: SaltKnowledge = .unknown(proposal: nil), spoken: UInt16 = ProtocolVersion.oldestPeer
+        salt: SaltKnowledge = .known("")
     ) -> Cashier {
         Cashier(
             shards: shards, nowMs: nowMs, accounts: accounts,
             booksOrders: booksOrders, hasStore: hasStore, hasAllPostings: hasStore && isStoreShared,
-            isPausing: isPausing, quietMs: quietMs, salt: salt, spoken: spoken, digest: digest)
+            isPausing: isPausing, quietMs: quietMs, salt: salt, digest: digest)
     }
 }

@@ -40,6 +40,9 @@ public struct NodeConfiguration: Sendable {
     public var groupSecret = Bits256.zero
     /// True if small pools take the layout too, as those of a simulation must.
     public var takesLayoutAtAnySize = false
+    /// Tests and simulations turn it off, to get the orders that releases up to 0.8.0 have stored.
+    /// It has no effect on a shard that has an order with its own books.
+    public var givesOrdersOwnBooks = true
     /// Logs that an operator's command has done less than it asked for. It must not block.
     public var warn: @Sendable (String) -> Void = { _ in }
     /// The zones in which groups count their days.
@@ -77,6 +80,7 @@ public struct NodeConfiguration: Sendable {
         settings.smallRains = smallRains
         settings.livePools = livePools
         settings.takesLayoutAtAnySize = takesLayoutAtAnySize
+        settings.givesOrdersOwnBooks = givesOrdersOwnBooks
         settings.warn = warn
         settings.touchedOrders = touchedOrders
         settings.rememberedProtocol = rememberedProtocol

@@ -20,7 +20,6 @@ package final class EventService: EventHost, @unchecked Sendable {
     /// The rest of the node. The closures may be called on any thread.
     package struct Node: Sendable {
         package var installation: @Sendable () -> Installation? = { nil }
-        package var spoken: @Sendable () -> UInt16 = { ProtocolVersion.oldestPeer }
         package var peers: @Sendable () -> [Int] = { [] }
         package var planned: @Sendable () -> Set<Int> = { [] }
         package var holders: @Sendable (ShardID) -> [Int] = { _ in [] }
@@ -240,7 +239,6 @@ package final class EventService: EventHost, @unchecked Sendable {
     package var nowMs: Int64 { Int64(time.now().monotonicNs / 1_000_000) }
     package var wallMs: UnixMs { time.now().wallMs }
     package var installation: Installation? { node.installation() }
-    package var spoken: UInt16 { node.spoken() }
     package var peers: [Int] { isAlone ? [] : node.peers() }
 
     package func holders(of shard: ShardID) -> [Int] {

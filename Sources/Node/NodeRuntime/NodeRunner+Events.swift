@@ -36,9 +36,6 @@ extension NodeRunner {
         let own = options.cluster?.own ?? 0
         var node = EventService.Node()
         node.installation = { [installation] in installation.agreed }
-        node.spoken = { [weak shared, options] in
-            shared?.spoken(options) ?? ProtocolVersion.oldestPeer
-        }
         node.peers = { [weak shared] in shared?.cluster?.runningPeers ?? [] }
         node.planned = { [weak shared] in shared?.cluster?.plannedNodes ?? [] }
         node.holders = { [weak shared] in shared?.cluster?.holders(of: $0) ?? [own] }
@@ -50,15 +47,14 @@ extension NodeRunner {
         await sinks.start()
     }
 
-    /// Once the previous release cannot run any more, fixes the time from which on events have a unique
-    /// `webhook-id`. A new installation has done so when it first opened its store.
+    /// Fixes the time from which on events have a unique `webhook-id`, in a store of release 0.8.0 or
+    /// earlier. A new installation has done so when it first opened its store.
     func beginUniqueWebhookIDs() async {
         guard let store = try? Self.storeURL(options) else { return }
         var pause = Duration.milliseconds(100)
         repeat {
-            if webhookIDs.isKnown { return }
-            guard shared.spoken(options) >= ProtocolVersion.uniqueWebhookIDs else { continue }
-            // Other nodes learn of the protocol a moment later, and send the earlier header until then.
+            if webhookIDs.ids != nil { return }
+            // Another node's clock, which has stamped events with the earlier header, may be ahead.
             let fromMs =
                 options.cluster == nil
                 ? shared.settings.profile.startedMs : shared.settings.clock().wallMs + 5_000
@@ -73,19 +69,6 @@ extension NodeRunner {
                 pause = min(pause * 2, .seconds(2))
             }
         } while (try? await Task.sleep(for: pause)) != nil
-    }
-
-    /// Call it after the sinks have stopped.
-    func stopEvents() async {
-        await eventService?.stop()
-        guard !options.isStoreShared, shared.spoken(options) == ProtocolVersion.oldestPeer,
-            let store = try? Self.storeURL(options)
-        else { return }
-        do { try await BackgroundThread.run { try StoredLeases.handBack(store) } } catch {
-            log.warning(
-                "the previous release could not deliver this node's events; start and stop the node before you go back",
-                metadata: ["error": "\(error)"])
-        }
     }
 
     /// True if a group or a sink has this name, and the nodes save its progress lazily.

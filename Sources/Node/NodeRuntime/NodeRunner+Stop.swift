@@ -5,6 +5,7 @@ import EdgeReplica
 import EdgeServer
 import EdgeStores
 import EdgeTypes
+import EventRuntime
 import Logging
 import NIOCore
 import RedisStore
@@ -144,7 +145,7 @@ extension NodeRunner {
             }
         }
         if !sinksUseLinks { await sinks.stop() }
-        await stopEvents()
+        await eventService?.stop()
         // What it does not get now, it reads from the store at the next start.
         if let follower, !follower.stop() { log.info("Redis lags behind the store at the stop") }
         try await group.shutdownGracefully()

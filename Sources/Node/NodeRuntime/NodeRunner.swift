@@ -206,11 +206,8 @@ public final class NodeRunner: Sendable {
         reconciler = try Self.reconciler(
             options, directory, writers, loops, parts?.shipping, losses, time, log,
             source: parts?.storeSource,
-            prepare: { [options] store in
-                let mayFound =
-                    installation.agreed == nil
-                    && options.newestProtocol >= ProtocolVersion.uniqueWebhookIDs
-                let isNew = try mayFound && store.isUnused()
+            prepare: { store in
+                let isNew = try installation.agreed == nil && store.isUnused()
                 try webhookIDs.agree(with: store, proposal: isNew ? 0 : nil)
                 try installation.agree(with: store)
             },
@@ -227,11 +224,7 @@ public final class NodeRunner: Sendable {
             node: options.name,
             isInCluster: options.cluster != nil, time: time, startedMs: settings.profile.startedMs,
             log: log,
-            webhookIDs: { [weak shared, options] in
-                webhookIDs.ids(
-                    spoken: options.cluster == nil
-                        ? options.newestProtocol : shared?.cluster?.agreedProtocol)
-            })
+            webhookIDs: { webhookIDs.ids })
         let wake = reconciler.map { reconciler in { @Sendable in reconciler.wake() } }
         for core in 0..<options.cores { relays[core].connect(loops[core], wake: wake) }
         snapshotted = SavedSnapshots(try directory.snapshots.coveredSequences(keeping: 1))

@@ -7,9 +7,6 @@ import EventDelivery
 /// event's time and source. Release 0.8.0 sent the entry's id alone. An event that it may have sent
 /// keeps that header, or a receiver would handle it twice.
 package struct WebhookIDs: Sendable {
-    /// For a cluster in which the previous release may still run.
-    package static let beforeUpgrade = WebhookIDs(uniqueFromMs: .max)
-
     private let uniqueFromMs: UnixMs
 
     package init(uniqueFromMs: UnixMs) { self.uniqueFromMs = uniqueFromMs }

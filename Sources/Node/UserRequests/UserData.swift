@@ -112,10 +112,7 @@ package struct UserData: Sendable {
     /// - Returns: those that stay.
     private func archive(_ keys: [PoolKey]) async throws -> [PoolKey] {
         let options = runner.options
-        let spoken = runner.shared.cluster?.spoken ?? options.newestProtocol
-        guard spoken >= ProtocolVersion.earlyArchiving,
-            min(options.archiveAfterMs, options.archiveOrdersAfterMs) != .max
-        else { return keys }
+        guard min(options.archiveAfterMs, options.archiveOrdersAfterMs) != .max else { return keys }
         var (held, deadline) = (keys, ContinuousClock.now + Self.archivePatience)
         while !held.isEmpty, ContinuousClock.now < deadline {
             let left = try await hurry(held)

@@ -9,13 +9,9 @@ extension PlacementTarget {
         set { (retired, ignoresFreeze) = (newValue.filter { $0 != .max }, newValue.contains(.max)) }
     }
 
-    /// `0 1;2 0;…`: shards in order. A shard with fewer nodes repeats its last, because 0.8.0
-    /// takes the first shard's count for that of all.
+    /// `0 1;2 0;…`: shards in order.
     static func text(_ members: [[UInt16]]) -> String {
-        let count = members.map(\.count).max() ?? 0
-        return members.map { nodes in
-            text(nodes + repeatElement(nodes.suffix(1), count: count - nodes.count).joined())
-        }.joined(separator: ";")
+        members.map { text($0) }.joined(separator: ";")
     }
 
     static func text(_ numbers: [UInt16]) -> String {
@@ -29,7 +25,7 @@ extension PlacementTarget {
         return known.count == parts.count ? known : nil
     }
 
-    /// nil where the text is none.
+    /// nil where the text is none. Release 0.9.0 repeats the last node of a shard that has fewer.
     static func members(_ text: String) -> [[UInt16]]? {
         var members: [[UInt16]] = []
         for part in text.split(separator: ";", omittingEmptySubsequences: false) {

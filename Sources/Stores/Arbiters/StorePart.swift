@@ -25,21 +25,19 @@ package enum StorePart: String, CaseIterable {
     }
 
     /// The tables that the migrations create. Other programs' tables may be in the same database.
-    package func tables(_ engine: StoreEngine, upTo version: Int = .max) -> [String] {
+    package func tables(_ engine: StoreEngine) -> [String] {
         engine == .mysql
-            ? mysqlSchema.migrations.prefix(version).flatMap(\.tables).map(\.name).sorted()
-            : names(after: "CREATE TABLE ", engine, upTo: version)
+            ? mysqlSchema.migrations.flatMap(\.tables).map(\.name).sorted()
+            : names(after: "CREATE TABLE ", engine)
     }
 
     package func views(_ engine: StoreEngine) -> [String] { names(after: "VIEW ", engine) }
 
-    private func names(after keyword: String, _ engine: StoreEngine, upTo version: Int = .max)
-        -> [String]
-    {
+    private func names(after keyword: String, _ engine: StoreEngine) -> [String] {
         let statements =
             engine == .mysql
-            ? mysqlSchema.migrations.prefix(version).flatMap(\.statements)
-            : sqliteMigrations.prefix(version).map(\.sql)
+            ? mysqlSchema.migrations.flatMap(\.statements)
+            : sqliteMigrations.map(\.sql)
         let names = statements.flatMap { $0.components(separatedBy: keyword).dropFirst() }.map {
             $0.trimmingPrefix("IF NOT EXISTS ").drop { $0 == "`" }
                 .prefix { $0.isLetter || $0.isNumber || $0 == "_" }

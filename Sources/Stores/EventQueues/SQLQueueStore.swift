@@ -31,7 +31,7 @@ package final class SQLQueueStore: QueueStore {
             if !items.isEmpty { rows = try catalogRows() }
         }
         try change(rows.filter(\.needsImport)) { try queue($0.name).importLeases(nowMs: nowMs) }
-        try change(rows.compactMap(\.terms).filter { upkeep.settlesWins && !$0.wins.isSettled }) {
+        try change(rows.compactMap(\.terms).filter { !$0.wins.isSettled }) {
             try queue($0.name).settleWins(of: $0, isWritten: upkeep.writesWins)
         }
         let revisions = Dictionary(rows.map { ($0.name, $0.terms?.revision ?? .min) }) { $1 }

@@ -10,7 +10,6 @@ public final class StoreDump: @unchecked Sendable {
     // SAFETY: the caller does not use the connections from two threads at once.
     private struct Source {
         let part: StorePart
-        let version: Int
         let connection: any DumpConnection
     }
 
@@ -21,9 +20,6 @@ public final class StoreDump: @unchecked Sendable {
 
     /// The store's schema version in this release.
     public static var schema: Int { StorePart.store.version(.sqlite) }
-
-    /// The version of the rows that `write` hands over: see `NextSchema`.
-    public var schema: Int { sources[0].version }
 
     /// Connects, so that `freeze` is quick.
     ///
@@ -38,9 +34,9 @@ public final class StoreDump: @unchecked Sendable {
                 let file = part.sqlitePath(ofStore: path)
                 let connection = try SQLiteDumpConnection(file)
                 try connection.execute("PRAGMA query_only = 1")
-                let version = try Self.check(
+                try Self.check(
                     part, .sqlite, try connection.texts("PRAGMA user_version"), at: file)
-                return Source(part: part, version: version, connection: connection)
+                return Source(part: part, connection: connection)
             }
         case .mysql(let address):
             let connection = try Self.connect(
@@ -48,8 +44,8 @@ public final class StoreDump: @unchecked Sendable {
             sources = try parts.map { part in
                 let found = try connection.texts(
                     "SELECT max(number) FROM `\(part.mysqlSchema.ledger)`")
-                let version = try Self.check(part, .mysql, found, at: "\(address)")
-                return Source(part: part, version: version, connection: connection)
+                try Self.check(part, .mysql, found, at: "\(address)")
+                return Source(part: part, connection: connection)
             }
         }
         var identity: String?
@@ -87,12 +83,10 @@ public final class StoreDump: @unchecked Sendable {
 
     private static func check(
         _ part: StorePart, _ engine: StoreEngine, _ version: [String], at place: String
-    ) throws -> Int {
+    ) throws {
         let (found, known) = (version.first.flatMap { Int($0) } ?? 0, part.version(engine))
-        if part == .store, found == NextSchema.previous { return found }
         if found > known { throw StoreError.newerSchema(found: found, known: known, path: place) }
         if found < known { throw StoreError.olderSchema(found: found, known: known, path: place) }
-        return found
     }
 
     /// Fixes the moment that `write` shows. Writers of the store do not wait.
@@ -111,7 +105,6 @@ public final class StoreDump: @unchecked Sendable {
                 try source.connection.execute("SELECT count(*) FROM schema_migrations")
             }
         }
-        if schema == NextSchema.previous { try NextSchema.requireUnused(sources[0].connection) }
         guard let arbiter = sources.first(where: { $0.part == .arbiter })?.connection else {
             return []
         }
@@ -134,8 +127,8 @@ public final class StoreDump: @unchecked Sendable {
     public func write(withoutStore: Bool, _ emit: @escaping ([UInt8]) throws -> Void) throws {
         var writer = RowsWriter(engine, emit: emit)
         for source in sources {
-            writer.begin(source.part, version: source.version)
-            for table in source.part.tables(engine, upTo: source.version) {
+            writer.begin(source.part, version: source.part.version(engine))
+            for table in source.part.tables(engine) {
                 if withoutStore, source.part == .store, !SeparateStore.tables.contains(table) {
                     continue
                 }

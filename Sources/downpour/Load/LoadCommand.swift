@@ -136,7 +136,6 @@ package struct LoadCommand: ParsableCommand {
         target.login = try login()
         let keys = wanted.entrance.hasTokens || !wanted.rooms.isEmpty ? try tokenKeys() : nil
         let control = try LoadDriver(connectingTo: target, count: target.resp.count)
-        try requireSilence(of: control)
         let routes = routes(wanted, target, control)
         if let routes, wanted.entrance.via != .resp {
             target.http = routes.addresses

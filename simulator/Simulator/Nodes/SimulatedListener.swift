@@ -72,7 +72,6 @@ final class SimulatedListener: CoordinatorHost {
 
     // MARK: The host
 
-    var spoken: UInt16 { node.spoken }
     var nodeCount: Int { world.nodes.count }
     var uptimeNs: UInt64 { node.now.monotonicNs }
     var isPausingPayments: Bool { false }

@@ -266,6 +266,8 @@ final class SimulatedNode {
                 $0.outageGraceMs =
                     world.poolDefect == .graceForgotten ? 0 : world.scenario.outageGraceMs
                 $0.takesLayoutAtAnySize = world.scenario.has(.layouts)
+                // So that an upgrade also meets the orders that earlier releases have stored.
+                $0.givesOrdersOwnBooks = isUpgraded || !world.scenario.isUpgraded
                 $0.poolWrapper = FaultyPools(world.mutant, startedMs: now.wallMs)
                 if let faulty = FaultyCore(world.mutant, on: self) { $0.poolWrapper = faulty }
                 if let defect = world.poolDefect { $0.poolWrapper = DefectivePools(defect: defect) }

@@ -20,7 +20,6 @@ public enum EarlyArchiving {
             [.init("shard", .number(0...UInt64(Limits.shards - 1))), .init("pools", .text)],
             role: .operator, reply: .custom, route: .custom, effect: .read, help: "", replyHelp: "")
         spec.isInternal = true
-        spec.protocolVersion = ProtocolVersion.earlyArchiving
         spec.locate = { given, shards in ShardID(Int(given.number("shard") ?? 0) % shards) }
         return spec
     }

@@ -66,9 +66,7 @@ extension PoolMachine {
                 shard: log.shards[local].id,
                 sequence: books[local].touchedAt(order: request.order)))
         question.isCommand = request.operation == .orderPay && request.isCommand
-        question.wantsSKU =
-            request.operation == .orderRefund && request.quantity > 0
-            && log.spoken >= ProtocolVersion.returnedRestocks
+        question.wantsSKU = request.operation == .orderRefund && request.quantity > 0
         ask(question, request.ticket, &log, into: &effects)
     }
 

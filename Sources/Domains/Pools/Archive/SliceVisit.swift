@@ -152,7 +152,6 @@ extension PoolMachine {
         if case .actor(let name) = payload { actor = name }
         if case .resolved(let units, let name) = payload { (resolved, actor) = (units, name) }
         if visit.purpose == .resolve {
-            // A node of 0.8.0 omits the event's fields while it starts. A retry brings them.
             guard let resolved else { return false }
             let entry = Entry.sliceResolved(
                 request.pool, slice: visit.slice, .retire, actor: actor, resolved: resolved)

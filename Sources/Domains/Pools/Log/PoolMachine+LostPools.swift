@@ -78,7 +78,7 @@ extension PoolMachine {
         _ inquiry: Inquiry, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> Bool {
         let home = treasuries[inquiry.treasury]
-        guard TotalProof(home, inquiry, spoken: log.spoken) == .returnable else { return false }
+        guard TotalProof(home, inquiry) == .returnable else { return false }
         for transfer in home.doubtfulAllotments(inquiry) {
             treasuries.allotment(
                 transfer, inquiry.treasury, pools, &messenger, &log, into: &effects)

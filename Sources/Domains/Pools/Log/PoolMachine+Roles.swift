@@ -198,8 +198,7 @@ extension PoolMachine {
             let next = EntryHeader.afterLoss(epoch: log.shards[local].epoch),
             next > log.shards[local].sequence
         else { return apply(entry, local, &log, into: &effects) }
-        let isNamed = log.isReplicated && log.spoken >= ProtocolVersion.namedHistory
-        let follows = isNamed ? log.shards[local].end : nil
+        let follows = log.isReplicated ? log.shards[local].end : nil
         log.shards[local].sequence = next - 1
         apply(.orderNumbersSkipped(next: number, follows: follows), local, &log, into: &effects)
     }

@@ -14,7 +14,7 @@ extension PendingCommands {
         let look = Look(
             ticket: request.ticket, sinceNs: log.now.monotonicNs,
             isPaced: request.ownOnly && treasuries[treasury].definition.slices > 1,
-            watcher: log.spoken >= ProtocolVersion.watchedPools ? PoolWatcher(request) : nil)
+            watcher: PoolWatcher(request))
         if let watcher = look.watcher {
             watched.add(watcher, to: treasuries[treasury], nowNs: log.now.monotonicNs)
         }
@@ -47,7 +47,7 @@ extension PendingCommands {
             inBranches: inquiry.inBranches(of: treasury), lost: inquiry.lost.count,
             archived: inquiry.archived)
         if !inquiry.lost.isEmpty || treasury.doubtfulUnits > 0, !treasury.control.closing {
-            let proof = TotalProof(treasury, inquiry, spoken: log.spoken)
+            let proof = TotalProof(treasury, inquiry)
             let doubtful = proof == .returnable ? treasury.doubtfulAllotments(inquiry) : []
             fields.append(PoolStatus.proof.field(.text(proof.rawValue)))
             if !doubtful.isEmpty {

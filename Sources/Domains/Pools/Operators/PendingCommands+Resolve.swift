@@ -90,9 +90,7 @@ extension PendingCommands {
         if home.control.closing { return PoolTexts.cannotRelease(home.definition) }
         guard home.definition.funder != nil, let inquiry else { return nil }
         if inquiry.totals.quarantined > 0 { return PoolTexts.cannotRelease(home.definition) }
-        // The protocol only tells a returnable total from a doubtful one, and neither will do.
-        let proof = TotalProof(home, inquiry, spoken: ProtocolVersion.oldestPeer)
-        return proof == .complete ? nil : PoolTexts.unproven(home.definition)
+        return TotalProof(home, inquiry) == .complete ? nil : PoolTexts.unproven(home.definition)
     }
 
     /// Sends a decision to the affected slices, once all slices have reported.

@@ -46,7 +46,7 @@ extension PoolMachine {
             return error.reply(to: request.ticket, &log, into: &effects)
         }
         definition.hasLocalWins = definition.funder != nil && !definition.liesAtHome
-        if soldOutRains.takes(definition), log.spoken >= ProtocolVersion.poolDefaults {
+        if soldOutRains.takes(definition) {
             (definition.closesWhenSoldOut, definition.hasOptionBlock) = (true, true)
         }
         guard isFunded(wanted, actor, request, &log, into: &effects) else { return }

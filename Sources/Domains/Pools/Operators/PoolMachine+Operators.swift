@@ -15,7 +15,6 @@ extension PoolMachine {
     ) {
         var payload = payload
         if case .definition(var definition, let actor) = payload {
-            if log.spoken < ProtocolVersion.poolDefaults { definition.isUnpriced = false }
             definition.hasOptionBlock = !OptionBlock.bytes(of: definition).isEmpty
             payload = .definition(definition, actor: actor)
         }

@@ -72,10 +72,8 @@ extension PoolMachine {
         case .totals:
             // Each such return has its own event, which says that the totals do not include it.
             var slices = inquiry.totals
-            if log.spoken >= ProtocolVersion.returnedRestocks {
-                slices.granted += inquiry.restockedUnits
-                slices.retired -= inquiry.restockedUnits
-            }
+            slices.granted += inquiry.restockedUnits
+            slices.retired -= inquiry.restockedUnits
             let totals = PoolTotals(
                 treasuries[inquiry.treasury], slices,
                 doubtedByBranches: inquiry.doubtedByBranches)

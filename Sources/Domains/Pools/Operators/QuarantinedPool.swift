@@ -12,7 +12,7 @@ package enum TotalProof: String, CaseIterable, Sendable {
     /// Units are missing or counted twice: a transfer was lost on one side, or is on its way.
     case contradicted
 
-    init(_ home: Treasury, _ inquiry: Inquiry, spoken: UInt16) {
+    init(_ home: Treasury, _ inquiry: Inquiry) {
         let (slices, branches) = (inquiry.totals, inquiry.inBranches(of: home))
         let inSlices =
             slices.held + slices.granted + slices.pending + slices.quarantined + slices.retired
@@ -27,18 +27,12 @@ package enum TotalProof: String, CaseIterable, Sendable {
             if inquiry.doubtedByBranches > 0 {
                 self = .doubtful
             } else if hasLostHolder, home.doubtfulUnits > 0 {
-                let mayEnd = spoken >= ProtocolVersion.endedDoubts
-                self = mayEnd && !home.doubtfulAllotments(inquiry).isEmpty ? .returnable : .doubtful
+                self = home.doubtfulAllotments(inquiry).isEmpty ? .doubtful : .returnable
             } else {
                 self = .complete
             }
         }
     }
-}
-
-extension ProtocolVersion {
-    /// A record of 0 doubtful units ends a home's doubt.
-    fileprivate static let endedDoubts: UInt16 = 26
 }
 
 extension Treasury {

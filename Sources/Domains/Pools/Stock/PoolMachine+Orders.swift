@@ -80,7 +80,7 @@ extension PoolMachine {
             let random = Hash64.keyed(UInt64(bitPattern: nowMs), salt: ofShard)
             order = books[local].firstOrder(random: random)
         }
-        if log.spoken >= ProtocolVersion.ownBooks { order.rawValue |= OrderID.ownBooksBit }
+        if configuration.givesOrdersOwnBooks { order.rawValue |= OrderID.ownBooksBit }
     }
 
     /// Rejects a reservation whose order has, or would get, another price than its user has seen.
@@ -230,10 +230,7 @@ extension PoolMachine {
         case .answer(.repeat):
             guard isRepeat(request, payment, .text(payment), &log, into: &effects) else { return }
             answer(request, .repeat, &log, into: &effects)
-        case .answer(.refund)
-        where log.spoken >= ProtocolVersion.poolDefaults
-            && books[local].isReturned(payment, order: request.order):
-            // A cashier of 0.8.0 would take this outcome for a purchase.
+        case .answer(.refund) where books[local].isReturned(payment, order: request.order):
             answer(request, .refunded, &log, into: &effects)
         case .answer(let outcome): answer(request, outcome, &log, into: &effects)
         case .needsUnits(let units):

@@ -14,8 +14,7 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) {
         let returned =
-            refund.restock > 0 && log.spoken >= ProtocolVersion.returnedRestocks
-            ? books[local].returning(refund, retiredSKU: retiredSKU) : nil
+            refund.restock > 0 ? books[local].returning(refund, retiredSKU: retiredSKU) : nil
         if returned != nil { log.beginUnit(of: 2, local, into: &effects) }
         apply(.orderRefunded(refund), local, &log, into: &effects)
         if let returned { apply(returned, local, &log, into: &effects) }

@@ -2,7 +2,7 @@ import EdgeTypes
 
 /// The only conversion between an `OrderAccount` and its released form, which has the columns of a
 /// payment. The store has every account in that form, and `CashierViews` reads it. Journals,
-/// snapshots and peers have it for the orders that 0.8.0 may serve.
+/// snapshots and peers have it for the orders of releases up to 0.8.0.
 extension Trade {
     /// The released form of an account; any other trade as it is. It leaves out the provider, the
     /// transaction and the payer, which the receipt or the charge has too.

@@ -18,7 +18,7 @@ extension WalletMachine {
     mutating func remember(_ request: RequestMark, timeMs: UnixMs, isBrief: Bool = false) {
         let entry = RequestLog.Entry(
             key: request.key, values: request.values, seconds: UInt32(clamping: timeMs / 1_000))
-        // The previous release has one log, so the second one begins with the first retirement.
+        // Releases up to 0.8.0 stored one log, so the second one begins with the first retirement.
         let isApart = isBrief && retired.isUsed
         if isApart { briefRequests.add(entry) } else { requests.add(entry) }
         guard (isApart ? briefRequests.count : requests.count) == 1 else { return }
@@ -150,8 +150,7 @@ extension WalletMachine {
     mutating func forgetRequests(_ step: inout ShardStep) {
         let most = Self.requestsPerForgetting
         let count = dueCount(in: requests, after: logRetentionMs, most: most, step)
-        let isSpoken = retired.isUsed || step.spoken >= ProtocolVersion.retiredRequests
-        if count > 0, isSpoken, retiresRequests || !retired.isUsed {
+        if count > 0, retiresRequests || !retired.isUsed {
             // Without a shared store the list is empty, and only begins the second log.
             let leaving = 0..<(retiresRequests ? min(count, RetiredList.limit) : 0)
             let list = RetiredList(items: leaving.map { (requests[$0].key, requests[$0].seconds) })

@@ -66,7 +66,7 @@ extension Cashier {
             if !order.hasOwnBooks, long != name, try clerk.load(request.id) == nil {
                 let earlier = id(.repayment, of: order.text, long)
                 var standing: OrderStanding?
-                if try !mayMeetPreviousRelease(at: order) && clerk.load(earlier) == nil {
+                if try clerk.load(earlier) == nil {
                     standing = try clerk.standing(of: clerk.quote(order.text, refund: Text64(name)))
                 }
                 switch standing?.source {

@@ -50,9 +50,7 @@ extension Clerk {
     }
 
     private func sharesFee(_ standing: OrderStanding?) throws -> Bool {
-        guard let standing, case .purchase(let payee) = standing.source,
-            !cashier.mayMeetPreviousRelease(at: standing.order.id)
-        else { return false }
+        guard let standing, case .purchase(let payee) = standing.source else { return false }
         return try once { try purchaseFee(of: standing.order, payee: payee)?.fen ?? 0 > 0 }
     }
 }

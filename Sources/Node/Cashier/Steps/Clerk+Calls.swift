@@ -100,10 +100,9 @@ extension Clerk {
     /// - Parameter refund: the request id of a refund to look up.
     func order(_ text: String, refund: Text64 = Text64()) throws -> PoolOrder? {
         guard let id = Cashier.order(text) else { return nil }
-        let payload: Payload? = cashier.mayMeetPreviousRelease(at: id) ? nil : .text(refund)
         do {
             return try reading {
-                try PoolOrder(id, perform(.pools(request(.orderInfo, id), payload)))
+                try PoolOrder(id, perform(.pools(request(.orderInfo, id), .text(refund))))
             }
         } catch let rejection as Rejection where rejection.code == .noOrder { return nil }
     }

@@ -18,7 +18,7 @@ extension Coordinator {
     package var cashier: Cashier {
         settings.cashier(
             nowMs: host.wallMs, accounts: host.accounts,
-            isPausing: host.isPausingPayments, salt: host.tradeSalt, spoken: host.spoken)
+            isPausing: host.isPausingPayments, salt: host.tradeSalt)
     }
 
     /// Runs a procedure of the cashier, unless the node stops.

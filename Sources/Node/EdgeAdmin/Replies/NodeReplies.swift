@@ -230,8 +230,6 @@ package struct ClockReply: ReplyRecord, Decodable {
     package var logAheadMs: Int64 = 0
     package var shardsAhead = 0
     package var shardsAheadMs: Int64 = 0
-    /// Always true. Without it, the command line of 0.8.0 asks for an upgrade.
-    package var canSetShardsBack = true
 }
 
 /// `GET /v1/journal`.

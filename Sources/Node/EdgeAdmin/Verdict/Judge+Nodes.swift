@@ -3,7 +3,7 @@ import EdgeTypes
 
 /// Nodes, their links and clocks, and the arbiter.
 extension Judge {
-    mutating func judgeMembers(excused: Set<String>) {
+    mutating func judgeMembers() {
         guard let cluster else { return }
         let members = cluster.nodes.sorted { $0.name < $1.name }
         let needed = max(cluster.protocolFloor, Int(ProtocolVersion.oldestPeer))
@@ -26,7 +26,7 @@ extension Judge {
                 + "`downpour recover`"
         ) { "not running, or cut off: \($0)" }
         let running = members.filter { $0.state == "alive" }
-        let replied = excused.union(nodes.map(\.name))
+        let replied = Set(nodes.map(\.name))
         add(
             .nodeUnasked, of: running.map(\.name).filter { !replied.contains($0) },
             remedy: "check the node, and the firewalls and routes to its admin port"

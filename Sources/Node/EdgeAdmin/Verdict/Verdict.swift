@@ -31,12 +31,11 @@ extension Verdict {
     /// - Parameters:
     ///   - cluster: nil for a single node.
     ///   - nodes: the status of each node that has replied, in any order.
-    ///   - excused: running nodes that were not asked, because their release cannot be.
-    package init(cluster: ClusterReply?, nodes: [NodeStatus], excused: Set<String> = []) {
+    package init(cluster: ClusterReply?, nodes: [NodeStatus]) {
         var judge = Judge(cluster: cluster, nodes: nodes.sorted { $0.name < $1.name })
         judge.judgeShards()
         judge.judgeLosses()
-        judge.judgeMembers(excused: excused)
+        judge.judgeMembers()
         judge.judgeNodes()
         judge.judgeArbiter()
         judge.judgeStore()

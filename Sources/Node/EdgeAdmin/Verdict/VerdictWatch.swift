@@ -63,8 +63,7 @@ actor VerdictWatch {
     }
 
     private func ask() async throws -> Verdict {
-        let first = AdminPeers.running(runner).filter { knowsVerdicts($0.name) }
-            .min { $0.name < $1.name }
+        let first = AdminPeers.running(runner).min { $0.name < $1.name }
         if let first, first.name < runner.options.name {
             let call = Task<Verdict, any Error> {
                 try await AdminPeers(runner).get(
@@ -76,8 +75,7 @@ actor VerdictWatch {
     }
 
     private func judge() async throws -> Verdict {
-        let running = AdminPeers.running(runner)
-        let calls = running.filter { knowsVerdicts($0.name) }.map { peer in
+        let calls = AdminPeers.running(runner).map { peer in
             Task<NodeStatus, any Error> {
                 try await AdminPeers(runner).get(.status, of: peer, timeoutMs: Self.statusTimeoutMs)
             }
@@ -88,17 +86,7 @@ actor VerdictWatch {
         if let service = runner.cluster {
             cluster = try await AdminStatus.status(service, loops: runner.loops.count)
         }
-        return Verdict(
-            cluster: cluster, nodes: nodes,
-            excused: Set(running.map(\.name).filter { !knowsVerdicts($0) }))
-    }
-
-    /// False for a node of an earlier release, which would count a ticket as a failed login.
-    private func knowsVerdicts(_ name: String) -> Bool {
-        guard let cluster = runner.cluster,
-            let number = cluster.plan.nodes.firstIndex(where: { $0.name == name })
-        else { return false }
-        return (cluster.newestProtocol(of: number) ?? 0) >= ProtocolVersion.verdicts
+        return Verdict(cluster: cluster, nodes: nodes)
     }
 }
 

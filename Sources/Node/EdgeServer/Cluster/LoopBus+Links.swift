@@ -161,8 +161,7 @@ extension LoopBus {
             isServing: !lacksKeys && loop.notServingText == nil, lacksIssuerKeys: lacksKeys,
             publicURL: plan.publicURL,
             overridden: plan.overridden,
-            retentions: view.spoken >= ProtocolVersion.sharedRetentions
-                ? loop.shared.settings.storeRetentions : nil)
+            retentions: loop.shared.settings.storeRetentions)
         let nowNs = SystemClock.monotonicNs()
         view.directory.withLock {
             $0.receive(card, from: plan.own, nowNs: nowNs)

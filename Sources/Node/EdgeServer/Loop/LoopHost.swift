@@ -37,17 +37,9 @@ final class LoopHost: CoordinatorHost {
         }
     }
 
-    var spoken: UInt16 { loop.spoken }
-
     var tradeSalt: SaltKnowledge {
         if let text = loop.shared.tradeSalt.withLock({ $0 }) { return .known(text) }
-        let settings = loop.shared.settings
-        let spoken =
-            settings.profile.isClustered ? loop.shared.cluster?.agreedProtocol : loop.spoken
-        return .unknown(
-            proposal: spoken.map {
-                $0 >= ProtocolVersion.saltedTrades ? settings.payments.proposeSalt() : ""
-            })
+        return .unknown(proposal: loop.shared.settings.payments.proposeSalt())
     }
 
     func submit(_ request: Request, _ payload: Payload?) {

@@ -7,11 +7,11 @@ import Logging
 
 /// Guards the first start of this release on a data directory.
 ///
-/// This release writes formats that no release before 0.8.0 reads. So it does not begin beside such
+/// This release writes formats that no release before 0.9.0 reads. So it does not begin beside such
 /// a node, nor when it is asked to keep the way back to one. Later starts skip the checks: one
 /// outdated node that comes back must not keep the others from restarting.
 enum FirstStart {
-    /// Holds the newest protocol of the last executable that wrote it. Release 0.8.0 ignores it.
+    /// Holds the newest protocol of the last executable that wrote it.
     private static let fileName = "release"
     private static let content = "\(ProtocolVersion.newest)\n"
 
@@ -26,8 +26,8 @@ enum FirstStart {
         }
         throw ClusterError(
             description: "node \(peer.name) is running with protocol \(peer.version), and this "
-                + "release needs \(ProtocolVersion.oldestPeer) (release 0.8.0). Stop all nodes "
-                + "before you start this release, or finish an upgrade to 0.8.0 first. "
+                + "release needs \(ProtocolVersion.oldestPeer) (release 0.9.0). Stop all nodes "
+                + "before you start this release, or finish an upgrade to 0.9.0 first. "
                 + "Nothing was changed")
     }
 
@@ -51,7 +51,7 @@ enum FirstStart {
             max(directory.protocolFloor, directory.spoken) <= cap
         else { return }
         throw ClusterError(
-            description: "--protocol \(cap) cannot keep the way back to a release before 0.8.0. "
+            description: "--protocol \(cap) cannot keep the way back to a release before 0.9.0. "
                 + "Take a backup, then remove it, or DOWNPOUR_PROTOCOL. Nothing was changed")
     }
 

@@ -27,15 +27,8 @@ final class WebhookIDFile: Sendable {
         uniqueFromMs = Mutex(isSound && fields[1] >= 0 ? fields[1] : nil)
     }
 
-    var isKnown: Bool { uniqueFromMs.withLock { $0 != nil } }
-
-    /// Nil while another node may know a time that this one has yet to read.
-    ///
-    /// - Parameter spoken: the cluster's protocol, if it is known.
-    func ids(spoken: UInt16?) -> WebhookIDs? {
-        if let ms = uniqueFromMs.withLock({ $0 }) { return WebhookIDs(uniqueFromMs: ms) }
-        return spoken ?? .max < ProtocolVersion.uniqueWebhookIDs ? .beforeUpgrade : nil
-    }
+    /// Nil until this node knows the time.
+    var ids: WebhookIDs? { uniqueFromMs.withLock { $0 }.map(WebhookIDs.init) }
 
     /// Takes the store's time. A store without one gets this node's, or else `proposal`. Blocks.
     func agree(with store: SQLStore, proposal: UnixMs?) throws(StoreError) {

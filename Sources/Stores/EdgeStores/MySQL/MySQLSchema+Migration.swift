@@ -45,14 +45,9 @@ extension MySQLSchema {
         -> (first: [String], migrations: [MySQLMigration])
     {
         let (done, shown) = try versions(connection, address)
-        let earlier = min(done, NextSchema.previous)
         return (
-            shown < earlier ? DeferredSchema.publishing(upTo: earlier, .mysql, now: Self.now) : [],
-            migrations.filter { $0.number > done }.map {
-                var migration = $0
-                migration.isDeferred = NextSchema.defers($0.number, found: shown)
-                return migration
-            }
+            shown < done ? DeferredSchema.publishing(upTo: done, .mysql, now: Self.now) : [],
+            migrations.filter { $0.number > done }
         )
     }
 
@@ -187,7 +182,7 @@ extension MySQLSchema {
         where needsChanges(index.table) && !existing.contains([index.table, index.name]) {
             list.append(Self.adding(index))
         }
-        // This index serves their queries, also those of the previous release, which names neither.
+        // This index serves their queries.
         if migration.indexes.contains(where: { $0.name == "orders_by_sale" }) {
             for index in ["orders_by_state", "orders_by_sku"]
             where existing.contains(["orders", index]) {
@@ -197,9 +192,7 @@ extension MySQLSchema {
         let name = (migration.isAdditive ? "+" : "") + migration.name
         list += migration.tables.map { $0.sql(dialect.flavor) } + migration.statements
         return list.map(dialect.fill) + [
-            migration.isDeferred
-                ? NextSchema.recording
-                : "INSERT INTO `\(ledger)` VALUES (\(migration.number), '\(name)', \(Self.now))"
+            "INSERT INTO `\(ledger)` VALUES (\(migration.number), '\(name)', \(Self.now))"
         ]
     }
 }

@@ -2,23 +2,21 @@ import EdgeLedger
 
 /// Migrations that an earlier release has applied without showing their numbers.
 ///
-/// It recorded 15 and 16 as negative numbers, 17 as 0, and 18 to 20 in the names of migrations 1 to 3.
-/// This release records its `NextSchema` in the same way.
+/// It recorded 15 and 16 as negative numbers, 17 as 0, and 18 to 21 in the names of migrations 1 to 4.
 enum DeferredSchema {
     /// The numbers that a store with such migrations can show.
-    static let shown = 14...NextSchema.previous
+    static let shown = 14...20
 
     private static let marks = [
         (version: 18, row: 1, name: "tables; 18 is deferred"),
         (version: 19, row: 2, name: "views; 19 is deferred"),
         (version: 20, row: 3, name: "+20 is deferred"),
+        (version: 21, row: 4, name: "+21 is deferred"),
     ]
 
     /// SQL for the version that a row of `schema_migrations` stands for.
     static let version =
-        "CASE "
-        + (marks + [NextSchema.mark]).map { "WHEN name = '\($0.name)' THEN \($0.version) " }
-        .joined()
+        "CASE " + marks.map { "WHEN name = '\($0.name)' THEN \($0.version) " }.joined()
         + "WHEN number = 0 THEN 17 ELSE abs(number) END"
 
     /// The statements that give the earlier releases' migrations up to `applied` their numbers.
@@ -34,7 +32,7 @@ enum DeferredSchema {
     }
 
     /// The same for one migration that is recorded in another's name.
-    static func publishing(
+    private static func publishing(
         _ mark: (version: Int, row: Int, name: String), _ dialect: Dialects, now: String
     ) -> [String] {
         let names = StoreSchema.versions(dialect).map { ($0.isAdditive ? "+" : "") + $0.name }

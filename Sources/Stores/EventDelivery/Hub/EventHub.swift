@@ -250,9 +250,7 @@ package final class EventHub {
     }
 
     package func announce(_ sender: SinkSender) {
-        var sender = sender
         let terms = terms(of: .sink(sender.sink))
-        if post.host.spoken < ProtocolVersion.winQueues { sender.wish = nil }
         for node in post.host.peers { post.tell(.sender(sender), terms, to: node) }
     }
 

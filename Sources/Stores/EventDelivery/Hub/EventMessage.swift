@@ -90,7 +90,7 @@ package struct SinkSender: Equatable, Sendable {
     package var beat: Int64 = 0
     package var partitions: Partitions = []
     package var health = SinkHealth()
-    /// It is sent only from `ProtocolVersion.winQueues` on.
+    /// Nil from a node of 0.9.0 that has yet to learn its cluster's protocol.
     package var wish: SinkWish?
 
     package init(sink: String, node: String) {

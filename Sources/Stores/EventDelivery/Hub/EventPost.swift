@@ -10,8 +10,6 @@ package protocol EventHost: AnyObject {
     var wallMs: UnixMs { get }
     /// Nil until the node has reached its store once.
     var installation: Installation? { get }
-    /// The cluster's protocol.
-    var spoken: UInt16 { get }
     /// The other nodes that may be running.
     var peers: [Int] { get }
 

@@ -71,7 +71,6 @@ final class TermsBook {
         (isReading, readAtMs) = (true, post.host.nowMs)
         var upkeep = CatalogUpkeep()
         upkeep.known = dispatcher.allTerms.filter(\.wins.isSettled)
-        upkeep.settlesWins = post.host.spoken >= ProtocolVersion.winQueues
         upkeep.writesWins = dispatcher.settings.written.admits(.rainClaimed)
         post.inStore(.read, isAwaited: isAwaited) { [upkeep] in
             try $0.catalog(upkeep)

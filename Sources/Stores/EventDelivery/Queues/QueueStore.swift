@@ -28,8 +28,6 @@ package struct CatalogUpkeep: Sendable {
     /// Settled terms that the store has had. It gets them back unless it has a later revision, which
     /// a dropped group has too. A sink that is missing is left to the nodes that send it.
     package var known: [QueueTerms] = []
-    /// True once each `WinSource` is to be settled.
-    package var settlesWins = false
     /// True if the node writes wins to the outbox.
     package var writesWins = false
 

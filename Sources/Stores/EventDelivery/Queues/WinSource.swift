@@ -2,8 +2,8 @@ import EdgeTypes
 
 /// How a group or sink gets `rain.claimed`. The numbers are stored, and nodes send them to each other.
 ///
-/// Release 0.8.0 knows only the first two. The first node that speaks `ProtocolVersion.winQueues`
-/// *settles* the others: it gives them `ownQueue` or `nowhere`.
+/// Releases up to 0.8.0 stored only the first two. The first node that reads the list of queues
+/// *settles* each source: it gives it `ownQueue` or `nowhere`.
 package enum WinSource: UInt8, Sendable {
     /// Among its other events, if the nodes write wins to the outbox.
     case outbox

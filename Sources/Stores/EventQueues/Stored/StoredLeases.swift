@@ -49,21 +49,6 @@ package struct StoredLeases {
         }
         return ends
     }
-
-    /// Leaves a node's own SQLite file so that release 0.8.0 can deliver its events. The node's hub
-    /// must have stopped. The next start imports the queues again. Blocks.
-    package static func handBack(_ store: StoreURL) throws {
-        let connection = QueueConnection(try store.openForWriting())
-        try connection.change {
-            for tables in [QueueTables.groups, .sinks] {
-                try connection.engine.queue(
-                    "DELETE FROM \(tables.terms.name) WHERE after_commit = 0", [])
-            }
-            try connection.engine.queue(
-                "UPDATE event_partitions SET leases = '' WHERE leases = ? "
-                    + "AND name NOT IN (SELECT name FROM event_terms)", [.text(movedText)])
-        }
-    }
 }
 
 extension EventQueue {

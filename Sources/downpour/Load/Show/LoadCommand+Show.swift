@@ -16,7 +16,6 @@ extension LoadCommand {
         let show = try show(of: try adjusted(written))
         let tokens = try LoadTokens(try tokenKeys(), tag: ShowPool.tag)
         let control = try LoadDriver(connectingTo: show.target, count: show.target.resp.count)
-        try requireSilence(of: control)
         let run = try ShowRun(show, control: control, tokens: tokens)
         let before = try locality()
         try run.open()

@@ -13,8 +13,6 @@ public enum EventDefect: String, Sendable, CaseIterable {
     case deliversUncommitted
     /// The ring takes an order's quantity from elsewhere than the store does.
     case otherFacts
-    /// The second queue starts behind wins that the first one has passed over.
-    case winsStartLate
     /// A sink's sender passes the types that its own settings lack.
     case senderFilters
 }

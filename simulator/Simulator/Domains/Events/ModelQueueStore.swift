@@ -7,36 +7,26 @@ import EventDelivery
 struct QueueRows: Sendable {
     struct Group: Sendable {
         var terms: QueueTerms
-        var wins: WinSource
         var positions: [Track: UInt64] = [:]
         /// The retries and dead letters, by entry.
         var rows = SortedTable<Int64, QueuedEvent>()
 
         init(_ name: QueueName, _ types: String, attempts: Int? = nil, isEarly: Bool) {
             let filter = EventFilter(unchecked: types)
-            wins = WinSource(filter, isEarly: isEarly, after: nil)
             terms = QueueTerms(
                 name, incarnation: 1, revision: 1, filter: filter, attemptLimit: attempts,
-                isEarly: isEarly, wins: wins)
+                isEarly: isEarly, wins: filter.types.contains(.wins) ? .ownQueue : .nowhere)
         }
 
         /// The position that says whether an event is passed.
         func position(of entry: Int64, isWin: Bool) -> UInt64 {
-            positions[Track(EntryID.shard(of: entry), isOfWins: isWin && wins != .sameQueue)] ?? 0
+            positions[Track(EntryID.shard(of: entry), isOfWins: isWin)] ?? 0
         }
 
-        mutating func keepUp(_ upkeep: CatalogUpkeep, _ defect: EventDefect?) {
-            if upkeep.settlesWins, !wins.isSettled {
-                for (track, position) in positions
-                where wins == .sameQueue || defect == .winsStartLate {
-                    positions[Track(track.shard, isOfWins: true)] = position
-                }
-                wins = wins.settled(terms.filter, isWritten: upkeep.writesWins)
-                (terms.wins, terms.revision) = (wins, terms.revision + 1)
-            }
+        mutating func keepUp(_ upkeep: CatalogUpkeep) {
             for known in upkeep.known
             where known.name == terms.name && known.revision > terms.revision {
-                (terms, wins) = (known, known.wins)
+                terms = known
             }
         }
     }
@@ -69,7 +59,7 @@ final class ModelQueueStore: QueueStore {
 
     func catalog(_ upkeep: CatalogUpkeep) throws -> [QueueTerms] {
         var queues = try rows().queues
-        for place in queues.groups.indices { queues.groups[place].keepUp(upkeep, defect) }
+        for place in queues.groups.indices { queues.groups[place].keepUp(upkeep) }
         store.rows?.queues = queues
         return queues.groups.map(\.terms)
     }

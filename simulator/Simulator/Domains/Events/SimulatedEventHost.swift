@@ -126,12 +126,6 @@ final class SimulatedEventHost: EventHost {
     var wallMs: UnixMs { node.now.wallMs }
     var installation: Installation? { StoreModel.installation }
 
-    /// The nodes finish an upgrade in the middle of the crowd, one after the other.
-    var spoken: UInt16 {
-        let upgradeNs = world.scenario.crowdEndNs / 2 + UInt64(node.index) * 100_000_000
-        return world.nowNs < upgradeNs ? ProtocolVersion.oldestPeer : ProtocolVersion.winQueues
-    }
-
     var peers: [Int] {
         world.nodes.indices.filter { $0 != node.index && world.bus.isUp(node.index, $0) }
     }
