@@ -167,7 +167,9 @@ def reject_for_a_full_room(node, room, viewer):
     command(node, "ROOM.OPEN", room, "HOST", f"{room}-host")
     rains = [f"{room}-{number}" for number in range(201)]
     retried(node, [f"RAIN.CREATE {rain} AMOUNT 1 COUNT 1" for rain in rains])
-    assert retried(node, [f"ROOM.ATTACH {room} RAIN {rain}" for rain in rains])[-1].code == "FULL"
+    # The commands of a pipeline may overtake each other.
+    assert retried(node, [f"ROOM.ATTACH {room} RAIN {rain}" for rain in rains[:-1]]) == ["OK"] * 200
+    assert attempt(node, "ROOM.ATTACH", room, "RAIN", rains[-1]).code == "FULL"
     packet = {"room": room, "amount": 60, "count": 2, "key": "a"}
     with pytest.raises(Refused, match="no place"):
         viewer.rpc("rain.send", **packet)
