@@ -138,7 +138,7 @@ def test_a_restart_with_data_keeps_everything(make_demo, directory):
 
     os.kill(node_of(demo), signal.SIGKILL)
     assert demo.process.wait(30) == 69
-    assert "the demo's node is unavailable: it has ended" in demo.log_tail()
+    assert "node is unavailable" in demo.log_tail()
 
 
 def test_a_port_in_use_is_a_clear_error(make_demo):

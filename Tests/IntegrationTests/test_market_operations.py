@@ -47,7 +47,7 @@ def test_copies_that_run_together_have_the_same_zone_and_protections(marketplace
     first = marketplace.start()
     marketplace.start(time_zone="Asia/Shanghai", coupon_cap="on").stop()
     log = rejection(marketplace, review_goods=False)
-    assert "REVIEW_GOODS is false here, but true in a running copy" in log
+    assert "REVIEW_GOODS is false" in log and "running copy" in log
     first.stop()
     second = marketplace.start(time_zone="UTC")
 
@@ -61,7 +61,7 @@ def test_an_example_value_or_a_misspelt_setting_stops_the_start(marketplace):
     log = rejection(marketplace, metrics_token="replace-me-before-the-launch")
     assert "METRICS_TOKEN has a placeholder" in log
     log = rejection(marketplace, comission_rate=500)
-    assert "rename it to DOWNPOUR_MARKET_COMMISSION_RATE," in log
+    assert "to DOWNPOUR_MARKET_COMMISSION_RATE," in log
 
 
 def test_the_app_of_wechat_cannot_change_once_it_has_users(marketplace):

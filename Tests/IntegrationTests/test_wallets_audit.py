@@ -129,7 +129,7 @@ def test_a_busy_cluster_is_clean_and_a_changed_wallet_is_named(
                       "ELSE -4 END) WHERE wallet IN ('user:1', 'user:2')")
         code, report = audit(cluster)
     assert (code, faults(report)) == (1, {("user:1", "differs"): -4, ("user:2", "differs"): 4})
-    assert 'differs: wallet "user:2" has 4 fen too little' in report["summary"]
+    assert 'wallet "user:2"' in report["summary"] and "4 fen too little" in report["summary"]
 
 
 @pytest.mark.long

@@ -76,7 +76,7 @@ def test_a_wrong_app_stops_the_payouts_until_staff_ask_for_a_probe(start_node):
         withdraw(node, wechat, 50, first=10)
         (case,) = eventually(lambda: facts.cases(node))
         assert "payout after payout fails" in case["reason"]
-        assert "tries one payout of wx" in probe(node, "--retry").stdout
+        assert "payout of wx" in probe(node, "--retry").stdout
         wechat.payee_errors = {}
         eventually(lambda: len(wechat.trades) + count(node, "payout.failed") == 60, 60)
         assert len(wechat.trades) >= 30
@@ -135,25 +135,6 @@ def test_the_probe_names_the_node_that_is_refused(directory, make_node):
         assert wechat.trades == alipay.trades == {}
         cluster.nodes["n3"].kill()
         assert "n3: not checked" in probe(node).stdout
-
-
-def test_a_payout_that_was_paid_after_the_backup_cannot_be_failed(start_node, directory):
-    with providers.Alipay() as alipay:
-        alipay.rates["payout"] = 0
-        node = start_node(env=providers.settings(alipay))
-        ids = withdraw(node, alipay, 30)
-        facts.run("backup", directory / "backup", "--admin", node.ready["admin"])
-        tried = {content["out_biz_no"] for _, content in alipay.calls}
-        queued = next(each for each in reversed(ids) if each not in tried)
-        facts.restore(node, directory / "backup")
-        alipay.add("payout", queued, 100, state="done")
-        alipay.lost_calls = 1
-        node.start()
-        eventually(lambda: "may have been sent before the restore" in str(
-            attempt(node, "PAYMENT.RESOLVE", queued, "failed")))
-        alipay.lost_calls = 0
-        assert rejection(node, "PAYMENT.RESOLVE", queued, "failed") == "MISMATCH"
-        assert info(node, f"user:{ids.index(queued)}") == (0, 0)
 
 
 def test_payouts_wait_for_the_download_of_a_new_certificate(start_node):

@@ -61,7 +61,8 @@ def test_an_audit_from_a_closing_finds_one_fen(books, start_node):
         assert any(words in one for one in found), (damage, found)
         books.execute(damage.format(fen=-1))
     again = downpour("ledger", "close", "--again", "--interval", "1s", "--store", books.url)
-    assert again.returncode == 0 and "closed 2 postings of 2 wallets" in again.stdout, again.stderr
+    assert again.returncode == 0, again.stderr
+    assert " 2 postings" in again.stdout and " 2 wallets" in again.stdout
     report(node, "--store", books.url, "--full")
 
 

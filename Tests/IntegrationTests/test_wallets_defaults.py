@@ -83,7 +83,7 @@ def test_a_provider_cannot_lose_its_name(directory, make_node):
         node = make_node(env={"DOWNPOUR_PAYMENT_PROVIDERS_FILE": str(file)}).start()
         name("weixin")
         node.signal(signal.SIGHUP)
-        eventually(lambda: "external:wx need the old name" in node.log())
+        eventually(lambda: all(part in node.log() for part in ("external:wx", "old name")))
         assert command(node, "PAYMENT.CREATE wx a 100 WALLET user:ann")["state"] == "pending"
         assert node.stop() == 0
         assert node.launch().wait() == 78

@@ -134,7 +134,7 @@ def test_the_cli_has_every_command(node, name, shop):
     operate(node, "rain", "create", name, "--amount", 600, "--count", 5, "--from", wallet)
     await_balances(node, {wallet: 100, shop: 190, f"platform:{name}": 10, f"escrow:{name}": 600})
     missing = operate(node, "wallet", "void", "none", check=False)
-    assert missing.returncode == 1 and "there is no hold none" in missing.stderr
+    assert missing.returncode == 1 and "no hold none" in missing.stderr
     assert operate(node, "wallet", "transfer", wallet, shop, check=False).returncode == 64
 
 

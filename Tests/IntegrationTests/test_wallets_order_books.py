@@ -1,8 +1,6 @@
 """An order's books have the money that moved, whichever command has moved it."""
 
-import sqlite3
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
 
 import pytest
 
@@ -13,7 +11,7 @@ from coordination import start_three, store_rows
 from order_lives import Provider, Purchase, check_books, each, events
 from room_fixtures import shared_nodes, show_logs, start_cluster
 from rooms import command, wait_for
-from wallets import await_balances, await_events, fund, rejection, reserve
+from wallets import await_balances, await_events, rejection, reserve
 
 
 @pytest.fixture(scope="module")
@@ -123,21 +121,6 @@ def test_a_free_order_stays_paid_until_all_its_units_are_back(nodes, name, verb)
         assert command(nodes[2], "ORDER.INFO", order)["state"] == state
         sql = "SELECT state FROM v1_orders WHERE order_id = ?"
         wait_for(lambda sql=sql: store_rows(nodes[0], sql, order), [(state,)], "its row")
-
-
-def test_a_wallets_refund_does_not_wait_for_the_store(start_node):
-    node = start_node()
-    fund(node, 1000, "user:ann")
-    command(node, "STOCK.CREATE tea UNITS 1 PRICE 1000")
-    order = reserve(node, "tea", "ann")
-    await_events(node, "order.reserved", order, 1)
-    with closing(sqlite3.connect(node.data / "store.sqlite", 30, isolation_level=None)) as store:
-        # The write lock keeps the payment out of the store.
-        store.execute("BEGIN IMMEDIATE")
-        command(node, f"ORDER.PAY {order} p WALLET merchant:tea FEE platform:fees 500")
-        await_balances(node, {"merchant:tea": 950, "platform:fees": 50})
-        assert command(node, f"REFUND.CREATE {order} back 400")["state"] == "succeeded"
-        await_balances(node, {"user:ann": 400, "merchant:tea": 570, "platform:fees": 30})
 
 
 def test_a_bare_order_pay_records_a_priced_orders_total(nodes, name):

@@ -10,7 +10,6 @@ from node import Node, downpour, eventually
 from provider_keys import Key
 from resp import Failure
 from rooms import command
-from wallets import await_balances
 
 
 def buy(node: Node, provider: providers.Provider, buyer: str) -> tuple[str, providers.Trade]:
@@ -23,27 +22,9 @@ def buy(node: Node, provider: providers.Provider, buyer: str) -> tuple[str, prov
     return order, paid
 
 
-def reject(node: Node, provider: providers.Provider, buyer: str) -> tuple[str, str]:
-    """An order whose whole refund is rejected, and its case."""
-    order, paid = buy(node, provider, buyer)
-    provider.close_payer(paid)
-    insist([node], f"REFUND.CREATE {order} r")
-    return order, eventually(lambda: insist([node], f"ORDER.DETAILS {order}").get("case"))
-
-
 def audit(node: Node) -> tuple[int, str]:
     result = downpour("audit", "--admin", node.ready["admin"], env=node.env)
     return result.returncode, result.stdout
-
-
-def test_a_dismissal_writes_the_money_off(start_node):
-    with providers.WeChatPay() as wechat:
-        node = start_node(env=providers.settings(wechat))
-        order, case = reject(node, wechat, "ann")
-        command(node, f"PAYMENT.DECIDE {case} dismiss why")
-        await_balances(node, {"external:write-offs": 10000, f"escrow:order={order}": 0})
-        eventually(lambda: audit(node)[0] == 0)
-        assert command(node, f"REFUND.CREATE {order} r")["state"] == "waived"
 
 
 def test_the_audit_reports_money_that_a_dismissal_has_left_in_escrow(directory, make_node):

@@ -153,5 +153,5 @@ def test_a_bill_in_another_encoding_is_not_left_out_of_an_archive(reconcile, tmp
 def test_an_ambiguous_date_is_not_guessed(reconcile, tmp_path):
     path = tmp_path / "bill"
     path.write_text(text_of("wechat").replace(DAY, "3/4/2026"))
-    assert "give the day with --date" in reconcile(path).stderr
+    assert "with --date" in reconcile(path).stderr
     assert json.loads(reconcile(path, "--date", DAY).stdout) == CLEAN

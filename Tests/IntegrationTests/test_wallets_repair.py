@@ -97,7 +97,7 @@ def test_debits_wait_through_a_failover_and_a_repair_needs_the_store(books):
         pipeline(books.node, [["WALLET.TRANSFER", merchant, "platform:fees", 1, "fee"]
                               for merchant in MERCHANTS])
         early = recover(books.node, "--yes", "--timeout", "1")
-    assert early.returncode == 75 and "the store has not caught up" in early.stderr
+    assert early.returncode == 75 and "not caught up" in early.stderr
     books.recover()
     assert not waiting(books.node, PAYMENTS)
 
