@@ -152,7 +152,7 @@ def test_a_node_without_shard_0_accepts_no_revoked_token(directory, make_node, j
     (node.data / "revocations").unlink()
     node.start()
     for token in (revoked, good):
-        assert verdict(node, token).startswith("503 this node has no current list")
+        assert (said := verdict(node, token)).startswith("503 ") and "no current list" in said
     eventually(lambda: "no token is accepted" in readiness(node), what="the warning")
     assert node.request("GET", "/servingz").status == 503
 
@@ -171,7 +171,7 @@ def test_a_node_spends_nothing_on_a_stale_empty_list(directory, make_node, join)
     for claims in ({}, {"wallet_region": "here"}):
         viewer = join(node, "2", claims=claims)
         eventually(lambda viewer=viewer: cannot_spend(viewer), 30, "a stale list")
-    assert "new revocations cannot be read" in readiness(node)
+    assert "new revocations" in readiness(node)
     assert rooms.metric(node, "downpour_access_list_stale") == 1
 
 

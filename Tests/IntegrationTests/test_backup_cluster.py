@@ -73,7 +73,7 @@ def test_a_replicated_cluster_under_load_is_restored_with_mariadb(maria, directo
           *targets(cluster, ["n1"]))
     fails(78, "needs a mysql://", "restore", backup, "--store", f"sqlite:{directory}/s")
     succeeds("restore", backup, *targets(cluster, ["n1", "n2"]))
-    assert nodes[0].launch().wait() == 78 and "but the store was not" in nodes[0].log()
+    assert nodes[0].launch().wait() == 78 and "store was not" in nodes[0].log()
     maria.sql("DROP DATABASE dp; CREATE DATABASE dp")
     env = {"DOWNPOUR_STORE_URL": maria.url}
     succeeds("restore", backup, env=env)
@@ -259,7 +259,7 @@ def test_neither_a_drill_nor_a_single_node_gets_into_the_live_cluster(maria, dir
     back_up(nodes[0], directory / "backup")
 
     single = make_node(name="single", env={"DOWNPOUR_STORE_URL": maria.url})
-    assert single.launch().wait() == 78 and "is the store of a cluster" in single.log()
+    assert single.launch().wait() == 78 and "store of a cluster" in single.log()
 
     maria.sql("CREATE DATABASE drill; GRANT ALL ON drill.* TO dp@'127.0.0.1'")
     url = maria.url.removesuffix("dp") + "drill"
@@ -272,7 +272,7 @@ def test_neither_a_drill_nor_a_single_node_gets_into_the_live_cluster(maria, dir
     # Its namesake is down, so only the other live nodes can give it away.
     nodes[0].kill()
     first = drill.nodes["n1"]
-    assert first.launch().wait() == 78 and "is not from this restore" in first.log()
+    assert first.launch().wait() == 78 and "not from this restore" in first.log()
 
     for node in drill.nodes.values():
         node.env["DOWNPOUR_CLUSTER_KEY"] = KEY[::-1]

@@ -82,9 +82,10 @@ def test_the_page_opens_with_the_answer_and_fits_a_phone(simulate, directory, ta
     advised = report["advice"]["nodes"]
     assert needed * 5 / 3 + 1 <= advised < needed * 5 / 3 + 2
     assert tab.locator(".verdict").inner_text().startswith(f"Deploy {advised} nodes: ")
-    assert "has 1 node. The SLO does not hold: p99 is " in tab.locator(".box").inner_text()
+    answer = tab.locator(".box").inner_text()
+    assert "has 1 node." in answer and "not hold: p99" in answer
     assert tab.locator(".answer").all_inner_texts() == [f"{needed} nodes"]
-    assert "A lost node delays its users" in tab.locator(".need").last.inner_text()
+    assert "lost node delays" in tab.locator(".need").last.inner_text()
     assert f"1 of {advised} nodes lost" in tab.locator(".box").inner_text()
     assert tab.locator(".warning", has_text="built-in").count() == 1
     assert tab.evaluate("document.documentElement.scrollWidth") <= 360
@@ -136,7 +137,7 @@ def test_the_search_stops_at_once_if_the_client_link_is_too_slow(simulate):
     report = simulate("slo: {p99: 100ms}", "--json", "--plan", link="80ms")
     assert [need["runs"] for need in report["plan"]] == [1, 0, 0]
     assert not any("nodes" in need for need in report["plan"])
-    assert "client link alone gives a p99 of about 160 ms" in report["plan"][0]["causes"][0]
+    assert all(part in report["plan"][0]["causes"][0] for part in ("client link", "160 ms"))
 
 
 def test_without_replicas_no_number_of_nodes_saves_a_lost_slice(simulate):
@@ -242,7 +243,7 @@ def test_an_interrupted_plan_reports_what_it_has(directory):
     assert re.search(r"\d+ % of the plan, about \d+ (s|min) left", line)
     assert plan.returncode == 130 and report["isInterrupted"] and "advice" not in report
     assert report["plan"][0]["nodes"] == 1 and report["plan"][-1]["isUnfinished"]
-    assert "The plan was interrupted. It would advise at least " in page.read_text()
+    assert all(part in page.read_text() for part in ("was interrupted", "advise at least"))
 
 
 def test_the_page_does_not_overwrite_its_scenario(simulate, directory):

@@ -153,12 +153,12 @@ def test_missing_rows_are_reported_and_stop_a_rebuild(directory, make_node, stor
     store.sql("CREATE TABLE saved AS SELECT * FROM log_batches")
     store.sql("DELETE FROM log_batches WHERE last_id IN (SELECT last_id FROM saved)")
     found = operate(node, "audit")
-    assert found.returncode == 1 and "rows of their log are missing" in found.stdout
+    assert found.returncode == 1 and "log are missing" in found.stdout
     node.kill()
     shutil.rmtree(node.data)
     assert "rows are missing" in recover(node.start(), "--dry-run").stdout
     assert record_loss(node).launch().wait() > 0
-    assert "cannot be rebuilt: rows are missing" in node.log()
+    assert "rebuilt: rows are missing" in node.log()
     store.sql("INSERT INTO log_batches SELECT * FROM saved")
     node.start()
     shop.assert_intact()
@@ -171,7 +171,7 @@ def test_a_changed_row_stops_a_rebuild(directory, make_node, store):
     shutil.rmtree(node.data)
     store.sql("UPDATE claims SET packet = packet + 1000")
     assert record_loss(node).launch().wait() > 0
-    assert "cannot be rebuilt: the store's rows cannot be applied" in node.log()
+    assert "cannot be rebuilt" in node.log() and "cannot be applied" in node.log()
     store.sql("UPDATE claims SET packet = packet - 1000")
     node.start()
     shop.assert_intact()

@@ -18,7 +18,7 @@ def test_status_warns_of_a_database_with_too_few_connections(directory, make_nod
         eventually(lambda: (told := downpour("cluster", "status", "--admin", admin)).returncode == 0
                    and warning in told.stdout)
         plan = downpour("topology", "plan", cluster.file_of(cluster.ports), "--admin", admin).stdout
-        assert plan.splitlines()[0].endswith("is 30; raise it to at least 44 for 4 nodes")
+        assert all(part in plan.splitlines()[0] for part in ("is 30;", "least 44", "4 nodes"))
         metrics = cluster.nodes["n1"].request("GET", "/metrics", listener="admin").body
         eventually(lambda: maria.number_of(
             "SELECT count(*) FROM information_schema.processlist WHERE user = 'dp'") <= 3 * 3)

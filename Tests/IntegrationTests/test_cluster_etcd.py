@@ -144,7 +144,7 @@ def test_a_full_etcd_is_reported_and_probes_do_not_fill_it(make_etcd, directory,
     with pytest.raises(AssertionError, match="space exceeded"):
         for _ in range(100):
             etcd.control("put", "ballast", typed="x" * 500_000)
-    assert "a problem: failover is suspended" in wait_suspended(node, "full", "alarm disarm")
+    assert "problem: failover" in wait_suspended(node, "full", "alarm disarm")
     code, standing = shop.standing()
     assert code == 1 and "space exceeded" in standing["error"]
     etcd.control("del", "ballast")

@@ -57,7 +57,7 @@ def lose_the_west(cluster, await_store):
     assert applied.returncode == 1 and "downpour recover" in applied.stderr, applied.stderr
 
     shown = recover(node)
-    assert shown.returncode == 1 and "8 shards lose their last copy" in shown.stdout, shown.stdout
+    assert shown.returncode == 1 and "8 shards lose" in shown.stdout, shown.stdout
     assert "rain rain: keeps" in shown.stdout and "with --gone n4,n5,n6" in shown.stderr
     for words in (["--yes"], ["--gone", "n4", "--yes"], ["--gone", "west", "--dry-run"]):
         assert recover(node, *words).returncode == 1
@@ -265,7 +265,7 @@ def test_a_running_node_is_not_forgotten_and_a_frozen_one_ends(directory, make_n
 
     cut_off.signal(signal.SIGSTOP)
     done = recover(node, "--gone", "n3", "--yes")
-    assert done.returncode == 0 and "every shard has a copy" in done.stdout, done.stderr
+    assert done.returncode == 0 and "every shard has" in done.stdout, done.stderr
     cut_off.signal(signal.SIGCONT)
     assert cut_off.wait() == 1 and "was forgotten" in cut_off.log()
 
@@ -299,7 +299,7 @@ def test_an_empty_node_learns_the_protocol_and_the_bans_while_another_is_down(di
     eventually(lambda: holds("shards"), 60, "shards on the empty node")
     seen = cluster.seen_by("n2")
     assert (seen["protocol"], seen["protocolKnown"]) == (protocol, 1)
-    assert "the disk of n2 was replaced" in status(empty).stdout
+    assert "n2 was replaced" in status(empty).stdout
     assert "back up the database again" in empty.log()
     assert "back up the database again" not in first.log()
     wallets.retried(empty, [["WALLET.TRANSFER", user, "merchant:m", 200, "pay"] for user in USERS])

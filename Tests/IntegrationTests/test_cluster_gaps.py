@@ -136,14 +136,14 @@ def test_a_restore_after_a_shrink_with_and_without_the_disks(directory, make_nod
     eventually(lambda: "removed nodes n2, n3" in week.run("cluster", "status", code=1))
     assert "--accept-gaps" in week.feed(code=1)
     assert "nodes n3 may have" in week.feed("--accept-gaps", *LOST[:2], code=1)
-    assert "not a readable data directory" in week.feed("--data", directory, code=78)
+    assert "readable data directory" in week.feed("--data", directory, code=78)
     disks = [word for name in ("n2", "n3") for word in ("--data", week.cluster.nodes[name].data)]
     assert json.loads(week.feed(*disks, "--accept-gaps", "--json"))["gaps"] == []
     assert week.rows(STATE + HISTORY) == state | history
     eventually(lambda: week.run("cluster", "status"))
 
     week.restore(dump)
-    assert "the store has a gap in shard" in week.feed("--accept-gaps", *LOST)
+    assert "gap in shard" in week.feed("--accept-gaps", *LOST)
     assert week.rows(STATE) == state
     events = maria.sql("SELECT * FROM outbox", "dp")
     lost = {row[3] for row in history["* FROM outbox"] if row[2].startswith("order.")
@@ -171,7 +171,7 @@ def reply_or_gap(week, line):
     try:
         return week.resp.call(line)
     except Failure as failure:
-        assert "the store has a gap in shard" in failure.text, line
+        assert "gap in shard" in failure.text, line
         return "gap"
 
 

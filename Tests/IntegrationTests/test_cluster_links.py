@@ -81,7 +81,7 @@ def lose_large_packets(cluster, hooks):
                    and ready(cluster) == healthy, 30, "n1 without shards")
         told = status(cluster, "n3")
         assert told.returncode == 1
-        assert "the link between n1 and n3 is broken" in told.stdout
+        assert "n1 and n3 is broken" in told.stdout
         # Once the others have made up for its copies, nothing changes: n1 is not tried again.
         eventually(lambda: cluster.get("n2", "/v1/cluster", 7603).json()["short"] == 0,
                    60, "all copies")

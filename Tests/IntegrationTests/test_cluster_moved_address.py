@@ -165,7 +165,7 @@ def test_audit_and_dumped_fail_while_the_address_lacks_rows(database, start):
     eventually(lambda: "acknowledged long ago" in audit(cluster).stdout, 60, "the audit's finding")
     assert audit(cluster).returncode == 1
     shown = status(first).stdout
-    assert "the store cannot be written" in shown and "keep those disks" in shown, shown
+    assert "cannot be written" in shown and "keep those disks" in shown, shown
 
     removed = cluster.nodes.pop("n4")
     assert removed.stop(60) == 0

@@ -82,7 +82,7 @@ def test_two_operators_recover_two_empty_disks_without_a_restart(directory, make
     with ThreadPoolExecutor(2) as pool:
         runs = list(pool.map(lambda one: recover(one, "--gone", "n2,n3", "--yes"), [node, lost[0]]))
     assert [run.returncode for run in runs] == [0, 0], runs
-    assert "go back to its funder" in runs[0].stdout + runs[1].stdout
+    assert "to its funder" in runs[0].stdout + runs[1].stdout
     assert all(one.alive() for one in lost)
     assert [reply[:3] for reply in grab(node, range(100))] == [["repeat", *win] for win in wins]
     assert_all_served(node, 1000)

@@ -155,7 +155,7 @@ def test_a_proposal_without_an_outcome_is_named_and_counted(make_site):
         for node in (site.first, site.third):
             assert metric(node, "downpour_unserved_shards") > 0
         told = status(site.first)
-        assert told.returncode == 1 and "the arbiter has not decided" in told.stdout
+        assert told.returncode == 1 and "not decided" in told.stdout
     site.wait_served()
     wait_works(site.first)
 
@@ -224,7 +224,7 @@ def test_a_node_that_cannot_be_asked_is_not_called_healthy(directory, make_node)
     def says_so():
         told = status(first)
         assert "healthy" not in told.stdout and "failover works" in told.stdout
-        assert "n3, whose health is therefore unknown" in told.stdout and "fewer" not in told.stdout
+        assert "n3, whose health" in told.stdout and "fewer" not in told.stdout
         return told.returncode == 1
     eventually(says_so, 60, "the status")
     assert json.loads(status(first, "--json").stdout)["unasked"] == ["n3"]

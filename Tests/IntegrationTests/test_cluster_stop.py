@@ -104,7 +104,8 @@ def test_status_shows_the_units_that_a_crash_has_quarantined(start_node):
     node.kill()
     node.start()
     status = ("cluster", "status", "--admin", node.ready["admin"])
-    assert "70 units are quarantined, in pools such as early\n" in downpour(*status).stdout
+    said = downpour(*status).stdout
+    assert "70 units" in said and "such as early\n" in said
     assert metric(node, "downpour_quarantined_units") == 70
     node.resp().call("RAIN.RESOLVE early r RETURN")
     assert "quarantined" not in downpour(*status).stdout

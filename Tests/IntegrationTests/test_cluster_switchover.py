@@ -68,7 +68,7 @@ def test_a_node_can_stop_after_a_switchover(database, cluster):
     wait_accepted(cluster, database.new)
     nodes = cluster.nodes.values()
     assert [generation(node) for node in nodes] == [1, 1, 1]
-    assert all("has renounced the database's previous server" in node.log() for node in nodes)
+    assert all("has renounced" in node.log() for node in nodes)
     assert any("have accepted the database's new server" in node.log() for node in nodes)
     assert cluster.nodes["n3"].stop(60) == 0
     all_pay(cluster.nodes["n1"])

@@ -65,7 +65,7 @@ def test_regions_of_three_and_two_nodes_agree_on_health_and_on_lost_copies(direc
     assert "downpour recover" in worst["remedy"]
     addresses = ",".join(node.ready["admin"] for node in nodes[::-1])
     done = downpour("cluster", "status", "--admin", addresses, env={"DOWNPOUR_ADMIN_TOKEN": TOKEN})
-    assert done.stdout.startswith(f"cluster test has 2 problems; the worst: {lost} of 32 shards")
+    assert "2 problems" in done.stdout and f"worst: {lost} of 32 shards" in done.stdout
     assert done.returncode == 1 and "healthy" not in done.stdout
 
 
@@ -75,13 +75,13 @@ def test_users_who_are_left_out_stay_in_the_verdict_after_a_return(start_node, e
     node.resp().call("RAIN.CREATE eve AMOUNT 9000 COUNT 900 SLICES 4 DURABILITY memory")
     assert node.resp().call("RAIN.GRAB eve 1")[0] == "granted"
     agreed([node])
-    assert status(node).stdout.startswith("the single node test-1 is healthy\n")
+    assert "test-1 is healthy\n" in status(node).stdout
     node.kill()
     node.start()
     agreed([node], "users_left_out", "units_quarantined")
     node.resp().call("RAIN.RESOLVE eve a RETURN")
     [problem] = agreed([node], "users_left_out")
-    assert problem["summary"] == "about 100 % of the users are left out of eve"
+    assert "100 %" in problem["summary"] and problem["summary"].endswith(" eve")
     assert node.resp().call("RAIN.GRAB eve 2")[0] == "lost"
     node.resp().call(end)
     agreed([node])

@@ -346,7 +346,7 @@ def test_status_notices_a_held_row_and_a_server_without_connections(database, me
         held += [database.hold("DO 1") for _ in range(30)]
         assert "warning" not in status(node).stdout
         database.sql("SET GLOBAL max_connections = 30")
-        assert any("a node that restarts cannot connect" in status(node).stdout for _ in range(5))
+        assert any("restarts cannot connect" in status(node).stdout for _ in range(5))
     finally:
         for client in held:
             client.communicate()

@@ -43,6 +43,6 @@ def test_a_new_node_outdates_groups_and_the_balancers_lists(directory, make_node
     cluster.join("n4")
     assert outdated() == ["day"]
     said = cluster.run("topology", "apply", cluster.file).stderr
-    assert "run `downpour topology export" in said and "groups are out of date: day" in said
+    assert "downpour topology export" in said and "out of date: day" in said
     cluster.run("topology", "export", "haproxy", "--to", directory)
     assert (directory / "haproxy-nodes.map").read_text().count("/ n4") == 16

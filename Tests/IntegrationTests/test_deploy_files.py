@@ -258,7 +258,7 @@ def test_systemd_keeps_starting_a_node_whose_address_comes_late(directory):
          BINARY, "node", "--topology", directory / "topology.yaml", "--name", "n1", "--cores", "1",
          "--data", directory / "n1"], capture_output=True, text=True, timeout=120, check=False,
         env=clean_environment(settings_in(directory / "operator.env") | store))
-    assert "this machine does not have that address" in result.stderr, result.stderr
+    assert "not have that address" in result.stderr, result.stderr
     unit = dict(re.findall(r"(?m)^(\w+)=(.*)", (DEPLOY / "downpour@.service").read_text()))
     assert str(result.returncode) not in ["0", *unit["RestartPreventExitStatus"].split()]
     assert (unit["Restart"], unit["StartLimitIntervalSec"]) == ("on-failure", "0")

@@ -145,7 +145,7 @@ def test_the_guide_leads_to_a_local_grab_a_load_test_and_a_fourth_node(site):
     kept = output_of(shell, f"ssh -- root@{NGINX} 'cat /etc/nginx/nginx-nodes.conf~'")
     assert "# n3" in kept and "# n4" not in kept
     again = output_of(shell, "live/install n1=root@10.0.0.11")
-    assert "keeps its settings until you run: systemctl restart downpour@n1" in again
+    assert "keeps its settings" in again and "systemctl restart downpour@n1" in again
     assert shell.run("live/install n5=root@10.0.0.14")[0] == 65
     assert shell.run("live/install nginx=root@10.0.0.8 edge.pem db-ca.pem")[0] == 78
     output_of(shell, "live/install nginx=root@10.0.0.8")

@@ -45,7 +45,8 @@ def test_the_database_is_checked_and_the_remedy_works(maria, init):
     maria.sql("SET GLOBAL read_only = 1")
     assert "name the primary's endpoint" in init(status=78)
     maria.sql("SET GLOBAL read_only = 0, GLOBAL innodb_flush_log_at_trx_commit = 2")
-    assert "set it to 1, or add --etcd" in init(status=78)
+    said = init(status=78)
+    assert "to 1," in said and "--etcd" in said
     maria.sql("SET GLOBAL innodb_flush_log_at_trx_commit = 1")
     maria.sql("REVOKE SLAVE MONITOR ON *.* FROM dp@'127.0.0.1'")
     assert "run GRANT SLAVE MONITOR, PROCESS ON *.* TO" in init(status=78)

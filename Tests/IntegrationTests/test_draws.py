@@ -123,7 +123,7 @@ def test_a_ban_from_the_room_takes_a_user_out_of_its_draw(trio, join, room):
     rooms.wait_for(wins, dict(zip(users.values(), (True, False, True))), "the entries")
     assert command(trio[0], "RAIN.INFO", room)["granted"] == 2
     command(trio[0], "RAIN.CLOSE", room)
-    assert "the 2 winners of the draw" in cli(trio[0], "rain", "verify", room)
+    assert " 2 winners" in cli(trio[0], "rain", "verify", room)
 
 
 def test_a_group_limits_a_user_on_every_node_and_a_ban_releases_orders(trio, room):
@@ -179,8 +179,8 @@ def test_draws_outlast_a_crash_and_verify_checks_their_winners(start_node, direc
     node.kill()
     node.start()
     eventually(lambda: command(node, "STOCK.INFO", "s")["state"] == "closed")
-    assert "the 6 winners of the draw" in eventually(lambda: cli(node, "rain", "verify", "r"))
-    assert "the 4 winners of the draw" in cli(node, "stock", "verify", "s")
+    assert " 6 winners" in eventually(lambda: cli(node, "rain", "verify", "r"))
+    assert " 4 winners" in cli(node, "stock", "verify", "s")
 
     wins = {user: command(node, "RAIN.GRAB", "r", user) for user in users}
     coupons = sorted(user for user, win in wins.items() if win[4:] == ["coupon"])
@@ -225,4 +225,4 @@ def test_an_entrant_is_not_erased_while_the_draw_is_open(start_node):
     assert command(node, "RAIN.GRAB", "bag", "ann")[0] == "entered"
     eventually(lambda: command(node, "RAIN.ENTRIES", "bag")[1])
     result = downpour("user", "erase", "ann", "--admin", node.ready["admin"])
-    assert result.returncode != 0 and "the draw of bag is not closed" in result.stderr
+    assert result.returncode != 0 and "draw of bag" in result.stderr

@@ -143,10 +143,10 @@ def test_verify_explains_the_lot_and_finds_a_prize_that_was_moved(start_node, sl
     with contextlib.closing(store):
         if slices > 1:
             loser = next(entry for entry in entries if entry["slice"] != winner["slice"])
-            assert "of the 76 eligible entrants, and got 0 of the 1 units" in cli(
-                node, "stock", "verify", "s", "--user", loser["user"])
+            said = cli(node, "stock", "verify", "s", "--user", loser["user"])
+            assert " 76 eligible" in said and " 0 of the 1 units" in said
             move = "UPDATE draw_shares SET units = (slice = {slice})"
-            assert "lot 0 of round 1 gives slice" in problem_after(move.format(**loser))
+            assert "lot 0 of round 1 " in problem_after(move.format(**loser))
             store.execute(move.format(**winner))
         theft = "UPDATE orders SET user = 999; DELETE FROM draw_entries"
         assert f'user "{winner["user"]}"' in problem_after(theft)

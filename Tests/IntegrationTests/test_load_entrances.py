@@ -118,7 +118,7 @@ def test_users_who_are_all_rejected_break_the_slo(start_node, directory):
     path.write_text(SCENARIO.replace(", unserved: 0%", "") + "entrance: {via: http}\n")
     result = load(start_node(env=KEY), path)
     assert result.returncode == 77 and "DOWNPOUR_TOKEN_KEY" in result.stderr
-    assert result.stdout.startswith("The SLO does not hold: errors is 100 %")
+    assert "errors is 100 %" in result.stdout.splitlines()[0]
 
 
 @pytest.mark.long

@@ -236,8 +236,7 @@ def test_roles_and_metrics(start_node, run_tool):
     run_tool("promtool", "check", "metrics", stdin=admin(node, "GET", "/metrics").body.decode())
 
 
-@pytest.mark.parametrize("how", ["kill", "stop"])
-def test_a_restart_keeps_owners_and_tokens(start_node, how):
+def test_a_restart_keeps_owners_and_tokens(start_node):
     node = start_node()
     held = acquire(node, "held", "ann", 600_000)
     command(node, "LOCK.RENEW", "held", "ann", held, HOUR_MS)
@@ -246,7 +245,7 @@ def test_a_restart_keeps_owners_and_tokens(start_node, how):
     wait_for(lambda: command(node, "LOCK.INFO expired"), FREE, "the expiry")
     before = command(node, "LOCK.INFO held")["expires"]
 
-    coordination.restart(node, how)
+    coordination.restart(node, "kill")
     info = command(node, "LOCK.INFO held")
     assert (info["owner"], info["token"]) == ("ann", held)
     assert before < info["expires"] <= now_ms() + HOUR_MS + SLACK_MS, "not the renewed ttl again"

@@ -26,7 +26,7 @@ def test_a_region_with_one_node_left_has_one_copy_until_it_gets_another(director
         "the region west has too few nodes" in status(cluster.nodes[name]).stdout
         for name in cluster.names), 120, "the verdict")
     assert status(node).returncode == 1 and copies() == [4, 4, 4]
-    assert "all 8 shards are where they should be" in admin("topology", "status").stdout
+    assert "all 8 shards are where" in admin("topology", "status").stdout
 
     assert admin("topology", "apply", cluster.add("n5")).returncode == 0
     eventually(lambda: status(node).returncode == 0 and copies() == [4] * 4, 60, "all copies")

@@ -30,7 +30,7 @@ def test_gifts_go_on_in_the_arbiters_region_while_the_other_is_down(directory, m
     near.start()
     eventually(lambda: "shard 0, which all regions need, is in east (n" in status(near).stdout)
     plan = downpour("topology", "plan", cluster.file, "--admin", admin_url(near))
-    assert "moves from east to here (n1), with the arbiter" in plan.stdout, plan.stdout
+    assert "east to here (n1)" in plan.stdout and "with the arbiter" in plan.stdout, plan.stdout
     done = downpour("topology", "apply", cluster.file, "--admin", admin_url(near))
     assert done.returncode == 0, done.stderr
     eventually(lambda: json.loads(status(near, "--json").stdout)["globalShard"]

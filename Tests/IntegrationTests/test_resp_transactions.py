@@ -120,7 +120,7 @@ def test_roles_and_rates_apply_to_queued_commands(start_node):
     with node.resp() as web:
         replies = pipeline(web, "MULTI", "AUTH web w-secret", "MULTI", "RAIN.CLOSE r", "EXEC")
         assert [brief(one) for one in replies] == ["NOAUTH", "OK", "OK", "NOPERM", "EXECABORT"]
-        assert "needs the role operator, and 'web' has app" in replies[3].text
+        assert "role operator" in replies[3].text and "'web' has app" in replies[3].text
         results = pipeline(web, "MULTI", *["RAIN.GRAB r 1"] * 50, "EXEC")[-1]
         assert (brief(results[0]), brief(results[-1])) == ("NORAIN", "THROTTLED")
         assert pipeline(web, "MULTI", "RAIN.GRAB r 1", "DISCARD") == ["OK", "QUEUED", "OK"]

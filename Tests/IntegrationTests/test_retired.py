@@ -180,7 +180,7 @@ def test_a_grab_that_needs_a_frozen_store_holds_up_no_live_grab(start_node, mari
     with node.resp() as connection:
         for _ in range(20):
             connection.send(encode(*tap) + encode("RAIN.GRAB", "live", USERS[0]))
-            assert "does not reply; wait 10000 ms" in str(connection.read())
+            assert "wait 10000 ms" in str(connection.read())
             assert connection.read()[0] == "repeat"
     assert metric([node], 'downpour_archive_questions_total{outcome="refused"}') > 0
     maria.resume()

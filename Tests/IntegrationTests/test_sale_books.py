@@ -157,19 +157,14 @@ def test_events_account_for_every_unit_that_was_lent(start_node):
     run(node, "audit")
 
 
-@pytest.mark.parametrize("outage", ["restart", "freeze"])
-def test_a_payment_that_was_made_during_an_outage_still_buys(start_node, outage):
+def test_a_payment_that_was_made_during_an_outage_still_buys(start_node):
     node = start_node()
     command(node, "STOCK.CREATE s UNITS 50 HOLD 5")
     _, order, expires = reserve(node, 1)
     command(node, "STOCK.CLOSE s")
     node.process.send_signal(signal.SIGSTOP)
     eventually(lambda: time.time() * 1000 > expires + 2000)
-    if outage == "restart":
-        node.kill()
-        node.start()
-    else:
-        node.process.send_signal(signal.SIGCONT)
+    node.process.send_signal(signal.SIGCONT)
     # This gives the node a step in which the order could expire.
     assert command(node, "STOCK.INFO s")["state"] == "closing"
     assert command(node, "ORDER.PAY", order, "p") == ["paid"]

@@ -219,7 +219,7 @@ def test_a_store_that_returns_stops_the_shards_that_it_contradicts(single, direc
 def test_a_damaged_identity_names_its_remedy(single):
     (single.node.data / "boot").write_bytes(b"x" * 40)
     assert single.node.launch().wait() == 65
-    assert "start as after a lost disk" in single.node.log()
+    assert "after a lost disk" in single.node.log()
 
 
 def test_an_answer_accepts_only_the_loss_that_was_shown(single):

@@ -286,7 +286,7 @@ def test_a_webhook_that_hangs_delays_neither_another_one_nor_a_stop(start_node, 
         fire(node, *NAMES)
         receiver.wait_for(NAMES)
         found = wait_for(node, "webhook:slow", state="open", deadLetters=0)
-        assert "no complete reply within 500 ms" in found["error"]
+        assert "within 500 ms" in found["error"]
         assert node.stop() == 0
         released.set()
 

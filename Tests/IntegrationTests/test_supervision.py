@@ -134,8 +134,8 @@ def test_the_shop_names_a_file_that_it_cannot_read(shared, directory, setting, v
     market = Market(directory, shared, **{setting: value.format(closed)})
     result = downpour("market", "serve", "--http", "127.0.0.1:0", env=market.environment())
     assert result.returncode == 78 and "hunter2" not in result.stderr
-    assert (f"DOWNPOUR_MARKET_{setting.upper()} names {closed}, which cannot be read: "
-            "Permission denied") in result.stderr
+    assert f"DOWNPOUR_MARKET_{setting.upper()} " in result.stderr
+    assert str(closed) in result.stderr and "Permission denied" in result.stderr
 
 
 @needs_root
@@ -205,7 +205,7 @@ def test_install_sets_deleted_files_aside_and_lets_the_shop_read_certificates(di
         for name in ("n2.env", "tls/spare key.pem", "tls/store-ca.pem"):
             (live / name).unlink()
         said = install("n2")
-        assert "no longer in the folder, so it is set aside as /etc/downpour/n2.env~" in said
+        assert "/etc/downpour/n2.env~" in said
         assert "keeps /etc/downpour/tls/store-ca.pem" in said
         # The two nodes have different hosts, so the second one has replaced the certificate.
         assert {path.name for path in etc.rglob("*~")} == {"n2.env~", "spare key.pem~", "node.pem~"}

@@ -50,7 +50,7 @@ def test_an_older_sqlite_fails_the_start(monkeypatch, make_node):
     use_sqlite(monkeypatch, "3.36")
     node = make_node().launch()
     assert node.wait(60) == 78
-    assert "needs SQLite 3.37 or later, but this system has 3.36" in node.log()
+    assert "SQLite 3.37" in node.log() and "has 3.36" in node.log()
 
 
 @pytest.mark.long
@@ -74,8 +74,8 @@ def test_the_check_before_a_build_names_each_library_that_is_too_old(directory):
     assert check(sqlite3="3.37.2", libcurl="7.81.0").returncode == 0
     old = check(sqlite3="3.31.1", libcurl="7.68.0")
     assert old.returncode == 69
-    assert "SQLite 3.37 or later is needed; this machine has 3.31.1" in old.stderr
-    assert "libcurl 7.81 or later is needed; this machine has 7.68.0" in old.stderr
+    assert "SQLite 3.37" in old.stderr and "3.31.1" in old.stderr
+    assert "libcurl 7.81" in old.stderr and "7.68.0" in old.stderr
 
 
 @pytest.mark.parametrize(("ci", "absent", "asked"), [

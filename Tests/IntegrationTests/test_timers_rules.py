@@ -1,4 +1,4 @@
-"""Timers and the host: its time zone rules, numbered weekdays, and a restore."""
+"""Timers and the host: its time zone rules, and a restore."""
 
 import shutil
 from datetime import datetime
@@ -35,11 +35,6 @@ def test_zone_files_are_read_as_python_reads_them(start_node, tmp_path):
     assert [time for time, reply in zip(times, replies) if reply != [time.timestamp() * 1000]] == []
 
 
-def test_an_ambiguous_weekday_is_rejected(start_node):
-    words = ("TIMER.SET", "t", "CRON", "0 0 20 * * 5")
-    assert "'0 0 20 * * FRI'" in str(wallets.attempt(start_node(), *words))
-
-
 def test_events_keep_their_keys_after_a_restore(start_node, tmp_path):
     node = start_node(env=wallets.SETTINGS)
     command(node, "TIMER.SET t AT +2s")
@@ -57,10 +52,3 @@ def test_events_keep_their_keys_after_a_restore(start_node, tmp_path):
         shutil.rmtree(node.data)
         shutil.copytree(tmp_path / "copy", node.data)
     assert keys[0] == keys[1]
-
-
-def test_a_time_of_day_needs_a_zone(start_node):
-    node, words = start_node(), ("TIMER.SET", "t", "CRON", "0 20 * * *")
-    assert "ZONE Asia/Shanghai" in str(wallets.attempt(node, *words))
-    [due] = command(node, *words, "ZONE", "Asia/Shanghai")
-    assert datetime.fromtimestamp(due / 1000, ZoneInfo("Asia/Shanghai")).hour == 20

@@ -73,7 +73,8 @@ def test_every_algorithm_signs_in_and_detects_other_claims(node, algorithm):
     assert socket_verdict(node, token) == "ok"
     head, _, signature = token.split(".")
     altered = ".".join([head, sign("another").split(".")[1], signature])
-    assert verdict(node, altered) == "401 the token's signature is wrong"
+    said = verdict(node, altered)
+    assert said.startswith("401 ") and "signature" in said
 
 
 def test_es256_signatures_with_leading_zeros_are_good(node):

@@ -77,7 +77,8 @@ def test_changes_are_named_confirmed_and_remembered(directory, make_node):
     edited = directory / "edited.yaml"
     edited.write_text(fleet.topology("show").stdout)
     assert edited.read_text().startswith(fleet.file.read_text())
-    assert "no change to the applied topology" in fleet.topology("plan", edited).stdout
+    unchanged = fleet.topology("plan", edited).stdout
+    assert "no change" in unchanged and "the applied topology" in unchanged
 
     edited.write_text("# 春晚\n" + edited.read_text().replace("arbiter: store", "arbiter: etcd")
                       .replace("n2, host: 127.0.0.1", "n2, host: 127.0.0.2"))
@@ -115,7 +116,7 @@ def test_changes_are_named_confirmed_and_remembered(directory, make_node):
     body = {"version": fleet.document()["version"], "members": [["n1", "n2"]] * 8}
     reply = fleet.nodes["n1"].request("POST", "/v1/topology", body=body, listener="admin")
     assert reply.status == 200
-    assert "no applied file is recorded" in fleet.topology("plan", fewer).stdout
+    assert "no applied file" in fleet.topology("plan", fewer).stdout
 
 
 @pytest.mark.long
@@ -131,7 +132,7 @@ def test_a_removed_node_is_not_dialled_until_it_returns(directory, make_node):
 
     with fleet.launch("apply", fleet.file, stderr=subprocess.PIPE) as apply:
         try:
-            assert any("waiting for n3, which is not running" in line for line in apply.stderr)
+            assert any("for n3," in line and "not running" in line for line in apply.stderr)
             fleet.nodes["n3"].start()
             assert apply.wait(120) == 0
         finally:

@@ -109,7 +109,7 @@ def rain_and_audit(cluster):
     assert (report["claims"], report["nodes"], report["missingNodes"]) == (60, cluster.names, [])
     cluster.nodes["n2"].kill()
     short = audit()
-    assert short.returncode == 69 and "the journal of node n2 is missing" in short.stdout, short
+    assert short.returncode == 69 and "n2 is missing" in short.stdout, short
     report = json.loads(audit("--json").stdout)
     assert (report["clean"], report["missingNodes"]) == (False, ["n2"])
 
