@@ -150,20 +150,13 @@ extension CapacityScenario {
         seed: UInt64, calibration: Calibration, queue: CapacityQueue = .ladder,
         advance: (Double) -> Void = { _ in }
     ) -> CapacityResult {
-        switch queue {
-        case .ladder:
-            var run = CapacityRun<LadderQueue>(self, calibration, seed: seed)
-            run.run(advance)
-            return run.result(seed: seed)
-        case .heap:
-            var run = CapacityRun<HeapQueue>(self, calibration, seed: seed)
-            run.run(advance)
-            return run.result(seed: seed)
-        }
+        var run = CapacityRun(self, calibration, seed: seed, queue: queue)
+        run.run(advance)
+        return run.result(seed: seed)
     }
 }
 
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     mutating func result(seed: UInt64) -> CapacityResult {
         endNs = max(endNs, scenario.audience?.durationNs ?? 0)
         var busiestNs: UInt64 = 0

@@ -5,7 +5,7 @@ import Histogram
 import Simulator
 
 /// The steps of a new connection, tokens' signatures, and clients that are shed or hang up.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// Prepares the first step of a new connection.
     mutating func dial(_ slot: UInt32, atNs: UInt64) {
         let isWebSocket = scenario.entrance.via == .websocket || flights[Int(slot)].isReturning

@@ -4,7 +4,7 @@ import EdgeTypes
 import Simulator
 
 /// The way from a client to an event loop and back, through a proxy or not.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// A client chooses a node that it does not know to be lost, and dials or sends.
     ///
     /// - Parameters:

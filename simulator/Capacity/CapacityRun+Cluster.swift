@@ -5,7 +5,7 @@ import EdgeTypes
 import Simulator
 
 /// What happens between nodes and beside the grabs: creation, frames, closing times, losses.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// Creates every pool at its home and delivers frames until every slice has its lease, as
     /// warm-up does before the opening.
     mutating func openPools() {
@@ -205,7 +205,7 @@ struct PoolBooks {
     var lost: Int64 = 0
 }
 
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// Asks the pool's home, which asks every slice: lost nodes too, as nobody could outside.
     mutating func books(_ index: Int) -> PoolBooks {
         var question = RequestBatch(capacity: 1)

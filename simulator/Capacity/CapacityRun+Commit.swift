@@ -4,7 +4,7 @@ import EdgeTypes
 import Simulator
 
 /// What follows a step: the journal, the backups, the store and the routes of replies.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// Charges a step's decisions to `clockNs`, and queues its replies, forwards and frames.
     @inline(__always)
     mutating func route(_ loop: Int, _ clockNs: inout UInt64) {

@@ -4,7 +4,7 @@ import Pools
 import Simulator
 
 /// Memory that is asked for before it is read.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// Asks for what the next events read, link by link: with hundreds of nodes and batches of
     /// one, waiting for memory is most of the work.
     ///
@@ -66,19 +66,4 @@ extension CapacityRun where Queue: ~Copyable {
 private enum Foresight {
     static let links = 7
     static let distance = 4
-}
-
-/// A queue that can say what comes soon. What it says changes no result.
-protocol ForeseeingQueue: EventQueue, ~Copyable {
-    /// The event that comes out after `index` others, where that is known.
-    func ahead(_ index: Int) -> Event?
-}
-
-extension LadderQueue: ForeseeingQueue {
-    @inline(__always)
-    func ahead(_ index: Int) -> Event? { upcoming(index) }
-}
-
-extension HeapQueue: ForeseeingQueue {
-    func ahead(_ index: Int) -> Event? { nil }
 }

@@ -2,7 +2,7 @@ import EdgeMemory
 import Simulator
 
 /// The phones that open their WebSockets again when their node dies.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// Rooms' viewers are numbered from here, above every pool's users.
     private static var firstViewer: UInt32 { 1 << 31 }
     /// The most viewers that return after one loss. It bounds a run's memory.

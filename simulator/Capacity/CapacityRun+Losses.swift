@@ -3,7 +3,7 @@ import EdgeMemory
 import Simulator
 
 /// Nodes that die, and the backups that take over their shards.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     func isKnownLost(_ loop: Int) -> Bool { servers[loop].isLost && loss(of: loop).isDetected }
 
     /// When the other nodes know that this lost loop is gone.

@@ -5,7 +5,7 @@ import Simulator
 /// wallets, and sends the escrow one debit. The cores have no wallets here, so only the work is counted.
 ///
 /// The times for gathering and the size of a record are those of the wallets' `Transit`.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     private static var itemsPerRecord: Int { 100 }
     private static var mostPayouts: Int { 16_384 }
     private static var bookingMs: Int { 400 }

@@ -4,7 +4,7 @@ import EdgeTypes
 import Simulator
 
 /// Regions are zones that keep their users' slices, and the copies of their shards.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     @inline(__always)
     func zone(of flight: InFlight) -> Int {
         if !scenario.pools.isEmpty, let region = scenario.pools[Int(flight.pool)].region {

@@ -6,7 +6,7 @@ import Simulator
 
 /// An event loop's turn, as in the real server: it reads every socket that has input, steps the
 /// core, and writes once to every socket that has output.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// The viewers that a loop writes to between two polls, as in `RoomHub`.
     static var viewersPerTurn: Int { 256 }
     /// For how long a loop decodes clients' input as it reads it, and for how long it then serves

@@ -4,7 +4,7 @@ import EdgeTypes
 import Simulator
 
 /// The work for winners that no reply shows: the grants of a draw, and the store's rows.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// Charges the units that the loop's core has drawn in its last step.
     ///
     /// The core counts them for all pools together, so they count as funded if any draw is.

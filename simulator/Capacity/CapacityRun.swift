@@ -12,10 +12,10 @@ import Simulator
 /// so a seed gives one digest, whatever queue and machine.
 ///
 /// Users are made window by window as they send, and forgotten when they are answered.
-struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
+struct CapacityRun: ~Copyable {
     let scenario: CapacityScenario
     let random: RandomSource
-    var queue = Queue()
+    var queue: CapacityEvents
     var nodes: SlotArray<EdgeNode>
     var servers: PlainList<NodeServer>
     var processors: PlainList<Processor>
@@ -107,9 +107,12 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     /// Wall time of virtual time 0, at which pools open.
     static var epochMs: UnixMs { 1_800_000_000_000 }
 
-    init(_ scenario: CapacityScenario, _ calibration: Calibration, seed: UInt64) {
+    init(
+        _ scenario: CapacityScenario, _ calibration: Calibration, seed: UInt64, queue: CapacityQueue
+    ) {
         precondition(scenario.problem == nil)
         precondition(calibration.problem == nil)
+        self.queue = CapacityEvents(queue)
         self.scenario = scenario
         random = RandomSource(seed: seed)
         nodes = SlotArray(capacity: scenario.loops)

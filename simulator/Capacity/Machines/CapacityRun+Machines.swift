@@ -1,7 +1,7 @@
 import EdgeMemory
 
 /// Counts the bytes that each node keeps and sends.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     @inline(__always)
     mutating func countReply(bytes: Int, _ loop: Int, clients: Int = 1) {
         let wireBytes = sizes.onWire(bytes) * clients

@@ -3,7 +3,7 @@ import Simulator
 
 /// The way of a viewer's call through the cluster. The cores have no rooms here, so only the work is
 /// counted, but the node's own rules decide what waits and what travels together.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// Decodes a call on its viewer's loop, and returns the time that this takes.
     @inline(never)
     mutating func beginCall(_ slot: UInt32, _ call: Audience.Call, atNs: UInt64) -> UInt64 {

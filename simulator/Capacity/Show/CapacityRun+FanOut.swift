@@ -2,7 +2,7 @@ import EdgeMemory
 import Rooms
 
 /// From the room's batches to the viewers, in rounds, as in `RoomHub`.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     private static var hubGatherNs: ClosedRange<UInt64> { 100_000_000...1_000_000_000 }
 
     mutating func takeEvents(bytes: Int, _ loop: Int) {

@@ -5,7 +5,7 @@ import Simulator
 
 /// A gift is paid on its giver's shard, and gathers there. Each flush of that shard sends a record to the
 /// shards of the room, the host and the platform.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// The most gifts that one event names.
     private static var namedGifts: Int { 20 }
 

@@ -3,7 +3,7 @@ import EdgeMemory
 import Rooms
 
 /// Reads that viewers share, by the node's own `SharedReads`. A gift's look at the host is one of them.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     mutating func share(
         _ slot: UInt32, _ read: ShowProgress.Read, _ loop: Int, _ clockNs: inout UInt64
     ) {

@@ -2,7 +2,7 @@ import EdgeMemory
 import Rooms
 
 /// A node's relay. It holds chat, reads and subscribers until the next departure, and reports to the home.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     /// Without a beat, the least time between two reports for subscribers.
     private static var urgentReportMs: Int64 { 25 }
     private static var renewMs: Int64 { 1_000 }

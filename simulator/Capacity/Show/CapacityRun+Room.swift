@@ -3,7 +3,7 @@ import EdgeTypes
 import Rooms
 
 /// A room's home, with its beat and its batches, and the work that each loop does by the clock.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     mutating func takeChat(_ clockNs: inout UInt64) {
         let costs = service.show[.chat]
         clockNs += costs.homeNs

@@ -5,7 +5,7 @@ import Rooms
 import Simulator
 
 /// What a show's phones send, and when. It follows `ShowViewer` and `PoolVisit` of `downpour load`.
-extension CapacityRun where Queue: ~Copyable {
+extension CapacityRun {
     private static var tickNs: UInt64 { 10_000_000 }
     private static var secondNs: UInt64 { 1_000_000_000 }
     /// A node fails a call that another node has not answered by then, as `RoomTimes.callMs` says.
