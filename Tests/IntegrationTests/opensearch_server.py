@@ -15,8 +15,9 @@ from typing import Any
 from node import _die_with_parent
 
 PACKAGE = "opensearch=3.5"
-# OpenSearch does not run as root.
-NOBODY = 65534
+# OpenSearch does not run as root. With another id in a user namespace, it can still read a checkout
+# that is closed to other users.
+NOT_AS_ROOT = ["unshare", "--map-user=65534", "--map-group=65534"] if os.geteuid() == 0 else []
 _direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -52,7 +53,6 @@ class OpenSearch:
         self.directory = Path(tempfile.mkdtemp(prefix="dp-", dir=scratch))
         self.process: subprocess.Popen[bytes] | None = None
         self.numbers = itertools.count(1)
-        self.user = NOBODY if os.geteuid() == 0 else None
         self.url = f"http://127.0.0.1:{port}"
 
         config = self.directory / "config"
@@ -67,17 +67,13 @@ class OpenSearch:
             "path.data": f"{self.directory}/data", "path.logs": f"{self.directory}/logs"}))
         # The package has no such folder, and OpenSearch cannot start without it.
         (self.home / "plugins").mkdir(exist_ok=True)
-        if self.user:
-            for path in (self.directory, config, *config.iterdir()):
-                os.chown(path, NOBODY, NOBODY)
 
     def start(self) -> None:
         log = self.directory / "log"
         with log.open("ab") as output:
             self.process = subprocess.Popen(
-                [self.home / "bin/opensearch"], cwd=self.directory, user=self.user, group=self.user,
-                extra_groups=[] if self.user else None, stdin=subprocess.DEVNULL, stdout=output,
-                stderr=output, preexec_fn=_die_with_parent,
+                [*NOT_AS_ROOT, self.home / "bin/opensearch"], cwd=self.directory,
+                stdin=subprocess.DEVNULL, stdout=output, stderr=output, preexec_fn=_die_with_parent,
                 env={"PATH": os.defpath, "OPENSEARCH_JAVA_HOME": f"{self.prefix}/lib/jvm",
                      "OPENSEARCH_PATH_CONF": f"{self.directory}/config",
                      "OPENSEARCH_TMPDIR": str(self.directory)})
