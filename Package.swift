@@ -612,11 +612,23 @@ if environment["DOWNPOUR_FUZZ"] == "1" {
 
 // MARK: Build variants
 
+// Without the second flag, another process would read the module again for its interface.
+let unoptimised = ["-Onone", "-no-emit-module-separately-wmo"]
+
+// DOWNPOUR_BUILD=benchmark optimises only the node, exactly as the production build does.
+if environment["DOWNPOUR_BUILD"] == "benchmark" {
+    let folders = ["Sources/Client", "Sources/Market", "Sources/downpour", "simulator"]
+    for target in targets
+    where folders.contains(where: (target.path ?? "Sources/" + target.name).hasPrefix) {
+        target.swiftSettings?.append(.unsafeFlags(unoptimised))
+    }
+}
+
 // DOWNPOUR_BUILD=demo or tests makes the development build (see topology/swift.sh). Optimising a
-// module takes over four times as long. So the demo's build optimises nothing, and the tests' build
-// only what a node and the simulator spend their time in. Tests can import its internals, and it
+// module takes over four times as long. So `demo`, which a plain Tests/run uses too, optimises
+// nothing, and `tests` only what a node and the simulator spend their time in. Tests can import its internals, and it
 // checks exclusive access.
-if let purpose = environment["DOWNPOUR_BUILD"] {
+if let purpose = environment["DOWNPOUR_BUILD"], purpose != "benchmark" {
     let optimised: Set<String> = [
         "Quantities", "EdgeTypes", "EdgeMemory", "EdgeWire", "JSON", "EdgeMachine", "EdgeCluster",
         "EdgeJournal",
@@ -629,11 +641,12 @@ if let purpose = environment["DOWNPOUR_BUILD"] {
     for target in targets where target.swiftSettings != nil {
         var flags = ["-Xfrontend", "-enforce-exclusivity=checked"]
         if target.type == .regular { flags.append("-enable-testing") }
-        // Without the second flag, another process would read the module again for its interface.
-        if purpose == "demo" || !optimised.contains(target.name) {
-            flags += ["-Onone", "-no-emit-module-separately-wmo"]
-        }
+        if purpose == "demo" || !optimised.contains(target.name) { flags += unoptimised }
         target.swiftSettings? += [.unsafeFlags(flags), .define("DEVELOPMENT_BUILD")]
+        // The heaviest tests take smaller inputs then, as in a debug build.
+        if purpose == "demo", target.type == .test {
+            target.swiftSettings?.append(.define("DEBUG"))
+        }
     }
 }
 

@@ -110,6 +110,12 @@ domain_filter() {
     echo "${patterns[*]}"
 }
 
+# The Swift test targets but those of the domain `simulator`, with commas between them.
+product_test_targets() (
+    select_domain simulator
+    basename -a Tests/*Tests | grep -vxFf <(printf '%s\n' "${domain_units[@]}") | paste -sd,
+)
+
 domain_paths() {
     local name
     for name in "${domain_files[@]}"; do compgen -G "Tests/IntegrationTests/test_$name.py"; done

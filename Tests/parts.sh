@@ -8,6 +8,8 @@ logs=$root/.build/test-logs/$(date +%Y%m%d-%H%M%S)-$$
 declare -A running=()
 # The caller sets this after the last part.
 is_complete=0
+# If the caller sets this, each part keeps its marks in a subfolder: see passed.sh.
+passed_folder=
 
 # start_run COMMAND...: that command repeats the run.
 start_run() {
@@ -21,11 +23,15 @@ start_run() {
 }
 
 end_run() {
-    local status=$? group
+    local status=$? group log
     for group in "${running[@]}"; do kill -- "-$group" 2>/dev/null || true; done
     rm -f "$logs"/*.running
     # After a signal, the status is that of some earlier command.
     if ((status == 0 && !is_complete)); then status=1; fi
+    # The next run of these parts is a new one.
+    if ((status == 0)) && [[ -n $passed_folder ]]; then
+        for log in "$logs"/*.log; do rm -rf "${passed_folder:?}/$(basename "$log" .log)"; done
+    fi
     "$summary" totals "$logs" "$status" "$SECONDS"
 }
 
@@ -46,6 +52,10 @@ timed() {
     set +e
     (
         set -e
+        if [[ -n $passed_folder ]]; then
+            export PASSED_MARKS=$passed_folder/${part_path##*/}
+            mkdir -p "$PASSED_MARKS"
+        fi
         "$@"
     ) >>"$part_path.log" 2>&1
     status=$?

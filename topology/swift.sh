@@ -34,6 +34,11 @@ development_build() (
     echo "$1" >"$last_purpose"
 )
 
+# quickest_build OPTION...: the development build, unoptimised unless that would undo an optimised one.
+quickest_build() {
+    if grep -sqx tests "$last_purpose"; then development_build tests "$@"; else development_build demo "$@"; fi
+}
+
 # debug_build OPTION...: nothing is optimised, and an edit compiles only the files that it affects.
 # Its programs are in $debug_folder. Large batches save parsing each module's files many times.
 # The index stays on, because SwiftPM cannot link tests without it.
@@ -46,14 +51,28 @@ debug_build() (
         -Xswiftc -use-ld=lld "$@"
 )
 
-# production_build OPTION...: the fully optimised build of packages and benchmarks, with Swift's
+# production_build OPTION...: the fully optimised build of packages and published figures, with Swift's
 # runtime linked in. Its programs are in $production_folder.
 production_folder=$package_root/.build-production/release
 production_build() (
     unset DOWNPOUR_BUILD
+    static_build "$@"
+)
+
+# benchmark_build: makes $benchmark_binary, in which only the node is optimised. It shares the node and
+# the dependencies with the production build, so either build compiles only the rest after the other.
+benchmark_binary=$package_root/.build-production/benchmark/downpour
+benchmark_build() {
+    DOWNPOUR_BUILD=benchmark static_build --product downpour || return
+    mkdir -p "${benchmark_binary%/*}"
+    # Otherwise it would pass for the production build.
+    mv "$production_folder/downpour" "$benchmark_binary"
+}
+
+static_build() {
     swift_build --package-path "$package_root" --scratch-path "${production_folder%/*}" \
         "${optimised_flags[@]}" --static-swift-stdlib --disable-index-store "$@"
-)
+}
 
 # `swift build`, with huge pages and larger caches for malloc, in which the compiler spends a tenth
 # of its time. The settings reach no program that runs afterwards.

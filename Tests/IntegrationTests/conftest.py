@@ -13,7 +13,8 @@ import pytest
 import node as nodes
 import servers
 
-pytest_plugins = ["selection", "missing_tools", "cpu_time", "room_fixtures", "market_fixtures"]
+pytest_plugins = ["selection", "passed_files", "missing_tools", "cpu_time", "room_fixtures",
+                  "market_fixtures"]
 
 _numbers = itertools.count(1)
 

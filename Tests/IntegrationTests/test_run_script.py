@@ -29,9 +29,13 @@ class Checkout:
             if path.is_file():
                 shutil.copy(path, root / path.relative_to(ROOT))
         tests = root / "Tests/IntegrationTests"
-        for name in ("cpu_time.py", "pytest.ini", "selection.py", "journeys.txt"):
+        for name in ("cpu_time.py", "pytest.ini", "selection.py", "passed_files.py",
+                     "journeys.txt"):
             shutil.copy(ROOT / "Tests/IntegrationTests" / name, tests)
-        (tests / "conftest.py").write_text('pytest_plugins = ["selection", "cpu_time"]\n')
+        (tests / "conftest.py").write_text(
+            'pytest_plugins = ["selection", "passed_files", "cpu_time"]\n')
+        for name in ("Package.swift", "README.md", "Sources", "bench", "simulator"):
+            (root / name).touch()
         self.script(".build-venv/bin/pytest", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 "
                     f'exec {sys.executable} -m pytest -p xdist.plugin "$@"')
         for path in (tests / "requirements.txt", root / ".build-venv/lists",
@@ -57,7 +61,8 @@ class Checkout:
                     f"{NOISE}\n{text}\necho '{report}' >\"${{@: -1}}\"\nexit {status}")
 
     def run(self, *options):
-        env = {"PATH": f"{self.root}/bin:{os.environ['PATH']}", "DOWNPOUR_BINARY": "/bin/true"}
+        env = {"PATH": f"{self.root}/bin:{os.environ['PATH']}", "DOWNPOUR_BINARY": "/bin/true",
+               "DOWNPOUR_PREVIOUS_BINARY": "/bin/true"}
         result = run(self.root / "Tests/run", "--no-install", *options, env=env, check=False)
         assert result.stderr == ""
         assert "noise" not in result.stdout and "Compiling" not in result.stdout
@@ -148,6 +153,32 @@ def test_fails(text): assert not text, "the reason"
     assert cases[1][1] == "test_passes" and float(cases[1][3]) >= 0.25
     [_, [file, count, _, cpu]] = map(str.split, checkout.log("times-of-files.tsv").splitlines())
     assert (file, count) == ("test_locks.py", "3") and float(cpu) >= 0.25
+
+
+@pytest.mark.long
+def test_a_long_run_goes_on_with_the_files_that_have_not_passed_on_these_sources(checkout):
+    tests = checkout.root / "Tests/IntegrationTests"
+    ran, broken = checkout.root / "ran", checkout.root / "broken"
+    for name in ("locks", "timers"):
+        (tests / f"test_{name}.py").write_text(f"""
+import os
+def test_first(): open("{ran}", "a").write("{name} ")
+def test_second(): assert "{name}" == "locks" or not os.path.exists("{broken}")
+""")
+
+    def files_of_a_run(expected_status):
+        ran.write_text("")
+        status, _ = checkout.run("--long", *INTEGRATION)
+        assert status == expected_status
+        return sorted(ran.read_text().split())
+
+    broken.touch()
+    assert files_of_a_run(1) == ["locks", "timers"]
+    (checkout.root / "Package.swift").write_text("another product")
+    assert files_of_a_run(1) == ["locks", "timers"]
+    broken.unlink()
+    assert files_of_a_run(0) == ["timers"]
+    assert files_of_a_run(0) == ["locks", "timers"]
 
 
 def test_the_progress_names_each_running_part(directory):
