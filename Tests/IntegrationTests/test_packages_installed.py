@@ -134,7 +134,9 @@ def test_an_executable_that_needs_swift_is_rejected(directory):
 
 
 def test_the_deb_is_small(packages):
-    assert packages["deb"].stat().st_size <= 30_000_000
+    """Swift's runtime, its Unicode data and the dependencies take about 20 MB, and 100,000 lines of
+    our Swift take 3.6 MB. The limit is to catch debug information or a second executable."""
+    assert packages["deb"].stat().st_size <= 34_000_000
 
 
 def test_the_deb_passes_lintian_and_the_manual_has_its_own(packages):
