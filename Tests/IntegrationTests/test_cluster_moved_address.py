@@ -165,7 +165,7 @@ def test_audit_and_dumped_fail_while_the_address_lacks_rows(database, start):
     eventually(lambda: "acknowledged long ago" in audit(cluster).stdout, 60, "the audit's finding")
     assert audit(cluster).returncode == 1
     shown = status(first).stdout
-    assert "cannot be written" in shown and "keep those disks" in shown, shown
+    assert "cannot be written" in shown and "downpour store dumped" in shown, shown
 
     removed = cluster.nodes.pop("n4")
     assert removed.stop(60) == 0
@@ -263,7 +263,7 @@ def test_a_restarted_node_passes_over_a_former_primary_in_its_url(database, star
 
 @pytest.mark.long
 @pytest.mark.parametrize("arbiter", ARBITERS)
-def test_rows_return_from_a_former_primary_once_its_successor_is_back(database, start, arbiter):
+def test_a_former_primary_gets_no_rows_while_its_successor_is_away(database, start, arbiter):
     hosts = f"127.0.0.1:{database.old.port},127.0.0.1:{database.new.port}"
     cluster = start(arbiter, f"mysql://dp:secret@{hosts}/dp")
     first = cluster.nodes["n1"]
@@ -276,10 +276,7 @@ def test_rows_return_from_a_former_primary_once_its_successor_is_back(database, 
     database.old.sql("SET GLOBAL read_only = 0")
     database.new.stop()
     paid = pay(first, 60)
-    if arbiter == "etcd":
-        wait_stored(database.old, paid)
-    else:
-        never(lambda: stored(database.old) & set(paid), 10)
+    never(lambda: stored(database.old) & set(paid), 10)
     database.new.start()
     ends_right(cluster, database, paid)
 

@@ -67,7 +67,7 @@ def make_database(directory):
 @pytest.fixture
 def member(directory, make_node):
     """Makes the only node of a cluster whose arbiter is at a URL."""
-    def make(url):
+    def make(url, **settings):
         bus, = free_ports(1)
         file = directory / "topology.yaml"
         file.write_text(
@@ -75,7 +75,7 @@ def member(directory, make_node):
             "  - name: here\n    nodes:\n"
             f"      - {{name: test-1, zone: a, host: 127.0.0.1, bus: {bus}}}\n")
         return make_node("--topology", file, "--bus", f"127.0.0.1:{bus}",
-                         env={"DOWNPOUR_STORE_URL": url, "DOWNPOUR_CLUSTER_KEY": KEY})
+                         env={"DOWNPOUR_STORE_URL": url, "DOWNPOUR_CLUSTER_KEY": KEY, **settings})
     return make
 
 
@@ -266,7 +266,7 @@ def test_a_running_node_finds_the_promoted_replica_and_waits_for_acceptance(make
     old, new = make_database(1).start(), make_database(2).start()
     new.follow(old)
     url = url_of(old.port, new.port)
-    node = member(url).start()
+    node = member(url, DOWNPOUR_ACCEPT_SWITCHOVER="false").start()
     grant(node, new, 1)
     old.sql("SET GLOBAL read_only = 1")
     new.sql("STOP SLAVE; SET GLOBAL read_only = 0")
