@@ -290,7 +290,7 @@ package enum ClusterSection: SettingSection {
             "protocol", "version", default: "the newest",
             """
             The highest cluster protocol to use during an [upgrade](../operating/Upgrading.md#the-way-back), \
-            25 or 26. It cannot undo a finished one.
+            26 or 27. It cannot undo a finished one.
             """
         ) {
             $0.newestProtocol = try UInt16(
