@@ -6,9 +6,9 @@ tests aside (see Tests/passed.sh). Each file that passes leaves a mark there, wh
 
 import hashlib
 import os
-import re
 from collections import Counter
 from collections.abc import Generator
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -16,21 +16,14 @@ import pytest
 FOLDER = os.environ.get("PASSED_MARKS")
 # By file, its cases that have yet to pass. A worker runs all cases of a file.
 UNPASSED: Counter[Path] = Counter()
-HAS_FAILED = pytest.StashKey[bool]()
+IS_UNPASSED = pytest.StashKey[bool]()
 # How many files had passed when the run began.
 EARLIER = pytest.StashKey[int]()
 
 
+@cache  # The first call is at the start, so a mark is not for a file that was edited during the run.
 def mark(path: Path) -> Path:
-    """Its name changes with the file, and with the files of tests that it imports."""
-    digest, files = hashlib.sha256(), [path]
-    for file in files:
-        text = file.read_bytes()
-        digest.update(text)
-        names = re.findall(rb"^\s*(?:from|import) (test_\w+)", text, re.MULTILINE)
-        imported = (path.with_name(f"{name.decode()}.py") for name in names)
-        files += [one for one in imported if one not in files]
-    return Path(FOLDER, f"{path.name}-{digest.hexdigest()[:16]}")
+    return Path(FOLDER, f"{path.name}-{hashlib.sha256(path.read_bytes()).hexdigest()[:16]}")
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
@@ -63,8 +56,9 @@ def pytest_runtest_makereport(
     item: pytest.Item,
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
-    item.stash[HAS_FAILED] = item.stash.get(HAS_FAILED, False) or report.failed
-    if FOLDER and report.when == "teardown" and not item.stash[HAS_FAILED]:
+    # A skipped case may run the next time, as root or with its tool.
+    item.stash[IS_UNPASSED] = item.stash.get(IS_UNPASSED, False) or not report.passed
+    if FOLDER and report.when == "teardown" and not item.stash[IS_UNPASSED]:
         UNPASSED[item.path] -= 1
         if not UNPASSED[item.path]:
             mark(item.path).touch()
