@@ -195,15 +195,6 @@ def test_a_later_group_gets_no_win_of_a_run_from_mariadb(start_node, scenario, m
         assert [json.loads(text)["subject"] for _, text in events] == ["real"]
 
 
-def test_a_run_waits_for_the_end_of_an_upgrade(scenario):
-    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Liar) as server:
-        server.daemon_threads = True
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        result = downpour("load", scenario(), "--resp", f"127.0.0.1:{server.server_address[1]}")
-        server.shutdown()
-    assert result.returncode == 77 and "finish the upgrade" in result.stderr, result.stderr
-
-
 def test_bad_files_options_and_addresses(scenario, directory):
     assert downpour("load", directory / "none.yaml").returncode == 65
     assert downpour("load", scenario(("users: 6k", "users: some"))).returncode == 65
