@@ -1,6 +1,6 @@
 """The archives in frozen_data/, which hold what each release has stored.
 
-make_frozen_data.py packs them. test_released_states.py and test_released_orders.py open them.
+make_frozen_data.py and make_early_data.py pack them, and the files test_released_*.py open them.
 """
 
 import json
@@ -24,7 +24,7 @@ from sinks import Receiver
 FOLDER = Path(__file__).with_name("frozen_data")
 SHARDS = 8
 SINK = "webhook:shop"
-SINGLE = ("node", "shop", "refund", "backup")
+SINGLE = ("node", "shop", "refund", "backup", "cars", "goods", "future")
 # How long after its making an archive is opened, by the nodes' clocks.
 PAUSE_MS = 2 * MINUTE_MS
 
@@ -34,7 +34,8 @@ class Fixture:
     """A shape of `SINGLE` has one node. Others have three, with one store unless `own-files`."""
 
     shape: Literal[
-        "node", "shop", "refund", "backup", "cluster", "regions", "own-files", "orders", "retired"
+        "node", "shop", "refund", "backup", "cluster", "regions", "own-files", "orders", "retired",
+        "cars", "goods", "future", "spoiled", "mariadb",
     ]
     protocol: int
 
@@ -58,6 +59,16 @@ ORDERS = [Fixture("orders", protocol) for protocol in (25, 26)]
 RETIRED = Fixture("retired", 26)
 LONG_REFUND = Fixture("refund", 25)
 BACKUPS = [Fixture("backup", protocol) for protocol in (25, 26)]
+# The executables of 0.1.0 with wallets and of 0.2.0 have made these themselves.
+CARS, GOODS = Fixture("cars", 16), Fixture("goods", 19)
+FUTURE, SPOILED = Fixture("future", 16), Fixture("spoiled", 16)
+MARIADB = Fixture("mariadb", 16)
+EARLY_BACKUPS = [Fixture("backup", protocol) for protocol in (16, 19)]
+EARLY = [CARS, GOODS, FUTURE, SPOILED, MARIADB, *EARLY_BACKUPS]
+# The provider of the node of `GOODS`.
+PLAY_MONEY = {
+    "DOWNPOUR_PAYMENT_PROVIDERS": '{"demo": {"format": "demo", "url": "http://127.0.0.1"}}'
+}
 
 
 class ShiftedWeChatPay(providers.WeChatPay):
@@ -83,6 +94,8 @@ class Site:
                 "cluster": {"replicas": 2},
                 "orders": {"replicas": 2},
                 "retired": {"replicas": 2},
+                "spoiled": {"replicas": 2},
+                "mariadb": {"replicas": 2},
                 "regions": {"arbiter": "store", "regions": {"n2": "east"}},
                 "own-files": {},
             }[fixture.shape]

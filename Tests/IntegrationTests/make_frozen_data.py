@@ -5,6 +5,7 @@
 Release 0.9.0 (fc7abbe1) has made the archives of protocol 26, and with `--protocol` also
 `refund-25` and `backup-25`. Release 0.8.0 (dfc04c38) has made the others: with `--protocol`, and,
 except for `orders`, with its strict rules off. Never replace an archive that has been committed.
+make_early_data.py makes those that need the executables of the first releases.
 
 Each state is made twice. That of the prefix `snap` is in snapshots, and that of `tail` only in the
 journals of nodes that were killed. `recorded.json` has what the release replied about them.
@@ -19,6 +20,7 @@ import sys
 import tarfile
 import tempfile
 import time
+from collections.abc import Callable
 from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any
@@ -31,6 +33,7 @@ import providers
 from coordination import api, insist
 from frozen import (
     BACKUPS,
+    EARLY,
     FIXTURES,
     FOLDER,
     LONG_REFUND,
@@ -56,7 +59,7 @@ HOUR_MS = 3_600_000
 # It has passed when the archive is opened.
 BRIEF_MS = 60_000
 USERS = range(1, 13)
-ALL = [*FIXTURES, SHOP, *ORDERS, RETIRED, LONG_REFUND, *BACKUPS]
+ALL = [*FIXTURES, SHOP, *ORDERS, RETIRED, LONG_REFUND, *BACKUPS, *EARLY]
 # An arbiter remembers its nodes' addresses, and a starting node calls them. No test uses these.
 FIRST_PORT = 19_000
 
@@ -506,9 +509,11 @@ def make_backup(site: Site) -> Record:
     return {}
 
 
-def make(fixture: Fixture) -> None:
+def make(fixture: Fixture, maker: Callable[[Site], Record]) -> None:
     def make_node(*options: object, name: str = "node", **rest: Any) -> Node:
-        return Node(directory / name, *options, "--protocol", fixture.protocol, **rest)
+        # The first releases lack the option.
+        held = [] if fixture in EARLY else ["--protocol", fixture.protocol]
+        return Node(directory / name, *options, *held, **rest)
 
     with tempfile.TemporaryDirectory(prefix="dp-", dir="/var/tmp") as folder:
         directory = Path(folder)
@@ -517,15 +522,8 @@ def make(fixture: Fixture) -> None:
             site = Site(fixture, directory, make_node)
         if downpour("--version").stdout.strip() == "0.8.0":
             site.set({"DOWNPOUR_STRICT": "0.8" if fixture in ORDERS else "false"})
-        makers = {
-            "shop": make_shop,
-            "orders": make_orders,
-            "retired": make_retired,
-            "refund": make_long_refund,
-            "backup": make_backup,
-        }
         try:
-            record = makers.get(fixture.shape, make_states)(site)
+            record = maker(site)
         except BaseException:
             print(*(node.log_tail() for node in site.nodes), sep="\n", file=sys.stderr)
             raise
@@ -543,6 +541,7 @@ def make(fixture: Fixture) -> None:
                 *directory.glob("*/data"),
                 *directory.glob("*.sqlite*"),
                 *directory.glob("backup"),
+                *directory.glob("dump.sql"),
             ]:
                 archive.add(path, path.relative_to(directory), filter=anonymous)
             member = tarfile.TarInfo("recorded.json")
@@ -552,6 +551,13 @@ def make(fixture: Fixture) -> None:
 
 
 if __name__ == "__main__":
+    makers = {
+        "shop": make_shop,
+        "orders": make_orders,
+        "retired": make_retired,
+        "refund": make_long_refund,
+        "backup": make_backup,
+    }
     for one in ALL:
-        if one.name in sys.argv[1:]:
-            make(one)
+        if one.name in sys.argv[1:] and one not in EARLY:
+            make(one, makers.get(one.shape, make_states))
