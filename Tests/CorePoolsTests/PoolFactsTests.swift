@@ -27,6 +27,20 @@ struct PoolFactsTests {
         }
     }
 
+    /// Restarts from a journal as release 0.6.0 wrote it, with these request ids in place of the events.
+    private func restartWithEarlierMarks(_ marks: [UInt64]) throws {
+        try #require(journaledEvents.count == marks.count)
+        var ids = marks
+        for (index, (_, entry)) in core.journal.enumerated() {
+            guard case .poolControlled(let key, let control, _, _, let actor, let event?) = entry
+            else { continue }
+            core.journal[index].entry = .poolControlled(
+                key, control, requestHash: ids.removeFirst(), value: event.timeMs, actor: actor,
+                event: nil)
+        }
+        try core.restart(fromSnapshots: false)
+    }
+
     @Test("a recorded maker outlasts a restart, whatever the id", arguments: [true, false])
     func makers(fromSnapshots: Bool) throws {
         try core.pool("RAIN.CREATE rp-2000 AMOUNT 90 COUNT 9 SLICES 3 MAKER shop")
@@ -82,17 +96,7 @@ struct PoolFactsTests {
             core.pass(ms: 1_000)
             try core.pool("RAIN.\(verb) rp-1")
         }
-        // Release 0.6.0 wrote these request ids in place of the events.
-        var ids: [UInt64] = [0x9e37_6d61_726b_0200, 0x9e37_6d61_726b_0301]
-        for (index, (_, entry)) in core.journal.enumerated() {
-            guard case .poolControlled(let key, let control, _, _, let actor, let event?) = entry
-            else { continue }
-            core.journal[index].entry = .poolControlled(
-                key, control, requestHash: ids.removeFirst(), value: event.timeMs, actor: actor,
-                event: nil)
-        }
-        try #require(ids.isEmpty)
-        try core.restart(fromSnapshots: false)
+        try restartWithEarlierMarks([0x9e37_6d61_726b_0200, 0x9e37_6d61_726b_0301])
 
         core.pass(ms: 1_000)
         try core.pool("RAIN.PAUSE rp-1")
@@ -102,6 +106,48 @@ struct PoolFactsTests {
         #expect(pool.maker == .viewer)
         #expect(pool.pauses.map { $0.fromMs - DomainCore.startMs } == [1_000, 3_000])
         #expect(pool.pauses.map(\.untilMs) == [DomainCore.startMs + 2_000, nil])
+    }
+
+    @Test("a pool that 0.6.0 has replaced keeps its pause and successor", arguments: [true, false])
+    func earlierReplacement(fromSnapshots: Bool) throws {
+        let closesMs: UnixMs = DomainCore.startMs + 7_200_000
+        let terms = "COUNT 9 OPENS +1h CLOSES \(closesMs)"
+        try core.createStored("RAIN.CREATE p AMOUNT 90 \(terms)") {
+            ($0.recordedMaker, $0.hasOptionBlock) = (nil, false)
+        }
+        core.pass(ms: 1_000)
+        try core.pool("RAIN.PAUSE p")
+        _ = try core.send("pool.supersede p rain 1")
+        core.pass(ms: 1_000)
+        try core.pool("RAIN.CREATE p.fix AMOUNT 900 \(terms)")
+        try core.pool("RAIN.PAUSE p.fix")
+        let paused: UInt64 = 0x9e37_6d61_726b_0200
+        try restartWithEarlierMarks([paused, 0x9e37_6d61_726b_0501, paused])
+        core.pass(ms: 1_000)
+        try core.restart(fromSnapshots: fromSnapshots)
+        core.pass(ms: 1_000)
+
+        let old = try facts("RAIN.INFO p")
+        let new = try facts("RAIN.INFO p.fix")
+        #expect(journaledEvents.isEmpty)
+        #expect(old.successor?.description == "p.fix")
+        #expect(old.isClosed && old.isPaused)
+        #expect(old.draft.terms.closesMs == closesMs)
+        #expect(old.pauses.map { $0.fromMs - DomainCore.startMs } == [1_000])
+        #expect(new.draft.amountFen == 900)
+        #expect(new.isPaused)
+        #expect(new.pauses.map { $0.fromMs - DomainCore.startMs } == [2_000])
+    }
+
+    @Test("a sale of the shop of 0.6.0 cannot be replaced", arguments: [true, false])
+    func earlierSale(fromSnapshots: Bool) throws {
+        try core.createStored("STOCK.CREATE market:sale:1:1 UNITS 1 PRICE 5 OPENS +1h") {
+            ($0.recordedMaker, $0.hasOptionBlock) = (nil, false)
+        }
+        try core.restart(fromSnapshots: fromSnapshots)
+        let sale = try facts("STOCK.INFO market:sale:1:1")
+        let reason = sale.replacementProblem(nowMs: core.now.wallMs)?.cause?.reason
+        #expect(reason == .shop)
     }
 
     @Test(

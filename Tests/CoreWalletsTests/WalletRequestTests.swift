@@ -174,4 +174,25 @@ struct WalletRequestTests {
         #expect(try core.create(.luck, "r", fen: 70, funder: wallet) == .text("badArgument"))
         #expect(try core.money(wallet) == [0, 0])
     }
+
+    @Test("a hold of 0.8.0 on the money in suspense can only be voided", arguments: [true, false])
+    func earlierHold(fromSnapshots: Bool) throws {
+        let core = try funded()
+        let suspense = try #require(WalletName(Trade.suspenseWallet))
+        var header = try #require(core.journal.last).header
+        header.sequence += 1
+        let hold = Hold(
+            request: RequestMark(key: 1, values: 1), from: suspense, to: WalletName(user: 3),
+            fen: 100, createdMs: header.timeMs, expiresMs: header.timeMs + Self.dayMs)
+        core.journal.append((header, .record(WalletRecordType.held.record(hold))))
+        try core.restart(fromSnapshots: false)
+        try core.restart(fromSnapshots: fromSnapshots)
+
+        let id = hold.id(on: header.shard).description
+        #expect(try core.settled("wallet.capture \(id)") == .text("badArgument"))
+        #expect(try core.money(Trade.suspenseWallet) == [-100, 100])
+        #expect(try core.settled("wallet.void \(id)").parts == [.text("voided")])
+        #expect(try core.money(Trade.suspenseWallet) == [0, 0])
+        #expect(try core.money("user:3") == [0, 0])
+    }
 }
