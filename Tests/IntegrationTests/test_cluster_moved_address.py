@@ -328,11 +328,12 @@ def test_the_shop_follows_the_address(database, marketplace):
     accounts = "SELECT count(*) FROM market_accounts"
     market.user()
     database.detach_replica()
+    replicated = database.new.number_of(accounts)
     database.move()
 
     def registers_there():
         market.user()
-        return database.new.number_of(accounts) > 1
+        return database.new.number_of(accounts) > replicated
     eventually(registers_there, 30, "an account at the address")
     left = database.old.number_of(accounts)
     for _ in range(5):
