@@ -21,7 +21,7 @@ IS_UNPASSED = pytest.StashKey[bool]()
 EARLIER = pytest.StashKey[int]()
 
 
-@cache  # The first call is at the start, so a mark is not for a file that was edited during the run.
+@cache  # The first call is at the start, so an edit during the run gets no mark.
 def mark(path: Path) -> Path:
     return Path(FOLDER, f"{path.name}-{hashlib.sha256(path.read_bytes()).hexdigest()[:16]}")
 
