@@ -534,6 +534,10 @@ targets += layer(
             "EdgeCore", "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire",
             "Procedures", "RoomTypes", "Rooms", "Wallets"),
         test(
+            "OrderExplorerTests", uses: "Cashier", "Coordinator", "CoreTestSupport", "EdgeCore",
+            "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools",
+            "Procedures", "Rooms", "TestRun", "Wallets"),
+        test(
             "CoreRoomsTests", uses: "CoreTestSupport", "EdgeCore", "EdgeMachine", "EdgeMemory",
             "EdgeTypes", "Rooms"),
         test(

@@ -24,7 +24,7 @@ select_domain() {
             domain_files=(conformance_stock corrections due_refunds sale_books carts)
             ;;
         wallets)
-            domain_units=(CoreWalletsTests)
+            domain_units=(CoreWalletsTests OrderExplorerTests)
             domain_files=('wallets*' corrections)
             ;;
         rooms)

@@ -21,6 +21,8 @@ final class DomainCore {
     /// Messages that have left and were not delivered.
     var messages: [ShardMessage] = []
     var signals: [Signal] = []
+    /// Gets the replies in place of `replies` and `answers`.
+    var onReply: ((Reply, Value?) -> Void)?
     var isStorageFull = false
     var isBusy = false
     /// What the next step is given: at first the layout of a node with one event loop.
@@ -146,8 +148,12 @@ final class DomainCore {
         precondition(offset == effects.journal.count)
         for index in 0..<effects.replies.count {
             let reply = effects.replies[index]
-            answers[reply.ticket.position] = CoreAnswer(
-                reply, reply.body < 0 ? nil : effects.bodies[Int(reply.body)])
+            let body = reply.body < 0 ? nil : effects.bodies[Int(reply.body)]
+            if let onReply {
+                onReply(reply, body)
+                continue
+            }
+            answers[reply.ticket.position] = CoreAnswer(reply, body)
             replies[reply.ticket.position] =
                 switch reply.shape {
                 case .error: .text("\(reply.error)")

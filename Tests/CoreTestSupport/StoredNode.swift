@@ -13,6 +13,8 @@ struct JournalStore: RetiredRows {
     var requests: [OrderID: UInt64] = [:]
     var payments: [(OrderID, Text64, bought: Bool)] = []
     var refunds: [OrderRefunded] = []
+    /// The payments that bought nothing, with their whole amounts.
+    var due: [OrderID: [DuePayment]] = [:]
     var records: [PoolKey: RetiredPool] = [:]
     var grants: [(header: EntryHeader, claim: Claim)] = []
     var taken = 0
@@ -22,21 +24,28 @@ struct JournalStore: RetiredRows {
         while taken < node.journal.count {
             try node.journal[taken].bytes.withUnsafeBytes { bytes in
                 let frame = try JournalFrame.parse(bytes)
-                let entry = try frame.entry()
-                try fold.apply(frame.header, entry)
-                marks[frame.shard] = frame.sequence
-                switch entry {
-                case .orderReserved(let order, _): requests[order.order] = order.requestHash
-                case .orderPaid(let paid): payments.append((paid.order, paid.payment, true))
-                case .paymentRefused(let paid):
-                    payments.append((paid.order, paid.payment, false))
-                case .orderRefunded(let refund): refunds.append(refund)
-                case .claim(let claim): grants.append((frame.header, claim))
-                case .retirement(let key, let step): RetiredPool.apply(step, to: &records[key])
-                default: break
-                }
+                try take(frame.header, frame.entry())
             }
             taken += 1
+        }
+    }
+
+    mutating func take(_ header: EntryHeader, _ entry: Entry) throws {
+        try fold.apply(header, entry)
+        marks[header.shard] = header.sequence
+        switch entry {
+        case .orderReserved(let order, _): requests[order.order] = order.requestHash
+        case .orderPaid(let paid): payments.append((paid.order, paid.payment, true))
+        case .paymentRefused(let paid):
+            payments.append((paid.order, paid.payment, false))
+            if paid.amountFen > 0 {
+                due[paid.order, default: []].append(
+                    DuePayment(payment: paid.payment, dueFen: paid.amountFen))
+            }
+        case .orderRefunded(let refund): refunds.append(refund)
+        case .claim(let claim): grants.append((header, claim))
+        case .retirement(let key, let step): RetiredPool.apply(step, to: &records[key])
+        default: break
         }
     }
 
@@ -87,7 +96,7 @@ struct JournalStore: RetiredRows {
         if let paid = payments.first(where: { $0.0 == record.order && $0.1 == question.text }) {
             known = paid.bought ? .bought : .refused
         }
-        if question.operation == .orderRefund {
+        if [.orderRefund, .orderInfo].contains(question.operation) {
             known = .new
             if let refund = refunds.first(where: {
                 $0.order == record.order && $0.request == question.text
@@ -103,10 +112,10 @@ struct JournalStore: RetiredRows {
             order.reported = .refund(amountFen: report.amountFen, restocked: report.restock)
         }
         order.isBesideQuarantine = fold.slice(record.pool, record.slice)?.books.quarantined != 0
-        let paidFen = Fen(record.quantity) * record.priceFen
-        for paid in payments where paid.0 == record.order && !paid.bought && paidFen > 0 {
-            order.due.append(DuePayment(payment: paid.1, dueFen: paidFen))
-        }
+        order.due = due[record.order, default: []].map { whole in
+            refunds.last { $0.order == record.order && $0.settles?.payment == whole.payment }?
+                .settles ?? whole
+        }.filter { question.operation != .orderInfo || $0.dueFen > 0 }
         return [order]
     }
 }
