@@ -264,10 +264,9 @@ def test_a_database_restored_to_before_shards_moved_is_fed_from_all_journals(
                    for node in cluster.nodes.values())
     eventually(incomplete, 60, "nodes that say what they lack")
     admin = f"http://127.0.0.1:{cluster.ports['n1']['admin']}"
-    unknown = downpour("store", "feed", "--admin", admin, "--store", maria.url,
-                       env={"DOWNPOUR_EXTRA_EVENTS": "rain.opened"})
-    assert unknown.returncode == 78 and "rain.claimed" in unknown.stderr, unknown.stderr
-    fed = downpour("store", "feed", "--admin", admin, "--store", maria.url, timeout=120)
+    # The nodes' extra events count, whatever the command's own environment says.
+    fed = downpour("store", "feed", "--admin", admin, "--store", maria.url, timeout=120,
+                   env={"DOWNPOUR_EXTRA_EVENTS": "gift.sent"})
     assert fed.returncode == 0, fed.stdout + fed.stderr
     eventually(lambda: claims(maria) == 1500 + since, 30, "the claims that the backup lacks")
     assert claims(maria, "DISTINCT packet") == 1500 + since
