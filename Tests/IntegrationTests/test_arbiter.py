@@ -1,4 +1,5 @@
-"""The arbiter's tables move to another MariaDB: nothing is decided until an operator says so."""
+"""The arbiter's tables move to another MariaDB, and nodes that do not accept switchovers decide
+nothing until an operator says so."""
 
 import json
 import signal
@@ -48,7 +49,8 @@ def standing(url):
 def test_another_server_decides_nothing_until_it_is_accepted(pair, directory, make_node):
     old, new = pair
     url = (f"mysql://dp:secret@127.0.0.1:{old.port},127.0.0.1:{new.port}/dp")
-    cluster = Cluster(directory, make_node, replicas=2, store=url)
+    cluster = Cluster(directory, make_node, replicas=2, store=url,
+                      env={"DOWNPOUR_ACCEPT_SWITCHOVER": "false"})
     cluster.start()
     cluster.wait_settled()
     nodes = cluster.nodes
