@@ -31,8 +31,9 @@ def make_maria(directory):
         one.kill()
 
 
-def start(directory, make_node, store=None):
-    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8, store=store).start()
+def start(directory, make_node, store=None, env=None):
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8, store=store,
+                      env=env).start()
     wait_works(cluster.nodes["n1"])
     return cluster
 
@@ -127,7 +128,9 @@ def test_another_server_behind_the_same_address(kind, make_maria, directory, mak
         assert old.sql("SELECT @@server_uid") == new.sql("SELECT @@server_uid") == [["unknown"]]
     address = directory / "socket"
     address.symlink_to(old.socket)
-    cluster = start(directory, make_node, f"mysql://dp:secret@localhost/dp?socket={address}")
+    # By default, the nodes would accept a complete copy by themselves.
+    cluster = start(directory, make_node, f"mysql://dp:secret@localhost/dp?socket={address}",
+                    {"DOWNPOUR_ACCEPT_SWITCHOVER": "false"})
     node = cluster.nodes["n1"]
     # A dump fails while the nodes are still creating tables.
     rooms.command(node, "RAIN.CREATE", "rain", "AMOUNT", 1_000, "COUNT", 100, "SLICES", 8)
@@ -143,7 +146,9 @@ def test_another_server_behind_the_same_address(kind, make_maria, directory, mak
     wait_suspended(node, "other_server", "downpour cluster arbiter accept")
     cluster.nodes["n3"].kill()
     succeeds("cluster", "arbiter", "accept", env=cluster.env)
-    assert "--without: n3" in wait_suspended(node, "awaits_reports", "--without")
+    # The running nodes are named too, until they have reported.
+    eventually(lambda: "--without: n3" in wait_suspended(node, "awaits_reports", "--without"),
+               60, "a wait for n3 alone")
     cluster.nodes["n3"].start()
     wait_works(node)
 
