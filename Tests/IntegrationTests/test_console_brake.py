@@ -93,6 +93,8 @@ def test_a_show_is_paused_and_resumed_with_a_shift(shop, open_tab, locale, width
     def info(name):
         return lin(f"{'stock' if name == 'tea' else 'rains'}/{name}")
 
+    # A named prize that finance has given no value would need an approval.
+    assert person(shop, "wei")("prizes/set", {"prize": "手机", "fen": 300_000}) == {"ok": True}
     rain = {"amount": 50_000, "count": 50, "from": "merchant:7", "attach": "gala"}
     for name, title, terms in [
         ("rp-2000", "开场红包", {"closes": "+40m"}), ("out", "暖场", {}),
@@ -148,12 +150,15 @@ def test_a_show_is_paused_and_resumed_with_a_shift(shop, open_tab, locale, width
     expect(dialog.locator("#shift")).to_have_value(re.compile("[1-9]"))
     look(tab, "resume", locale)
     dialog.locator("#shift").fill("0")
-    expect(dialog.locator(".notice")).to_contain_text(
-        t("{0} campaigns would open together. A longer shift restores the gaps between them.")
-        .format(3))
+    notices = dialog.locator(".notice")
+    together = t(
+        "{0} campaigns would open together. A longer shift restores the gaps between them.")
+    expect(notices).to_contain_text(["小林", together.format(3)])
     look(tab, "together", locale)
     dialog.locator("#shift").fill("15")
-    expect(dialog.locator(".notice")).to_have_count(0)
+    # Only the notice of who has paused the show stays.
+    expect(notices).to_have_count(1)
+    expect(notices).to_contain_text("小林")
     tab.route("**/resume?*", lambda route: (route.fetch(), route.abort()), times=1)
     button(dialog, t("Resume all")).click()
     expect(dialog.locator("[role=alert]")).not_to_be_empty()
