@@ -10,10 +10,12 @@ import console
 import facts
 import providers
 from console import button, card, fill
-from coordination import api, store_rows
+from coordination import admin, store_rows
 from node import ROOT, eventually
 from rooms import command
 from shifted_clock import HOUR_MS, ShiftedClock
+from test_console_approvals import settings
+from test_console_show import sign_in
 from wallets import SECRET, attempt, await_balances, callback, fund, reserve
 
 browser, open_tab = console.browser, console.open_tab
@@ -28,6 +30,7 @@ TITLES = {
     "payee": "收款人被渠道拒绝",
     "conflict": "账目与渠道不一致", "bill": "账单有未入账明细", "paused": "提现与退款已暂停"}
 CALLBACKS = {"DOWNPOUR_PAYMENT_SECRETS": f"acme:{SECRET}"}
+TOKEN = "a-token-that-allows-everything-on-the-admin-api"
 WHY = {"原因": "已核实"}
 
 
@@ -68,7 +71,8 @@ class Desk:
     def show(self, view):
         self.tab.evaluate("(view) => { location.hash = `#/${view}`; }", view)
 
-    def close(self, problem, action, fields=WHY, outcome=None):
+    def send(self, problem, action, fields=WHY, outcome=None):
+        """Returns the case, and the node's response to the action."""
         [case] = eventually(lambda: facts.cases(self.node, problem), what=f"the case {problem}")
         self.tab.reload()
         row = card(self.tab, CASES).locator("tr", has_text=TITLES[problem])
@@ -81,7 +85,11 @@ class Desk:
             dialog.get_by_label("结果").select_option(outcome)
         with self.tab.expect_response(lambda reply: reply.request.method == "POST") as sent:
             dialog.locator("button.solid").click()
-        assert sent.value.ok, sent.value.text()
+        return case, sent.value
+
+    def close(self, problem, action, fields=WHY, outcome=None):
+        case, response = self.send(problem, action, fields, outcome)
+        assert response.ok, response.text()
         eventually(lambda: case["id"] not in [one["id"] for one in facts.cases(self.node)],
                    what=f"the end of the case {problem}")
 
@@ -196,7 +204,8 @@ def test_doubts_about_what_a_provider_reports_are_decided(desk):
 @pytest.mark.long
 def test_cases_that_come_with_time_are_closed(make_node, open_tab):
     with providers.Alipay() as alipay:
-        node = make_node(env=providers.settings(alipay))
+        staff = settings() | {"DOWNPOUR_ADMIN_TOKEN": TOKEN}
+        node = make_node(env=providers.settings(alipay) | staff)
         clock = ShiftedClock.of(node)
         desk = Desk(node.start(), alipay, open_tab)
         fund(node, 1000, "user:ann")
@@ -209,11 +218,23 @@ def test_cases_that_come_with_time_are_closed(make_node, open_tab):
         # It is 17:00 on the day after the second bill.
         later_ms = first_ms + 65 * HOUR_MS
         clock.shift(later_ms - int(time.time() * 1000))
-        eventually(lambda: api(node, "GET", "/v1/clock")["problem"])
-        api(node, "POST", "/v1/clock/accept", {"now": later_ms})
+        eventually(lambda: admin(node, "GET", "/v1/clock", token=TOKEN).json()["problem"])
+        assert admin(node, "POST", "/v1/clock/accept", {"now": later_ms}, TOKEN).status == 200
         eventually(lambda: attempt(node, "PAYMENT.CHECK", payout["id"])["state"] == "stuck")
         eventually(lambda: 100 in [case["fen"] for case in facts.cases(node, "overdue")])
-        desk.close("no-reply", "人工确认结果", {}, outcome="failed")
+        # Without the provider's word, two named people must each find that it has failed.
+        fay, wei = Desk(node, alipay, open_tab), Desk(node, alipay, open_tab)
+        sign_in(fay.tab, "fay")
+        sign_in(wei.tab, "wei")
+        _, first = fay.send("no-reply", "人工确认结果", {}, outcome="failed")
+        assert (first.status, first.json()["type"]) == (422, "urn:downpour:problem:mismatch")
+        await_balances(node, {"user:ann": 0})
+        wei.close("no-reply", "人工确认结果", {}, outcome="failed")
+
+        # A person would need an approval to book a bill, and the token does not.
+        desk.tab.locator("#token").fill(TOKEN)
+        desk.tab.locator("#token").press("Enter")
+        expect(card(desk.tab, CASES)).to_be_visible()
         alipay.lost_calls = 0
         desk.close("overdue", "关闭支付单", {})
 
