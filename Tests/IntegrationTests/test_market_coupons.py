@@ -208,7 +208,7 @@ def test_the_password_is_not_sent_to_another_host_without_tls(marketplace):
         operator = market.operator
         market.set_clock(market.now() + 26 * DAY_MS)
         (job,) = eventually(lambda: operator.get("/v1/jobs")["items"])
-        assert "SSL" in job["error"] and logins == server.handler.attempts == []
+        assert "STARTTLS" in job["error"] and logins == server.handler.attempts == []
     finally:
         server.stop()
 
