@@ -195,7 +195,9 @@ targets += layer(
             "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON",
             exclude: ["README.md", "RoomTypes", "ViewerProtocol", "WordFilter"]),
         domain("Inboxes", alsoUses: "RoomTypes"),
-        domain("Wallets", alsoUses: "RoomTypes", "EdgeCluster", "Quantities", "JSON"),
+        module(
+            "Wallets", uses: "EdgeMachine", "EdgeWire", "EdgeMemory", "EdgeTypes", "RoomTypes",
+            "EdgeCluster", "Quantities", "JSON", exclude: ["Orders/README.md"]),
         domain("Locks"),
         domain("Timers", alsoUses: "Quantities", "JSON"),
         domain("RateLimits"),

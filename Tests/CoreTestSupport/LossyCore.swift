@@ -87,6 +87,7 @@ struct JournalBooks: RepairStore {
     private let entries: [StoredEntry]
     private(set) var wallets: [WalletName: StoredWallet] = [:]
     private var funders: [WalletName: [WalletName: Fen]] = [:]
+    private var trades: [Projection.Cell: [Projection.Cell]] = [:]
     private var oldestHoldsMs: [WalletName: UnixMs] = [:]
 
     init(_ journal: [(header: EntryHeader, entry: Entry)]) {
@@ -98,6 +99,7 @@ struct JournalBooks: RepairStore {
             for row in Projection.wallets.project(record, header)?.rows ?? [] {
                 let (key, cells) = (row.key[0].text ?? "", row.cells ?? [])
                 if row.table == "holds" { holds[key] = cells }
+                if row.table == Trade.table.name { trades[row.key[0]] = row.key + cells }
                 guard let wallet = WalletName(key) else { continue }
                 var totals = wallets[wallet] ?? StoredWallet()
                 if row.table == "postings" {
@@ -137,6 +139,13 @@ struct JournalBooks: RepairStore {
     }
 
     func balance(of wallet: WalletName) -> Fen { wallets[wallet]?.balanceFen ?? 0 }
+
+    /// Only the queries for one column of `trades`.
+    func rows(_ query: RowQuery) -> [[Projection.Cell]] {
+        let (column, _, value) = query.conditions[0]
+        let place = Trade.table.columns.firstIndex { $0.name == column } ?? 0
+        return trades.values.filter { $0[place] == value }.sorted { $0[0] < $1[0] }
+    }
 
     func lastingHolds() -> [WalletName: UnixMs] { oldestHoldsMs }
 

@@ -181,14 +181,13 @@ struct WalletOwnBooksTests {
         let (id, name) = (
             try till.purchase(points: points, isEarlier: true), String(repeating: "L", count: 100)
         )
+        let order = try #require(OrderID(text: id))
         // Release 0.8.0 hashed the whole request id.
         let stored = RefundRequest(
             id: till.cashier.id(.repayment, of: id, name), fen: 200, restock: 0, payer: "",
             actor: "", name: Array(name.utf8).withUnsafeBytes(RequestID.shortened).description)
         try till.run(
-            CashierProcedure(till.cashier) {
-                try .body($0.refund(order: id, stored).repayment.reply)
-            })
+            CashierProcedure(till.cashier) { try .body($0.refund(order, stored).reply) })
         #expect(try till.plainRefund(id, name, 200) == "repeat")
         #expect(try till.plainRefund(id, name, 201) == "mismatch")
         #expect(try till.purchaseBalances() == (points == nil ? [200, 800, 0] : [200, 760, 40]))

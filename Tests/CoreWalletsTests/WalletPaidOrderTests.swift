@@ -80,6 +80,18 @@ struct WalletPaidOrderTests {
         #expect(try till.balances(Trade.suspenseWallet) == [isEarlier ? 1_100 : 1_099])
     }
 
+    @Test(
+        "money that ORDER.PAY has recorded with its id waits in suspense",
+        arguments: [1_100, 100] as [Fen])
+    func recordedOutside(fen: Fen) throws {
+        let id = try till.priced()
+        let payment = try till.paid("wx a 1100 order \(id)")
+        _ = try till.core.pool("ORDER.PAY \(id) t\(payment)")
+        #expect(try till.run(callback(payment, id, fen: fen))["state"] == "unapplied")
+        try till.wait(seconds: 30)
+        #expect(try till.balances(Trade.suspenseWallet) + [till.sentFen] == [fen, 0])
+    }
+
     @Test("a payment that is shown as paid has its money booked")
     func unbooked() throws {
         let id = try till.priced()
@@ -153,6 +165,8 @@ struct WalletPaidOrderTests {
 
     @Test("a demo payment that a check has closed halfway is paid by its retry")
     func demoRetry() throws {
+        // The shard of a later order ends the payment in the step that pays the order.
+        try till.core.restart(givingOrdersOwnBooks: false)
         let id = try till.priced()
         let payment = try #require(try till.run(.create, "wx a 1100 order \(id)")["id"])
         try till.run(till.cashier.pretendPaid(payment, at: "wx"), steps: 2)

@@ -158,21 +158,12 @@ struct WalletProcedureTests {
     @Test("a top-up takes its steps", arguments: topUps)
     func topUpSteps(script: Script) { script.check(topUp()) }
 
-    static func order(price: Fen) -> CoreAnswer {
-        .body(.map([.init("qty", .integer(2)), .init("price", .integer(price))]))
-    }
     static let payments: [Script] = [
+        .init("paid", [taken, .outcome(.paid)], "payment.take orderPay", "paid"),
         .init(
-            "paid", [order(price: 50), taken, .outcome(.paid)], "orderInfo payment.take orderPay",
-            "paid"),
-        .init(
-            "counted before", [order(price: 50), check, array(.text("repeat")), .outcome(.paid)],
-            "orderInfo payment.take read orderPay", "paid"),
-        .init("wrong amount", [order(price: 51)], "orderInfo", "-mismatch"),
-        .init("look-up lost", [failure(.unknown)], "orderInfo", "-tryAgain"),
-        .init(
-            "id in use", [order(price: 50), failure(.mismatch)], "orderInfo payment.take",
-            "-mismatch"),
+            "counted before", [check, array(.text("repeat")), .outcome(.paid)],
+            "payment.take read orderPay", "paid"),
+        .init("id in use", [failure(.mismatch)], "payment.take", "-mismatch"),
     ]
 
     @Test("a provider's payment of an order takes its steps", arguments: payments)

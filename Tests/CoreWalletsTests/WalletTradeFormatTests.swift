@@ -60,8 +60,8 @@ struct WalletTradeFormatTests {
         trade.write(to: &fields)
         #expect(fields.bytes.first == (hasOwnBooks ? 0 : 22))
         #expect(trade.encodedBytes == fields.bytes.count)
-        #expect(OrderAccount(bytes: fields.bytes)?.trade == trade)
-        #expect(OrderAccount(bytes: fields.bytes.dropLast()) == nil)
+        #expect(Trade(bytes: fields.bytes).flatMap { OrderAccount($0) }?.trade == trade)
+        #expect(Trade(bytes: fields.bytes.dropLast()) == nil)
         #expect(Trade(trade.value) == trade)
 
         #expect(trade.row[6] == .text("1,1000,150,50,1000,40"))

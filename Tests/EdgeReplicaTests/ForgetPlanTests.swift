@@ -14,7 +14,9 @@ import Testing
         return [first, first / 3 * 3 + (first + 1) % 3]
     }
 
-    private func plan(_ gone: Set<UInt16>, running: Set<UInt16> = Set(0..<6)) -> ForgetPlan? {
+    private func plan(_ gone: Set<UInt16>, running: Set<UInt16> = Set(0..<6), empty: UInt16? = nil)
+        -> ForgetPlan?
+    {
         let rows = members.enumerated().map { shard, nodes in
             let ids = nodes.map { ReplicaID(node: UInt64($0), boot: $0 == 4 ? 900 : 7) }
             return ShardConfiguration(
@@ -22,6 +24,7 @@ import Testing
         }
         return ForgetPlan(
             forgetting: gone, nodes: nodes, running: running, rows: rows,
+            short: { node, _ in node == empty },
             target: PlacementTarget(members: members, previous: members), latestBoot: 100)
     }
 
@@ -44,6 +47,9 @@ import Testing
         #expect(plan.lostShards.isEmpty)
         for shard in [3, 4, 5, 9, 10, 11] { #expect(Set(plan.target.members[shard]) == [3, 5]) }
     }
+
+    @Test("a member that has returned with an empty disk is no copy")
+    func emptyDisk() throws { #expect(try #require(plan([4], empty: 5)).lostShards == [4, 10]) }
 
     @Test("a region with one node left keeps one copy of its shards, and the other keeps two")
     func smallRegion() throws {

@@ -157,6 +157,35 @@ struct SchemaTests {
         #expect(try store.count(plain) == Int64(SQLiteSchema.migrations.count))
     }
 
+    @Test("A store of the previous release shows its number until the next one is published")
+    func nextSchema() throws {
+        let scratch = try Scratch()
+        let path = scratch.file()
+        defer { withExtendedLifetime(scratch) {} }
+        let all = SQLiteSchema.migrations
+        let previous = Array(all.prefix(NextSchema.previous))
+        try SQLiteEngine(writing: path, migrations: previous).close()
+        for _ in 0..<2 { try SQLStore(path: path).close() }
+        #expect(try number(path, "PRAGMA user_version") == Int64(previous.count))
+        #expect(try SQLiteFile.pendingScripts(path).isEmpty)
+        try NextSchema.requireUnused(SQLiteDumpConnection(path))
+
+        for _ in 0..<2 { try NextSchema.publish(in: .sqlite(path: path), nowMs: 1) }
+        #expect(try number(path, "PRAGMA user_version") == Int64(all.count))
+        let plain = "SELECT count(*) FROM schema_migrations WHERE name NOT LIKE '%deferred'"
+        #expect(try number(path, plain) == Int64(all.count))
+        #expect(throws: StoreError.self) {
+            try NextSchema.requireUnused(SQLiteDumpConnection(path))
+        }
+    }
+
+    @Test("The next schema adds no column, which the previous release could not restore")
+    func nextSchemaColumns() {
+        for table in StoreSchema.tables {
+            #expect(StoreSchema.columns(of: table.name, after: NextSchema.previous).isEmpty)
+        }
+    }
+
     /// Records migrations as releases up to 0.9.0 did during an upgrade.
     private func deferring(after shown: Int, upTo applied: Int) -> [String] {
         let marks = [
@@ -185,6 +214,8 @@ struct SchemaTests {
         try await withThrowingDiscardingTaskGroup { tasks in
             for _ in 0..<2 { tasks.addTask { try SQLStore(path: path).close() } }
         }
+        // The later one may have found the previous release's version.
+        try NextSchema.publish(in: .sqlite(path: path), nowMs: 1)
         #expect(try number(path, "PRAGMA user_version") == Int64(all.count))
         #expect(try number(path, "SELECT count(*) FROM schema_migrations") == Int64(all.count))
     }

@@ -460,7 +460,7 @@ def check_views(purchases: list[Purchase], node: Node) -> None:
         for order, fen in zip(one.orders, life.refunded, strict=True):
             paid = PRICED if one.is_priced else life.listed
             if one.is_priced and "report" not in life.before.split("; "):
-                priced[order] = [paid, fen + life.written_off, 0]
+                priced[order] = [paid, fen, life.written_off, 0]
             orders[order] = [paid, fen, paid, fen]
             if has_own_books(order) or not one.is_priced:
                 reported[order] = [[paid], fen]
@@ -474,7 +474,7 @@ def check_views(purchases: list[Purchase], node: Node) -> None:
     def amounts(order: str, kind: str) -> list[int]:
         return [event["fen"] for event in events(node, order, kind)]
 
-    sql = "SELECT order_id, fen, refunded, waiting FROM v1_priced_orders"
+    sql = "SELECT order_id, fen, refunded, waived, waiting FROM v1_priced_orders"
     await_values(lambda: rows(sql), priced, "v1_priced_orders")
     sql = """SELECT order_id, paid_fen, refunded_fen,
         (SELECT fen FROM v1_payments p WHERE p.order_id = o.order_id AND p.payment = o.payment),

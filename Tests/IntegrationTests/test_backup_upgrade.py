@@ -17,7 +17,7 @@ from test_backup_cluster import ENV, maria  # noqa: F401
 from test_store_schema import load_sqlite
 
 # The versions of the manifest and the store that this program writes.
-NEWEST = (2, 21)
+NEWEST = (2, 22)
 
 
 def versions(node, path):

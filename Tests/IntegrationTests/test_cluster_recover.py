@@ -92,6 +92,22 @@ def test_two_operators_recover_two_empty_disks_without_a_restart(directory, make
     assert "nothing to recover" in recover(node).stdout
 
 
+def test_the_plan_does_not_count_an_empty_disk_as_a_copy(directory, make_node):
+    cluster = open_show(directory, make_node)
+    node, empty, absent = cluster.nodes.values()
+    holders = node.request("GET", "/v1/shards", listener="admin").json()["shards"]
+    doomed = [shard["shard"] for shard in holders if set(shard["nodes"]) == {"n2", "n3"}]
+    grab(node, range(100))
+    wait_for_lag(cluster.nodes.values())
+    destroy(empty, absent)
+    empty.start()
+
+    def plan():
+        return json.loads(recover(node, "--dry-run", "--json").stdout or "{}").get("forget")
+    assert [shard["shard"] for shard in eventually(plan)["shards"]] == doomed != []
+    assert sorted(loss["shard"] for loss in recovered(node, "--gone", "n2,n3")["losses"]) == doomed
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("disks", ["empty", "forgotten"])
 def test_it_goes_on_after_it_and_a_node_are_killed_at_each_step(directory, make_node, disks):

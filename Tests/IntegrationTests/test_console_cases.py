@@ -16,6 +16,7 @@ from rooms import command
 from shifted_clock import HOUR_MS, ShiftedClock
 from test_console_approvals import settings
 from test_console_show import sign_in
+from test_wallets_repair import LostPricedOrders
 from wallets import SECRET, attempt, await_balances, callback, fund, reserve
 
 browser, open_tab = console.browser, console.open_tab
@@ -27,7 +28,7 @@ TITLES = {
     "account": "商户号被渠道拒绝", "waiting": "渠道侧受阻", "no-reply": "渠道无响应",
     "overdue": "超时未完成", "unknown-payment": "退款找不到原支付", "no-wallet": "找不到出资钱包",
     "maybe-recorded": "退款可能已手工入账", "maybe-twice": "退款可能重复入账",
-    "payee": "收款人被渠道拒绝",
+    "payee": "收款人被渠道拒绝", "lost": "订单的付款或退款记录丢失",
     "conflict": "账目与渠道不一致", "bill": "账单有未入账明细", "paused": "提现与退款已暂停"}
 CALLBACKS = {"DOWNPOUR_PAYMENT_SECRETS": f"acme:{SECRET}"}
 TOKEN = "a-token-that-allows-everything-on-the-admin-api"
@@ -276,3 +277,21 @@ def test_waiting_payouts_show_with_their_sum_and_time(start_node, open_tab):
         # The payouts that get 429 keep the queue on the page.
         wechat.funds, wechat.rates["payout"] = 3000, 1
         expect(queue).to_contain_text(re.compile(r"\d 秒"))
+
+
+def test_the_orders_of_a_loss_are_put_right_or_dismissed(directory, make_node, open_tab):
+    books = LostPricedOrders(directory, make_node)
+    books.recover()
+    eventually(lambda: len(facts.cases(books.node, "lost")) > 1, what="the cases")
+    tab = open_tab(books.node, "finance", locale="zh-CN")
+    for action, state in [("纠正", "closed"), ("关闭", "dismissed")]:
+        tab.reload()
+        button(card(tab, CASES).locator("tr", has_text=TITLES["lost"]).first, action).click()
+        dialog = tab.get_by_role("dialog")
+        assert not re.search(r"\b(the|has|is|of|fen|undefined)\b", dialog.inner_text())
+        fill(tab, WHY)
+        with tab.expect_response(lambda reply: reply.request.method == "POST") as sent:
+            dialog.locator("button.solid").click()
+        assert sent.value.json()["state"] == state
+        ended = sent.value.json()["id"]
+        eventually(lambda ended=ended: ended not in [one["id"] for one in facts.cases(books.node)])

@@ -19,6 +19,14 @@ from releases import TODAYS, previous_binary
 from wallets import await_balances
 
 
+def corrected(reply):
+    """0.9.0 left the price out of the details of a priced order that was paid outside."""
+    if not isinstance(reply, dict) or reply.get("way") != "outside" or not reply.get("created"):
+        return reply
+    terms = ("goods", "shipping", "discount", "payee")
+    return {key: value for key, value in reply.items() if key not in terms} | {"priced": 1}
+
+
 @pytest.fixture(params=ORDERS, ids=lambda fixture: fixture.name)
 def thawed(request, directory, make_node):
     """The frozen cluster after its upgrade, its purchases and their provider."""
@@ -30,7 +38,7 @@ def thawed(request, directory, make_node):
         site.start()
         site.await_protocol(TODAYS)
         for question, reply in recorded.get("replies", {}).items():
-            assert_kept(site.call(question), reply, question)
+            assert_kept(site.call(question), corrected(reply), question)
         purchases = [Purchase(**one).attach(site.nodes, wechat) for one in recorded["purchases"]]
         assert {order_lives.has_own_books(one.order) for one in purchases} == {
             request.param.protocol >= 26}

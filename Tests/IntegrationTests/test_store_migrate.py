@@ -27,7 +27,7 @@ def migrate(url, *words):
 @pytest.mark.parametrize("version", [6, 14])
 def test_the_printed_sql_does_what_the_command_does_in_sqlite(directory, version):
     ran, printed = (load_sqlite(directory / name, version) for name in ("ran", "printed"))
-    assert f"migrations applied: {21 - version}" in migrate(f"sqlite:{ran}")
+    assert f"migrations applied: {22 - version}" in migrate(f"sqlite:{ran}")
     before = describe_sqlite(printed)
     script = migrate(f"sqlite:{printed}", "--print")
     assert describe_sqlite(printed) == before
@@ -105,7 +105,7 @@ def test_writers_go_on_while_a_migration_waits_for_a_report(maria):
                   "dp")
         assert not running.done()
         report.stdin.close()
-        assert "migrations applied: 5" in running.result()
+        assert "migrations applied: 6" in running.result()
 
 
 @needs_mariadb

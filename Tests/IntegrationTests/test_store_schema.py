@@ -16,7 +16,7 @@ from node import eventually
 from servers import ORACLE, MariaDB
 
 RELEASED = Path(__file__).with_name("released_schemas")
-NEWEST = 21
+NEWEST = 22
 # Columns at the end of released tables and views.
 ADDED_COLUMNS = {"claims": "installation", "v1_claims": "grant_key", "outbox": "source",
                  "orders": "note", "v1_orders": "note"}

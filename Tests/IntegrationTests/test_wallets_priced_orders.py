@@ -1,11 +1,13 @@
 """What finance and other services see of priced orders: their views and events."""
 
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from cluster import free_ports
-from coordination import admin, cli, store_rows
+from coordination import admin, cli, pipeline, store_rows
+from node import eventually
 from rooms import command, wait_for
 from servers import MariaDB
 from wallets import await_balances, fund, rejection, reserve
@@ -74,3 +76,41 @@ def test_views_and_events_follow_a_cart_that_its_provider_refunds_in_part(stored
              [f"{fen} succeeded cashier 0 provider" for fen in (20000, 5000)], "the refunds")
     assert {"order.held", "order.repaid", "order.hold_ended"} <= set(
         lines(f"SELECT type FROM outbox WHERE subject = '{bob}'"))
+
+
+def audit(node):
+    """The findings of an audit of a store that has caught up."""
+    def findings():
+        report = admin(node, "POST", "/v1/audit", {}).json()
+        return report["unstoredEntries"] == 0 and [report["findings"]]
+    return eventually(findings)[0]
+
+
+def test_the_view_has_an_order_that_was_paid_outside(stored):
+    node, lines = stored
+    ann, bob = (priced(node, buyer) for buyer in ("ann", "bob"))
+    for order, fen in ((ann, 700), (bob, 20_000)):
+        assert command(node, f"ORDER.PAY {order} bank-{fen}") == ["paid"]
+        assert command(node, f"REFUND.CREATE {order} back {fen}")["state"] == "recorded"
+    details = command(node, "ORDER.DETAILS", ann)
+    assert [details[key] for key in ("way", "shipping", "payee")] == ["outside", 600, "merchant:tea"]
+    wait_for(lambda: lines("SELECT reference, state, fen, refunded, waiting FROM v1_priced_orders "
+                           "WHERE paid_at IS NOT NULL"),
+             ["ann paid 20000 700 0", "bob refunded 20000 20000 0"], "the orders")
+
+
+def test_the_audit_accepts_a_lost_race_and_the_event_has_what_is_released(stored):
+    node, lines = stored
+    order = priced(node, "ann")
+    payment = command(node, f"PAYMENT.CREATE demo r 20000 ORDER {order}")["id"]
+    node.request("POST", "/v1/payments/demo", {}, {"id": payment})
+    with ThreadPoolExecutor(8) as pool:
+        replies = list(pool.map(
+            lambda number: pipeline(node, [["REFUND.CREATE", order, f"r{number}", 12_000]])[0],
+            range(8)))
+    assert [reply["state"] for reply in replies if isinstance(reply, dict)].count("succeeded") == 1
+    assert audit(node) == []
+    assert command(node, "ORDER.COMPLETE", order)["fee"] == 266
+    wait_for(lambda: lines("SELECT released, fee FROM v1_priced_orders"), ["8000 266"], "the view")
+    assert '"fen":8000' in lines("SELECT data FROM outbox WHERE type = 'order.completed'")[0]
+    assert audit(node) == []

@@ -139,6 +139,48 @@ def test_a_retry_of_a_payment_or_refund_that_its_order_has_lost_moves_no_money(
         ("order", 1), ("refund", 1)]
 
 
+class LostPricedOrders(LostBooks):
+    """Each user has paid a priced order from their wallet."""
+
+    def before_payments(self):
+        command(self.node, f"STOCK.CREATE sku UNITS 4000 PRICE {PRICE} SLICES 16 HOLD 3600")
+        self.orders = [wallets.reserve(self.node, "sku", number) for number in range(len(USERS))]
+        wallets.retried(self.node, [["ORDER.PRICE", order, "TO", merchant]
+                                    for order, merchant in zip(self.orders, MERCHANTS, strict=True)])
+        wait_for(lambda: store_rows(self.node, "SELECT count(*) FROM v1_priced_orders"),
+                 [(len(USERS),)], "the stored prices")
+
+    def pay(self):
+        charges = [["ORDER.CHARGE", order, "p"] for order in self.orders]
+        assert wallets.retried(self.node, charges) == [["paid"]] * len(USERS)
+
+
+def test_each_order_that_has_lost_its_debit_or_its_payment_has_a_case(directory, make_node):
+    books = LostPricedOrders(directory, make_node)
+    node, plan = books.node, shown_plan(books)
+    undebited, unrecorded = ({one["order"] for one in plan[key]} for key in ("undebited", "unrecorded"))
+    assert undebited and unrecorded
+    books.recover()
+    listed = "SELECT orders, id FROM v1_cases WHERE problem = 'lost' AND state = 'open'"
+    wait_for(lambda: set(dict(store_rows(node, listed))), undebited | unrecorded, "the cases")
+    cases = dict(store_rows(node, listed))
+    for order in undebited:
+        wait_for(lambda order=order: command(node, "ORDER.DETAILS", order).get("case"), cases[order],
+                 "the hold")
+        assert wallets.rejection(node, f"REFUND.CREATE {order} back") == "FROZEN"
+    wallets.retried(node, [["PAYMENT.DECIDE", case, "book", "checked"] for case in cases.values()])
+
+    # Each buyer has either the money or a paid order, which can be completed.
+    states = [command(node, "ORDER.DETAILS", order)["state"] for order in books.orders]
+    paid = [order for order, state in zip(books.orders, states, strict=True) if state == "paid"]
+    wallets.retried(node, [["ORDER.COMPLETE", order] for order in paid])
+    expected = {"external:loss": 0}
+    for user, merchant, state in zip(USERS, MERCHANTS, states, strict=True):
+        expected[user], expected[merchant] = (0, PRICE) if state == "paid" else (PRICE, 0)
+    wallets.await_balances(node, expected)
+    assert books.operate("audit").returncode == 0
+
+
 def test_a_single_node_waits_through_a_restart(directory, make_node):
     node = make_node("--cores", "1", env={"DOWNPOUR_STORE_URL": f"sqlite:{directory}/store.sqlite"})
     wallets.fund(node.start(), PRICE, "user:ann")

@@ -18,16 +18,15 @@ final class OrderExplorer {
     private typealias Turns = [ExplorerHost.Turn]
 
     let world: OrderWorld
-    private let scene: OrderScene
+    let scene: OrderScene
     private(set) var model: OrderModel
     private let start: OrderWorld.Saved
-    private(set) var schedules = 0
     /// The first result of each exploration that the model does not have.
     private(set) var problems: [String] = []
 
     init(_ scene: OrderScene) throws {
         (self.scene, world) = (scene, try OrderWorld(scene))
-        model = OrderModel(isLine: scene.isLine)
+        model = OrderModel(scene)
         for move in scene.moves {
             let host = ExplorerHost(world)
             try world.begin(move, on: host)
@@ -39,14 +38,18 @@ final class OrderExplorer {
             try world.settle()
         }
         if scene.isArchived { try world.archive() }
+        model.isArchived = scene.isArchived
         start = try world.save()
     }
 
-    /// Takes each order of the two moves, with up to two preemptions or one lost reply.
-    func explore(_ first: OrderMove, _ second: OrderMove) throws {
+    /// Takes each order of the two moves, with preemptions or with one lost reply.
+    ///
+    /// - Parameter preemptions: the most in one schedule, up to 2. With 0, no reply is lost either.
+    func explore(_ first: OrderMove, _ second: OrderMove, preemptions: Int = 2) throws {
         let known = problems.count
         let orders = first == second ? [[first, second]] : [[first, second], [second, first]]
         let serial = try orders.map { try run($0, Schedule()) }
+        guard problems.count == known, preemptions > 0 else { return }
         for (index, moves) in orders.enumerated() {
             let own = serial[index][0]
             let others = serial[index][1] + serial[orders.count - 1 - index][0]
@@ -56,7 +59,8 @@ final class OrderExplorer {
             }
             for cut in Self.preemptions(of: own, by: others) {
                 let turns = try run(moves, Schedule(turns: [cut]))
-                for back in Self.preemptions(of: turns[1], by: Array(turns[0].dropFirst(cut))) {
+                for back in Self.preemptions(of: turns[1], by: Array(turns[0].dropFirst(cut)))
+                where preemptions > 1 {
                     try run(moves, Schedule(turns: [cut, back]))
                     guard problems.count == known else { return }
                 }
@@ -81,7 +85,6 @@ final class OrderExplorer {
 
     @discardableResult
     private func run(_ moves: [OrderMove], _ schedule: Schedule) throws -> [Turns] {
-        schedules += 1
         try world.restore(start)
         let hosts = moves.map { _ in ExplorerHost(world) }
         hosts[0].lostTurn = schedule.lostTurn
@@ -104,7 +107,8 @@ final class OrderExplorer {
             }
         }
         if let problem = try problem(with: replies, to: moves, isSerial: schedule.isSerial) {
-            problems.append("\(scene): \(moves), \(schedule): \(problem)")
+            let lines = moves.map { world.command(for: $0) ?? "\($0)" }
+            problems.append("\(scene): \(lines.joined(separator: " | ")); \(schedule): \(problem)")
         }
         return turns
     }
@@ -125,14 +129,12 @@ final class OrderExplorer {
         if let wallet = world.store.postedFen.first(where: world.isLacking) {
             return "\(wallet.key) does not have its postings"
         }
-        // The audit's rule for money that nothing will take out of an escrow.
         let trades = world.store.trades.values
+        let failed = trades.filter { $0.state == .failed }.map { ($0.id, $0.fen) }
         if let account = trades.compactMap({ OrderAccount($0) }).first, account.waitingFen > 0,
-            trades.contains(where: {
-                Repayment($0)?.state == .failed && $0.fen >= account.waitingFen
-            })
+            Repayment.abandonedFen(among: failed) >= account.waitingFen
         {
-            return "the audit finds money in the escrow"
+            return "the audit finds money that nothing will take out of the escrow"
         }
         let outcome = try world.outcome()
         var nearest = ""
@@ -153,6 +155,20 @@ final class OrderExplorer {
                     || world.provider.keptFen == -outcome.numbers["provider", default: 0])
         }
         return isAllowed ? nil : "\n  got \(replies) \(outcome)\n  not \(nearest)"
+    }
+
+    /// True if each of two moves changes something, alone or after the other; or if they are the same.
+    /// A record that is rejected both before and after a payment counts, since a race could let it through.
+    func bothMatter(_ first: OrderMove, _ second: OrderMove) -> Bool {
+        func matters(_ move: OrderMove, after other: OrderMove) -> Bool {
+            var (alone, later) = (model, model)
+            _ = later.run(other)
+            let before = later.outcome
+            _ = (alone.run(move), later.run(move))
+            if case .record = move, !model.isPaid, later.isPaid { return true }
+            return alone.outcome != model.outcome || later.outcome != before
+        }
+        return first == second || (matters(first, after: second) && matters(second, after: first))
     }
 
     /// True if the model gives no word for one of the moves, in one of their orders.

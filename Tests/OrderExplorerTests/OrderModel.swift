@@ -12,6 +12,8 @@ struct OrderModel {
     static let unspecified = "unspecified"
 
     private let isLine: Bool
+    private let isEarlier: Bool
+    var isArchived = false
     private var state = State.reserved
     private var isPriced = false
     private var reference = false
@@ -41,11 +43,12 @@ struct OrderModel {
     private var wallets: [Wallet: Int64] = [.buyer: OrderTerms.buyersFen]
     private var events: [String] = []
 
-    init(isLine: Bool) { self.isLine = isLine }
+    init(_ scene: OrderScene) { (isLine, isEarlier) = (scene.isLine, scene.isEarlier) }
 
     private var totalFen: Int64 { isPriced ? OrderTerms.pricedFen : OrderTerms.listedFen }
     private var leftFen: Int64 { paidFen - takenFen }
-    private var isPayable: Bool { state == .reserved || state == .expired }
+    var isPayable: Bool { state == .reserved || state == .expired }
+    var isPaid: Bool { state == .paid }
     var hasOwedRefund: Bool { firstOwed != nil }
     var hasDoubt: Bool { doubtFen != nil }
     /// True if the provider has returned money that the books have given to other refunds.
@@ -140,6 +143,8 @@ struct OrderModel {
     private mutating func pay(_ way: Source, as id: String, else refusal: String) -> String {
         guard isPayable else { return paidBy == id ? "paid" : refusal }
         (state, source, paidBy, paidFen) = (.paid, way, id, totalFen)
+        // The shard of an order of 0.8.0 knows only the SKU's price.
+        if way == .outside, isEarlier { paidFen = OrderTerms.listedFen }
         guard way != .outside else { return "paid" }
         move(paidFen, from: way == .wallet ? .buyer : .provider, to: .escrow)
         isInEscrow = isPriced
@@ -153,6 +158,9 @@ struct OrderModel {
     }
 
     private mutating func payFromWallet(hasFee fee: Bool) -> String {
+        // The store says only that such an order has none of the buyer's money.
+        let isEmpty = state == .cancelled || (isEarlier && returnedFen == paidFen)
+        if isArchived, isEmpty, !isPriced { return "returned" }
         guard !isLine else { return "-badArgument" }
         guard !isPriced else { return "-mismatch" }
         if isPayable { hasFee = fee }
@@ -270,13 +278,14 @@ struct OrderModel {
     }
 
     /// Moves money between the escrow and the two wallets that are paid. The fee's wallet always has
-    /// its part of what both have, rounded down.
+    /// its part of what both have: rounded down for a priced order, and up for a purchase.
     private mutating func release(_ fen: Int64) {
         releasedFen += fen
         let wholeFee = hasFee ? paidFen * OrderTerms.feePoints / 10_000 : 0
         let feeFen =
             isInEscrow
-            ? releasedFen * OrderTerms.feePoints / 10_000 : releasedFen * wholeFee / paidFen
+            ? releasedFen * OrderTerms.feePoints / 10_000
+            : (releasedFen * wholeFee + paidFen - 1) / paidFen
         let shareFen = feeFen - wallets[.fees, default: 0]
         move(shareFen, from: .escrow, to: .fees)
         move(fen - shareFen, from: .escrow, to: .seller)

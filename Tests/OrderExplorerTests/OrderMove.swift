@@ -56,7 +56,7 @@ enum OrderTerms {
 }
 
 /// What can be seen of an order once its steps have settled.
-struct OrderOutcome: Equatable {
+struct OrderOutcome: Equatable, CustomStringConvertible {
     enum Wallet: CaseIterable {
         case buyer, seller, fees, escrow, provider, suspense, writeOffs, byHand
     }
@@ -66,4 +66,9 @@ struct OrderOutcome: Equatable {
     var state = ""
     /// Each event's type and amount, sorted.
     var events: [String] = []
+
+    var description: String {
+        "\(state) " + numbers.sorted(by: <).map { "\($0)=\($1)" }.joined(separator: " ")
+            + " \(events)"
+    }
 }

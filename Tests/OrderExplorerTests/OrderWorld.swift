@@ -9,6 +9,11 @@ import Testing
 @testable import CoreTestSupport
 @testable import Wallets
 
+extension Trade {
+    /// True for the open case of a refund that a provider has rejected.
+    var isOfOwedRefund: Bool { kind == .case && isOpen && problem == .rejected }
+}
+
 /// The real machines with one order, a store and a provider. It has no sockets, seeds or threads.
 final class OrderWorld {
     /// A settled world. The machines cannot be copied, so they replay its journal.
@@ -40,6 +45,8 @@ final class OrderWorld {
     private(set) var order = ""
     /// The id of the cart whose second line is the order; empty for a single order.
     private(set) var cart = ""
+    /// The length of the journal before the first move.
+    private(set) var fundedEntries = 0
     /// The ids of payments, by their request ids.
     var payments: [String: String] = [:]
     private var waiting: [UInt32: (Reply, Value?) -> Void] = [:]
@@ -53,6 +60,8 @@ final class OrderWorld {
             shards: Self.shards, domains: Domain.all(hasStore: true, wallets: wallets)
         ) {
             $0.givesOrdersOwnBooks = !scene.isEarlier
+            // Each schedule begins with a restart, which must not prolong the hold.
+            $0.outageGraceMs = 0
             if scene.isArchived { $0.archiveOrdersAfterMs = Self.archiveMs }
         }
         let terms = "UNITS 10 LIMIT 10 PRICE 500 HOLD \(Self.holdMs / 1_000)"
@@ -71,7 +80,15 @@ final class OrderWorld {
             order = try core.order("STOCK.RESERVE sku 1 \(OrderTerms.units) r")
         }
         _ = try core.settled("wallet.transfer external:bank user:1 \(OrderTerms.buyersFen) fund")
+        fundedEntries = core.journal.count
         core.onReply = { [unowned self] in arrived.append(($0, $1)) }
+    }
+
+    /// Runs the core's own helpers, which read their replies from it.
+    func repairing<Output>(_ body: () throws -> Output) rethrows -> Output {
+        let onReply = core.onReply.take()
+        defer { core.onReply = onReply }
+        return try body()
     }
 
     func save() throws -> Saved {
@@ -131,11 +148,10 @@ final class OrderWorld {
 
     /// The trades that the nodes must end by themselves.
     var unfinished: [Trade] {
-        let owed = store.trades.values.contains { Repayment($0)?.isOwed == true }
-        return store.trades.values.filter {
-            guard $0.isOpen, $0.kind != .payment else { return false }
-            return $0.kind == .case
-                ? !owed && $0.problem != .suspense : Repayment($0)?.isOwed != true
+        let open = store.trades.values.filter { $0.isOpen && $0.kind != .payment }
+        let owed = open.filter(\.isOfOwedRefund).map(\.receipt)
+        return open.filter {
+            $0.kind == .case ? owed.isEmpty && $0.problem != .suspense : !owed.contains($0.id)
         }
     }
 

@@ -10,20 +10,17 @@ public struct Clearance: Sendable {
         /// A refund, which needs money only if the order was paid from a wallet.
         case refund(OrderID, Fen)
         /// The request's `RefundStep`, which a purchase's wallets or an escrow pay.
-        case refundStep(Fen, paidFen: Fen)
+        case refundStep(OrderSummary)
         /// A payment from a wallet for an order that has left memory. It can only be a retry.
         case archivedPayment(OrderID, payee: WalletName)
         /// A payment whose id the order has already. The first payment must have come the same way:
         /// into the wallet `payee`, or from outside if `payee` is nil.
         case repeatedPayment(OrderID, payee: WalletName?)
-        /// No money: the wallets take the request's `OrderStep`, if it has one, and reply with these
-        /// fields and what they keep of the order.
-        ///
-        /// `open` is nil unless the order can be priced or paid now. Its `listedFen` is the order's
-        /// quantity times its price.
-        case books([Value.Field], open: (listedFen: Fen, expiresMs: UnixMs)?, payment: Text64?)
-        /// No money: the wallets set `chargedFen` of a payment that names no amount, to the total
-        /// of `ORDER.PRICE` or else to `listedFen`.
+        /// No money: the wallets take the request's `OrderStep`, if it has one, and reply with the
+        /// order and its books. `mayPay` is false if they have passed the step back once already.
+        case books(OrderSummary, mayPay: Bool)
+        /// No money: the wallets check a payment without `chargedFen` against the order's price, and
+        /// set that to the price's total or else to `listedFen`.
         case total(listedFen: Fen)
     }
 

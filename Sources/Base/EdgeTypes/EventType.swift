@@ -70,7 +70,7 @@ public enum EventType: String, CaseIterable, Sendable {
         case .orderFunded, .orderCompleted:
             .init(
                 .order, texts: "order reference? case?", integers: "fen",
-                "A [priced order](../guides/PricedOrders.md)'s money enters escrow, or is released."
+                "A [priced order](../guides/PricedOrders.md)'s money enters escrow, or what is left of it is released. `fen` includes the fee."
             )
         case .orderHeld, .orderHoldEnded:
             .init(

@@ -1,13 +1,14 @@
-/// A change of an order that `hasOwnBooks`, which its shard makes in the step that reads the order.
+/// A step of an order that `hasOwnBooks`, which its shard takes when it reads the order.
 ///
-/// The shard changes nothing if it cannot decide from memory, or if anything is in the way. It always
-/// replies with the order and its books, from which the cashier goes on or explains.
+/// The shard asks the wallets' rules, and carries out what they decide from its memory. It replies
+/// with the order and its books. If the rules have rejected the step or need more, the listener asks
+/// the same rules about that reply.
 public enum OrderStep: Sendable {
     /// `ORDER.PRICE`. Without `goodsFen`, the goods cost the quantity times the SKU's price.
     case price(
         payee: WalletName, fee: WalletFee?, goodsFen: Fen?, shippingFen: Fen, discountFen: Fen)
-    /// `PAYMENT.CREATE`: adds an encoded payment, if it fits the priced order.
-    case open(payment: [UInt8])
+    /// Adds an encoded payment, or an account whose reference is claimed, if it fits the order.
+    case add(record: [UInt8])
     /// Buys a reserved order of this amount with the money of a receipt or a charge. `record` is that
     /// source encoded, or empty. A receipt there also ends the payment that it names.
     case pay(source: Text64, Fen, record: [UInt8])

@@ -10,9 +10,9 @@ extension BusCodec {
             guard let fee else { return }
             sink.wallet(fee.wallet)
             sink.integer(fee.basisPoints)
-        case .open(let payment):
+        case .add(let record):
             sink.integer(UInt8(8))
-            sink.blob(payment)
+            sink.blob(record)
         case .pay(let source, let fen, let record):
             sink.integer(UInt8(2))
             sink.text(source)
@@ -48,7 +48,7 @@ extension BusCodec {
         case 2:
             let (source, fen) = (reader.text(), reader.integer(Fen.self))
             return amounts ~= fen ? .pay(source: source, fen, record: reader.blob()) : nil
-        case 8: return .open(payment: reader.blob())
+        case 8: return .add(record: reader.blob())
         case 3: return .complete
         case let kind where kind == 4 || kind == 5:
             let (request, repayment, actor) = (reader.text(), reader.text(), reader.text())

@@ -149,7 +149,7 @@ extension PoolMachine {
         let verdict = resumed?.ticket == request.ticket ? resumed?.verdict : nil
         guard log.hasWallets, request.order.hasOwnBooks, verdict != .unneeded,
             books[local].place(of: request.order) == .here,
-            let found = books[local].info(request.order),
+            let found = summary(of: request.order, local),
             case let fen = step.fen ?? found.paidFen - found.refundedFen, fen > 0,
             case .refund(let entry) = books[local].decideRefund(
                 order: request.order, request: step.request, amountFen: fen, restock: step.restock)
@@ -163,7 +163,7 @@ extension PoolMachine {
         let clearance = Clearance(
             shard: request.order.shard,
             subject: Self.subject(request.order, step.request, isRefund: true),
-            need: .refundStep(fen, paidFen: found.paidFen), request: request,
+            need: .refundStep(found), request: request,
             payload: .orderStep(.refund(fixed)))
         guard verdict != .stale else { return log.clearances.append(clearance) }
         guard isCleared(clearance, &log, into: &effects) else { return }

@@ -32,15 +32,16 @@ extension WalletMachine {
             return step.reply(whenDelivered: reply)
         case .repeatedPayment(_, let payee):
             _ = try isPurchase(clearance, payee)
-        case .books(let fields, let open, let payment):
-            return serveBooks(clearance, after: fields, open: open, payment: payment, &step)
+        case .books(let order, let mayPay):
+            return serve(clearance, about: order, mayPay: mayPay, &step)
         case .total(let listedFen):
             var priced = clearance
-            let account = trade(OrderAccount.id(of: clearance.request.order))
-            priced.request.chargedFen = account?.fen ?? listedFen
+            let kind: OrderRules.PlainPayment = priced.request.isCommand ? .outside : .provider
+            priced.request.chargedFen = try amount(of: kind, for: priced.request.order) ?? listedFen
             return step.resume(priced, .unneeded)
         case .refundStep: if beginRefund(fromEscrow: clearance, &step) { return }
-        case .rain, .payment, .refund: break
+        case .payment(let order, _, _, _): _ = try amount(of: .wallet, for: order)
+        case .rain, .refund: break
         }
         var parts = try wantedCharges(for: clearance, step)
         guard let wanted = parts.first else { return step.resume(clearance, .unneeded) }
@@ -129,6 +130,13 @@ extension WalletMachine {
             }
             var secured = 0
             for clearance in parked.take(subject) {
+                // The order may have been priced while its buyer's shard was deciding.
+                if case .payment(let order, _, _, _) = clearance.need {
+                    do { _ = try amount(of: .wallet, for: order) } catch {
+                        step.fail(clearance.request.ticket, error.code, error.text)
+                        continue
+                    }
+                }
                 let isWhole = parts.count == 1 && parts[0].kind != .feeShare
                 var found: Clearance.Verdict = isWhole ? .secured : .insufficient
                 if case .refundStep = clearance.need {

@@ -88,7 +88,7 @@ package final class BackupSession: RunningBackup {
                 release: Program.version, hasArbiter: hasArbiter,
                 store: dump.map {
                     BackupSource.Store(
-                        engine: $0.engine, identity: $0.identity, schema: StoreDump.schema,
+                        engine: $0.engine, identity: $0.identity, schema: $0.schema,
                         isInDataDirectory: options.storeURL == nil, isLeftOut: isLeftOut)
                 })
         } catch {

@@ -71,21 +71,6 @@ public struct Cashier: Sendable {
         id(kind, ["order", order] + parts, payer: OrderAccount.escrow(of: order))
     }
 
-    /// The id of a priced order's `OrderAccount`.
-    public func accountID(of order: OrderID) -> String {
-        order.hasOwnBooks ? OrderAccount.id(of: order) : id(.order, of: order.text)
-    }
-
-    func accountID(of order: String) -> String {
-        Self.order(order).map(accountID) ?? id(.order, of: order)
-    }
-
-    /// The id of the `NameClaim` that a receipt adds before it pays a plain order.
-    func claimID(of transaction: String, for order: OrderID) -> String {
-        let escrow = order.hasOwnBooks ? OrderAccount.escrow(of: order.text) : ""
-        return id(.claim, [order.text, transaction], payer: escrow)
-    }
-
     func receiptID(_ provider: String, _ transaction: String) -> String {
         let shard = Trade.shard(provider: Text64(provider), payment: short(transaction), of: shards)
         return Trade.id(.receipt, hash: hash([provider, transaction]), shard: shard)
@@ -93,11 +78,6 @@ public struct Cashier: Sendable {
 
     static func order(_ text: String) -> OrderID? {
         Array(text.utf8).withUnsafeBytes { OrderID(text: $0) }
-    }
-
-    /// The only order of a payment, if that `hasOwnBooks`. The payment is on its shard then.
-    static func ownOrder(among orders: [String]) -> String? {
-        orders.count == 1 && order(orders[0])?.hasOwnBooks == true ? orders[0] : nil
     }
 }
 

@@ -5,11 +5,18 @@ import NodeRuntime
 /// `/v1/nodes/forget`: declares nodes gone for good, with their disks.
 enum AdminForget {
     static let fields = [Schema.Field.required("names", .text, "Nodes or regions, with commas.")]
+    static let short = Schema.Field.optional(
+        "short", .text, "The `shortLogs` of the other nodes, as `downpour recover` encodes them.")
 
     static func add(to routes: AdminRoutes, _ runner: NodeRunner) {
         routes.serve(AdminAPI.forgetPlan) { request, _ in
             let names = request.uri.queryParameters["names"].map(String.init)
-            return try await respond(names, runner, isForgotten: false) { try await $0.preview() }
+            guard let short = ShortCopies(String(request.uri.queryParameters["short"] ?? "")) else {
+                throw AdminProblem.badRequest("short must be NODE:DIGITS, with commas")
+            }
+            return try await respond(names, runner, isForgotten: false) {
+                try await $0.preview(short: short.shards)
+            }
         }
         routes.serve(AdminAPI.forget) { request, _ in
             let names = try await AdminBody(request, fields).text("names")

@@ -69,13 +69,14 @@ enum AdminRepair {
                 heldFen: $0.heldFen, lossFen: $0.lossFen, returnedFen: $0.returnedFen,
                 order: $0.order?.text, peer: $0.peer?.description)
         }
-        let undebited = plan.undebited.map {
-            RepairReply.Undebited(
-                order: $0.order.text, payer: $0.payer.description, payee: $0.payee.description,
-                fen: $0.fen)
+        func orders(_ kinds: LostOrder.Kind...) -> [RepairReply.Order] {
+            plan.orders.filter { kinds.contains($0.kind) }.map {
+                RepairReply.Order(order: $0.order, payer: $0.payer, payee: $0.payee, fen: $0.fen)
+            }
         }
         return RepairReply(
-            plan: plan.id, corrections: corrections, undebited: undebited,
+            plan: plan.id, corrections: corrections, undebited: orders(.debit),
+            unrecorded: orders(.entry, .refund), lostReceipts: orders(.receipt),
             shards: plan.shards.map { Int($0) },
             lossWallet: WalletName.loss.description, lossFen: plan.lossFen, journaled: isJournaled)
     }

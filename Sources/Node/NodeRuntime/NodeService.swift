@@ -83,6 +83,7 @@ public enum NodeService {
         await secrets.resumeKeyOverlap(options)
         let limits = Task { await runner.limits.run(runner) }
         let cashier = Task { await runner.tendCashier() }
+        let schema = Task { await runner.publishSchema() }
         let webhookIDs = Task { await runner.beginUniqueWebhookIDs() }
         for await signal in signals {
             guard signal == .sighup else { break }
@@ -92,6 +93,7 @@ public enum NodeService {
         }
         limits.cancel()
         cashier.cancel()
+        schema.cancel()
         webhookIDs.cancel()
         log.info("draining", metadata: ["milliseconds": "\(options.drainMs)"])
         await runner.drain(ms: options.drainMs)

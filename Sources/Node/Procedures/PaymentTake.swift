@@ -4,7 +4,8 @@ import Wallets
 
 /// A provider's callback: counts the payment once and for good, and tops up a wallet or pays an order.
 ///
-/// The provider repeats its callback until it gets a 200.
+/// The provider repeats its callback until it gets a 200. The caller checks an order's amount first,
+/// so that a wrong one does not use up the payment's id.
 public struct PaymentTake: Procedure {
     public enum Purpose: Sendable {
         case topUp(WalletName)
@@ -12,15 +13,13 @@ public struct PaymentTake: Procedure {
     }
 
     private enum State {
-        /// Comes first, so that a wrong amount does not use up the payment's id.
-        case checkingAmount
         case counting
         /// The payment's shard may have forgotten it. The store has all payments up to `sequence`.
         case readingStore(sequence: Int64)
         case payingOrder
     }
 
-    private var state: State
+    private var state = State.counting
     private let provider: Text64
     private let payment: Text64
     /// The id under which the order gets the payment.
@@ -37,19 +36,12 @@ public struct PaymentTake: Procedure {
         self.payment = payment
         self.fen = fen
         self.purpose = purpose
-        state = if case .order = purpose { .checkingAmount } else { .counting }
     }
 
-    public func start() -> ProcedureStep {
-        switch purpose {
-        case .topUp: count(checked: 0)
-        case .order(let order): .pools(Self.request(.orderInfo, order), nil)
-        }
-    }
+    public func start() -> ProcedureStep { count(checked: 0) }
 
     public mutating func resume(with answer: CoreAnswer) -> ProcedureStep {
         switch state {
-        case .checkingAmount: return checkAmount(answer)
         case .counting: return lookUp(answer) ?? counted(answer)
         case .readingStore(let sequence):
             guard answer == .body(.null) else { return counted(answer) }
@@ -57,25 +49,6 @@ public struct PaymentTake: Procedure {
             return count(checked: sequence)
         case .payingOrder: return .reply(answer)
         }
-    }
-
-    private mutating func checkAmount(_ info: CoreAnswer) -> ProcedureStep {
-        guard case .body(.map(let fields)) = info else { return .reply(info.ofRead) }
-        if let error = Self.mismatch(of: fields, order: orderText ?? "", fen: fen) {
-            return .reply(error)
-        }
-        state = .counting
-        return count(checked: 0)
-    }
-
-    /// The error for an amount that is not the price of the order with these fields.
-    private static func mismatch(of fields: [Value.Field], order: String, fen: Fen) -> CoreAnswer? {
-        var totalFen: Fen = 1
-        for field in fields where ["qty", "price"].contains(field.key) {
-            if case .integer(let factor) = field.value { totalFen &*= factor }
-        }
-        return totalFen == fen
-            ? nil : .error(.mismatch, "order \(order) costs \(totalFen) fen, not \(fen)")
     }
 
     private func count(checked: Int64) -> ProcedureStep {
@@ -114,14 +87,11 @@ public struct PaymentTake: Procedure {
             return .reply(.body(.map([.init("outcome", .text(outcome))])))
         case .order(let order):
             state = .payingOrder
-            var request = Self.request(.orderPay, order)
+            var request = Request(
+                ticket: .unassigned, operation: .orderPay, family: .stock, order: order)
             (request.amountFen, request.requestHash) = (fen, Hash64.text(orderPayment))
             return .pools(request, .text(orderPayment))
         }
-    }
-
-    private static func request(_ operation: Operation, _ order: OrderID) -> Request {
-        Request(ticket: .unassigned, operation: operation, family: .stock, order: order)
     }
 
     private var wallet: WalletName? { if case .topUp(let wallet) = purpose { wallet } else { nil } }

@@ -5,8 +5,8 @@ import Wallets
 
 /// Finds money that nothing is going to take out of an order's escrow.
 ///
-/// An order is still going on while it is paid, not completed, and has more left than any failed
-/// refund has asked for. Completed orders and succeeded refunds are not read.
+/// An order is still going on while it is paid, not completed, and has more left than any refund
+/// that its provider has failed. Completed orders and succeeded refunds are not read.
 extension AuditPass {
     func checkEscrows(evidence: (ShardID) -> ShardEvidence) throws {
         let prefix = OrderAccount.escrowPrefix
@@ -32,19 +32,20 @@ extension AuditPass {
         throws
     {
         guard !balances.isEmpty else { return }
-        var (stranded, failedFen) = (balances, [String: Fen]())
-        try read(.repayment, .failed) { order, fen in
-            if balances[order] != nil { failedFen[order] = max(fen, failedFen[order] ?? 0) }
+        var (stranded, failed) = (balances, [String: [(id: String, fen: Fen)]]())
+        for kind in [Trade.Kind.repayment, .refund] {
+            try read(kind, .failed) { order, id, fen in
+                if balances[order] != nil { failed[order, default: []].append((id, fen)) }
+            }
         }
-        try read(.order, .paid) { order, fen in
-            if fen > failedFen[order] ?? 0 { stranded[order] = nil }
+        try read(.order, .paid) { order, _, fen in
+            if fen > Repayment.abandonedFen(among: failed[order] ?? []) { stranded[order] = nil }
         }
         for kind in [Trade.Kind.repayment, .charge, .receipt, .case] where !stranded.isEmpty {
-            try read(kind, kind == .case ? .open : .pending) { order, _ in stranded[order] = nil }
+            try read(kind, kind == .case ? .open : .pending) { order, _, _ in stranded[order] = nil
+            }
         }
-        // The trade that explains a recent change may be on a shard of which the store has less.
-        let lagging = marks.shards.map(evidence).filter { $0.extent == .partial }
-        let untilMs = lagging.map { $0.untilMs - options.stuckAfterMs }.min() ?? .max
+        let untilMs = settledUntilMs(evidence)
         for (order, fen) in stranded.sorted(by: { $0.key < $1.key }) {
             var isSettled = false
             try engine.read(
@@ -60,8 +61,14 @@ extension AuditPass {
         }
     }
 
-    /// Calls `body` with each order of these trades, and the part of the trade that is not refunded.
-    private func read(_ kind: Trade.Kind, _ state: Trade.State, _ body: (String, Fen) -> Void)
+    /// The trade that explains a later change may be on a shard of which the store has less.
+    func settledUntilMs(_ evidence: (ShardID) -> ShardEvidence) -> UnixMs {
+        let lagging = marks.shards.map(evidence).filter { $0.extent == .partial }
+        return lagging.map { $0.untilMs - options.stuckAfterMs }.min() ?? .max
+    }
+
+    /// Calls `body` with each order of these trades, the trade's id, and its part that is not refunded.
+    func read(_ kind: Trade.Kind, _ state: Trade.State, _ body: (String, String, Fen) -> Void)
         throws
     {
         let trades = PagedQuery(
@@ -70,7 +77,7 @@ extension AuditPass {
             condition: ("state = ? AND id < ?", [.text(state.rawValue), .text(kind.letter + "g")]))
         try engine.read(trades) { row in
             for order in row.text(1).split(separator: ",") {
-                body(String(order), row.integer(2) &- row.integer(3))
+                body(String(order), row.text(0), row.integer(2) &- row.integer(3))
             }
         }
     }

@@ -34,6 +34,7 @@ extension AuditPass {
             absent.formUnion(verdict.absentShards)
         }
         try checkEscrows(evidence: evidence)
+        try comparePricedOrders(untilMs: settledUntilMs(evidence))
         report.awaitedShards = awaited.sorted()
         report.hasCreditsInTransit = !awaited.isEmpty || report[.moneyStuck] != nil
         report.uncheckedShards = absent.sorted()

@@ -10,6 +10,7 @@ public final class StoreDump: @unchecked Sendable {
     // SAFETY: the caller does not use the connections from two threads at once.
     private struct Source {
         let part: StorePart
+        let version: Int
         let connection: any DumpConnection
     }
 
@@ -20,6 +21,9 @@ public final class StoreDump: @unchecked Sendable {
 
     /// The store's schema version in this release.
     public static var schema: Int { StorePart.store.version(.sqlite) }
+
+    /// The version of the rows that `write` hands over: see `NextSchema`.
+    public var schema: Int { sources[0].version }
 
     /// Connects, so that `freeze` is quick.
     ///
@@ -34,9 +38,9 @@ public final class StoreDump: @unchecked Sendable {
                 let file = part.sqlitePath(ofStore: path)
                 let connection = try SQLiteDumpConnection(file)
                 try connection.execute("PRAGMA query_only = 1")
-                try Self.check(
+                let version = try Self.check(
                     part, .sqlite, try connection.texts("PRAGMA user_version"), at: file)
-                return Source(part: part, connection: connection)
+                return Source(part: part, version: version, connection: connection)
             }
         case .mysql(let address):
             let connection = try Self.connect(
@@ -44,8 +48,8 @@ public final class StoreDump: @unchecked Sendable {
             sources = try parts.map { part in
                 let found = try connection.texts(
                     "SELECT max(number) FROM `\(part.mysqlSchema.ledger)`")
-                try Self.check(part, .mysql, found, at: "\(address)")
-                return Source(part: part, connection: connection)
+                let version = try Self.check(part, .mysql, found, at: "\(address)")
+                return Source(part: part, version: version, connection: connection)
             }
         }
         var identity: String?
@@ -83,10 +87,12 @@ public final class StoreDump: @unchecked Sendable {
 
     private static func check(
         _ part: StorePart, _ engine: StoreEngine, _ version: [String], at place: String
-    ) throws {
+    ) throws -> Int {
         let (found, known) = (version.first.flatMap { Int($0) } ?? 0, part.version(engine))
+        if part == .store, found == NextSchema.previous { return found }
         if found > known { throw StoreError.newerSchema(found: found, known: known, path: place) }
         if found < known { throw StoreError.olderSchema(found: found, known: known, path: place) }
+        return found
     }
 
     /// Fixes the moment that `write` shows. Writers of the store do not wait.
@@ -105,6 +111,7 @@ public final class StoreDump: @unchecked Sendable {
                 try source.connection.execute("SELECT count(*) FROM schema_migrations")
             }
         }
+        if schema == NextSchema.previous { try NextSchema.requireUnused(sources[0].connection) }
         guard let arbiter = sources.first(where: { $0.part == .arbiter })?.connection else {
             return []
         }
@@ -127,7 +134,7 @@ public final class StoreDump: @unchecked Sendable {
     public func write(withoutStore: Bool, _ emit: @escaping ([UInt8]) throws -> Void) throws {
         var writer = RowsWriter(engine, emit: emit)
         for source in sources {
-            writer.begin(source.part, version: source.part.version(engine))
+            writer.begin(source.part, version: source.version)
             for table in source.part.tables(engine) {
                 if withoutStore, source.part == .store, !SeparateStore.tables.contains(table) {
                     continue

@@ -1,5 +1,6 @@
 import Checkpoints
 import EdgeLedger
+import EdgeMachine
 import EdgeStores
 import EdgeTypes
 import StoreRetention
@@ -70,6 +71,10 @@ public struct StoredBooks: RepairStore {
             found[wallet] = min(found[wallet] ?? .max, row.integer(1))
         }
         return found
+    }
+
+    public func rows(_ query: RowQuery) throws -> [[Projection.Cell]] {
+        try ProjectedTables.read(query, from: engine)
     }
 
     public func fundings(of escrow: WalletName) throws -> [WalletName: Fen] {

@@ -16,6 +16,7 @@ public enum PatchedMutant: String, Sendable, CaseIterable {
     case deadNeverContacted
     case definitionsClash
     case epochCheckOff
+    case feeSharesOvertake
     case inquiryKept
     case lastUnitKept
     case lateWordsForget
@@ -32,9 +33,11 @@ public enum PatchedMutant: String, Sendable, CaseIterable {
     case numbersReused
     case oldBootAccepted
     case opensUngreeted
+    case paymentIgnoresNewPrice
     case proposedGrantNothing
     case proposerAcknowledges
     case readBackBelieved
+    case recordsUnpaidOrder
     case reopensUnasked
     case shrinksUnflushed
     case snapshotForgetsHolds

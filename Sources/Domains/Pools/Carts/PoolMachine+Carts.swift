@@ -30,7 +30,7 @@ extension PoolMachine {
         case .cartPay: pay(cart, request, payment, local, &log, into: &effects)
         case .cartCancel: cancel(cart, request, local, &log, into: &effects)
         default:
-            let lines = cart.compactMap { info(of: $0, local) }
+            let lines = cart.compactMap { summary(of: $0, local) }
             effects.answer(request.ticket, CartAnswers.info(cart, lines))
         }
     }

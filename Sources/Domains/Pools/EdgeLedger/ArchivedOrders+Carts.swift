@@ -47,7 +47,7 @@ extension ArchivedOrders {
             return error(reply, .noOrder, text)
         }
         switch operation {
-        case .cartInfo: return body(reply, CartAnswers.info(cart, lines.map(\.info)))
+        case .cartInfo: return body(reply, CartAnswers.info(cart, lines.map(\.summary)))
         case .cartPay where lines[0].known == .bought:
             let paidFen = records.reduce(0) { $0 &+ $1.paidFen }
             if quantity < 0, ~quantity != paidFen {

@@ -212,9 +212,9 @@ public struct ArchivedOrders: Hashable, Sendable {
         }
         switch operation {
         case .orderInfo:
-            let shown = order.info
-            guard case .map(let fields) = shown else { return body(reply, shown) }
-            return body(reply, .map(fields + OrderAnswers.fields(ofRefund: order.known)))
+            var shown = order.summary
+            shown.name(refund: order.known)
+            return body(reply, .map(shown.fields))
         case .orderExtend:
             return body(reply, OrderAnswers.extension(record.state.word, record.expiresMs))
         case .orderPay where payee != nil:
@@ -319,14 +319,16 @@ public struct StoredOrder: Hashable, Sendable {
         self.known = known
     }
 
-    /// The reply to `ORDER.INFO`.
-    var info: Value {
-        OrderAnswers.info(
-            record.order, state: "\(record.state)", sku: sku, user: record.userName,
-            quantity: record.quantity, priceFen: record.priceFen, expiresMs: record.expiresMs,
-            payment: record.payment.isEmpty ? nil : record.payment, paidFen: record.paidFen,
-            refundedFen: record.refundedFen, restocked: record.restocked, due: due,
-            line: record.line)
+    var summary: OrderSummary {
+        var summary = OrderSummary(record.order)
+        (summary.state, summary.sku, summary.user) = (
+            record.state, sku.description, record.userName
+        )
+        (summary.quantity, summary.priceFen) = (Int64(record.quantity), record.priceFen)
+        (summary.payment, summary.paidFen) = (record.payment.description, record.paidFen)
+        (summary.refundedFen, summary.restocked) = (record.refundedFen, Int64(record.restocked))
+        (summary.expiresMs, summary.due, summary.cart) = (record.expiresMs, due, record.cart?.id)
+        return summary
     }
 }
 
@@ -347,45 +349,8 @@ public enum OrderAnswers {
             + "for its outcome. Another payment needs another id"
     }
 
-    /// What the cashier's `orderInfo` adds about the refund that it names.
-    public static func fields(ofRefund known: RecalledOrder.Known) -> [Value.Field] {
-        guard case .refund(let fen, let units) = known else { return [] }
-        return [.init("refund", .array([.integer(fen), .integer(Int64(units))]))]
-    }
-
     /// The reply to `ORDER.EXTEND`.
     public static func `extension`(_ outcome: String, _ expiresMs: UnixMs) -> Value {
         .array([.text(outcome), .integer(expiresMs)])
-    }
-
-    public static func info(
-        _ order: OrderID, state: String, sku: Text64, user: String, quantity: UInt32,
-        priceFen: Fen, expiresMs: UnixMs, payment: Text64?, paidFen: Fen, refundedFen: Fen,
-        restocked: UInt32,
-        due: [DuePayment], line: CartLine?
-    ) -> Value {
-        let due = due.map { one in
-            Value.map([
-                .init("payment", .text(one.payment.description)),
-                .init("fen", .integer(one.dueFen)),
-            ])
-        }
-        let isCharged = payment != nil && paidFen != Fen(quantity) &* priceFen
-        var fields: [Value.Field] = [
-            .init("order", .text(order.text)),
-            .init("state", .text(state)),
-            .init("sku", .text(sku.description)),
-            .init("user", .text(user)),
-            .init("qty", .integer(Int64(quantity))),
-            .init("price", .integer(priceFen)),
-            .init("expires", .integer(expiresMs)),
-            .init("payment", payment.map { .text($0.description) } ?? .null),
-            .init("refunded", .integer(refundedFen)),
-            .init("restocked", .integer(Int64(restocked))),
-            .init("due", .array(due)),
-        ]
-        if isCharged { fields.append(.init("charged", .integer(paidFen))) }
-        if let line { fields.append(.init("cart", .text(line.cart(of: order).id.text))) }
-        return .map(fields)
     }
 }

@@ -15,33 +15,23 @@ public enum CartAnswers {
         ])
     }
 
-    /// - Parameter lines: each order's `OrderAnswers.info`.
-    public static func info(_ cart: Cart, _ lines: [Value]) -> Value {
+    public static func info(_ cart: Cart, _ lines: [OrderSummary]) -> Value {
         precondition(lines.count == cart.count)
-        func values(_ key: String) -> [Value] {
-            lines.map { line in
-                guard case .map(let fields) = line else { preconditionFailure("not an order") }
-                return fields.first { $0.key == key }?.value ?? .null
-            }
-        }
-        func numbers(_ key: String) -> [Int64?] {
-            values(key).map { if case .integer(let number) = $0 { number } else { nil } }
-        }
-        func sum(_ amounts: [Fen?]) -> Fen { amounts.reduce(0) { $0 &+ ($1 ?? 0) } }
-        let totals: [Fen?] = zip(numbers("qty"), numbers("price")).map { ($0 ?? 0) &* ($1 ?? 0) }
-        let (fen, chargedFen) = (sum(totals), sum(zip(numbers("charged"), totals).map { $0 ?? $1 }))
-        let states = values("state")
-        let due = values("due").flatMap { if case .array(let due) = $0 { due } else { [Value]() } }
+        func sum(_ amount: (OrderSummary) -> Fen) -> Fen { lines.reduce(0) { $0 &+ amount($1) } }
+        let (fen, chargedFen) = (
+            sum(\.listedFen), sum { $0.payment.isEmpty ? $0.listedFen : $0.paidFen }
+        )
+        let state = lines.first { $0.state != .refunded }?.state ?? .refunded
         let fields: [Value.Field] = [
             .init("cart", .text(cart.id.text)),
-            .init("state", states.first { $0 != .text("refunded") } ?? states[0]),
-            .init("user", values("user")[0]),
+            .init("state", .text(state.word)),
+            .init("user", .text(lines[0].user)),
             .init("fen", .integer(fen)),
-            .init("expires", .integer(numbers("expires").compactMap { $0 }.min() ?? 0)),
-            .init("payment", values("payment")[0]),
-            .init("refunded", .integer(sum(numbers("refunded")))),
-            .init("due", .array(due)),
-            .init("orders", .array(lines)),
+            .init("expires", .integer(lines.map(\.expiresMs).min() ?? 0)),
+            .init("payment", lines[0].payment.isEmpty ? .null : .text(lines[0].payment)),
+            .init("refunded", .integer(sum(\.refundedFen))),
+            .init("due", .array(lines.flatMap(\.due).map(\.value))),
+            .init("orders", .array(lines.map { .map($0.fields) })),
         ]
         return .map(chargedFen == fen ? fields : fields + [.init("charged", .integer(chargedFen))])
     }

@@ -1,26 +1,5 @@
 public import EdgeTypes
 
-/// Where an order is in its life, as stores keep it.
-public enum OrderState: UInt8, Sendable, CaseIterable {
-    case reserved = 0
-    case paid = 1
-    case cancelled = 2
-    case expired = 3
-    /// All that was paid has been given back.
-    case refunded = 4
-
-    /// The word that stores hold.
-    public var word: String {
-        switch self {
-        case .reserved: "reserved"
-        case .paid: "paid"
-        case .cancelled: "cancelled"
-        case .expired: "expired"
-        case .refunded: "refunded"
-        }
-    }
-}
-
 /// An order as its entries have made it.
 public struct OrderRecord: Hashable, Sendable {
     public var order: OrderID

@@ -87,15 +87,15 @@ extension PoolImage {
 
     private func order(_ position: Int) -> PoolCheckpoint.Order {
         let (id, record) = (book.id(UInt32(position)), book.orders[position])
-        guard let info = book.info(id),
-            let state = EdgeLedger.OrderState(rawValue: info.state.rawValue)
-        else { preconditionFailure("a snapshot has an archived order") }
+        guard let info = book.info(id) else {
+            preconditionFailure("a snapshot has an archived order")
+        }
         let text = book.userText(position)
         return PoolCheckpoint.Order(
             EdgeLedger.OrderRecord(
                 order: id, pool: info.pool, slice: info.slice,
                 user: text?.storedNumber ?? info.user, quantity: info.quantity,
-                priceFen: info.priceFen, state: state,
+                priceFen: info.priceFen, state: info.state,
                 reservedMs: info.expiresMs - book.slices[Int(record.slot)].holdMs,
                 expiresMs: info.expiresMs, paidMs: 0, endedMs: 0, payment: info.payment ?? Text64(),
                 paidFen: info.paidFen,

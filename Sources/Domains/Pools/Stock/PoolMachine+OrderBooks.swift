@@ -30,13 +30,13 @@ extension PoolMachine {
         info(request, .orderStep(step), local, &log, into: &effects)
     }
 
-    /// True if a new `ORDER.PAY` names no amount, and has been passed to the wallets, which know
-    /// whether the order is priced.
+    /// True if a new payment has been passed to the wallets, which know whether the order is priced.
+    /// That is an `ORDER.PAY` without an amount, or a provider's payment of the SKU's price.
     func asksTotal(
         _ request: Request, _ payment: Text64, _ decision: PayDecision, _ local: Int,
         _ log: inout ShardLog
     ) -> Bool {
-        guard request.isCommand, request.amountFen == -1, request.chargedFen == nil,
+        guard request.isCommand == (request.amountFen == -1), request.chargedFen == nil,
             request.order.hasOwnBooks, log.hasWallets, resumed?.ticket != request.ticket,
             let found = books[local].info(request.order)
         else { return false }
@@ -57,22 +57,17 @@ extension PoolMachine {
         _ request: Request, _ payload: Payload?, _ local: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        guard let shown = info(of: request.order, local) else {
+        guard var order = summary(of: request.order, local) else {
             return fail(request, .noOrder, &log, into: &effects)
         }
-        guard let payload, payload.userText == nil, case .map(var fields) = shown,
-            let found = books[local].info(request.order)
-        else { return effects.answer(request.ticket, shown) }
-        if case .text(let id) = payload {
-            fields += OrderAnswers.fields(ofRefund: books[local].refund(id, of: request.order))
-            guard log.hasWallets else { return effects.answer(request.ticket, .map(fields)) }
+        guard let payload, payload.userText == nil else {
+            return effects.answer(request.ticket, .map(order.fields))
         }
-        // A payment that was passed back gets no second attempt.
-        let isOpen =
-            found.state == .reserved && found.line == nil && resumed?.ticket != request.ticket
-        let need = Clearance.Need.books(
-            fields, open: isOpen ? (Fen(found.quantity) * found.priceFen, found.expiresMs) : nil,
-            payment: found.payment)
+        if case .text(let id) = payload {
+            order.name(refund: books[local].refund(id, of: request.order))
+            guard log.hasWallets else { return effects.answer(request.ticket, .map(order.fields)) }
+        }
+        let need = Clearance.Need.books(order, mayPay: resumed?.ticket != request.ticket)
         log.clearances.append(
             Clearance(
                 shard: request.order.shard, subject: 0, need: need, request: request,

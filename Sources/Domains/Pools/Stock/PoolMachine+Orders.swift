@@ -324,17 +324,20 @@ extension PoolMachine {
             && !isRepeat(id, restock: request.quantity)
     }
 
-    /// The reply to `ORDER.INFO`; nil if the order is not in memory.
-    func info(of order: OrderID, _ local: Int) -> Value? {
+    /// Nil if the order is not in memory.
+    func summary(of order: OrderID, _ local: Int) -> OrderSummary? {
         guard let info = books[local].info(order), let owner = books[local].userName(of: order)
-        else {
-            return nil
-        }
-        return OrderAnswers.info(
-            order, state: "\(info.state)", sku: info.sku, user: owner.description,
-            quantity: info.quantity, priceFen: info.priceFen, expiresMs: info.expiresMs,
-            payment: info.payment, paidFen: info.paidFen, refundedFen: info.refundedFen,
-            restocked: info.restocked, due: books[local].duePayments(of: order), line: info.line)
+        else { return nil }
+        var summary = OrderSummary(order)
+        (summary.state, summary.expiresMs) = (info.state, info.expiresMs)
+        (summary.sku, summary.user) = (info.sku.description, owner.description)
+        (summary.quantity, summary.priceFen) = (Int64(info.quantity), info.priceFen)
+        (summary.payment, summary.paidFen) = (info.payment?.description ?? "", info.paidFen)
+        (summary.refundedFen, summary.restocked) = (info.refundedFen, Int64(info.restocked))
+        (summary.due, summary.cart) = (
+            books[local].duePayments(of: order), info.line?.cart(of: order).id
+        )
+        return summary
     }
 
     /// Replies with a user's orders of a SKU.

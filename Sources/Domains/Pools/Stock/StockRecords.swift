@@ -1,18 +1,5 @@
 import EdgeTypes
 
-/// The state of an order.
-///
-/// The transitions are `reserved → paid | cancelled | expired` and `paid → refunded`. An expired
-/// order becomes `paid` if a late payment finds units, or `cancelled` if its user cancels first.
-public enum OrderState: UInt8, Sendable, CaseIterable, BitwiseCopyable {
-    case reserved = 0
-    case paid = 1
-    case cancelled = 2
-    case expired = 3
-    /// The full payment was refunded.
-    case refunded = 4
-}
-
 /// One order, 56 bytes. Other orders are named by their positions in the log.
 @usableFromInline
 struct OrderRecord: BitwiseCopyable {

@@ -1,9 +1,9 @@
 import EdgeTypes
 
-/// What refunds have taken of the fee of `ORDER.PAY … WALLET … FEE`.
+/// What refunds and reversals have taken of the fee of `ORDER.PAY … WALLET … FEE`.
 ///
-/// A refund and the fee's reversal both change this trade before they move money, so no
-/// part of the fee goes back twice. Once a reversal has begun, refunds take no more.
+/// Each changes this trade before it moves money, so no part of the fee goes back twice. It also puts
+/// the refunds in order: the next one waits until the last has ended.
 public struct FeeShares: TradeRecord {
     struct Share: Equatable {
         let repayment: String
@@ -17,7 +17,10 @@ public struct FeeShares: TradeRecord {
     public static let kinds = [Trade.Kind.claim]
     public var stored: Trade
     var shares: [Share] = []
+    /// True once a reversal has begun.
     public internal(set) var isClosed = false
+    /// What reversals have set aside. Releases up to 0.9.0 did not record it.
+    var reversedFen: Fen = 0
 
     public init(stored: Trade) { self.stored = stored }
 
@@ -29,14 +32,22 @@ public struct FeeShares: TradeRecord {
     /// What refunds have taken, or are about to take.
     public var takenFen: Fen { shares.filter { !$0.isReturned }.reduce(0) { $0 + $1.fen } }
 
-    /// It never changes once the repayment has its record.
-    public func share(of repayment: String) -> Fen {
-        shares.first { $0.repayment == repayment }?.fen ?? 0
+    public var lastRepayment: String? { shares.last?.repayment }
+
+    /// What the fee's wallet has of a fee, before this repayment takes its share.
+    func keptFen(of feeFen: Fen, before repayment: String) -> Fen {
+        guard !isClosed || reversedFen > 0, shares.count < Self.shareLimit else { return 0 }
+        return feeFen - reversedFen - takenFen + (share(of: repayment) ?? 0)
+    }
+
+    /// Nil if the repayment has none yet. It never changes once the repayment has its record.
+    public func share(of repayment: String) -> Fen? {
+        shares.first { $0.repayment == repayment }?.fen
     }
 
     public mutating func reserve(_ fen: Fen, for repayment: String) {
-        precondition(fen > 0)
-        guard !isClosed, shares.count < Self.shareLimit, share(of: repayment) == 0 else { return }
+        precondition(fen >= 0)
+        guard shares.count < Self.shareLimit, share(of: repayment) == nil else { return }
         shares.append(Share(repayment: repayment, fen: fen))
     }
 
@@ -55,6 +66,11 @@ public struct FeeShares: TradeRecord {
         shares[index].isReturned = true
     }
 
-    /// From now on, `takenFen` does not grow.
-    public mutating func close() { isClosed = true }
+    /// Keeps refunds from taking what reversals return.
+    ///
+    /// - Parameter totalFen: the sum of the earlier reversals and the next one.
+    public mutating func setAside(totalFen: Fen) {
+        precondition(totalFen > 0)
+        (isClosed, reversedFen) = (true, max(reversedFen, totalFen))
+    }
 }

@@ -24,14 +24,12 @@ public struct OrderAccount: TradeRecord {
 
         public var totalFen: Fen { goodsFen + shippingFen - discountFen }
 
-        /// Splits the difference between two released totals. The fee is rounded on the totals, so
-        /// any series of releases and refunds leaves the same fee as a single release would.
-        public func shares(between lowFen: Fen, and highFen: Fen) -> (payeeFen: Fen, feeFen: Fen) {
-            precondition(lowFen >= 0, "more is taken back than was released")
-            precondition(lowFen <= highFen)
-            let feeFen =
-                highFen.share(basisPoints: feeBasisPoints)
-                - lowFen.share(basisPoints: feeBasisPoints)
+        var rate: FeeRate { FeeRate(basisPoints: feeBasisPoints) }
+
+        /// Splits the difference between two released totals.
+        func shares(between lowFen: Fen, and highFen: Fen) -> (payeeFen: Fen, feeFen: Fen) {
+            let feeFen = rate.share(
+                of: highFen - lowFen, above: lowFen, keptFen: rate.fee(of: highFen))
             return (highFen - lowFen - feeFen, feeFen)
         }
     }
@@ -117,18 +115,13 @@ public struct OrderAccount: TradeRecord {
 
     public static let escrowPrefix = "escrow:order="
 
-    /// The amount of its payment in the order's entries, to which the entries of refunds add up.
-    public var enteredFen: Fen {
-        OrderID(text: order)?.hasOwnBooks == true ? fen : terms.listedFen
-    }
-
     public var isPaid: Bool { state != .closed }
     public var isCompleted: Bool { state == .settled }
     public var isHeld: Bool { !holds.isEmpty }
     public var refundableFen: Fen { isPaid ? fen - refundedFen : 0 }
     public var waitingFen: Fen { refundableFen - releasedFen }
     /// What the fee's wallet has of `releasedFen`.
-    public var feeFen: Fen { terms.shares(between: 0, and: releasedFen).feeFen }
+    public var feeFen: Fen { terms.rate.fee(of: releasedFen) }
 
     /// The part of `waitingFen` that other wallets have paid for refunds that then failed. The payee
     /// has had this money already, so only a refund can use it.
@@ -158,6 +151,11 @@ public struct OrderAccount: TradeRecord {
         fields.payer = payer
         precondition(waitingFen == fen, "money has left an order before it was paid")
         assertConserved()
+    }
+
+    /// Makes refunds go to another wallet than the one whose debit was lost.
+    public mutating func setPayer(_ wallet: String) {
+        if !fields.payer.isEmpty { fields.payer = wallet }
     }
 
     /// Beyond the limit, the order is held anyway, and the case tries again at its next check.
@@ -216,12 +214,5 @@ public struct OrderAccount: TradeRecord {
         precondition(writtenOffFen <= waitingFen, "money is both spent and written off")
         precondition(isCompleted || releasedFen == 0, "money was released before completion")
         precondition(refunds.reduce(0) { $0 + $1.fen } == refundedFen, "the refunds do not add up")
-    }
-}
-
-extension Fen {
-    /// The amount times `numerator / denominator`, rounded down; 0 if the denominator is 0.
-    public func part(_ numerator: Fen, of denominator: Fen) -> Fen {
-        denominator == 0 ? 0 : Fen(clamping: Int128(self) * Int128(numerator) / Int128(denominator))
     }
 }

@@ -59,6 +59,12 @@ public struct Repayment: TradeRecord {
         public var feeFen: Fen = 0
 
         public init(_ way: Way) { self.way = way }
+
+        init(seller: String, feeWallet: String?, feeFen: Fen) {
+            (way, self.seller, self.feeWallet, self.feeFen) = (
+                .purchase, seller, feeWallet ?? "", feeFen
+            )
+        }
     }
 
     public static let kinds = [Trade.Kind.repayment]
@@ -90,6 +96,8 @@ public struct Repayment: TradeRecord {
         (self.order, self.plan, stored.actor) = (order, plan, actor)
     }
 
+    /// The request id of its entry in the order's log.
+    public var entryName: String { request.isEmpty ? id : request }
     /// True for a surplus that goes to its `destination`, since the provider has rejected it.
     public var isSettledByHand: Bool { plan.way == .surplus && !transaction.isEmpty }
     /// True if the provider has made the refund already.
@@ -135,6 +143,17 @@ public struct Repayment: TradeRecord {
     /// needs a case of its own.
     public static func counterpart(of id: String, _ kind: Trade.Kind) -> String {
         kind.letter + String(id.dropFirst().dropLast(4).reversed()) + id.suffix(4)
+    }
+
+    /// The largest refund that has ended as failed because its provider has rejected it. Its shop may
+    /// take the order for refunded, and never complete it. A refund that has lost a race is not one.
+    ///
+    /// - Parameter failed: an order's failed repayments, and its failed refunds at providers.
+    public static func abandonedFen(among failed: [(id: String, fen: Fen)]) -> Fen {
+        let ids = Set(failed.map(\.id))
+        return failed.filter {
+            Trade.kind(ofID: $0.id) == .repayment && ids.contains(counterpart(of: $0.id, .refund))
+        }.map(\.fen).max() ?? 0
     }
 
     /// True if it has ended, and its caller must send the money.

@@ -104,7 +104,7 @@ extension TradeChange {
         guard let type = orderEventType else { return nil }
         let data = JSONObject.text {
             $0.add("order", after.order)
-            $0.add("fen", after.fen)
+            $0.add("fen", type == .orderCompleted ? orderDebit?.fen ?? 0 : after.fen)
             if let repayment = Repayment(after) {
                 $0.add("id", repayment.id)
                 if let request = before?.request, !request.isEmpty { $0.add("request", request) }

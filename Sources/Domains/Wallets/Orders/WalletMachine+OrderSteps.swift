@@ -2,80 +2,146 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Reads an order's books, and takes an `OrderStep`, in the step in which the pools read the order.
+/// Asks `OrderRules` about an order of this shard, and carries out what they decide from memory.
+///
+/// A step that halts changes nothing. Its listener then asks the same rules, and gets their reason.
 extension WalletMachine {
-    mutating func serveBooks(
-        _ clearance: Clearance, after fields: [Value.Field],
-        open: (listedFen: Fen, expiresMs: UnixMs)?, payment: Text64?, _ step: inout ShardStep
+    /// Takes the request's `OrderStep`, if it has one, and replies with the order and its books.
+    mutating func serve(
+        _ clearance: Clearance, about order: OrderSummary, mayPay: Bool, _ step: inout ShardStep
     ) {
-        let order = clearance.request.order
-        var hasSent = false
-        var shown: Payment?
-        if case .orderStep(let wanted) = clearance.payload, order.hasOwnBooks {
-            let id = Text64(OrderAccount.id(of: order))
-            let stored = trade(id.description)
-            var receipt: PaymentReceipt?
-            var account = stored.flatMap { OrderAccount($0) }
-            switch wanted {
-            case .price:
-                guard stored == nil, !trades.forgotten.contains(Hash64.text(id)), let open,
-                    let terms = OrderAccount.Terms(wanted, listedFen: open.listedFen)
-                else { break }
-                account = OrderAccount(id: id.description, order: order, terms: terms)
-            case .open(let bytes):
-                guard let open, let account, let new = Payment(bytes: bytes) else { break }
-                shown = add(new, for: account, expiresMs: open.expiresMs, &step)
-            case .pay(let source, let fen, let bytes):
-                guard account?.isPaid == false, account?.fen == fen else { break }
+        var view = view(of: order)
+        let credits = step.records.count
+        if case .orderStep(let wanted) = clearance.payload, order.id.hasOwnBooks {
+            if mayPay, case .record? = paying(wanted, view, step) {
                 // The pools pay the order first, and then ask again.
-                if open != nil { return step.resume(clearance, .unneeded) }
-                guard payment == source else { break }
-                receipt = PaymentReceipt(bytes: bytes)
-                account?.fund(
-                    by: source.description, through: receipt,
-                    from: OrderCharge(bytes: bytes)?.payer ?? "", nowMs: step.timeMs)
-            case .complete: account?.complete(nowMs: step.timeMs)
-            case .refund: break
+                return step.resume(clearance, .unneeded)
             }
-            if let after = account?.trade, after != stored {
-                var change = TradeChange(from: stored, to: after)
-                // The cashier then tries the same change with `TradeStep.put`, and gets its error.
-                hasSent = change.isSound && (try? save(&change, &step)) == true
-            }
-            if let receipt { shown = endPayment(of: order, with: receipt, &step) }
+            try? take(wanted, &view, &step)
         }
-        let started = shown.map { [Value.Field("trade", $0.trade.value)] } ?? []
-        let body = Value.map(fields + books(of: order, step) + started)
-        reply(clearance.request.ticket, body, afterCredits: hasSent, &step)
+        let hasSent = step.records[credits...].contains {
+            $0.type == WalletRecordType.flushed.rawValue
+        }
+        let account =
+            order.id.hasOwnBooks ? lookUpTrade(Text64(OrderAccount.id(of: order.id)), step) : nil
+        reply(clearance.request.ticket, view.value(account: account), afterCredits: hasSent, &step)
     }
 
-    /// The fields of an `OrderBooks`. The order is in memory, so its purchase is too.
-    private func books(of order: OrderID, _ step: ShardStep) -> [Value.Field] {
-        let purchase = charges.purchase(of: order)
-        var fields = [Value.Field("payee", Value(unlessEmpty: purchase?.payee.description ?? ""))]
-        if let fee = purchase?.fee {
-            fields.append(.init("fee", .text(fee.wallet.description)))
-            fields.append(.init("points", .integer(fee.basisPoints)))
+    private mutating func take(
+        _ wanted: OrderStep, _ view: inout OrderView, _ step: inout ShardStep
+    )
+        throws
+    {
+        switch wanted {
+        case .price(let payee, let fee, let goodsFen, let shippingFen, let discountFen):
+            var terms = OrderAccount.Terms()
+            (terms.payee, terms.feeWallet) = (payee.description, fee?.wallet.description ?? "")
+            (terms.shippingFen, terms.discountFen) = (shippingFen, discountFen)
+            terms.feeBasisPoints = fee?.basisPoints ?? 0
+            try price(terms, goodsFen: goodsFen, &view, &step)
+        case .add(let record):
+            guard let new = Trade(bytes: record) else { return }
+            if let terms = OrderAccount(new)?.terms {
+                try price(terms, goodsFen: terms.goodsFen, &view, &step)
+            } else if let payment = Payment(new), payment.orders == [view.order.id.text] {
+                view.payment = try open(payment, view, &step)
+            }
+        case .pay(_, _, let record):
+            if case .fund(let account)? = paying(wanted, view, step) {
+                try save(account, in: &view, &step)
+            }
+            guard let receipt = Trade(bytes: record).flatMap({ PaymentReceipt($0) }),
+                let known = trade(receipt.merchantID).flatMap({ Payment($0) }),
+                let ended = OrderRules.end(known, with: receipt, view)
+            else { return }
+            view.payment = try save(ended, over: known, &step)
+        case .complete: try save(OrderRules.complete(view, nowMs: step.timeMs), in: &view, &step)
+        case .refund: break
         }
-        if order.hasOwnBooks {
-            fields.append(.init("account", lookUpTrade(Text64(OrderAccount.id(of: order)), step)))
-        }
-        return fields
     }
-}
 
-extension OrderAccount.Terms {
-    /// Nil if the step's amounts make no price.
-    fileprivate init?(_ step: OrderStep, listedFen: Fen) {
-        guard
-            case .price(let payee, let fee, let goodsFen, let shippingFen, let discountFen) = step,
-            goodsFen != nil || listedFen > 0
-        else { return nil }
-        self.init()
-        (self.listedFen, self.goodsFen) = (listedFen, goodsFen ?? listedFen)
-        (self.shippingFen, self.discountFen) = (shippingFen, discountFen)
-        self.payee = payee.description
-        (feeWallet, feeBasisPoints) = (fee?.wallet.description ?? "", fee?.basisPoints ?? 0)
-        guard (0...Limits.amountFen).contains(totalFen) else { return nil }
+    private func paying(_ wanted: OrderStep, _ view: OrderView, _ step: ShardStep)
+        -> OrderRules.Paying?
+    {
+        guard case .pay(let source, let fen, let record) = wanted else { return nil }
+        let funds = OrderRules.Funds(
+            id: source.description, fen: fen,
+            record: view.order.isReserved ? nil : Trade(bytes: record))
+        return try? OrderRules.pay(with: funds, view, nowMs: step.timeMs)
+    }
+
+    private mutating func price(
+        _ terms: OrderAccount.Terms, goodsFen: Fen?, _ view: inout OrderView,
+        _ step: inout ShardStep
+    ) throws {
+        let id = OrderAccount.id(of: view.order.id)
+        try save(OrderRules.price(terms, goodsFen: goodsFen, as: id, view), in: &view, &step)
+    }
+
+    /// Returns the earlier payment, if there is one with this id.
+    private mutating func open(_ new: Payment, _ view: OrderView, _ step: inout ShardStep) throws
+        -> Payment?
+    {
+        if let known = trade(new.id) { return Payment(known) }
+        guard Trade.shard(ofID: new.id, of: step.shards) == step.shard, !mayBeStored(new.id) else {
+            return nil
+        }
+        return try save(
+            OrderRules.open(new, for: [view], user: nil, nowMs: step.timeMs), over: nil, &step)
+    }
+
+    /// The amount that an order records for a payment that knows only the SKU's price.
+    func amount(of payment: OrderRules.PlainPayment, for order: OrderID) throws(WalletError) -> Fen?
+    {
+        guard order.hasOwnBooks, trades.rows.count > 0 else { return nil }
+        let account = trade(OrderAccount.id(of: order)).flatMap { OrderAccount($0) }
+        do { return try OrderRules.amount(of: payment, for: order, account) } catch {
+            guard case .rejected(let reason, _) = error else { preconditionFailure("\(error)") }
+            throw WalletError(reason.code, reason.text(of: order))
+        }
+    }
+
+    // MARK: Memory
+
+    /// The order is in memory, so its purchase is too.
+    func view(of order: OrderSummary) -> OrderView {
+        let purchase = charges.purchase(of: order.id)
+        var view = OrderView(
+            order, books: .init(payee: purchase?.payee.description, fee: purchase?.fee))
+        guard order.id.hasOwnBooks else { return view }
+        let id = OrderAccount.id(of: order.id)
+        if let account = trade(id).flatMap({ OrderAccount($0) }) {
+            view.know(account: account)
+        } else if !mayBeStored(id) {
+            view.know(account: nil)
+        }
+        return view
+    }
+
+    /// Nil unless the trade is in memory.
+    func trade(_ id: String) -> Trade? {
+        Text64(id.utf8).flatMap { trades.rows.find($0) }.map { trades.rows[$0].trade }
+    }
+
+    func mayBeStored(_ id: String) -> Bool { trades.forgotten.contains(Hash64.text(Text64(id))) }
+
+    private mutating func save(
+        _ account: OrderAccount, in view: inout OrderView, _ step: inout ShardStep
+    ) throws {
+        view.know(account: try save(account, over: view.account, &step))
+    }
+
+    /// Commits a record, unless it is unchanged.
+    mutating func save<Record: TradeRecord>(
+        _ new: Record, over old: Record?, _ step: inout ShardStep
+    ) throws -> Record {
+        let after = new.trade
+        guard after != old?.stored else { return new }
+        var change = TradeChange(from: old?.stored, to: after)
+        guard change.isSound else { throw ArgumentError("the change of \(after.id) is malformed") }
+        _ = try save(&change, &step)
+        var saved = new
+        saved.stored = change.after
+        return saved
     }
 }

@@ -2,35 +2,51 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Takes a `RefundStep`.
+/// Carries out a `RefundStep` whose money the order's shard can reach: in the order's escrow, or in
+/// the wallets of a purchase.
 extension WalletMachine {
+    /// Nil unless the rules begin a refund from what this shard has in memory.
+    private func newRefund(_ clearance: Clearance) -> (OrderRules.NewRefund, OrderView)? {
+        guard case .refundStep(var order) = clearance.need,
+            case .orderStep(.refund(let wanted)) = clearance.payload, !loss.isSuspended
+        else { return nil }
+        // Other refunds may have been captured since the pools have passed this one on.
+        if let purchase = charges.purchase(of: order.id) {
+            order.refundedFen = order.paidFen - purchase.refundableFen
+        }
+        var view = view(of: order)
+        let request = RefundRequest(wanted)
+        if trade(request.id) == nil, view.account?.refund(request.id) == nil {
+            view.know(requested: nil)
+        }
+        if let fee = view.bookedFee {
+            if let shares = feeShares(of: order.id) {
+                let last = shares.lastRepayment.flatMap { trade($0) }.flatMap { Repayment($0) }
+                let pending = last?.isOpen == true ? last : nil
+                view.know(
+                    fee: .init(wallet: fee.wallet, fen: fee.fen, shares: shares, pending: pending))
+            }
+        } else {
+            view.know(fee: nil)
+        }
+        guard case .begin(let new)? = try? OrderRules.refund(request, view) else { return nil }
+        return (new, view)
+    }
+
     // MARK: From an escrow
 
-    /// Begins the refund of a priced order that a wallet has paid; false if it leaves that to the
-    /// cashier. The records come in the cashier's order, so it can finish what a crash interrupts.
+    /// Begins a refund that the escrow pays to a wallet; false for any other. The records come in the
+    /// cashier's order, so it can finish what a crash interrupts.
     mutating func beginRefund(fromEscrow clearance: Clearance, _ step: inout ShardStep) -> Bool {
-        guard case .refundStep(let fen, _) = clearance.need,
-            case .orderStep(.refund(let refund)) = clearance.payload, refund.isListed,
-            case let id = refund.repayment.description, trade(id) == nil,
-            let stored = trade(OrderAccount.id(of: clearance.request.order)),
-            var account = OrderAccount(stored), !account.fields.payer.isEmpty, !account.isHeld,
-            fen <= account.waitingFen - account.writtenOffFen, account.refund(id) == nil,
-            !loss.isSuspended, charges.purchase(of: clearance.request.order) == nil
+        guard charges.purchase(of: clearance.request.order) == nil,
+            let (new, view) = newRefund(clearance), new.repayment.plan.way == .wallet,
+            new.debits.isEmpty, var account = view.funded,
+            let added = try? save(new.repayment, over: nil, &step)
         else { return false }
-        account.reserve(refund: id, fen: fen)
-        guard let reserved = account.refund(id) else { return false }
-        precondition(
-            (reserved.fen, reserved.payeeFen + reserved.feeFen) == (fen, 0),
-            "a refund takes more than its escrow has")
-        var plan = Repayment.Plan(.wallet)
-        (plan.destination, plan.restock) = (account.fields.payer, refund.restock)
-        var repayment = Repayment(refund, of: clearance.request.order, fen: fen, plan)
-        repayment.stage = .paying
-        var added = TradeChange(from: nil, to: repayment.trade)
-        guard (try? save(&added, &step)) != nil else { return false }
-        var change = TradeChange(from: stored, to: account.trade)
-        if (try? save(&change, &step)) == nil {
-            step.reply(clearance.request.ticket, added.after.value)
+        account.reserve(refund: added.id, fen: added.fen)
+        precondition(account.refund(added.id)?.fen == added.fen, "the rules' refund does not fit")
+        if (try? save(account, over: view.account, &step)) == nil {
+            step.reply(clearance.request.ticket, added.stored.value)
         } else {
             step.resume(clearance, .secured)
         }
@@ -52,36 +68,25 @@ extension WalletMachine {
     // MARK: From the wallets of a purchase
 
     /// The seller's part and the fee's share, which the order's entry captures both or neither.
-    ///
-    /// None if the shard cannot decide from memory, or if the refund has been begun in another way.
     func refundCharges(for clearance: Clearance, _ step: ShardStep) -> [Charge] {
-        let order = clearance.request.order
-        guard case .refundStep(let fen, let paidFen) = clearance.need,
-            case .orderStep(.refund(let refund)) = clearance.payload,
-            let purchase = charges.purchase(of: order), fen <= purchase.refundableFen,
-            !loss.isSuspended, trades.rows.find(refund.repayment) == nil
+        guard let purchase = charges.purchase(of: clearance.request.order),
+            let refund = newRefund(clearance)?.0.repayment, refund.plan.way == .purchase
         else { return [] }
-        var shareFen: Fen = 0
-        if case let feeFen = purchase.feeFen(of: paidFen), feeFen > 0 {
-            guard var shares = feeShares(of: order) else { return [] }
-            let doneFen = paidFen - purchase.refundableFen
-            shares.set(
-                feeFen.part(doneFen + fen, of: paidFen) - feeFen.part(doneFen, of: paidFen),
-                for: refund.repayment.description)
-            shareFen = shares.share(of: refund.repayment.description)
-        }
         func charge(_ kind: Charge.Kind, _ from: WalletName, _ to: WalletName, _ fen: Fen) -> Charge
         {
             Charge(kind, for: clearance, from: from, to: to, fen: fen, step)
         }
-        var parts = [charge(.refund, purchase.payee, purchase.buyer, fen - shareFen)]
+        var parts = [
+            charge(.refund, purchase.payee, purchase.buyer, refund.fen - refund.plan.feeFen)
+        ]
         if let fee = purchase.fee {
-            parts.append(charge(.feeShare, fee.wallet, purchase.payee, shareFen))
+            parts.append(charge(.feeShare, fee.wallet, purchase.payee, refund.plan.feeFen))
             parts[1].fee = WalletFee(wallet: purchase.buyer, basisPoints: 10_000)
         }
         parts.removeAll { $0.hold.fen <= 0 }
         precondition(
-            parts.reduce(0) { $0 + $1.hold.fen } == fen, "a refund takes what it does not return")
+            parts.reduce(0) { $0 + $1.hold.fen } == refund.fen,
+            "a refund takes what it does not return")
         return parts
     }
 
@@ -101,33 +106,32 @@ extension WalletMachine {
 
     /// Writes the record of a refund that the pools have journaled, and replies.
     mutating func reply(toRefund clearance: Clearance, _ step: inout ShardStep) {
-        let (order, ticket) = (clearance.request.order, clearance.request.ticket)
-        guard case .refundStep(let fen, let paidFen) = clearance.need,
-            case .orderStep(.refund(let refund)) = clearance.payload
+        let ticket = clearance.request.ticket
+        guard case .refundStep(let order) = clearance.need,
+            case .orderStep(.refund(let wanted)) = clearance.payload, let fen = wanted.fen
         else { preconditionFailure("the request is no refund") }
-        let id = refund.repayment.description
-        guard let purchase = charges.purchase(of: order) else {
-            guard let pending = trade(id).flatMap({ Repayment($0) }), pending.isOpen else {
+        let request = RefundRequest(wanted)
+        guard let purchase = charges.purchase(of: order.id) else {
+            guard let pending = trade(request.id).flatMap({ Repayment($0) }), pending.isOpen else {
                 preconditionFailure("a refund was secured with neither a purchase nor an escrow")
             }
             return end(pending, ticket, &step)
         }
-        let hasFee = purchase.feeFen(of: paidFen) > 0
-        var plan = Repayment.Plan(.purchase)
-        (plan.seller, plan.restock) = (purchase.payee.description, refund.restock)
-        if hasFee, let wallet = purchase.fee?.wallet, let shares = feeShares(of: order) {
-            (plan.feeWallet, plan.feeFen) = (wallet.description, shares.share(of: id))
-        }
-        if !hasFee || purchase.fee?.wallet.region == purchase.payee.region {
+        let view = view(of: order)
+        let feeWallet = view.bookedFee?.wallet
+        if feeWallet == nil || purchase.fee?.wallet.region == purchase.payee.region {
             step.sendsOnly(to: purchase.payee.region, and: purchase.buyer.region)
         }
-        var repayment = Repayment(refund, of: order, fen: fen, plan)
-        // One record both begins and ends it. Its event follows from the two versions.
-        let pending = repayment.trade
-        repayment.end(as: .succeeded)
-        if refund.isListed || hasFee {
+        if OrderRules.hasRecord(request, view) {
+            let shareFen = feeWallet == nil ? nil : feeShares(of: order.id)?.share(of: request.id)
+            let plan = Repayment.Plan(
+                seller: purchase.payee.description, feeWallet: feeWallet, feeFen: shareFen ?? 0)
+            var repayment = OrderRules.repayment(request, fen: fen, plan, view)
+            // One record both begins and ends it. Its event follows from the two versions.
+            let pending = repayment.trade
+            repayment.end(as: .succeeded)
             let saved = put(repayment.trade, over: pending, &step)
-            if refund.isListed { return reply(ticket, saved.value, afterCredits: true, &step) }
+            if !request.onlyRecords { return reply(ticket, saved.value, afterCredits: true, &step) }
         }
         step.reply(whenDelivered: Reply(ticket: ticket, shape: .outcome, outcome: .refunded))
     }
@@ -137,7 +141,7 @@ extension WalletMachine {
         guard case .orderStep(.refund(let refund)) = clearance.payload,
             trades.rows.find(refund.repayment) == nil,
             var shares = feeShares(of: clearance.request.order),
-            shares.share(of: refund.repayment.description) != fen
+            shares.share(of: refund.repayment.description) ?? 0 != fen
         else { return }
         let before = shares.stored.version > 0 ? shares.stored : nil
         shares.set(fen, for: refund.repayment.description)
@@ -147,9 +151,8 @@ extension WalletMachine {
     /// Nil if only the store may have them.
     private func feeShares(of order: OrderID) -> FeeShares? {
         let id = FeeShares.id(of: order)
-        if let slot = trades.rows.find(Text64(id)) { return FeeShares(trades.rows[slot].trade) }
-        let isStored = trades.forgotten.contains(Hash64.text(Text64(id)))
-        return isStored ? nil : FeeShares(id: id, state: .closed)
+        if let known = trade(id) { return FeeShares(known) }
+        return mayBeStored(id) ? nil : FeeShares(id: id, state: .closed)
     }
 
     /// Commits a trade that has ended and moves no money. Nothing may reject it.
@@ -161,21 +164,5 @@ extension WalletMachine {
         (change.after.version, change.after.endedMs) = (trade.version + 1, step.timeMs)
         commit(.tradeChanged, change, &step)
         return change.after
-    }
-}
-
-extension Repayment {
-    fileprivate init(_ step: RefundStep, of order: OrderID, fen: Fen, _ plan: Plan) {
-        self.init(
-            id: step.repayment.description, order: order.text, fen: fen, plan: plan,
-            actor: step.actor.description)
-        request = step.request.description
-    }
-}
-
-extension Purchase {
-    /// What another wallet than the payee has got of the payment.
-    fileprivate func feeFen(of paidFen: Fen) -> Fen {
-        fee.map { $0.wallet == payee ? 0 : paidFen.share(basisPoints: $0.basisPoints) } ?? 0
     }
 }

@@ -80,7 +80,7 @@ struct Charge: NamedRow, Equatable {
             && (kind == .rain || hold.createdMs != known.hold.createdMs)
     }
 
-    var feeFen: Fen { fee.map { hold.fen.share(basisPoints: $0.basisPoints) } ?? 0 }
+    var feeFen: Fen { fee.map { FeeRate(basisPoints: $0.basisPoints).fee(of: hold.fen) } ?? 0 }
 
     /// What the capture of an order's hold sends to each wallet.
     var credits: [(wallet: WalletName, fen: Fen)] {

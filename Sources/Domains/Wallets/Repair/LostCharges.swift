@@ -1,4 +1,5 @@
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 
 /// Finds the charges that a loss has parted from their end, by comparing the log of the payer's
@@ -63,11 +64,12 @@ struct LostCharges<Store: RepairStore> {
         return charges.filter { $0.hold.createdMs >= knownMs }.compactMap { history.end(of: $0) }
     }
 
-    /// The payments and refunds that their orders have, and of which the payer's shard has lost every
-    /// record. The books add up without them. Reads all logs since the oldest loss.
-    func undebited() throws -> [Charge] {
+    /// The payments and refunds of purchases that only one side has: the order, or the payer's shard.
+    /// The books add up without them. Reads all logs since the oldest loss.
+    func unmatched() throws -> [LostOrder] {
         guard let sinceMs = cut.lostSinceMs else { return [] }
-        var (used, decided) = ([Charge](), Set<UInt64>())
+        var (used, captured) = ([Charge](), [Charge]())
+        var (entered, decided) = (Set<UInt64>(), Set<UInt64>())
         // By shard: since when its log shows each decision that it has not lost.
         var knownMs: [UnixMs] = []
         for shard in cut.at.indices.map({ ShardID($0) }) {
@@ -75,21 +77,37 @@ struct LostCharges<Store: RepairStore> {
             var (history, firstMs) = (DriverHistory(subjects: nil), first == 0 ? 0 : UnixMs.max)
             try store.scanEntries(shard, after: first) { stored in
                 firstMs = min(firstMs, stored.header.timeMs)
-                if !isLate(stored.header) { history.take(stored, isLate: false) }
+                history.take(stored, isLate: isLate(stored.header))
                 guard let record = stored.walletRecord,
-                    record.type == WalletRecordType.chargeDecided.rawValue,
-                    let charge = Charge(record), charge.isCovered
+                    let type = WalletRecordType(rawValue: record.type),
+                    type == .chargeDecided || type == .chargeEnded, let charge = Charge(record),
+                    charge.isCovered, charge.kind != .rain
                 else { return }
                 decided.insert(charge.hold.request.key)
+                if type == .chargeEnded, !isLate(stored.header) { captured.append(charge) }
             }
-            used += history.captured
+            used += history.captured.filter { history.end(of: $0) != nil }
+            entered.formUnion(history.captured.map(\.hold.request.key))
             knownMs.append(
                 cut.at[Int(shard)].loss.period.map { min($0.lowerBound, firstMs) } ?? .max)
         }
-        return used.filter {
+        let undebited = used.filter {
             $0.state == .secured && !decided.contains($0.hold.request.key)
                 && $0.hold.createdMs >= knownMs[Int($0.hold.from.shard(of: cut.at.count))]
         }
+        let unentered = captured.filter {
+            !entered.contains($0.hold.request.key) && $0.hold.createdMs >= knownMs[Int($0.driver)]
+        }
+        return (undebited.map { ($0, LostOrder.Kind.debit) } + unentered.map { ($0, .entry) })
+            .flatMap { charge, kind in
+                charge.credits.filter { $0.fen > 0 }.map { payee, fen in
+                    LostOrder(
+                        kind: kind, order: charge.order.text,
+                        about: charge.hold.id(on: charge.hold.from.shard(of: cut.at.count))
+                            .description,
+                        payer: charge.hold.from.description, payee: payee.description, fen: fen)
+                }
+            }
     }
 
     // MARK: Rains

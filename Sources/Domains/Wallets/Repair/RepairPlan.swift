@@ -14,17 +14,10 @@ public struct RepairPlan: Sendable {
     public let corrections: [Correction]
     /// The shards with a loss that no repair has followed.
     public let shards: [ShardID]
-    /// No correction covers these, so an operator must settle them.
-    public let undebited: [Undebited]
+    /// No correction covers these. Each gets its case before the plan is journaled, since no later plan
+    /// finds them.
+    public let orders: [LostOrder]
     private let versions: [Int64]
-
-    /// A payment or a refund that its order has, although the paying wallet has lost its debit.
-    public struct Undebited: Sendable {
-        public let order: OrderID
-        public let payer: WalletName
-        public let payee: WalletName
-        public let fen: Fen
-    }
 
     /// Reads the postings since the last closing, and the logs since the oldest loss that was not repaired.
     ///
@@ -41,9 +34,7 @@ public struct RepairPlan: Sendable {
             try list.flatMap {
                 try Self.returningLostRain($0, lessFen: debitedFen[$0.wallet] ?? 0, store, lost)
             } + reports
-        undebited = try lost.undebited().map {
-            Undebited(order: $0.order, payer: $0.hold.from, payee: $0.hold.to, fen: $0.hold.fen)
-        }
+        orders = try LostOrders(cut, store).all(with: lost.unmatched(), corrections)
         shards = cut.at.indices.filter { cut.at[$0].loss.period != nil }.map { ShardID($0) }
         versions = cut.at.map(\.loss.version)
     }
@@ -57,6 +48,9 @@ public struct RepairPlan: Sendable {
     public var id: String {
         var fields = FieldWriter()
         for correction in corrections { correction.write(to: &fields) }
+        for order in orders {
+            fields.put(blob: Array("\(order.order) \(order.about) \(order.fen)".utf8))
+        }
         for shard in shards { fields.put(Int64(shard)) }
         for version in versions { fields.put(version) }
         return sortableID((fields.bytes.withUnsafeBytes { Hash64.bytes($0, salt: 0) }, 16))

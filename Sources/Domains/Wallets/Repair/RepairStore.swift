@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeTypes
 
 /// A wallet's rows in the store, added up.
@@ -31,6 +32,7 @@ public protocol RepairStore {
     func fundings(of escrow: WalletName) throws -> [WalletName: Fen]
     /// By wallet: when its oldest open hold without an expiry was made.
     func lastingHolds() throws -> [WalletName: UnixMs]
+    func rows(_ query: RowQuery) throws -> [[Projection.Cell]]
 }
 
 /// Why the books cannot be repaired now.

@@ -33,16 +33,17 @@ public struct Payment: TradeRecord {
 
     public var hasCheckout: Bool { !(qr.isEmpty && url.isEmpty && parameters.isEmpty) }
 
-    /// The first receipt counts, even if the payment was closed meanwhile.
+    /// The first receipt counts, even if the payment was closed meanwhile. A corrected report of it
+    /// can still make the payment `paid`.
     public mutating func end(with paid: PaymentReceipt) {
         precondition(paid.state != .pending, "the receipt is not booked yet")
-        guard receipt.isEmpty else { return }
+        guard receipt.isEmpty || (receipt == paid.id && state == .unapplied) else { return }
         let fits = paid.isFor(fen: fen, orders: orders, wallet: wallet)
         end(with: paid, as: paid.hasBought && fits ? .paid : .unapplied, reason: paid.reason)
     }
 
     mutating func end(with paid: PaymentReceipt, as outcome: Trade.State, reason: String) {
-        precondition(receipt.isEmpty, "the payment has a receipt")
+        precondition(receipt.isEmpty || receipt == paid.id, "the payment has another receipt")
         precondition(outcome != .paid || paid.fen == fen, "another amount was paid")
         (stored.state, stored.reason) = (outcome, reason)
         (receipt, transaction, paidMs) = (paid.id, paid.transaction, paid.paidMs)

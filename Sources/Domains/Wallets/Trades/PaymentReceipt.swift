@@ -107,6 +107,25 @@ public struct PaymentReceipt: TradeRecord {
         if forGood { orderPayment = id }
     }
 
+    /// Ends a pending receipt that does not fit its purpose. Its money goes into suspense, unless it
+    /// has none, or the books have it already.
+    public mutating func misfit(_ reason: String, forGood: Bool, isCounted: Bool) {
+        guard state == .pending else { return }
+        suspend(reason, forGood: forGood)
+        if isCounted || fen == 0 { (stored.state, orderPayment) = (.failed, "") }
+    }
+
+    /// True if it did not fit, and its money is untouched, so that a report that fits may replace it.
+    public var isReplaceable: Bool {
+        state == .failed || (state == .suspense && orderPayment.isEmpty && restFen == fen)
+    }
+
+    public mutating func replace(by new: Self) {
+        guard isReplaceable else { return }
+        (stored.state, stored.reason) = (.pending, "")
+        (stored.fen, wallet, orders) = (new.fen, new.wallet, new.orders)
+    }
+
     public mutating func beginSplit() { hasBegunSplit = true }
 
     /// Gives the money to the escrows of its orders.

@@ -221,10 +221,12 @@ extension TradeRecord {
         trade.write(to: &fields)
         return fields.bytes
     }
+}
 
+extension Trade {
     init?(bytes: [UInt8]) {
         var reader = FieldReader(bytes)
         guard let trade = Trade(reading: &reader), reader.isComplete else { return nil }
-        self.init(trade)
+        self = trade
     }
 }

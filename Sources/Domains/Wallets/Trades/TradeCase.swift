@@ -32,6 +32,8 @@ public enum TradeCase: String, CaseIterable, Sendable {
     case unassigned
     /// The provider has rejected a refund, so the buyer is still owed its amount.
     case rejected
+    /// See `LossCase`.
+    case lost
 
     /// A payee has one day to confirm a payout, and a refund to a bank card takes up to three.
     private static let mostAgeMs: [Trade.Kind: Int64] = [
@@ -65,6 +67,8 @@ public enum TradeCase: String, CaseIterable, Sendable {
         case .rejected:
             "retry it, book it to the buyer's WALLET or with the TRANSACTION that you have paid, "
                 + "or dismiss it to waive the refund"
+        case .lost:
+            "find out what the buyer has paid and got; then book it or dismiss it, as its reason says"
         }
     }
 

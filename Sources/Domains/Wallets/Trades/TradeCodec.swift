@@ -194,6 +194,7 @@ extension FeeShares {
     public mutating func map(_ codec: inout TradeCodec) {
         codec.list(&shares, \.refunds, by: " ")
         codec.flag(&isClosed, \.reason, as: "the fee was reversed")
+        codec.count(&reversedFen, \.transaction)
     }
 }
 
@@ -274,6 +275,24 @@ extension ClearingCase {
         codec.list(&orders, \.order, by: ",")
         codec.list(&parts, \.account, by: ",")
         codec.count(&round, \.reference)
+    }
+}
+
+extension LossCase {
+    /// Its wallets are in the columns that an ended trade drops, so an erasure need not find them.
+    public mutating func map(_ codec: inout TradeCodec) {
+        codec.require(.lost)
+        codec.word(&lost.kind, \.reference)
+        codec.map(&lost.order, \.order)
+        codec.map(&lost.about, \.receipt)
+        codec.map(&lost.transaction, \.transaction)
+        codec.map(&lost.provider, \.provider)
+        codec.map(&lost.fen, \.fen)
+        codec.map(&lost.payer, \.url)
+        codec.map(&lost.payee, \.holder)
+        codec.map(&lost.coveredFen, \.totalFen)
+        codec.map(&chosen, \.parameters)
+        codec.map(&note, \.refunds)
     }
 }
 

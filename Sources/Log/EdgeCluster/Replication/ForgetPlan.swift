@@ -7,7 +7,7 @@ public import EdgeTypes
 /// copies. If it has none running, its lost shards all go to the region with the most nodes, so that a
 /// regional name stays in one place.
 public struct ForgetPlan: Sendable {
-    /// The shards that have no member on another node, in ascending order.
+    /// The shards that have no complete copy on another node, in ascending order.
     public let lostShards: [ShardID]
     /// The argument of `ClusterFacts.Change.forget`.
     public let lastBoots: [UInt16: UInt64]
@@ -18,12 +18,14 @@ public struct ForgetPlan: Sendable {
     ///
     /// - Parameters:
     ///   - nodes: all nodes, by number.
+    ///   - short: true if a node's disk lacks entries of a shard of which it is a member.
     ///   - latestBoot: an upper bound on the boot numbers of all processes so far, except those
     ///     that `rows` names.
     /// - Complexity: O(shards · nodes).
     public init?(
         forgetting gone: Set<UInt16>, nodes: [ClusterNode], running: Set<UInt16>,
-        rows: [ShardConfiguration], target current: PlacementTarget, latestBoot: UInt64
+        rows: [ShardConfiguration], short: (UInt16, ShardID) -> Bool = { _, _ in false },
+        target current: PlacementTarget, latestBoot: UInt64
     ) {
         precondition(gone.allSatisfy { Int($0) < nodes.count })
         let staying = running.subtracting(gone).subtracting(current.retired)
@@ -46,7 +48,9 @@ public struct ForgetPlan: Sendable {
             }
         }
         lastBoots = boots
-        lostShards = rows.map(\.shard).filter { holders[Int($0)].isEmpty }.sorted()
+        lostShards = rows.map(\.shard).filter { shard in
+            holders[Int(shard)].allSatisfy { short($0, shard) }
+        }.sorted()
 
         var next = current
         next.members = filler.fill(current, without: gone, holders: holders)

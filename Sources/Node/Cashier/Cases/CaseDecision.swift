@@ -62,7 +62,7 @@ struct CaseDecision: Sendable {
 
     /// Rejects an option that the case would ignore.
     func check(for known: CashierCase) throws {
-        let owesBuyer = known.problem == .rejected || known.problem == .waiting
+        let owesBuyer = [.rejected, .waiting, .lost].contains(known.problem)
         let needsPayer =
             known.problem == .unassigned || (known.problem == .rejected && !known.followsTrade)
         let options = [
@@ -176,7 +176,7 @@ struct CaseDecision: Sendable {
 
 extension CaseDecision {
     /// Where the money of a rejected refund goes; nil for the provider.
-    func redirection(for order: PoolOrder) throws -> String? {
+    func redirection(for order: OrderSummary) throws -> String? {
         switch choice {
         case .book: try destination(for: order)
         case .dismiss: Trade.writeOffWallet
@@ -185,7 +185,7 @@ extension CaseDecision {
     }
 
     /// The wallet that gets what the provider would not return to an order's buyer.
-    func destination(for order: PoolOrder) throws -> String {
+    func destination(for order: OrderSummary) throws -> String {
         let buyer = "user:" + order.user
         switch (wallet, transaction) {
         case (nil, let record?) where !record.isEmpty: return Trade.byHandWallet

@@ -22,6 +22,7 @@ extension Clerk {
         case .unknownPayment, .noWallet, .maybeRecorded, .conflict:
             if let fact = known.fact { try book(fact) }
         case .maybeTwice: try review(doubt: known)
+        case .lost: try advance(lost: decode(LossCase.self, known.trade))
         case .suspense, .noReply, .waiting, .overdue, .bill, .paused: break
         }
     }
@@ -60,10 +61,10 @@ extension Clerk {
 
     /// Tells a person whose decision about held money has come second that it was not carried out.
     private func confirm(_ decision: CaseDecision, on known: CashierCase) throws -> CashierCase {
-        if known.problem == .unassigned || known.problem == .rejected,
+        if [.unassigned, .rejected, .lost].contains(known.problem),
             (known.actor, known.note) != (decision.actor, decision.note)
         {
-            let how = known.note.isEmpty ? "by a refund" : "by \(known.actor): \(known.note)"
+            let how = known.note.isEmpty ? "by the nodes" : "by \(known.actor): \(known.note)"
             throw Rejection(.mismatch, "case \(known.id) was settled already (\(how))")
         }
         guard try agrees(decision, withRefundOf: known), try agrees(decision, withPartsOf: known)
@@ -103,6 +104,7 @@ extension Clerk {
         case .unassigned: try assign(decode(ClearingCase.self, known.trade), decision)
         case .rejected where known.followsTrade: try settle(owed: known, decision)
         case .rejected: try settle(rejected: known, decision)
+        case .lost: try settle(lost: decode(LossCase.self, known.trade), decision)
         case .suspense, .noReply, .waiting, .overdue: try carryOut(decision, onTradeOf: known)
         case _ where !decision.isBooking: try close(known, by: decision)
         case .paused:
@@ -140,7 +142,7 @@ extension Clerk {
                 $0.finish($0.day)
             }
         } else if decision.isBooking, let surplus = Repayment(trade), surplus.plan.way == .surplus {
-            let wallet = try decision.destination(for: quote(surplus.order).order)
+            let wallet = try decision.destination(for: find(order: surplus.order).order)
             _ = try settle(
                 surplus: surplus, into: wallet, transaction: decision.transaction ?? known.id,
                 actor: decision.actor)
@@ -202,11 +204,5 @@ extension Clerk {
                 try endHolds([account.order], for: id)
             }
         }
-    }
-}
-
-extension Rejection {
-    static func held(_ order: PoolOrder, by id: String) -> Self {
-        Self(.frozen, "\(order.name) is held by case \(id); decide that first")
     }
 }

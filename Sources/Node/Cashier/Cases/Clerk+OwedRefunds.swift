@@ -19,7 +19,7 @@ extension Clerk {
     func settle(owed known: CashierCase, _ decision: CaseDecision) throws {
         let owed = try find(Repayment.self, known.about)
         guard owed.isOwed else { return }
-        let standing = try standing(of: quote(owed.order))
+        let standing = try history(of: owed.order)
         let destination = try decision.redirection(for: standing.order)
         let report: ProviderFact? = try decision.transaction.flatMap {
             try self.report(numbered: $0, for: owed, standing)
@@ -42,7 +42,7 @@ extension Clerk {
         if let report { try ifPossible { try book(report) } }
     }
 
-    private func check(_ decision: CaseDecision, on owed: Repayment, _ standing: OrderStanding)
+    private func check(_ decision: CaseDecision, on owed: Repayment, _ standing: OrderView)
         throws
     {
         if let booked = standing.refund(numbered: decision.transaction) {
@@ -73,7 +73,7 @@ extension Clerk {
     // MARK: Refunds in the provider's console
 
     /// Throws while another case says that the provider may have given the money back already.
-    func requireNoDoubt(about standing: OrderStanding) throws {
+    func requireNoDoubt(about standing: OrderView) throws {
         var doubts = standing.cases.filter { $0.problem != .rejected }
         // A plain order has no account that lists its cases.
         if standing.funded == nil, let receipt = standing.receipt {
@@ -81,11 +81,11 @@ extension Clerk {
                 $0.fact?.payment == receipt.transaction
             }
         }
-        if let other = doubts.first { throw Rejection.held(standing.order, by: other.id) }
+        if let other = doubts.first { throw Rejection(.held(byCase: other.id), standing.order.id) }
     }
 
     /// The provider's report of the refund with which staff have paid, if its case is open.
-    private func report(numbered number: String, for owed: Repayment, _ standing: OrderStanding)
+    private func report(numbered number: String, for owed: Repayment, _ standing: OrderView)
         throws -> ProviderFact?
     {
         var named = ProviderFact(

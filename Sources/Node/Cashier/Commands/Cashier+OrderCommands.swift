@@ -22,15 +22,14 @@ extension Cashier {
         case .charge:
             let (request, region) = (try given.requestID(), given.region("wallet_region"))
             return CashierProcedure(self) {
-                let outcome = try $0.charge(
-                    $0.quote(id), request: request, region: region, actor: actor)
+                let outcome = try $0.charge(id, request: request, region: region, actor: actor)
                 return .body(.array([.text(outcome.rawValue)]))
             }
         case .complete: return CashierProcedure(self) { try $0.details($0.complete(id)) }
         case .details:
             return CashierProcedure(self) { clerk in
                 try clerk.reading {
-                    try clerk.details(clerk.quote([id]).first ?? clerk.quote(reference: id))
+                    try clerk.details(clerk.view(of: id) ?? clerk.find(reference: id))
                 }
             }
         case .refund: return try refund(given)
@@ -60,24 +59,9 @@ extension Cashier {
             actor: given.actor.description, name: name)
         let payment = given.text("payment")
         return CashierProcedure(self) { clerk in
-            var request = request
-            // An earlier order's repayment has the hash of a long request id, and so has its refund
-            // at a provider. The order knows only the shortened id, which counts where it can pay.
-            if !order.hasOwnBooks, long != name, try clerk.load(request.id) == nil {
-                let earlier = id(.repayment, of: order.text, long)
-                var standing: OrderStanding?
-                if try clerk.load(earlier) == nil {
-                    standing = try clerk.standing(of: clerk.quote(order.text, refund: Text64(name)))
-                }
-                switch standing?.source {
-                case .purchase, .outside: break
-                case .unpaid, .paying, .charge, .receipt, nil: request.id = earlier
-                }
-            }
-            if let payment {
-                return try .body(clerk.refund(due: payment, of: order.text, request).reply)
-            }
-            return try .body(clerk.refund(of: order, request).reply)
+            let request = try clerk.request(request, as: long, of: order)
+            let made = try payment.map { try clerk.refund(due: $0, of: order, request) }
+            return try .body((made ?? clerk.refund(order, request)).reply)
         }
     }
 
@@ -117,35 +101,34 @@ extension Cashier {
     public func refund(_ given: Request, id name: Text64, long: String? = nil, payment: Text64?)
         -> CashierProcedure
     {
-        let request = RefundRequest(
+        var wanted = RefundRequest(
             id: id(.repayment, of: given.order.text, name.description), fen: given.amountFen,
-            restock: given.quantity, payer: "", actor: "", name: name.description)
-        return CashierProcedure(self) { clerk in
-            var request = request
-            if !given.order.hasOwnBooks, let long, long != request.name,
-                let earlier = try clerk.load(id(.repayment, of: given.order.text, long))
-            {
-                request.id = earlier.id
+            restock: given.quantity, name: name.description)
+        wanted.onlyRecords = true
+        return CashierProcedure(self) { [wanted] clerk in
+            let request = try clerk.request(wanted, as: long ?? wanted.name, of: given.order)
+            if let payment, try clerk.isDue(payment.description, of: given.order, request) {
+                return .body(.null)
             }
-            let outcome = try clerk.refund(plain: given.order, request, payment: payment)
-            return outcome.map { .outcome($0) } ?? .body(.null)
+            return try clerk.record(given.order, request).map { .outcome($0) } ?? .body(.null)
         }
     }
 
-    /// Replies with an error if `ORDER.PAY … WALLET` would ignore the order's price.
+    /// Replies with an error if `ORDER.PAY … WALLET` would ignore the order's price. Its shard checks
+    /// that too, but only for an account that it has in memory.
     public func problem(withPaying order: OrderID, payment: Text64) -> CashierProcedure {
         CashierProcedure(self) { clerk in
-            let priced = try clerk.reading {
-                try order.hasOwnBooks || clerk.account(of: order.text) != nil
-                    ? clerk.quote([order.text]).first : nil
+            let view = try clerk.reading {
+                try Self.takesSteps(order) || clerk.account(of: order.text) != nil
+                    ? clerk.view(of: order.text) : nil
             }
             // The retry of a payment that was accepted must not be told that it has failed.
-            guard let priced, priced.account != nil, priced.order.payment != payment.description
-            else { return .body(.null) }
-            throw Rejection(
-                .mismatch,
-                "ORDER.PAY ignores the price, escrow and fee of order \(order.text); use ORDER.CHARGE"
-            )
+            if let view, view.order.payment != payment.description {
+                _ = try clerk.decide {
+                    try OrderRules.amount(of: .wallet, for: order, view.account)
+                }
+            }
+            return .body(.null)
         }
     }
 }

@@ -188,7 +188,8 @@ extension Clerk {
         guard let user else { return trade }
         guard !trade.kind.isOfOrder, trade.kind != .case,
             try WalletName(trade.wallet)?.at(nil) == WalletName(user: user)
-                || order(trade.orders.first ?? "")?.isOf(user) == true
+                || order(trade.orders.first ?? "")?.order.user.utf8.elementsEqual(
+                    user.description.utf8) == true
         else { throw Rejection.missing(id) }
         return trade
     }

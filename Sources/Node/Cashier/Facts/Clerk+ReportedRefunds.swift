@@ -79,7 +79,7 @@ extension Clerk {
         if known.state == .paid, known.orders.isEmpty {
             records.hasTransfer = try transfer(of: refund.fact.fen, backFrom: known) != nil
         } else if known.state == .paid, known.shares.isEmpty {
-            records.orderFen = try order(known.orders[0])?.refundedFen ?? 0
+            records.orderFen = try order(known.orders[0])?.order.refundedFen ?? 0
         }
         let receipt = try change(PaymentReceipt.self, known.id) {
             guard $0.refundingWallet == known.refundingWallet,

@@ -56,6 +56,10 @@ extension Clerk {
     }
 
     private func repayThroughReceipt(_ repayment: Repayment) throws -> Repayment {
+        // The receipt orders the refunds, so the loser of a race ends before it needs any money.
+        if repayment.rejections == 0, !repayment.isReported, try !reserveOnReceipt(repayment) {
+            return try end(repayment, failing: "other refunds came first")
+        }
         switch try sendBack(repayment) {
         case .pending: return repayment
         case .impossible(let reason): return try end(repayment, failing: reason)
@@ -103,8 +107,11 @@ extension Clerk {
         let receipt = try find(PaymentReceipt.self, repayment.plan.receipt)
         let next = refund(for: repayment, of: receipt)
         // A run that was overtaken may find the mark of an attempt that has failed since.
-        return try change(receipt) { $0.reserve(next, forRejected: repayment.id) }.counts(
-            refund: next.id) || load(next.id) != nil
+        let saved = try change(receipt) {
+            repayment.rejections == 0
+                ? $0.reserve(next) : $0.reserve(next, forRejected: repayment.id)
+        }
+        return try saved.counts(refund: next.id) || load(next.id) != nil
     }
 
     private func owe(_ repayment: Repayment, after refund: Outgoing) throws -> Repayment {
@@ -173,9 +180,14 @@ extension Clerk {
     private func repayThroughOrder(_ repayment: Repayment) throws -> Repayment {
         let (id, plan) = (repayment.id, repayment.plan)
         var shares: FeeShares?
-        if plan.feeFen > 0 {
-            shares = try change(feeShares(of: repayment.order, in: plan.feeWallet)) {
-                $0.reserve(plan.feeFen, for: id)
+        if !plan.feeWallet.isEmpty, repayment.fen > 0 {
+            do { shares = try reserveShare(of: repayment) } catch let rejection as Rejection
+                where rejection.code == .badArgument
+            {
+                // Another run may have given it its share, and recorded it, since the order was read.
+                shares = try feeShares(of: repayment.order, in: plan.feeWallet)
+                guard shares?.share(of: id) == nil else { return try repayThroughOrder(repayment) }
+                return try end(repayment, failing: rejection.text)
             }
         }
         let shareFen = shares?.share(of: id) ?? 0
@@ -188,15 +200,34 @@ extension Clerk {
         return try end(repayment, failing: reason)
     }
 
-    /// They are on the shard of the fee's wallet.
-    func feeShares(of order: String, in wallet: String) throws -> FeeShares {
-        try add(FeeShares(id: feeSharesID(of: order, in: wallet), state: .closed))
+    /// Gives a refund its place among those of a purchase with a fee. The rules decide it again, on the
+    /// order as it is after the last of them.
+    private func reserveShare(of repayment: Repayment) throws -> FeeShares {
+        while true {
+            let reserved: FeeShares? = try once {
+                let shares = try feeShares(of: repayment.order, in: repayment.plan.feeWallet)
+                guard shares.share(of: repayment.id) == nil else { return shares }
+                if let last = shares.lastRepayment, let other = try load(Repayment.self, last) {
+                    try repay(other)
+                }
+                var view = try find(order: repayment.order, refund: repayment.entryName)
+                guard view.order.namedRefund == nil else { return shares }
+                view.know(source: .purchase(payee: repayment.plan.seller))
+                let new = try decide(&view) { try OrderRules.begin(RefundRequest(repayment), $0) }
+                let version = shares.stored.version
+                let saved = try change(shares) {
+                    guard $0.stored.version == version else { return }
+                    $0.reserve(new.repayment.plan.feeFen, for: repayment.id)
+                }
+                let isDone = saved.stored.version == version || saved.share(of: repayment.id) != nil
+                return isDone ? saved : nil
+            }
+            if let reserved { return reserved }
+        }
     }
 
-    /// Those of an earlier order are on the shard of the fee's wallet.
-    func feeSharesID(of order: String, in wallet: String) -> String {
-        if let id = Cashier.order(order), id.hasOwnBooks { return FeeShares.id(of: id) }
-        return cashier.id(.claim, ["fee shares", order], payer: wallet)
+    func feeShares(of order: String, in wallet: String) throws -> FeeShares {
+        try add(FeeShares(id: cashier.feeSharesID(of: order, in: wallet), state: .closed))
     }
 
     /// No command can refund a surplus anew, so a rejected one is sent again under a new id.
@@ -348,7 +379,7 @@ extension Clerk {
             ? repayment.plan.receipt : plainReceipt(of: repayment)?.orderPayment
         do {
             try record(
-                refund: repayment.request.isEmpty ? repayment.id : repayment.request,
+                refund: repayment.entryName,
                 on: repayment.order, fen: fen, restock: restock, payment: payment)
             return nil
         } catch let rejection as Rejection where rejection.isFinal { return rejection }

@@ -35,13 +35,24 @@ extension Clerk {
         let payment = try once {
             guard !new.orders.isEmpty else { return try add(new) }
             do {
-                // Only a back end can pay a priced order, and it names no payee.
-                guard let own, user == nil, new.wallet == Trade.ordersWallet else {
-                    return try add(once { try fit(new, to: quote(new.orders), of: user) })
+                // A phone's user and a payee's region are not checked in the order's step.
+                let views: [OrderView]
+                if let own, user == nil, new.wallet == Trade.ordersWallet {
+                    views = try view(of: own, after: .add(record: new.bytes)).map { [$0] } ?? []
+                } else {
+                    views = try self.views(of: new.orders)
                 }
-                let found = try quote(own, after: .open(payment: new.bytes))
-                return try found?.order.books?.payment
-                    ?? add(fit(new, to: found.map { [$0] } ?? [], of: user))
+                if let added = views.first?.payment { return added }
+                if views.count < new.orders.count,
+                    let missing = try problem(paying: 0, for: new.orders, views)
+                {
+                    throw missing
+                }
+                return try add(
+                    decide {
+                        try OrderRules.open(
+                            new, for: views, user: user?.description, nowMs: cashier.nowMs)
+                    })
             } catch let problem as Rejection {
                 // A repeated request finds its payment, whatever has become of the orders.
                 guard problem.code != .unknown, let known = try load(Payment.self, new.id) else {
@@ -52,7 +63,8 @@ extension Clerk {
         }
         guard
             (payment.provider, payment.fen, payment.orders) == (new.provider, new.fen, new.orders),
-            payment.wallet.isEmpty || Trade.wallet(payment.wallet, mayBe: new.wallet),
+            Trade.wallet(
+                payment.wallet.isEmpty ? Trade.ordersWallet : payment.wallet, mayBe: new.wallet),
             payment.payer.isEmpty || payment.payer == new.payer,
             payment.method.isEmpty || payment.method == new.method
         else { throw Rejection.reusedRequest(payment) }
@@ -60,39 +72,10 @@ extension Clerk {
         return try take(start(payment), for: payment, ending: .failed)
     }
 
-    /// Checks the orders of a new payment, which ends with the first of them.
-    private func fit(_ new: Payment, to found: [PricedOrder], of user: UserName?) throws -> Payment
-    {
-        let names = new.orders.joined(separator: ",")
-        if let user, !found.allSatisfy({ $0.order.isOf(user) }) {
-            throw Rejection.missing(order: names)
-        }
-        // The shop that has priced an order may need an address first.
-        if user != nil, found.contains(where: { $0.account != nil }) {
-            throw Rejection(.mismatch, "order \(names) must be paid through its shop")
-        }
-        if let problem = found.problem(paying: new.fen, for: new.orders) { throw problem }
-        var payment = new
-        for order in found.map(\.order) {
-            try order.requireSingle()
-            guard order.isReserved, order.expiresMs - cashier.nowMs >= Payment.leastPayingMs else {
-                let state = order.isReserved ? "about to expire" : order.state
-                throw Rejection(.mismatch, "\(order.name) is \(state), so it cannot be paid")
-            }
-            payment.expiresMs = min(payment.expiresMs, order.expiresMs)
-        }
-        guard found.first?.account != nil else { return payment }
-        guard new.wallet == Trade.ordersWallet else {
-            throw Rejection(.badArgument, "ORDER.PRICE has named the payee; leave out TO")
-        }
-        payment.wallet = ""
-        return payment
-    }
-
     /// Queries a pending payment, and closes it if its time is over or one of its orders has ended.
     func watch(_ payment: Payment) throws -> Payment {
         guard cashier.nowMs < payment.expiresMs else { return try poll(payment, isClosing: true) }
-        let orders = try ifPossible { try quote(payment.orders) } ?? []
+        let orders = try ifPossible { try views(of: payment.orders) } ?? []
         let isClosing = orders.contains { !$0.order.isReserved }
         let polled = try poll(payment, isClosing: isClosing)
         return isClosing ? polled : try renewLink(of: polled)
@@ -158,22 +141,21 @@ extension Clerk {
     @discardableResult
     func take(_ report: PaymentReport) throws -> Payment? {
         try once {
-            if Trade.kind(ofID: report.reference) == .payment {
-                // The provider carries the payment's purpose, so only an old report, which may be
-                // another installation's, needs the payment first.
-                if !Payment.isLongAgo(report.paidMs, before: cashier.nowMs),
-                    let paid = try payOwnOrder(with: report)
-                {
-                    return paid
-                }
-                if let payment = try load(Payment.self, report.reference),
-                    payment.provider == report.provider
-                {
-                    return try pay(payment, with: report)
-                }
+            let isOwn = Trade.kind(ofID: report.reference) == .payment
+            // The provider carries all that the payment of priced orders knows. So only an old report,
+            // which may be another installation's, needs that payment first.
+            let isComplete =
+                report.wallet.isEmpty && !report.order.isEmpty
+                && !Payment.isLongAgo(report.paidMs, before: cashier.nowMs)
+            let received = try !isOwn || isComplete ? receive(report) : nil
+            if let ended = received?.payment { return ended }
+            guard isOwn, let payment = try load(Payment.self, report.reference),
+                payment.provider == report.provider
+            else {
+                if received == nil { _ = try receive(report) }
+                return nil
             }
-            _ = try receive(report)
-            return nil
+            return try received.map { try end(payment, with: $0) } ?? pay(payment, with: report)
         }
     }
 
@@ -195,9 +177,13 @@ extension Clerk {
                 "it was paid before payment \(payment.id) was created; another installation, or "
                     + "this one before a restore, has used the request id")
         }
-        if payment.isOpen, problem == nil, let paid = try payOwnOrder(with: report) { return paid }
-        let receipt = try receive(report, problem: problem, isRefunded: isRefunded || isForeign)
-            .receipt
+        return try end(
+            payment, with: receive(report, problem: problem, isRefunded: isRefunded || isForeign))
+    }
+
+    private func end(_ payment: Payment, with received: Received) throws -> Payment {
+        if let ended = received.payment { return ended }
+        let receipt = received.receipt
         guard receipt.state != .pending else {
             throw Rejection(.unknown, "receipt \(receipt.id) is not booked yet; try again")
         }

@@ -5,11 +5,18 @@ import Procedures
 import Wallets
 
 /// A receipt, and the reply that a signed callback gets for it.
-typealias Received = (receipt: PaymentReceipt, answer: CoreAnswer)
+struct Received: Sendable {
+    let receipt: PaymentReceipt
+    let answer: CoreAnswer
+    /// The payment that it names, if its order's shard has ended that too.
+    var payment: Payment?
+}
 
 extension Rejection {
     /// A query does not say how much was refunded, so all of the money waits for the refund's report.
     static let refundedEarly = Self(.mismatch, "the payment was refunded before it was booked")
+    fileprivate static let noPurpose = Self(
+        .noOrder, "the payment names no wallet and no order, or a user id with a leading zero")
 }
 
 extension Cashier {
@@ -98,47 +105,50 @@ extension Clerk {
         }
     }
 
+    /// The one way in which a provider's money enters: its receipt is added, and then applied.
+    ///
+    /// - Parameter problem: why the money must go into suspense instead.
     /// - Parameter isRefunded: true if no later report may apply the money.
     func receive(_ report: PaymentReport, problem: Rejection? = nil, isRefunded: Bool = false)
         throws -> Received
     {
         try once {
-            let new = try newReceipt(for: report)
-            let orders = try problem == nil ? quote(new.orders) : []
-            guard let problem = try problem ?? once({ misfit(of: new, for: orders) }) else {
-                return try payReservedOrders(orders, with: new) ?? accept(new)
+            var new = try newReceipt(for: report)
+            let hasPurpose = !new.orders.isEmpty || !new.wallet.isEmpty
+            guard let problem = problem ?? (hasPurpose ? nil : .noPurpose) else {
+                return try accept(new)
             }
-            var suspended = new
-            suspended.suspend(problem.text, forGood: isRefunded)
-            // An earlier release may have counted it, and kept no receipt.
-            if try isCounted(new.transaction, under: [new.provider]) || new.fen == 0 {
-                (suspended.state, suspended.orderPayment) = (.failed, "")
-            }
-            return (try add(suspended), problem.answer)
+            new.misfit(problem.text, forGood: isRefunded, isCounted: try isCountedAlone(new))
+            return Received(receipt: try add(new), answer: problem.answer)
         }
     }
 
-    private func misfit(of new: PaymentReceipt, for orders: [PricedOrder]) -> Rejection? {
-        guard new.orders.isEmpty else {
-            return orders.problem(paying: new.fen, for: new.orders)
+    /// True if an earlier release has counted the payment, and kept no receipt.
+    private func isCountedAlone(_ receipt: PaymentReceipt) throws -> Bool {
+        guard try isCounted(receipt.transaction, under: [receipt.provider]) else { return false }
+        guard receipt.orders.count == 1, let order = Cashier.order(receipt.orders[0]) else {
+            return true
         }
-        return new.wallet.isEmpty
-            ? Rejection(
-                .noOrder,
-                "the payment names no wallet and no order, or a user id with a leading zero") : nil
+        return try load(cashier.claimID(of: receipt.transaction, for: order)) == nil
     }
 
     /// A report that fits replaces one that did not, as long as the money is untouched in suspense.
     private func accept(_ new: PaymentReceipt) throws -> Received {
-        let receipt = try change(add(new)) {
-            let isUntouched =
-                $0.state == .suspense && $0.orderPayment.isEmpty && $0.restFen == $0.fen
-            guard isUntouched || $0.state == .failed else { return }
-            ($0.state, $0.reason) = (.pending, "")
-            ($0.fen, $0.wallet, $0.orders) = (new.fen, new.wallet, new.orders)
+        var receipt = try add(new)
+        // The other report may not fit its orders, and has not been checked yet.
+        if receipt.state == .pending, !receipt.orders.isEmpty, !receipt.agrees(with: new) {
+            receipt = try apply(receipt).receipt
+        }
+        if receipt.isReplaceable {
+            if !new.orders.isEmpty,
+                let problem = try problem(paying: new.fen, for: new.orders, views(of: new.orders))
+            {
+                return Received(receipt: receipt, answer: problem.answer)
+            }
+            receipt = try change(receipt) { $0.replace(by: new) }
         }
         guard receipt.agrees(with: new), !receipt.wasSuspended || !receipt.orderPayment.isEmpty
-        else { return (receipt, conflict(receipt)) }
+        else { return Received(receipt: receipt, answer: conflict(receipt)) }
         return try apply(receipt)
     }
 
@@ -163,10 +173,35 @@ extension Clerk {
     /// Tops up the wallet or pays the orders, and ends the receipt with the outcome.
     func apply(_ receipt: PaymentReceipt) throws -> Received {
         guard receipt.shares.isEmpty, !receipt.isSuspendedForGood else {
-            return (receipt, .outcome(receipt.hasBought ? .repeat : .refund))
+            return Received(
+                receipt: receipt, answer: .outcome(receipt.hasBought ? .repeat : .refund))
         }
-        if let received = try applyToPricedOrders(receipt) { return received }
         let payment = cashier.short(receipt.transaction)
+        if receipt.state == .pending, !receipt.orders.isEmpty,
+            case let views = try views(paidBy: receipt), try !hasPaid(views, with: receipt)
+        {
+            if let problem = try problem(paying: receipt.fen, for: receipt.orders, views) {
+                let isCounted = try isCountedAlone(receipt)
+                let ended = try change(receipt) {
+                    if $0.agrees(with: receipt) {
+                        $0.misfit(problem.text, forGood: false, isCounted: isCounted)
+                    }
+                }
+                return Received(receipt: ended, answer: problem.answer)
+            }
+            if let paid = views.first(where: {
+                $0.account != nil && $0.order.payment == payment.description
+            }) {
+                // `ORDER.PAY` has recorded this very money, so it must not go back by itself.
+                let reason =
+                    "order \(paid.order.id.text) was paid already, or can no longer be paid"
+                let ended = try change(receipt) {
+                    if $0.agrees(with: receipt) { $0.suspend(reason, forGood: true) }
+                }
+                return Received(receipt: ended, answer: .error(.mismatch, reason))
+            }
+            if views[0].account != nil { return try apply(receipt, to: views) }
+        }
         guard receipt.orders.count == 1, let order = Cashier.order(receipt.orders[0]) else {
             guard let wallet = WalletName(receipt.wallet) else {
                 throw Rejection.missing(receipt.id)
@@ -180,6 +215,14 @@ extension Clerk {
             first.provider == receipt.provider
             ? payment : cashier.short("\(receipt.provider):\(receipt.transaction)")
         return try count(receipt, for: .order(order), as: name)
+    }
+
+    /// True if the receipt has paid the SKU's price, so that a price that came later does not count.
+    private func hasPaid(_ views: [OrderView], with receipt: PaymentReceipt) throws -> Bool {
+        guard views.count == 1, case let order = views[0].order, order.listedFen == receipt.fen,
+            order.payment == cashier.short(receipt.transaction).description
+        else { return false }
+        return try load(cashier.claimID(of: receipt.transaction, for: order.id)) != nil
     }
 
     private func count(_ receipt: PaymentReceipt, for purpose: PaymentTake.Purpose, as name: Text64)
@@ -215,7 +258,7 @@ extension Clerk {
                 if state != .paid { $0.wallet = "" }
             }
         }
-        return (ended ?? receipt, answer)
+        return Received(receipt: ended ?? receipt, answer: answer)
     }
 
     /// `PAYMENT.SETTLE`.

@@ -132,8 +132,9 @@ private struct TransferReversal {
         guard case .text(let memo) = posting.memo else { return restFen }
         if posting.kind == "fee", Cashier.order(memo) != nil {
             let shares = try clerk.change(clerk.feeShares(of: memo, in: leg.payee.description)) {
+                let freeFen = restFen - $0.takenFen
                 // Otherwise this request is going to be rejected.
-                if fen ?? 1 <= restFen - $0.takenFen { $0.close() }
+                if fen ?? 1 <= freeFen { $0.setAside(totalFen: reversedFen + (fen ?? freeFen)) }
             }
             return restFen - shares.takenFen
         }

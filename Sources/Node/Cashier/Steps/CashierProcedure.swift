@@ -55,6 +55,8 @@ struct Rejection: Error {
     var isOfAccount = false
     /// True if the provider fails one payee's payouts, and not those of others.
     var isOfPayee = false
+    /// True if a frozen wallet is in the way, and not a case.
+    var isOfFrozenWallet = false
 
     init(_ code: ErrorCode, _ text: String) { (self.code, self.text) = (code, text) }
 

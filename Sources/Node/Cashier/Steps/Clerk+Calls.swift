@@ -95,30 +95,31 @@ extension Clerk {
 
     // MARK: Pools
 
-    /// Nil if there is no such order.
+    /// An order with what its shard has of its books; nil if there is no such order.
     ///
     /// - Parameter refund: the request id of a refund to look up.
-    func order(_ text: String, refund: Text64 = Text64()) throws -> PoolOrder? {
+    func order(_ text: String, refund: Text64 = Text64()) throws -> OrderView? {
         guard let id = Cashier.order(text) else { return nil }
         do {
             return try reading {
-                try PoolOrder(id, perform(.pools(request(.orderInfo, id), .text(refund))))
+                try OrderView(perform(.pools(request(.orderInfo, id), .text(refund))).value)
             }
         } catch let rejection as Rejection where rejection.code == .noOrder { return nil }
     }
 
-    /// Reads an order after its shard has taken a step, or left that to the caller.
-    func order(_ text: String, after step: OrderStep) throws -> PoolOrder? {
-        guard let id = Cashier.order(text), id.hasOwnBooks else { return try order(text) }
-        do {
-            return try PoolOrder(id, perform(.pools(request(.orderPay, id), .orderStep(step))))
-        } catch let rejection as Rejection where rejection.code == .noOrder { return nil }
+    /// Nil if there is no such order.
+    func send(_ step: @autoclosure () -> OrderStep, to id: OrderID) throws -> CoreAnswer? {
+        do { return try perform(.pools(request(.orderPay, id), .orderStep(step()))) } catch let
+            rejection as Rejection where rejection.code == .noOrder
+        {
+            return nil
+        }
     }
 
     /// `ORDER.PAY` of a priced order. False if the payment has bought nothing.
-    func pay(_ priced: PricedOrder, with payment: String) throws -> Bool {
-        var paying = request(.orderPay, priced.order.id, payment)
-        if priced.order.id.hasOwnBooks { paying.chargedFen = priced.enteredFen }
+    func pay(_ order: OrderID, fen: Fen, with payment: String) throws -> Bool {
+        var paying = request(.orderPay, order, payment)
+        paying.chargedFen = fen
         let answer = try perform(.pools(paying, .text(Text64(payment))))
         return answer != .outcome(.refund) && answer != .outcome(.refunded)
     }

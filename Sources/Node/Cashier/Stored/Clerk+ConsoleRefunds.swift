@@ -8,7 +8,7 @@ import Wallets
 /// said so, neither a decision nor the back end's next attempt pays the failed refund.
 extension Clerk {
     /// Those that may have paid it: staff have neither ruled that out, nor named them for another.
-    private func consoleRefunds(after failed: Repayment, _ standing: OrderStanding) throws
+    private func consoleRefunds(after failed: Repayment, _ standing: OrderView) throws
         -> [Trade]
     {
         try once {
@@ -38,14 +38,14 @@ extension Clerk {
     }
 
     func mentionConsoleRefund(
-        in known: CashierCase, after failed: Repayment, _ standing: OrderStanding
+        in known: CashierCase, after failed: Repayment, _ standing: OrderView
     ) throws {
         guard let refund = try consoleRefunds(after: failed, standing).last else { return }
         try change(known) { if $0.isOpen { $0.reason = advice(failed, refund) } }
     }
 
     /// Throws if the buyer may have the money, and opens the case with which staff can deny that.
-    func requireUnpaid(_ failed: Repayment, _ standing: OrderStanding) throws {
+    func requireUnpaid(_ failed: Repayment, _ standing: OrderView) throws {
         guard let refund = try consoleRefunds(after: failed, standing).last else { return }
         var doubt = CashierCase(
             .maybeTwice, id: doubtID(failed, refund),
@@ -68,7 +68,7 @@ extension Clerk {
     /// open, it throws as `requireUnpaid` does.
     func mayRepeat(_ failed: Repayment) throws -> Bool {
         guard let known = try rejectedCase(of: failed) else { return true }
-        let standing = try standing(of: quote(failed.order))
+        let standing = try history(of: failed.order)
         // The plan rejects an amount that no longer fits.
         guard failed.fen <= standing.refundableFen else { return true }
         if known.isOpen { try requireUnpaid(failed, standing) }
@@ -93,7 +93,7 @@ extension Clerk {
     }
 }
 
-extension OrderStanding {
+extension OrderView {
     func consoleRefunds(since failed: Repayment) -> [Trade] {
         refunds.filter {
             $0.actor == Trade.providerActor && $0.state != .failed

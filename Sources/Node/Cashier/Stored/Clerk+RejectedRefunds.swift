@@ -1,4 +1,5 @@
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 import Wallets
 
@@ -23,11 +24,15 @@ extension Clerk {
         return saved.isOpen ? saved.id : nil
     }
 
-    /// What a `REFUND.CREATE` gets whose request id names a failed refund; nil if it may try again.
-    func outcome(ofRepeating failed: Repayment, fen: Fen?) throws -> Repayment? {
-        precondition(failed.state == .failed)
-        if let paid = try paidInConsole(failed) { return paid }
-        return try fen == failed.fen && !mayRepeat(failed) ? failed : nil
+    /// What a `REFUND.CREATE` gets whose request id names an earlier refund; nil if it may try again.
+    func outcome(ofNamed request: RefundRequest, _ view: OrderView) throws -> Repayment? {
+        guard request.namesRefund, !request.onlyRecords, try load(request.id) == nil,
+            let known = try load(Repayment.self, request.name), known.order == view.order.id.text
+        else { return nil }
+        // One that has stayed owed needs no other attempt.
+        guard known.state == .failed else { return known.rejections > 0 ? known : nil }
+        if let paid = try paidInConsole(known) { return paid }
+        return try request.fen == known.fen && !mayRepeat(known) ? known : nil
     }
 
     /// A failed repayment as its caller sees it, with what staff have decided since.
@@ -73,10 +78,10 @@ extension Clerk {
     func review(rejected known: CashierCase) throws -> Bool {
         try once {
             guard let failed = try load(Repayment.self, known.about),
-                let priced = try quote(known.orders).first
+                try view(of: failed.order) != nil
             else { return true }
             // In this order, so that `made` has every attempt that `standing` counts.
-            let (standing, made) = (try standing(of: priced), try attempts(after: failed).made)
+            let (standing, made) = (try history(of: failed.order), try attempts(after: failed).made)
             let replacing = try made.first {
                 try $0.isSettled || $0.isOwed
                     || ($0.state == .failed && load(caseID(ofRejected: $0.id)) != nil)
@@ -111,7 +116,7 @@ extension Clerk {
             return try end(known, decision)
         }
         if earlier == nil, decision.wallet == nil, let number = decision.transaction,
-            let booked = try standing(of: quote(order)).refund(numbered: number)
+            let booked = try history(of: order).refund(numbered: number)
         {
             guard booked.fen == failed.fen else {
                 throw Rejection(
@@ -182,7 +187,7 @@ extension Clerk {
             return false
         }
         // A refund in the console may have paid a part, and the rest must stay refundable.
-        guard try standing(of: quote(failed.order)).consoleRefunds(since: failed).isEmpty else {
+        guard try history(of: failed.order).consoleRefunds(since: failed).isEmpty else {
             return false
         }
         return account.isCompleted
@@ -230,7 +235,7 @@ extension Clerk {
     private func replacement(_ id: String, for failed: Repayment, _ decision: CaseDecision) throws
         -> Repayment
     {
-        let standing = try standing(of: quote(failed.order))
+        var standing = try history(of: failed.order)
         let order = standing.order
         let destination = try decision.redirection(for: order)
         if decision.sendsMoney { try requireNoDoubt(about: standing) }
@@ -238,7 +243,8 @@ extension Clerk {
             standing.refundableFen >= failed.fen || standing.refundingFen == 0
         else {
             throw Rejection(
-                .tryAgain, "a refund of \(order.name) is pending; try again once it has ended")
+                .tryAgain,
+                "a refund of order \(failed.order) is pending; try again once it has ended")
         }
         // The payment has less left than its orders if a provider's refund was written off.
         let restFen = decision.choice == .dismiss ? failed.fen : standing.receipt?.restFen ?? 0
@@ -250,14 +256,13 @@ extension Clerk {
         let request = RefundRequest(
             id: id, fen: fen, restock: min(failed.plan.restock, order.quantity - order.restocked),
             payer: decision.payer ?? "", actor: decision.actor)
-        var new = Repayment(
-            id: id, order: failed.order, fen: fen, plan: try plan(request, standing),
-            actor: decision.actor)
+        let decided = try decide(&standing) { try OrderRules.begin(request, $0) }
+        for debit in decided.debits { try require(debit.fen, in: debit.wallet) }
+        var new = decided.repayment
         (new.replaces, new.reason) = (failed.id, decision.note)
         if let destination {
             new.redirect(to: destination, transaction: decision.transaction ?? "")
         }
-        new.stage = .paying
         // A plain order's receipt counts it, so the order must not list it as only recorded.
         if standing.funded == nil { new.rejections = 1 }
         return new

@@ -94,7 +94,7 @@ package enum AdminAPI {
         timeoutSeconds: 3_600)
     package static let forgetPlan = Endpoint<Never, ForgetReply>(
         "GET", "/v1/nodes/forget", "What would be lost with these nodes.",
-        query: AdminForget.fields)
+        query: AdminForget.fields + [AdminForget.short])
     package static let forget = Endpoint<ForgetOrder, ForgetReply>(
         "POST", "/v1/nodes/forget", "Forgets stopped nodes. The others rebuild their shards.",
         body: AdminForget.fields)

@@ -71,8 +71,8 @@ package struct RepairReply: ReplyRecord, Decodable {
         @OrNull package var peer: String?
     }
 
-    /// A payment or a refund that its order has, although the paying wallet has lost its debit.
-    package struct Undebited: ReplyRecord, Decodable {
+    /// Money of an order that no correction covers. It gets a case.
+    package struct Order: ReplyRecord, Decodable {
         package var order = ""
         package var payer = ""
         package var payee = ""
@@ -81,8 +81,11 @@ package struct RepairReply: ReplyRecord, Decodable {
 
     package var plan = ""
     package var corrections: [Correction] = []
-    /// No correction covers these.
-    package var undebited: [Undebited] = []
+    /// Their orders count them, and the paying wallets have lost their debits.
+    package var undebited: [Order] = []
+    /// They have moved, and their orders have lost that.
+    package var unrecorded: [Order]? = []
+    package var lostReceipts: [Order]? = []
     package var shards: [Int] = []
     package var lossWallet = ""
     package var lossFen: Fen = 0

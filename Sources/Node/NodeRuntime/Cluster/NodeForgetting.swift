@@ -82,7 +82,8 @@ package struct NodeForgetting {
         (self.cluster, self.replicas, self.gone) = (cluster, replicas, gone)
     }
 
-    package func preview() async throws -> Preview {
+    /// - Parameter short: by the name of a node, the shards of which its disk lacks entries.
+    package func preview(short: [String: Set<ShardID>] = [:]) async throws -> Preview {
         let target = try await replicas.target()
         let news = try await replicas.withArbiter { try $0.read(after: 0) }
         let (nodes, facts) = (cluster.plan.nodes, news.facts ?? ClusterFacts())
@@ -91,7 +92,9 @@ package struct NodeForgetting {
         guard
             let plan = ForgetPlan(
                 forgetting: gone, nodes: nodes, running: Set(running),
-                rows: news.configurations, target: target, latestBoot: (wallMs << 16) | 0xffff)
+                rows: news.configurations,
+                short: { short[nodes[Int($0)].name]?.contains($1) == true },
+                target: target, latestBoot: (wallMs << 16) | 0xffff)
         else { throw Rejection.conflict("no running node of the topology would be left") }
         let live = news.configurations.filter { row in
             row.members.contains { gone.contains(UInt16($0.node)) && !facts.isForgotten($0) }

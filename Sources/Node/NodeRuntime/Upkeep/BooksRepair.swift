@@ -1,4 +1,6 @@
 import Audit
+import Cashier
+import Coordinator
 import EdgeCore
 import EdgeLedger
 import EdgeMachine
@@ -144,10 +146,13 @@ package struct BooksRepair: Sendable {
     /// - Throws: `Rejection`. What was journaled until then stays.
     package func journal(_ plan: RepairPlan) async throws {
         // Once the repair is journaled, no plan finds them again.
-        for one in plan.undebited {
-            runner.log.error(
-                "an order has a payment or a refund whose debit was lost; settle it by a transfer",
-                metadata: ["order": "\(one.order.text)", "fen": "\(one.fen)"])
+        for lost in plan.orders {
+            let answer: CoreAnswer = await runner.loops[0].coordinate {
+                $0.runCashier({ $0.open(lost) }, then: $1)
+            }
+            if case .error(let code, let detail) = answer {
+                throw Rejection(code: code, detail: "the case of order \(lost.order): \(detail)")
+            }
         }
         var journal = plan.journal
         while let call = journal.next { journal.advance(try await ask(call)) }

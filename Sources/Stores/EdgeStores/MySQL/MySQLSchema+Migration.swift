@@ -45,9 +45,14 @@ extension MySQLSchema {
         -> (first: [String], migrations: [MySQLMigration])
     {
         let (done, shown) = try versions(connection, address)
+        let earlier = min(done, NextSchema.previous)
         return (
-            shown < done ? DeferredSchema.publishing(upTo: done, .mysql, now: Self.now) : [],
-            migrations.filter { $0.number > done }
+            shown < earlier ? DeferredSchema.publishing(upTo: earlier, .mysql, now: Self.now) : [],
+            migrations.filter { $0.number > done }.map {
+                var migration = $0
+                migration.isDeferred = NextSchema.defers($0.number, found: shown)
+                return migration
+            }
         )
     }
 
@@ -192,7 +197,9 @@ extension MySQLSchema {
         let name = (migration.isAdditive ? "+" : "") + migration.name
         list += migration.tables.map { $0.sql(dialect.flavor) } + migration.statements
         return list.map(dialect.fill) + [
-            "INSERT INTO `\(ledger)` VALUES (\(migration.number), '\(name)', \(Self.now))"
+            migration.isDeferred
+                ? NextSchema.recording
+                : "INSERT INTO `\(ledger)` VALUES (\(migration.number), '\(name)', \(Self.now))"
         ]
     }
 }

@@ -8,6 +8,8 @@ package struct MySQLMigration: Sendable {
     package var name: String
     /// As of `SchemaMigration`.
     package var isAdditive = false
+    /// True if it is recorded as the `NextSchema` says.
+    var isDeferred = false
     /// The tables that it creates, before `statements` run.
     package var tables: [MySQLTable] = []
     /// They may have the placeholders of `MySQLDialect`.

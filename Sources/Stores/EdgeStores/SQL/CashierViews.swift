@@ -5,22 +5,41 @@ import EdgeLedger
 enum CashierViews {
     static let all = [pricedOrders, orderRefunds, cases]
 
-    private static let pricedOrders = StoreView("v1_priced_orders", schemas: [18]) { dialect, _ in
-        let terms = (0..<5).map { number($0, in: "transaction_id", dialect) }
+    /// The schema version whose view has the orders that were paid outside, and what staff have waived.
+    private static let trueAmounts = 22
+
+    private static let pricedOrders = StoreView("v1_priced_orders", schemas: [18, trueAmounts]) {
+        dialect, _ in
+        let terms = (0..<5).map { number($0, in: "t.transaction_id", dialect) }
         let by = dialect == .sqlite ? "/" : "DIV"
+        // An account counts waived refunds as made, and knows nothing of a payment that bypasses it.
+        let waived = """
+            CASE WHEN t.refunded = 0 THEN 0 ELSE (SELECT \(dialect == .sqlite ? "sum(r.fen)" : "CAST(sum(r.fen) AS SIGNED)")
+                FROM trades r WHERE r.order_id = t.order_id AND r.kind = 'repayment' AND r.state = 'closed') END
+            """
+        let refunded = "t.refunded - coalesce(\(waived), 0)"
+        let key = "CASE WHEN t.state = 'closed' THEN t.order_id END"
         return """
-            SELECT order_id, `reference`,
-                CASE WHEN state = 'closed' THEN 'unpaid'
-                    WHEN refunded = fen AND fen > 0 THEN 'refunded'
-                    WHEN state = 'settled' THEN 'completed' ELSE 'paid' END AS state,
-                wallet AS payee, order_payment AS fee_wallet, \(terms[4]) AS fee_points, fen,
+            SELECT t.order_id, t.`reference`,
+                CASE WHEN o.state = 'refunded' THEN 'refunded' WHEN o.state = 'paid' THEN 'paid'
+                    WHEN t.state = 'closed' THEN 'unpaid'
+                    WHEN t.fen > 0 AND \(refunded) = t.fen THEN 'refunded'
+                    WHEN t.state = 'settled' THEN 'completed' ELSE 'paid' END AS state,
+                t.wallet AS payee, t.order_payment AS fee_wallet, \(terms[4]) AS fee_points,
+                coalesce(o.paid_fen, t.fen) AS fen,
                 \(terms[0]) AS listed, \(terms[1]) AS goods, \(terms[2]) AS shipping,
-                \(terms[3]) AS discount, refunded, settled AS released,
-                settled \(by) 10000 * \(terms[4]) + settled % 10000 * \(terms[4]) \(by) 10000 AS fee,
-                CASE WHEN state = 'closed' THEN 0 ELSE fen - refunded - settled END AS waiting,
-                receipt AS paid_by, substr(reason, 1, 32) AS case_id, created_at, paid_at,
-                expires_at AS completed_at
-            FROM trades WHERE id >= 'a' AND id < 'b' AND kind = 'order'
+                \(terms[3]) AS discount, coalesce(o.refunded_fen, \(refunded)) AS refunded,
+                t.settled AS released,
+                t.settled \(by) 10000 * \(terms[4]) + t.settled % 10000 * \(terms[4]) \(by) 10000 AS fee,
+                CASE WHEN t.state = 'closed' THEN 0 ELSE t.fen - t.refunded - t.settled END AS waiting,
+                t.receipt AS paid_by, substr(t.reason, 1, 32) AS case_id, t.created_at,
+                coalesce(o.paid_at, t.paid_at) AS paid_at, t.expires_at AS completed_at,
+                coalesce(\(waived), 0) AS waived
+            FROM trades t LEFT JOIN orders o
+                ON o.order_id = \(dialect == .sqlite ? key : "CONVERT(\(key) USING \(MySQLDialect.ascii))")
+                AND o.state IN ('paid', 'refunded')
+                AND NOT (length(o.payment) = 32 AND substr(o.payment, 1, 1) IN ('m', 'W'))
+            WHERE t.id >= 'a' AND t.id < 'b' AND t.kind = 'order'
             """
     }
 

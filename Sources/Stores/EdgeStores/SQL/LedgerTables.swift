@@ -112,7 +112,8 @@ package enum LedgerTables {
         let id = row.text(0)
         guard let order = OrderIDText.parse(id), let sku = row.text64(1),
             let slice = UInt32(exactly: row.integer(2)), let user = row.user(3),
-            let quantity = UInt32(exactly: row.integer(4)), let state = OrderState(row.text(6)),
+            let quantity = UInt32(exactly: row.integer(4)),
+            let state = OrderState(word: row.text(6)),
             let payment = row.text64(11), let restocked = UInt32(exactly: row.integer(14))
         else { throw StoreError.badRow("order \(id)") }
         let record = OrderRecord(
@@ -229,13 +230,4 @@ package enum LedgerTables {
         }
     }
 
-}
-
-extension OrderState {
-    init?(_ word: String) {
-        guard let state = OrderState.allCases.first(where: { $0.word == word }) else {
-            return nil
-        }
-        self = state
-    }
 }

@@ -63,7 +63,7 @@ package enum StoreSchema {
             4: "order requests", 5: "closed totals", 6: "returned totals", 7: "text users",
             8: "settlements", 9: "log entries", 16: "live shop", 17: "closings",
             18: "partitions and packs", 19: "own books", 20: "events from memory",
-            21: "request ids",
+            21: "request ids", 22: "true amounts",
         ]
     }
 }

@@ -220,7 +220,7 @@ package enum SQLiteFile {
 
     /// The statements that show what earlier releases have deferred; nil if there is nothing.
     private static func publishing(_ database: Database) throws -> String? {
-        let applied = try applied(database)
+        let applied = try min(applied(database), NextSchema.previous)
         guard try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0 < applied else {
             return nil
         }
@@ -233,6 +233,7 @@ package enum SQLiteFile {
     static func migrate(
         _ database: Database, _ migrations: [SchemaMigration], _ applicationID: Int32
     ) throws {
+        let found = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
         // A store that is up to date opens without the write lock. Each check is repeated under the
         // lock, because another process may be migrating too.
         if try publishing(database) != nil {
@@ -246,16 +247,21 @@ package enum SQLiteFile {
             guard try applied(database) < migration.number else { continue }
             try database.inTransaction(.immediate) {
                 guard try applied(database) < migration.number else { return .commit }
-                try database.execute(sql: script(migration, applicationID))
+                try database.execute(sql: script(migration, found: found, applicationID))
                 return .commit
             }
         }
     }
 
     /// The statements that apply and record a migration.
-    private static func script(_ migration: SchemaMigration, _ applicationID: Int32) -> String {
+    private static func script(_ migration: SchemaMigration, found: Int, _ applicationID: Int32)
+        -> String
+    {
         let name = (migration.isAdditive ? "+" : "") + migration.name.replacing("'", with: "''")
         let sql = migration.sql.trimmingCharacters(in: CharacterSet(charactersIn: "; \n"))
+        if NextSchema.defers(migration.number, found: found) {
+            return "\(sql);\n\(NextSchema.recording);\n"
+        }
         return """
             PRAGMA application_id = \(applicationID);
             CREATE TABLE IF NOT EXISTS schema_migrations (
@@ -282,8 +288,9 @@ package enum SQLiteFile {
         do {
             return try queue.inDatabase { database in
                 try identify(database, path, migrations, id)
+                let found = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
                 return try [publishing(database)].compactMap { $0 }
-                    + migrations.dropFirst(applied(database)).map { script($0, id) }
+                    + migrations.dropFirst(applied(database)).map { script($0, found: found, id) }
             }
         } catch { throw StoreError.of(error) }
     }

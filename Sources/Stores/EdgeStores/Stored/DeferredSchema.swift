@@ -3,9 +3,10 @@ import EdgeLedger
 /// Migrations that an earlier release has applied without showing their numbers.
 ///
 /// It recorded 15 and 16 as negative numbers, 17 as 0, and 18 to 21 in the names of migrations 1 to 4.
+/// This release records its `NextSchema` in the same way.
 enum DeferredSchema {
     /// The numbers that a store with such migrations can show.
-    static let shown = 14...20
+    static let shown = 14...NextSchema.previous
 
     private static let marks = [
         (version: 18, row: 1, name: "tables; 18 is deferred"),
@@ -16,7 +17,9 @@ enum DeferredSchema {
 
     /// SQL for the version that a row of `schema_migrations` stands for.
     static let version =
-        "CASE " + marks.map { "WHEN name = '\($0.name)' THEN \($0.version) " }.joined()
+        "CASE "
+        + (marks + [NextSchema.mark]).map { "WHEN name = '\($0.name)' THEN \($0.version) " }
+        .joined()
         + "WHEN number = 0 THEN 17 ELSE abs(number) END"
 
     /// The statements that give the earlier releases' migrations up to `applied` their numbers.
@@ -32,7 +35,7 @@ enum DeferredSchema {
     }
 
     /// The same for one migration that is recorded in another's name.
-    private static func publishing(
+    static func publishing(
         _ mark: (version: Int, row: Int, name: String), _ dialect: Dialects, now: String
     ) -> [String] {
         let names = StoreSchema.versions(dialect).map { ($0.isAdditive ? "+" : "") + $0.name }

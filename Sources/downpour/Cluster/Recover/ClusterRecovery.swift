@@ -65,7 +65,7 @@ final class ClusterRecovery {
             !hasAcceptedArbiter && (isOtherServer || (reason == .awaitsReports && !down.isEmpty))
         var forget: ForgetReply?
         if !down.isEmpty, !acceptsArbiter {
-            let answer = try await preview(down)
+            let answer = try await preview(down, short: survey.shortCopies)
             forget = try answer.read()
             guard forget?.forgotten == false else {
                 forgotten.formUnion(down)
@@ -109,7 +109,8 @@ final class ClusterRecovery {
         session.document["gone"] = names
         if !disks.isEmpty {
             session.show([
-                "then the wallets' books are repaired at the cost of external:loss. Units in doubt, "
+                "then the wallets' books are repaired at the cost of external:loss, and an order that has "
+                    + "lost a part of its payment or refund gets a case. Units in doubt, "
                     + "also those of lost treasuries, leave their pools, which go on with the rest, "
                     + "or close if their total cannot be proved. A user whose win was lost may win once more"
             ])
@@ -143,8 +144,11 @@ final class ClusterRecovery {
         hasAcceptedArbiter = true
     }
 
-    private func preview(_ names: Set<String>) async throws -> Answer<ForgetReply> {
+    private func preview(_ names: Set<String>, short: ShortCopies = ShortCopies()) async throws
+        -> Answer<ForgetReply>
+    {
         let endpoint = AdminAPI.forgetPlan.with("names", names.sorted().joined(separator: ","))
+            .with("short", short.shards.isEmpty ? nil : short)
         return try client.checked(
             await session.persist("the arbiter and the store") {
                 try await client.send(endpoint, timeoutSeconds: 600)
@@ -272,7 +276,7 @@ final class ClusterRecovery {
     /// - Returns: false if the plan has changed since it was shown.
     private func repair(_ plan: RepairReply) async throws -> Bool {
         // The question about the disks has named this step.
-        let isEmpty = plan.corrections.isEmpty && plan.undebited.isEmpty
+        let isEmpty = plan.corrections.isEmpty && !plan.hasOrders
         let isAgreed = isEmpty || command.yes || !gone.isEmpty
         guard try isAgreed || session.ask("Book these corrections?", or: "--yes") else {
             throw session.stop("the wallets of those shards pay nothing until they are booked")
@@ -282,9 +286,13 @@ final class ClusterRecovery {
         }
         guard reply.status != 409 else { return false }
         let booked = try client.checked(reply).read()
-        session.append(reply["corrections"] as? [Any] ?? [], to: "corrections")
-        session.append(reply["undebited"] as? [Any] ?? [], to: "undebited")
+        for key in ["corrections", "undebited", "unrecorded", "lostReceipts"] {
+            session.append(reply[key] as? [Any] ?? [], to: key)
+        }
         Console.say("booked \(booked.corrections.count) corrections; the books add up")
+        if booked.hasOrders {
+            Console.say("next: decide the orders' cases; see `downpour payment cases`")
+        }
         return true
     }
 

@@ -71,6 +71,15 @@ struct LossSurvey {
         }
     }
 
+    /// The copies that the running nodes have lost, although the arbiter still counts them.
+    var shortCopies: ShortCopies {
+        var copies = ShortCopies()
+        for node in nodes where !(node.losses.shortLogs.isEmpty && node.losses.waiting.isEmpty) {
+            copies.shards[node.name] = Set(node.losses.shortLogs + node.losses.waiting.map(\.shard))
+        }
+        return copies
+    }
+
     /// Replaces the names of regions by those of their nodes. A node's name wins over a region's.
     func expand(_ names: [String]) -> Set<String> {
         let members = cluster?.nodes ?? []

@@ -3,21 +3,27 @@ import Quantities
 
 extension RepairReply {
     /// The plan for people; empty if it has nothing to journal.
-    var lines: [String] { correctionLines + undebitedLines }
+    var lines: [String] {
+        correctionLines
+            + Self.lines(
+                undebited, "have lost their debits; each gets a case, which holds a priced order")
+            + Self.lines(
+                unrecorded, "have moved, and their orders have lost that; each gets a case")
+            + Self.lines(lostReceipts, "have lost their receipts, which the nodes fetch again")
+    }
 
-    private var undebitedLines: [String] {
-        guard !undebited.isEmpty else { return [] }
-        return [
-            "\(undebited.count) payments or refunds of orders "
-                + "(\(Money.text(undebited.reduce(0) { $0 + $1.fen }))) have lost their debits, and "
-                + "no correction books them. Settle each by a transfer; a payee that keeps a credit "
-                + "above has that money already, from \(lossWallet)"
-        ]
-            + undebited.map {
-                "  order \($0.order): \(Money.text($0.fen)) from \($0.payer.debugDescription) "
-                    + "to \($0.payee.debugDescription)"
+    private static func lines(_ orders: [Order]?, _ what: String) -> [String] {
+        guard let orders, !orders.isEmpty else { return [] }
+        let total = Money.text(orders.reduce(0) { $0 + $1.fen })
+        return ["\(orders.count) payments or refunds of orders (\(total)) \(what)"]
+            + orders.map {
+                let payer = $0.payer.isEmpty ? "its buyer" : $0.payer.debugDescription
+                return
+                    "  order \($0.order): \(Money.text($0.fen)) from \(payer) to \($0.payee.debugDescription)"
             }
     }
+
+    var hasOrders: Bool { !(undebited + (unrecorded ?? []) + (lostReceipts ?? [])).isEmpty }
 
     private var correctionLines: [String] {
         guard !corrections.isEmpty || !shards.isEmpty else { return [] }

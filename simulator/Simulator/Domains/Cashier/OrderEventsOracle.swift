@@ -79,9 +79,18 @@ struct OrderEventsOracle {
         if Self.rest(of: returned, without: events[.orderRepaid], shares) == nil {
             return mismatch(.orderRepaid)
         }
+        // A completion releases what refunds have left. A dismissal of 0.8.0 may release more later.
+        let released = (store.credits("order_release") + store.credits("order_fee"))
+            .filter { $0.peer == escrow }
+        let firstFen = released.filter { $0.timeMs == released.map(\.timeMs).min() }.reduce(0) {
+            $0 + $1.fen
+        }
+        guard events[.orderCompleted, default: []] == [firstFen].filter({ $0 != 0 }) else {
+            return mismatch(.orderCompleted)
+        }
         // All payments of an order have one amount. One in suspense has no posting of the order.
         guard let fen = paid.first else { return nil }
-        return [EventType.orderFunded, .orderCompleted, .refundDue, .refundSettled].first {
+        return [EventType.orderFunded, .refundDue, .refundSettled].first {
             events[$0, default: []].contains { $0 != fen }
         }.map(mismatch)
     }

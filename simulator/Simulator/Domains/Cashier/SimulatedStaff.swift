@@ -96,6 +96,8 @@ final class SimulatedStaff {
         // The clients' history has both the transfer and the refund.
         case .maybeTwice:
             driver.call(["payment.decide", id, "dismiss", "checked"]) { _ in }
+        // The platform bears the loss, so the clients' own wallets stay as they expect.
+        case .lost: driver.call(["payment.decide", id, "dismiss", "checked"]) { _ in }
         // The client that has caused one of these knows what is right, and closes it.
         case .suspense, .paused, .unassigned: break
         case .overdue, .unknownPayment, .noWallet, .maybeRecorded, .conflict, .bill, nil:

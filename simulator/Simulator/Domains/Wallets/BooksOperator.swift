@@ -1,3 +1,4 @@
+import Cashier
 import EdgeCore
 import EdgeLedger
 import EdgeMachine
@@ -111,7 +112,22 @@ final class BooksOperator {
             world.fail(RepairOracle.name, problem)
         }
         for shard in made.shards { reporters[shard] = nil }
-        journal(made.journal, isLast: isLast)
+        open(made.orders[...]) { [unowned self] isDone in
+            guard isDone else { return repair(isLast: isLast) }
+            journal(made.journal, isLast: isLast)
+        }
+    }
+
+    /// Opens the orders' cases, one after the other.
+    private func open(_ orders: ArraySlice<LostOrder>, done: @escaping (Bool) -> Void) {
+        guard let lost = orders.first else { return done(true) }
+        pending += 1
+        let call = DomainCall(ofCashier: "the case of \(lost)") { $0.open(lost) }
+        driver.send(call, timeoutMs: 10_000, watcher: nil) { [unowned self] result in
+            defer { pending -= 1 }
+            guard result?.value != nil else { return done(false) }
+            open(orders.dropFirst(), done: done)
+        }
     }
 
     private func journal(_ steps: RepairJournal, isLast: Bool) {
@@ -156,13 +172,14 @@ struct ModelBooks: RepairStore {
     private let wallets: [WalletName: StoredWallet]
     private let fundings: [StoredWallets.Posting]
     private let holds: [StoredWallets.Row]
+    private let projected: ProjectedRows
 
     /// - Throws: while the store is down.
     init(_ store: StoreModel) throws {
         log = try store.openHistory()
         let stored = StoredWallets(store)
         (wallets, fundings) = (stored.totals, stored.credits("rain_funding"))
-        holds = stored.lastingHolds
+        (holds, projected) = (stored.lastingHolds, store.projected)
     }
 
     func start(of shard: ShardID) -> UInt64 { log.start(of: shard) }
@@ -178,6 +195,8 @@ struct ModelBooks: RepairStore {
     }
 
     func balance(of wallet: WalletName) -> Fen { wallets[wallet]?.balanceFen ?? 0 }
+
+    func rows(_ query: RowQuery) -> [[Projection.Cell]] { projected.rows(query) }
 
     func lastingHolds() -> [WalletName: UnixMs] {
         let times = holds.compactMap { row in

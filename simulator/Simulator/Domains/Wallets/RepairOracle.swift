@@ -23,6 +23,9 @@ struct RepairOracle {
             !world.hasLostMoney
                 || (isLast && !world.lost.isUnnoticed && !late.contains($0.reason))
         }
+        if !world.hasLostMoney, let lost = plan.orders.first {
+            return "a plan finds \(lost) without a cause"
+        }
         return unexpected.map { "a plan corrects \($0.wallet) (\($0.reason.name)) without a cause" }
     }
 

@@ -60,6 +60,10 @@ const ACTIONS = {
       return { defaults: { wallet: `user:${(await get(at`orders/${item.orders}/details`)).user}` } };
     },
   }),
+  putRight: (item) => decide(item, "book", {
+    asks: "wallet", text: t("Put it right"), note: t("A lost debit is taken again. Money that its order has lost goes back to its payer, or to this wallet."),
+  }),
+  accept: (item) => decide(item, "dismiss", { note: t("The platform bears a lost debit. Money in an order's escrow is written off, and any other stays.") }),
   assign: (item) => decide(item, "book", {
     asks: "from", text: t("Assign to orders"), note: t("Each order counts its part as refunded."),
     async load() {
@@ -78,7 +82,7 @@ const BY_PROBLEM = {
   "suspense": ["settle", "refund"], "unassigned": ["assign", "writeOff"], "rejected": ["retry", "toWallet", "byHand", "waive"],
   "unknown-payment": ["book", "dismiss"], "maybe-recorded": ["book", "dismiss"], "bill": ["book", "dismiss"],
   "no-wallet": ["bookFromWallet", "dismiss"], "paused": ["book", "resume"],
-  "maybe-twice": ["dismiss"], "conflict": ["dismiss"], "account": ["dismiss"],
+  "maybe-twice": ["dismiss"], "conflict": ["dismiss"], "account": ["dismiss"], "lost": ["putRight", "accept"],
 };
 
 /**
@@ -93,7 +97,7 @@ function caseActions(item) {
   const isRejectedSurplus = problem === "waiting" && orders;
   const names = BY_PROBLEM[problem] ?? BY_TRADE[trade?.[0]] ?? (isRejectedSurplus ? ["toWallet", "byHand"] : ["check"]);
   return [
-    trade && !trade.startsWith("b") && h("a", { href: linkTo("payments", trade) }, t("Details")),
+    trade && !trade.startsWith("b") && problem !== "lost" && h("a", { href: linkTo("payments", trade) }, t("Details")),
     names.map((name) => ACTIONS[name](item)),
   ];
 }

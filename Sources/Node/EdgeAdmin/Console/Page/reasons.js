@@ -19,6 +19,14 @@ const translate = translator([
   ["after a restore or a loss, check", "发生过恢复或数据丢失，请核实是否已发货"],
   ["order {} does not record this amount", "订单 {0} 还没有登记这笔退款"],
   ["order {} is {}", "订单 {0} 的状态是“{1=}”"],
+  // Losses
+  ["the order counts {} fen whose debit", "订单已计入 {0¥}，但对应的扣款记录丢失"],
+  ["book it to take them from that wallet", "纠正则重新扣款，关闭则由平台承担"],
+  ["the receipt of the order's payment was lost", "订单的收款记录丢失，正在向渠道重新获取"],
+  ["refunds of {} fen were lost", "{0¥} 的退款记录丢失，正在向渠道重新获取"],
+  ["{} fen of the order are being put right", "正在自动纠正订单的 {0¥}"],
+  ["{} fen have moved for the order", "{0¥} 已经划转，但订单里没有记录"],
+  ["book it to return them to their payer", "纠正则退回付款方或指定钱包"],
   // Refunds and payouts
   ["the provider gives no reply", "渠道对查询没有答复"],
   ["the {} has not ended within {} h", "超过 {1} 小时仍未完成"],

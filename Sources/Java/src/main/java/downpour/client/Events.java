@@ -310,7 +310,10 @@ public final class Events {
         }
     }
 
-    /** A priced order's money enters escrow, or is released. */
+    /**
+     * A priced order's money enters escrow, or what is left of it is released. `fen` includes
+     * the fee.
+     */
     public static final class OrderCompleted extends Data {
         public static final String TYPE = "order.completed";
 
@@ -372,7 +375,10 @@ public final class Events {
         }
     }
 
-    /** A priced order's money enters escrow, or is released. */
+    /**
+     * A priced order's money enters escrow, or what is left of it is released. `fen` includes
+     * the fee.
+     */
     public static final class OrderFunded extends Data {
         public static final String TYPE = "order.funded";
 

@@ -1,0 +1,112 @@
+import Cashier
+import Coordinator
+import EdgeTypes
+import Testing
+import Wallets
+
+@testable import CoreTestSupport
+
+extension OrderWorld {
+    fileprivate var isFunded: Bool {
+        get throws { try run("ORDER.DETAILS \(order)")["way"] == .text("cashier") }
+    }
+}
+
+@Suite("An order of which a shard has lost the last steps")
+struct OrderLossTests {
+    /// Each way of paying that moves money, through to a refund after completion.
+    static let lives: [OrderScene] = OrderScene.ways.filter {
+        $0.pay != .payOutside && $0.pay != .payCart
+    }
+    .flatMap { way in
+        let complete: [OrderMove] = way.name.hasPrefix("priced") ? [.complete] : []
+        let moves = way.before + [way.pay] + complete + [.refund(.init(id: "first", fen: 400))]
+        return [false, true].map { OrderScene(name: way.name, moves: moves, isEarlier: $0) }
+    }
+
+    @Test(
+        "after a repair and its cases, the order can be ended, and its escrow is then empty",
+        arguments: lives, [true, false])
+    func everyCut(scene: OrderScene, isBooked: Bool) throws {
+        let world = try OrderExplorer(scene).world
+        let (whole, journal) = (try world.save(), world.core.journal)
+        var kinds: Set<LostOrder.Kind> = []
+        // The buyer's money has arrived long before.
+        for cut in world.fundedEntries..<journal.count {
+            let place = "\(scene), shard \(journal[cut].header.shard) from entry \(cut)"
+            try world.restore(whole)
+            try world.core.lose([journal[cut].header.shard], after: cut)
+            world.store = ExplorerStore()
+            let found = try recover(world)
+            kinds.formUnion(found.map(\.kind))
+            try decideCases(of: world, isBooked: isBooked, place)
+            try end(world, hasCases: !found.isEmpty, isBooked: isBooked, place)
+        }
+        #expect(kinds.contains(.entry), "no cut has cost the order a payment")
+    }
+
+    /// What `downpour recover` does once every shard serves.
+    private func recover(_ world: OrderWorld) throws -> [LostOrder] {
+        world.pass(ms: 600)
+        try world.settle(rounds: 0)
+        let plan = try world.repairing { try world.core.plan() }
+        for lost in plan.orders {
+            let host = ExplorerHost(world)
+            host.begin { $0.run($0.cashier.open(lost), then: $1) }
+            host.run()
+            #expect(host.answer?["problem"] == .text("lost"), "\(String(describing: host.answer))")
+        }
+        #expect(try world.repairing { try world.core.carryOut(plan) })
+        try world.settle(rounds: 3)
+        return plan.orders
+    }
+
+    private func decideCases(of world: OrderWorld, isBooked: Bool, _ place: String) throws {
+        for trade in world.store.trades.values.sorted(by: { $0.id < $1.id })
+        where trade.isOpen && trade.problem == .lost {
+            let lost = try #require(LossCase(trade)).lost
+            // The refund of an order that has lost its payment too has no order to go to.
+            let isLeft = try lost.kind == .refund && !world.isFunded
+            #expect(!lost.mendsItself || isLeft, "\(place): \(lost) has not mended itself")
+            let wallet = Trade.kind(ofID: lost.about) == .receipt ? " WALLET user:1" : ""
+            let decision = isBooked && !isLeft ? "book checked" + wallet : "dismiss checked"
+            var reply = try world.run("PAYMENT.DECIDE \(trade.id) \(decision)")
+            // The money may have gone on since, and only a person can get it back.
+            if case .error(.insufficient, _) = reply {
+                reply = try world.run("PAYMENT.DECIDE \(trade.id) dismiss spent")
+            }
+            #expect(
+                ["closed", "dismissed"].contains(reply["state"]?.text), "\(place): \(lost) \(reply)"
+            )
+        }
+        try world.settle()
+    }
+
+    /// Refunds all that the order has left.
+    private func end(_ world: OrderWorld, hasCases: Bool, isBooked: Bool, _ place: String) throws {
+        let details = try world.run("ORDER.DETAILS \(world.order)")
+        if details["refundable"]?.number ?? 0 > 0 {
+            try world.repairing {
+                for wallet in ["merchant:1", "platform:fees"] {
+                    _ = try world.core.settled(
+                        "wallet.transfer external:bank \(wallet) 9000 more-\(wallet)")
+                }
+            }
+            let reply = try world.run("REFUND.CREATE \(world.order) rest")
+            // The money of an order that has lost its price has gone back through its case.
+            let isOutside = hasCases && details["way"] == .text("outside")
+            let states = isOutside ? ["recorded"] : ["succeeded", "pending"]
+            #expect(states.contains { reply["state"] == .text($0) }, "\(place): \(reply)")
+        }
+        try world.settle()
+        // Only the provider's bill knows of a refund whose every record is lost. Until it comes, the
+        // provider rejects this one, which gets a case.
+        let isOwed = world.store.trades.values.contains(where: \.isOfOwedRefund)
+        #expect(
+            world.unfinished.isEmpty,
+            "\(place): \(world.unfinished.map { "\($0.id) \($0.reason)" })")
+        #expect(JournalBooks(world.core.journal).differingWallets().isEmpty, "\(place)")
+        let escrowFen = world.store.balances[OrderAccount.escrow(of: world.order), default: 0]
+        #expect(escrowFen == 0 || isOwed, "\(place): \(details)")
+    }
+}
