@@ -90,7 +90,7 @@ def test_the_view_has_an_order_that_was_paid_outside(stored):
     node, lines = stored
     ann, bob = (priced(node, buyer) for buyer in ("ann", "bob"))
     for order, fen in ((ann, 700), (bob, 20_000)):
-        assert command(node, f"ORDER.PAY {order} bank-{fen}") == ["paid"]
+        assert command(node, f"ORDER.PAY {order} WX{fen:030}") == ["paid"]
         assert command(node, f"REFUND.CREATE {order} back {fen}")["state"] == "recorded"
     details = command(node, "ORDER.DETAILS", ann)
     assert [details[key] for key in ("way", "shipping", "payee")] == ["outside", 600, "merchant:tea"]

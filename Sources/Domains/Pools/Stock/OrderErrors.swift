@@ -39,7 +39,7 @@ struct OrderErrors {
             return OrderAnswers.otherCharge(request.order, chargedFen)
         }
         return "payment of \(request.amountFen) fen does not match the \(totalFen) fen due on "
-            + order
+            + "\(order), which is the SKU's price; give any other amount as CHARGED"
     }
 
     /// - Parameter named: the refund, if it names a payment that did not buy the order.

@@ -192,9 +192,9 @@ extension Clerk {
             if let paid = views.first(where: {
                 $0.account != nil && $0.order.payment == payment.description
             }) {
-                // `ORDER.PAY` has recorded this very money, so it must not go back by itself.
                 let reason =
-                    "order \(paid.order.id.text) was paid already, or can no longer be paid"
+                    "ORDER.PAY has recorded this very payment for order \(paid.order.id.text); "
+                    + "settle it to that order's payee"
                 let ended = try change(receipt) {
                     if $0.agrees(with: receipt) { $0.suspend(reason, forGood: true) }
                 }

@@ -38,9 +38,14 @@ enum CashierViews {
             FROM trades t LEFT JOIN orders o
                 ON o.order_id = \(dialect == .sqlite ? key : "CONVERT(\(key) USING \(MySQLDialect.ascii))")
                 AND o.state IN ('paid', 'refunded')
-                AND NOT (length(o.payment) = 32 AND substr(o.payment, 1, 1) IN ('m', 'W'))
+                AND NOT (length(o.payment) = 32 AND substr(o.payment, 1, 1) IN ('m', 'W')
+                    AND \(isHex("substr(o.payment, 2)", dialect)))
             WHERE t.id >= 'a' AND t.id < 'b' AND t.kind = 'order'
             """
+    }
+
+    private static func isHex(_ text: String, _ dialect: Dialects) -> String {
+        dialect == .sqlite ? "\(text) NOT GLOB '*[^0-9a-f]*'" : "unhex(\(text)) IS NOT NULL"
     }
 
     /// The numbers are those of `Repayment.Way`.

@@ -37,7 +37,7 @@ public enum OrderRejection: Sendable {
     // Of a completion or a refund.
     case notInEscrow(OrderState)
     case held(byCase: String)
-    case notPaid(OrderState)
+    case notPaid(OrderState, hasDue: Bool)
     case onlyRecords
     case otherRefund(fen: Fen, restock: Int64)
     case usedRequest
@@ -98,8 +98,9 @@ public enum OrderRejection: Sendable {
             "a part of the payment of \(order) has been lost; `downpour recover` opens its case"
         case .notInEscrow(let state): "\(order) has no money in escrow (it is \(state.word))"
         case .held(let id): "\(order) is held by case \(id); decide that first"
-        case .notPaid(let state):
-            "\(order) is not paid (it is \(state.word)); to settle a refund that is due, name its PAYMENT"
+        case .notPaid(let state, let hasDue):
+            "\(order) is not paid (it is \(state.word))"
+                + (hasDue ? "; to settle a refund that is due, name its PAYMENT" : "")
         case .onlyRecords:
             "ORDER.REFUND only records, and the buyer of \(order) gets no money; "
                 + "use REFUND.CREATE (`downpour refund create`)"

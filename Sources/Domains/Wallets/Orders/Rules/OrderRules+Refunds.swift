@@ -100,7 +100,7 @@ extension OrderRules {
     }
 
     static func hasRecord(_ request: RefundRequest, _ view: OrderView) -> Bool {
-        !request.onlyRecords || (request.fen != 0 && (view.books?.fee != nil || view.fee != nil))
+        !request.onlyRecords || (request.fen != 0 && (view.bookedFee != nil || view.fee != nil))
     }
 
     /// The share of a purchase's fee. It depends on the earlier refunds, so those must have ended.
@@ -134,7 +134,8 @@ extension OrderRules {
     /// An unpaid order is rejected here, since a payment could reach its shard before the refund.
     private static func checkPaid(_ view: OrderView) throws(OrderHalt) {
         switch view.source {
-        case .unpaid: throw view.rejection(.notPaid(view.order.state))
+        case .unpaid:
+            throw view.rejection(.notPaid(view.order.state, hasDue: !view.order.due.isEmpty))
         case .paying: throw view.rejection(.beingPaid)
         case .lost: throw view.rejection(.paymentLost)
         case .charge, .receipt, .purchase, .outside: break

@@ -17,6 +17,8 @@ const translate = translator([
   ["the payment names no wallet and no order", "这笔支付没有注明钱包或订单"],
   ["the payment was refunded before it was booked", "这笔支付在入账前已被退款"],
   ["after a restore or a loss, check", "发生过恢复或数据丢失，请核实是否已发货"],
+  ["ORDER.PAY has recorded this very payment for order {}", "订单 {0} 已用 ORDER.PAY 登记了这笔付款"],
+  ["settle it to that order's payee", "请把它结转给该订单的收款方"],
   ["order {} does not record this amount", "订单 {0} 还没有登记这笔退款"],
   ["order {} is {}", "订单 {0} 的状态是“{1=}”"],
   // Losses
