@@ -216,7 +216,7 @@ struct WalletFinanceTests {
         let line = "wallet.hold user:1 user:2 100 h ttl 1 details yes"
         let hold = try core.run(line)[1]
         core.pass(ms: 1_500)
-        #expect(try core.run(line) == ["repeat", hold, "expired"])
+        #expect(try core.run(line) == ["ended", hold, "expired"])
         let info = try core.run("wallet.holdinfo \(hold)")
         #expect(info.starts(with: ["user:1", "user:2", "100", "expired"]))
         core.pass(ms: 12_000)

@@ -121,6 +121,7 @@ struct WalletTableTests {
             wallet.hold user:1 merchant:m 700 h ttl 60 -> held HOLD
             wallet.void HOLD -> voided
             wallet.void HOLD -> repeat
+            wallet.hold user:1 merchant:m 700 h ttl 60 -> ended HOLD
             wallet.capture HOLD -> voided
             wallet.void other -> -noHold
             """, ["user:1": [1_000, 0], "merchant:m": [0, 0]]),

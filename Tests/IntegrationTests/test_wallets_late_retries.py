@@ -14,7 +14,7 @@ ENV = {"DOWNPOUR_WALLET_RETENTION": "1s"}
 
 def is_used(node, line):
     reply = attempt(node, line)
-    assert isinstance(reply, Failure) or reply[0] == "repeat", reply
+    assert isinstance(reply, Failure) or reply[0] in ("repeat", "ended"), reply
     return isinstance(reply, Failure) and reply.code == "USED" and "(UTC+8)" in reply.text
 
 

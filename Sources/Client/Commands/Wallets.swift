@@ -109,7 +109,7 @@ public struct Hold: Hashable, Sendable {
     public let outcome: Outcome
     /// Nil if the balance was insufficient.
     public let id: String?
-    /// Nil without `details`. After `repeated`, the hold may have ended.
+    /// Nil without `details`. After `repeated`, the hold may have been captured.
     public let state: HoldInfo.State?
 
     init(_ reply: Reply) throws {
@@ -122,6 +122,8 @@ public struct Hold: Hashable, Sendable {
 extension Word<Hold> {
     public static let held = Self("held")
     public static let repeated = Self("repeat")
+    /// The hold of this request was voided or has expired, so nothing is held.
+    public static let ended = Self("ended")
     public static let insufficient = Self("insufficient")
 }
 

@@ -139,12 +139,13 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
                     Self.details("the hold's state"),
                 ], role: .pay,
                 reply: .array([
-                    .outcome("held", "repeat", "insufficient"), .text("hold").orNull,
+                    .outcome("held", "repeat", "ended", "insufficient"), .text("hold").orNull,
                     WalletReplies.holdState.orNull.orAbsent,
                 ]),
                 route: .post("/v1/holds"), effect: .keyed,
                 help: "Sets money aside for a later capture.",
-                replyHelp: "`[outcome, hold]`: `held`, `repeat` or `insufficient`. With "
+                replyHelp: "`[outcome, hold]`: `held`, `repeat`, `insufficient`, or `ended` if the "
+                    + "hold of a repeated request was voided or has expired. With "
                     + "`DETAILS yes`, the state follows: `held`, `captured`, `voided` or `expired`."
             )
         case .capture:

@@ -18,6 +18,7 @@ extension WalletMachine {
             // A hold can outlast the memory of its request id.
             guard holds[slot].hold.request == request else { throw Self.mismatch(from) }
             id = holds[slot].hold.id(on: step.shard)
+            if let end = current(slot, &step).end, end.how.state != .captured { outcome = "ended" }
         } else if let known = try earlier(request, from) {
             id = HoldID(shard: step.shard, key: known.key, seconds: known.seconds)
         } else if try waitsForStore(command, request, payer: from, &step) {

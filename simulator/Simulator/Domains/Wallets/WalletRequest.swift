@@ -66,10 +66,11 @@ final class WalletRequest: CallWatcher {
 
     /// A request whose id a shard remembers only for the wallets' retention.
     convenience init(
-        forgettable label: String, first: [String], moves: [Move] = [],
+        forgettable label: String, first: [String], repeated: [String] = ["repeat"],
+        moves: [Move] = [],
         timesMs: @escaping (StoredWallets) -> [UnixMs]
     ) {
-        self.init(label, first: first, moves: moves) { timesMs($0).count }
+        self.init(label, first: first, repeated: repeated, moves: moves) { timesMs($0).count }
         self.timesMs = timesMs
     }
 

@@ -65,7 +65,7 @@ extension WalletWorkload {
         let (to, id) = (payee(of: from), "hold-\(fen)")
         // The holds of orders have no expiry.
         let request = record(
-            WalletRequest(forgettable: id, first: ["held"]) {
+            WalletRequest(forgettable: id, first: ["held"], repeated: ["repeat", "ended"]) {
                 $0.holds.filter { $0.number("fen") == fen && $0.number("expires_at") != 0 }
                     .map { $0.number("created_at") }
             })
