@@ -227,7 +227,21 @@ struct PoolFactsTests {
     func pastOpenings() {
         let nowMs = DomainCore.startMs
         let times = [0, RelativeTime.encoded(.after(ms: 5)), nowMs - 60_000, nowMs - 60_001]
-        let reasons = times.map { PoolProblem.past(opensMs: $0, nowMs: nowMs)?.cause?.reason }
+        let reasons = times.map {
+            PoolProblem.past(opensMs: $0, nowMs: nowMs, isStaff: true)?.cause?.reason
+        }
         #expect(reasons == [nil, nil, nil, .past])
+    }
+
+    @Test("a back end's opening may be 30 days ago, and its retry passes later")
+    func openingOfBackEnd() throws {
+        let core = DomainCore()
+        let oldestMs = core.now.wallMs - 30 * 86_400_000
+        let creation = "RAIN.CREATE p AMOUNT 50 COUNT 5 OPENS "
+        #expect(try core.pool(creation + "\(oldestMs - 1)").errorCode == .badArgument)
+        #expect(try core.pool(creation + "\(oldestMs)") == .ok)
+        core.pass(ms: 1_000)
+        #expect(try core.pool(creation + "\(oldestMs)") == .ok)
+        #expect(try core.pool("RAIN.ALTER p a OPENS \(oldestMs + 1)").errorCode == .badArgument)
     }
 }

@@ -135,7 +135,7 @@ struct AdminPools: Sendable {
     /// A late repeat of a request that has taken effect passes, since it opens nothing.
     private func checkOpening(_ command: PoolCommand, _ given: PoolArguments) async throws {
         guard let opensMs = given[.opensMs], let family = command.poolFamily,
-            PoolProblem.past(opensMs: opensMs, nowMs: runner.shared.time.now().wallMs) != nil
+            let past = AdminPrechecks(runner).problem(opensMs: opensMs)
         else { return }
         do {
             let known = try await Self.facts(family, given.pool, runner)
@@ -143,9 +143,7 @@ struct AdminPools: Sendable {
         } catch let problem as AdminProblem where problem.status == .notFound {
             guard command.createsPool else { throw problem }
         }
-        if let problem = AdminPrechecks(runner).problem(opensMs: opensMs) {
-            throw AdminProblem(problem)
-        }
+        throw AdminProblem(past)
     }
 
     /// A shard's error has no field, so the prechecks look for it. The error's text stays.

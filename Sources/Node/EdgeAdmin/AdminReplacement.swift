@@ -83,7 +83,7 @@ struct AdminReplacement: Sendable {
             nowMs: { runner.shared.time.now().wallMs },
             define: { PoolSeed.definition(of: $0, settings: runner.shared.settings) })
         listener.rejected = { problem in rejection.cause.withLock { $0 = problem.cause } }
-        if isForStaff { listener.checkOpening = { AdminPrechecks(runner).problem(opensMs: $0) } }
+        listener.isForStaff = isForStaff
         return listener
     }
 

@@ -16,8 +16,8 @@ public struct PoolReplace: Procedure {
         let nowMs: @Sendable () -> UnixMs
         /// Checks a draft, and draws its seed.
         let define: @Sendable (PoolDraft) -> Result<PoolDefinition, PoolProblem>
-        /// Rejects a successor's opening time that the caller may not give.
-        public var checkOpening: @Sendable (UnixMs) -> PoolProblem? = { _ in nil }
+        /// True if a person asks, and not a back end.
+        public var isForStaff = false
         /// Gets the cause of an error, which the reply has no place for.
         public var rejected: @Sendable (PoolProblem) -> Void = { _ in }
 
@@ -226,7 +226,11 @@ public struct PoolReplace: Procedure {
             throw PoolProblem(
                 .opens, .atOnce, "'\(plan.new.name)' would open at once; give a later opening")
         }
-        if let problem = listener.checkOpening(plan.new.initial.opensMs) { throw problem }
+        if let problem = PoolProblem.past(
+            opensMs: plan.new.initial.opensMs, nowMs: nowMs, isStaff: listener.isForStaff)
+        {
+            throw problem
+        }
     }
 
     // MARK: Steps and replies

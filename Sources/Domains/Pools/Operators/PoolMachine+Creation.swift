@@ -32,6 +32,9 @@ extension PoolMachine {
                 "pool '\(wanted.name)' existed before its home was lost, and its units may still be "
                     + "on other shards; use another id")
         }
+        if let problem = TermsRules.openingProblem(of: wanted, request, nowMs: log.now.wallMs) {
+            return effects.fail(request.ticket, problem.code, problem.text)
+        }
         if isFull { return refuseFull(request.ticket, true, &log, into: &effects) }
         let home = placement.home(of: request.pool)
         if let problem = capacityProblem(wanted, home: home) {

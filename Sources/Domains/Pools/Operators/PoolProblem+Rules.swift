@@ -5,7 +5,9 @@ import Quantities
 /// The problems that more than one part of a node reports.
 extension PoolProblem {
     /// Staff may give an opening time that is this far past, since filling in a form takes time.
-    public static let lateOpeningMs: Int64 = 60_000
+    private static let staffLateMs: Int64 = 60_000
+    /// A back end may pass on the start of a campaign that is running.
+    private static let backEndLateMs: Int64 = 30 * 86_400_000
 
     public static func missing(group: String) -> Self {
         Self(.group, .missing, "group '\(group)' does not exist; create it with GROUP.SET")
@@ -14,11 +16,13 @@ extension PoolProblem {
     /// Nil unless the time is so far past that it must be a slip, or was approved too late.
     ///
     /// - Parameter opensMs: a Unix time, 0 for "now", or a `RelativeTime`.
-    public static func past(opensMs: UnixMs, nowMs: UnixMs) -> Self? {
-        guard opensMs > 0, opensMs < nowMs - lateOpeningMs else { return nil }
+    /// - Parameter isStaff: true for a person or a file, and false for a back end.
+    public static func past(opensMs: UnixMs, nowMs: UnixMs, isStaff: Bool) -> Self? {
+        let (lateMs, late) = isStaff ? (staffLateMs, "a minute") : (backEndLateMs, "30 days")
+        guard opensMs > 0, opensMs < nowMs - lateMs else { return nil }
         return Self(
             .opens, .past, least: nowMs,
-            "opens \(Timestamps.text(opensMs)) is over a minute ago; give a later time, or now")
+            "opens \(Timestamps.text(opensMs)) is over \(late) ago; give a later time, or now")
     }
 
     /// The code of its error reply.

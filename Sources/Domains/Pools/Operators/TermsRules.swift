@@ -40,6 +40,18 @@ enum TermsRules {
         return next.control != home.control || request.operation == .poolAlter ? next : nil
     }
 
+    /// Rejects a new pool whose opening is long past.
+    static func openingProblem(of new: PoolDefinition, _ request: Request, nowMs: UnixMs)
+        -> PoolProblem?
+    {
+        // A successor was checked before its pool was closed, and must not fail after that.
+        guard request.requestHash != RepeatedCreation.knownRetry, new.recordedMaker != .shop else {
+            return nil
+        }
+        return .past(
+            opensMs: new.initial.opensMs, nowMs: nowMs, isStaff: new.recordedMaker == .staff)
+    }
+
     /// - Returns: nil if the ALTER is a retry.
     private static func alteration(
         _ request: Request, _ payload: Payload?, _ home: Treasury, nowMs: UnixMs
@@ -52,6 +64,11 @@ enum TermsRules {
         if let seen = home.request(request.requestHash) {
             guard seen.value == value else { throw .mismatch }
             return nil
+        }
+        if let opens, opens != home.control.terms.opensMs, home.definition.recordedMaker != .shop,
+            let problem = PoolProblem.past(opensMs: opens, nowMs: nowMs, isStaff: false)
+        {
+            throw CommandError(text: problem.text)
         }
         var control = home.control
         control.terms.opensMs = opens ?? control.terms.opensMs

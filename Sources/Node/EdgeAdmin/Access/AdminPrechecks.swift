@@ -61,7 +61,7 @@ struct AdminPrechecks {
 
     /// Why staff may not give this opening time; otherwise nil.
     func problem(opensMs: UnixMs) -> PoolProblem? {
-        PoolProblem.past(opensMs: opensMs, nowMs: runner.shared.time.now().wallMs)
+        PoolProblem.past(opensMs: opensMs, nowMs: runner.shared.time.now().wallMs, isStaff: true)
     }
 
     /// For `ORDER.REFUND`.
