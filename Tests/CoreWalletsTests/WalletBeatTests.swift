@@ -14,7 +14,9 @@ struct WalletBeatTests {
     private func transfer(_ request: String) throws {
         for shard: ShardID in [0, 1] {
             let bank = try #require(
-                (0..<100).map { "external:b\($0)" }.first { WalletName($0)?.shard(of: 4) == shard })
+                (0..<100).map { "external:\(LoadTestID.prefix)\($0)" }.first {
+                    WalletName($0)?.shard(of: 4) == shard
+                })
             _ = try core.ask("wallet.transfer \(bank) user:1 1 \(request)")
         }
     }

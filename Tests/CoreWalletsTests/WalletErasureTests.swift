@@ -75,8 +75,8 @@ struct WalletErasureTests {
     @Test(
         "money stops an erasure before any record",
         arguments: [
-            ("wallet.transfer external:b user:zelda 5 a", "has 5 fen"),
-            ("wallet.hold external:b user:zelda 5 a ttl 60", "is open"),
+            ("wallet.transfer external:bank user:zelda 5 a", "has 5 fen"),
+            ("wallet.hold external:bank user:zelda 5 a ttl 60", "is open"),
         ])
     func rejects(line: String, obstacle: String) throws {
         let core = DomainCore(shards: 4)

@@ -249,6 +249,20 @@ struct WalletFinanceTests {
         #expect(try core.money("user:1") == [1_000, 0])
     }
 
+    @Test("without a list, a new external wallet cannot pay, and neither can a provider's")
+    func mistypedPayer() throws {
+        let provider = try #require(WalletName("external:wx"))
+        let core = try funded { $0.providerWallets = [provider] }
+        for line in ["transfer external:bnak user:1 1 a", "hold external:bnak user:1 1 a ttl 1"] {
+            #expect(try core.run("wallet." + line) == ["-badArgument"])
+        }
+        for (wallet, outcome) in [("external:own", "transferred"), ("external:wx", "-badArgument")]
+        {
+            _ = try core.settled("wallet.transfer external:bank \(wallet) 5 \(wallet)")
+            #expect(try core.run("wallet.transfer \(wallet) user:1 1 b")[0] == outcome)
+        }
+    }
+
     @Test("only a listed external wallet, or that of a load test, funds a rain")
     func mistypedFunder() throws {
         let bank = try #require(WalletName("external:bank"))

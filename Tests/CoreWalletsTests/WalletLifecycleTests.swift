@@ -24,7 +24,7 @@ struct WalletLifecycleTests {
     func purchase(fromSnapshots: Bool) throws {
         let core = DomainCore(domains: Domain.all(hasStore: true)) { $0.archiveOrdersAfterMs = 1 }
         let shop = try #require(WalletName("merchant:s"))
-        _ = try core.settled("wallet.transfer external:b user:1 300 a")
+        _ = try core.settled("wallet.transfer external:bank user:1 300 a")
         _ = try core.create(.stock, "sku", fen: 300)
         let payment = try core.order(of: 1, then: .orderPay)
         #expect(try core.settled(payment, .walletPayment("p", to: shop)) == .text("paid"))
@@ -87,7 +87,7 @@ extension RoomNode {
         if try log.ask("gift.list").parts.isEmpty {
             _ = try log.settled("gift.set rose price 1 share 0")
         }
-        _ = try log.settled("wallet.transfer external:b user:\(user) \(fen) fund-\(user)")
+        _ = try log.settled("wallet.transfer external:bank user:\(user) \(fen) fund-\(user)")
         guard case .integer(let openedMs)? = try log.ask("gift.host \(room)").parts.last else {
             throw CancellationError()
         }

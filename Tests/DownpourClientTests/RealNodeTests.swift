@@ -97,7 +97,8 @@ private final class Tour {
     }
 
     func wallets() async throws {
-        let topUp = Command.walletTransfer(from: "external:x", to: "user:u", fen: 900, memo: "红包")
+        let topUp = Command.walletTransfer(
+            from: "external:bank", to: "user:u", fen: 900, memo: "红包")
         #expect(try await run(topUp).balanceFen == -900)
         #expect(try await run(topUp).outcome == .repeated)
         try await until { try await run(.walletInfo("user:u")).balanceFen == 900 }
@@ -182,7 +183,7 @@ private final class Tour {
     }
 
     func pricedOrder() async throws {
-        try await run(.walletTransfer(from: "external:x", to: "user:p", fen: 50))
+        try await run(.walletTransfer(from: "external:bank", to: "user:p", fen: 50))
         try await until { try await run(.walletInfo("user:p")).balanceFen == 50 }
         try await run(.stockCreate("p", units: 1, priceFen: 40))
         let order = try #require(try await run(.stockReserve("p", user: "p")).order)
@@ -197,12 +198,15 @@ private final class Tour {
 
     func finance() async throws {
         let transfer = try await run(
-            .walletTransfer(from: "external:x", to: "user:f", fen: 70, request: "f", details: true))
+            .walletTransfer(
+                from: "external:bank", to: "user:f", fen: 70, request: "f", details: true))
         let id = try #require(transfer.id)
-        #expect(try await run(.walletFind("external:x", request: "f"))?.transfer == id)
+        #expect(try await run(.walletFind("external:bank", request: "f"))?.transfer == id)
         try await until { try await run(.walletStatement("user:f")).items.last?.balanceFen == 70 }
         try await until {
-            try await run(.walletHistory("external:x", count: 9)).items.contains { $0.fen == -70 }
+            try await run(.walletHistory("external:bank", count: 9)).items.contains {
+                $0.fen == -70
+            }
         }
         #expect(try await run(.walletReverse(id, wallet: "user:f")).fen == 70)
 
@@ -232,7 +236,7 @@ private final class Tour {
         try await run(
             .rainCreate(
                 "r", fen: 100, count: 10, kind: .luck, minFen: 2, maxFen: 50, seed: seed,
-                from: "external:x", options: options))
+                from: "external:bank", options: options))
         let grab = try await run(.rainGrab("r", user: "张三"))
         #expect(grab.outcome == .granted && grab.packet == 0)
         #expect(try await run(.rainClaims("r", user: "张三")).map(\.fen) == [grab.fen])

@@ -22,7 +22,7 @@ def test_back_ends_and_operators_are_told_where_the_money_is(start_node):
         "RAIN.CREATE f AMOUNT 9 COUNT 9 FROM user:00123", "USER.REVOKE 00123",
         "ROOM.OPEN hall HOST 00123", "ROOM.BAN hall 00123", "GIFT.SEND hall 00123 rose 1 q",
         "WALLET.INFO user:00123", "WALLET.INFO user@east:00123", "WALLET.HISTORY user:00123",
-        "WALLET.TRANSFER user:00123 merchant:1 1 q", "WALLET.TRANSFER external:x user:00123 1 q",
+        "WALLET.TRANSFER user:00123 merchant:1 1 q", "WALLET.TRANSFER external:bank user:00123 1 q",
     ):
         assert "under 123" in str(wallets.attempt(node, *line.split())), line
     for path in ("/v1/wallets/user:00123", "/v1/rains/r/claims?user=00123"):

@@ -550,7 +550,7 @@ def test_gifts_are_paid_once_shown_as_text_and_ranked(demo, open_tab):
     rocket.tap()
     expect(giver.locator("#toast")).to_contain_text("Not enough money")
     with demo.resp() as back_end:
-        back_end.call("WALLET.TRANSFER", "external:test", f"user:{markup}", 300, "top-up")
+        back_end.call("WALLET.TRANSFER", "external:bank", f"user:{markup}", 300, "top-up")
         eventually(lambda: demo.admin(f"/v1/wallets/user:{quote(markup)}")["balance"])
         assert back_end.call("GIFT.SEND", "tea-house", markup, "rose", 3, "roses")[0] == "sent"
     expect(reader.locator("#gift-feed li").last).to_have_text(f"{markup}sent Rose×3")
@@ -731,7 +731,7 @@ def test_the_balance_is_read_only_when_it_may_have_changed(demo, open_tab):
 
     def credit(fen):
         with demo.resp() as back_end:
-            back_end.call("WALLET.TRANSFER", "external:test", f"user:{user}", fen, f"late-{fen}")
+            back_end.call("WALLET.TRANSFER", "external:bank", f"user:{user}", fen, f"late-{fen}")
 
     def reads():
         tab.wait_for_timeout(1)  # Lets the relay run.
@@ -769,7 +769,7 @@ def test_the_balance_is_read_only_when_it_may_have_changed(demo, open_tab):
 
     with demo.resp() as back_end:
         back_end.call("ROOM.OPEN", "thrifty", "HOST", user)
-        back_end.call("WALLET.TRANSFER external:test user:admirer 100 admirer")
+        back_end.call("WALLET.TRANSFER external:bank user:admirer 100 admirer")
         eventually(lambda: demo.admin("/v1/wallets/user:admirer")["balance"])
         expect(tab.locator("#live")).to_be_visible()
         assert back_end.call("GIFT.SEND thrifty admirer rose 1 rose")[0] == "sent"

@@ -50,11 +50,11 @@ def test_a_fee_rounds_down_and_the_payee_gets_the_rest(node, name):
     expected = {}
     for number, (fen, points, fee) in enumerate(cases):
         payee, platform = f"merchant:{name}-{number}", f"platform:{name}-{number}"
-        held = hold(node, f"external:{name}", payee, fen + 50, number)
+        held = hold(node, f"external:downpour-load.{name}", payee, fen + 50, number)
         for outcome in ("captured", "repeat"):
             assert command(node, "WALLET.CAPTURE", held, fen, "FEE", platform, points) == [outcome]
         expected |= {payee: fen - fee, platform: fee}
-    await_balances(node, {**expected, f"external:{name}": -sum(expected.values())})
+    await_balances(node, {**expected, f"external:downpour-load.{name}": -sum(expected.values())})
     await_postings(node, f"platform:{name}-0", [("fee", 24)])
     await_postings(node, f"merchant:{name}-0", [("capture", 975)])
 

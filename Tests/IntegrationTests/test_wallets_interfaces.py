@@ -64,7 +64,7 @@ def test_a_phone_reads_only_its_own_wallet(node, name, bob, shop):
 def test_the_admin_api_moves_and_shows_money(node, name, shop):
     wallet = f"user:{name}/张 三"
     path = f"/v1/wallets/{quote(wallet, safe='')}"
-    body = {"from": f"external:{name}", "to": wallet, "fen": 1000, "request": "a", "memo": "hi"}
+    body = {"from": f"external:downpour-load.{name}", "to": wallet, "fen": 1000, "request": "a", "memo": "hi"}
     for outcome in ("transferred", "repeat"):
         assert api(node, "POST", "/v1/transfers", body) == {"outcome": outcome, "balance": -1000}
     wait_for(lambda: api(node, "GET", path), {"balance": 1000, "held": 0}, "the credit")
@@ -111,7 +111,7 @@ def test_the_admin_api_pays_for_gifts_orders_and_rains(node, name, shop):
 
 def test_the_cli_has_every_command(node, name, shop):
     wallet = f"user:{name}"
-    assert cli(node, f"wallet transfer external:{name} {wallet} 1000 a MEMO", "两 words") == {
+    assert cli(node, f"wallet transfer external:downpour-load.{name} {wallet} 1000 a MEMO", "两 words") == {
         "outcome": "transferred", "balance": -1000}
     await_postings(node, wallet, [("transfer", 1000)])
     [posting] = cli(node, f"wallet history {wallet} COUNT 5")["postings"]
@@ -123,7 +123,7 @@ def test_the_cli_has_every_command(node, name, shop):
         "outcome": "captured"}
     assert "voided" in operate(node, "wallet", "void", second["hold"]).stdout
     assert operate(node, "wallet", "capture", second["hold"], check=False).returncode == 1
-    assert f"  1000  transfer  external:{name}  两 words" in operate(
+    assert f"  1000  transfer  external:downpour-load.{name}  两 words" in operate(
         node, "wallet", "history", wallet).stdout
     command(node, "ROOM.OPEN", name, "HOST", f"{name}-host")
     cli(node, f"gift set {name} PRICE 50 SHARE 100 NAME", "red rose")
@@ -143,7 +143,7 @@ def test_each_command_needs_its_role(start_node):
                            "app:secret-1:app,pay:secret-1:pay,operator:secret-1:operator"})
     needs = {
         "app": ["WALLET.INFO user:1", "WALLET.HISTORY user:1", "GIFT.LIST", "GIFT.TOP hall"],
-        "pay": ["WALLET.TRANSFER external:a user:1 5 a", "WALLET.HOLD user:1 user:2 1 b TTL 9",
+        "pay": ["WALLET.TRANSFER external:bank user:1 5 a", "WALLET.HOLD user:1 user:2 1 b TTL 9",
                 "WALLET.CAPTURE h", "WALLET.VOID h", "GIFT.SEND hall 1 rose 1 c",
                 "ORDER.PAY 00000000000zz p WALLET merchant:a"],
         "operator": ["GIFT.SET rose PRICE 1", "RAIN.CREATE r AMOUNT 5 COUNT 1 FROM external:b"]}
@@ -157,7 +157,7 @@ def test_each_command_needs_its_role(start_node):
                 reply = connection.read()
                 is_denied = isinstance(reply, Failure) and reply.code == "NOPERM"
                 assert is_denied == (line not in allowed), (role, line, reply)
-    body = {"from": "external:a", "to": "user:1", "fen": 1, "request": "d"}
+    body = {"from": "external:bank", "to": "user:1", "fen": 1, "request": "d"}
     assert [admin(node, "POST", "/v1/transfers", body, token).status
             for token in (None, "read-secret", "write-secret")] == [401, 403, 200]
     assert [admin(node, "GET", "/v1/wallets/user:1", token=token).status

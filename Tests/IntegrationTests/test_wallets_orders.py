@@ -68,7 +68,7 @@ def test_an_order_stays_payable_when_the_wallet_is_short(node, name, buyer, shop
     before = state(node, order)
     assert pay(node, order, "p", shop) == "insufficient"
     assert state(node, order) == before and info(node, f"user:{buyer}") == (1000, 0)
-    command(node, f"WALLET.TRANSFER external:{name} user:{buyer} 1 a")
+    command(node, f"WALLET.TRANSFER external:downpour-load.{name} user:{buyer} 1 a")
     await_balances(node, {f"user:{buyer}": 1001})
     assert pay_first(node, order, "p", shop) == "paid"
     await_money(node, buyer, 0, shop, 1001)
@@ -79,10 +79,10 @@ def test_a_refund_waits_until_the_shop_can_cover_it(node, name, buyer, shop):
     order = reserve(node, name, buyer)
     assert pay_first(node, order, "p", shop) == "paid"
     await_balances(node, {shop: 300})
-    command(node, f"WALLET.TRANSFER {shop} external:{name} 1 out")
+    command(node, f"WALLET.TRANSFER {shop} external:downpour-load.{name} 1 out")
     assert command(node, f"ORDER.REFUND {order} a 300 RESTOCK 1") == ["insufficient"]
     assert command(node, "STOCK.INFO", name)["sold"] == 1
-    command(node, f"WALLET.TRANSFER external:{name} {shop} 1 in")
+    command(node, f"WALLET.TRANSFER external:downpour-load.{name} {shop} 1 in")
     await_money(node, buyer, 700, shop, 300)
     assert_refunds(node, order, "a", 300, "RESTOCK", 1)
     await_money(node, buyer, 1000, shop, 0)

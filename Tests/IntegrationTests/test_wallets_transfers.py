@@ -32,10 +32,10 @@ def test_a_transfer_debits_at_once_and_credits_once(bank, ann, bob):
 def test_only_an_external_wallet_goes_below_zero(node, name, ann):
     for kind in ("user", "merchant", "platform"):
         assert command(node, f"WALLET.TRANSFER {kind}:{name} {ann} 5 a") == ["insufficient", 0]
-    assert command(node, f"WALLET.TRANSFER external:{name} {ann} 5 a") == ["transferred", -5]
+    assert command(node, f"WALLET.TRANSFER external:downpour-load.{name} {ann} 5 a") == ["transferred", -5]
     await_balances(node, {ann: 5})
-    assert command(node, f"WALLET.TRANSFER {ann} external:{name} 2 a") == ["transferred", 3]
-    await_balances(node, {f"external:{name}": -3})
+    assert command(node, f"WALLET.TRANSFER {ann} external:downpour-load.{name} 2 a") == ["transferred", 3]
+    await_balances(node, {f"external:downpour-load.{name}": -3})
 
 
 def test_a_request_id_belongs_to_its_payer_and_its_values(node, ann, bob, shop):
@@ -52,16 +52,16 @@ def test_a_request_id_belongs_to_its_payer_and_its_values(node, ann, bob, shop):
 
 @pytest.mark.long
 def test_a_request_id_stays_used_after_the_retention(forgetful, name, ann):
-    line = f"WALLET.TRANSFER external:{name} {ann} 5 a"
+    line = f"WALLET.TRANSFER external:downpour-load.{name} {ann} 5 a"
     assert pipeline(forgetful, [line, line]) == [["transferred", -5], ["repeat", -5]]
     wait_for(lambda: getattr(attempt(forgetful, line), "code", None), "USED",
              "the end of the retention")
-    assert info(forgetful, f"external:{name}") == (-5, 0)
+    assert info(forgetful, f"external:downpour-load.{name}") == (-5, 0)
 
 
 def test_a_full_table_of_request_ids_rejects_new_ones_until_old_ones_expire(start_node):
     node = start_node("--cores", 1, "--wallet-requests", 50, "--wallet-retention", "2s")
-    lines = [f"WALLET.TRANSFER external:a user:1 1 r{number}" for number in range(100)]
+    lines = [f"WALLET.TRANSFER external:bank user:1 1 r{number}" for number in range(100)]
     *replies, again = pipeline(node, [*lines, lines[0]])
     full = [reply for reply in replies if isinstance(reply, Failure)]
     assert {reply.code for reply in full} == {"FULL"} and "--wallet-requests" in full[0].text
@@ -78,7 +78,7 @@ def test_names_that_differ_anywhere_are_different_wallets(node, name):
            *(name.ljust(size - 1, "x") + last for size in (8, 9, 14, 15, 128) for last in "ab")]
     names = [f"{kind}:{one}" for kind in ("user", "merchant", "platform") for one in ids]
     expected = {wallet: fen for fen, wallet in enumerate(names, 1)}
-    retried(node, [["WALLET.TRANSFER", f"external:{name}", wallet, fen, fen]
+    retried(node, [["WALLET.TRANSFER", f"external:downpour-load.{name}", wallet, fen, fen]
                    for wallet, fen in expected.items()])
     await_balances(node, expected)
     for wallet, fen in expected.items():
@@ -118,20 +118,20 @@ def test_the_money_that_is_issued_has_a_limit_so_that_no_balance_overflows(start
     node = start_node()
     shards = len(command(node, "SHARDS"))
     most = 2**61 // shards
-    assert rejection(node, f"WALLET.TRANSFER external:a user:1 {most + 1} a") == "FULL"
-    assert command(node, f"WALLET.TRANSFER external:a user:1 {most} a") == ["transferred", -most]
-    assert rejection(node, "WALLET.TRANSFER external:a user:1 1 b") == "FULL"
-    assert rejection(node, "WALLET.HOLD external:a user:1 1 b TTL 60") == "FULL"
+    assert rejection(node, f"WALLET.TRANSFER external:bank user:1 {most + 1} a") == "FULL"
+    assert command(node, f"WALLET.TRANSFER external:bank user:1 {most} a") == ["transferred", -most]
+    assert rejection(node, "WALLET.TRANSFER external:bank user:1 1 b") == "FULL"
+    assert rejection(node, "WALLET.HOLD external:bank user:1 1 b TTL 60") == "FULL"
     # More providers than shards cannot exceed the limit of all shards together.
-    replies = retried(node, [f"WALLET.TRANSFER external:{number} user:1 {most} a"
+    replies = retried(node, [f"WALLET.TRANSFER external:downpour-load.{number} user:1 {most} a"
                              for number in range(5 * shards)])
     assert {reply.code for reply in replies if isinstance(reply, Failure)} == {"FULL"}
     total = most * (1 + replies.count(["transferred", -most]))
     assert 2**60 < total <= 2**61
     await_balances(node, {"user:1": total})
-    command(node, "WALLET.TRANSFER user:1 external:a 7 back")
-    await_balances(node, {"external:a": 7 - most})
-    assert command(node, "WALLET.TRANSFER external:a user:1 7 b") == ["transferred", -most]
+    command(node, "WALLET.TRANSFER user:1 external:bank 7 back")
+    await_balances(node, {"external:bank": 7 - most})
+    assert command(node, "WALLET.TRANSFER external:bank user:1 7 b") == ["transferred", -most]
 
 
 @pytest.mark.parametrize("option", [

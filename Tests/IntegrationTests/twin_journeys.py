@@ -101,7 +101,7 @@ def drawn(ask: Asker) -> None:
 
 def wallets(ask: Asker) -> None:
     paying = {"from": "user:ann~", "to": "user:bob~"}
-    ask("WALLET.TRANSFER", **{"from": "external:~"}, to="user:ann~", fen=9000, request="a")
+    ask("WALLET.TRANSFER", **{"from": "external:downpour-load.~"}, to="user:ann~", fen=9000, request="a")
     await_balance(ask, "user:ann~", 9000)
     for fen in 10**6, 100, 100:
         moved = ask("WALLET.TRANSFER", **paying, fen=fen, request=f"t{fen}", details="yes")
@@ -334,13 +334,13 @@ def staff(ask: Asker) -> None:
     basic = "Basic " + base64.b64encode(f"fay{ask.tag}:{PASSWORD}".encode()).decode()
     fay = tokens.bearer(ask("postSession", headers={"Authorization": basic})["token"])
     ask("getAccess", headers=fay, ignoring=("node",))
-    ask.error("WALLET.TRANSFER", **{"from": "external:~"}, to="user:ann~", fen=10**6,
+    ask.error("WALLET.TRANSFER", **{"from": "external:downpour-load.~"}, to="user:ann~", fen=10**6,
               request="large", headers={**fay, "X-Reason": "an invoice"})
     for verdict in "Approve", "Reject":
         listed = ask("getApprovals", headers=fay, until=has("approvals"))["approvals"]
         (approval,) = [one for one in listed if one["actor"] == "fay" + ask.tag]
         ask(f"postApprovalsId{verdict}", id=approval["id"], reason="seen")
-    ask.error("WALLET.TRANSFER", **{"from": "external:~"}, to="user:ann~", fen=10**6,
+    ask.error("WALLET.TRANSFER", **{"from": "external:downpour-load.~"}, to="user:ann~", fen=10**6,
               request="large", headers={**fay, "X-Reason": "another invoice"})
     ask("postApprovalsIdApprove", id=approval["id"], reason="seen")
     ask("postApprovalsIdRun", id=approval["id"])

@@ -47,7 +47,7 @@ const SCENARIOS = {
   },
 
   async "a gift that is tapped offline is not paid after a sleep"(app) {
-    await backEnd(`WALLET.TRANSFER external:test user:${app.user} 100 ${app.user}`);
+    await backEnd(`WALLET.TRANSFER external:bank user:${app.user} 100 ${app.user}`);
     await app.start();
     app.socket.isLive = false;
     const gift = told(app.sendGift("lobby", "rocket", 100));

@@ -26,7 +26,7 @@ class Play {
   results = () => this.app.results.map(({ outcome, late }) => (late ? `late ${outcome}` : outcome));
 
   async topUp() {
-    await backEnd(`WALLET.TRANSFER external:test user:${this.id} ${3 * PRICE_FEN} ${this.id}`);
+    await backEnd(`WALLET.TRANSFER external:bank user:${this.id} ${3 * PRICE_FEN} ${this.id}`);
     await until(async () => (await this.balance()) > 0);
   }
 

@@ -31,7 +31,7 @@ await run({
     for (let number = 0; apps.size < KINDS.length * entrances.length; number++) {
       const user = `u${number}`;
       if ((await read(user, "/v1/nodes")).node !== `n${FROZEN}`) continue;
-      await backEnd(`WALLET.TRANSFER external:test user:${user} ${FUNDS_FEN} ${user}`);
+      await backEnd(`WALLET.TRANSFER external:bank user:${user} ${FUNDS_FEN} ${user}`);
       await until(async () => (await read(user, "/v1/wallet")).balance === FUNDS_FEN);
       const [kind, entrance] = [KINDS[apps.size % KINDS.length], Math.floor(apps.size / KINDS.length)];
       apps.set(user, Object.assign(makeApp(kind, user, entrances[entrance]), { label: `${kind} at entrance ${entrance}` }));

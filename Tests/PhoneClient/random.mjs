@@ -42,7 +42,7 @@ class User {
     await load("index.js").link(load);
     await load("index.js").evaluate();
     this.library = load("index.js").namespace;
-    await backEnd(`WALLET.TRANSFER external:test user:${this.name} ${FUNDS_FEN} ${this.name}`);
+    await backEnd(`WALLET.TRANSFER external:bank user:${this.name} ${FUNDS_FEN} ${this.name}`);
     await until(async () => (await read(this.name, "/v1/wallet")).balance === FUNDS_FEN);
     this.reload();
     await this.recover();

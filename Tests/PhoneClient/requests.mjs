@@ -134,7 +134,7 @@ await run({
 
   async "a gift that is retried under the room's next host pays nothing"() {
     await backEnd("GIFT.SET relay PRICE 100 SHARE 10000");
-    await backEnd("WALLET.TRANSFER external:test user:relay 100 relay");
+    await backEnd("WALLET.TRANSFER external:bank user:relay 100 relay");
     await backEnd("ROOM.OPEN relay HOST first");
     const phone = new Phone("relay");
     let host;
@@ -150,7 +150,7 @@ await run({
 
   async "a back end's event is no news of the host, and a missed change of host stops only one gift"() {
     await backEnd("GIFT.SET stale PRICE 100 SHARE 10000");
-    await backEnd("WALLET.TRANSFER external:test user:stale 200 stale");
+    await backEnd("WALLET.TRANSFER external:bank user:stale 200 stale");
     await backEnd("ROOM.OPEN stale HOST first");
     const phone = new Phone("stale");
     let isDelivered;

@@ -24,7 +24,7 @@ await run({
     for (let number = 0; phones.size < 2 * entrances.length; number++) {
       const user = `u${number}`;
       if (!ZONE.includes((await read(user, "/v1/nodes")).node)) continue;
-      await backEnd(`WALLET.TRANSFER external:test user:${user} ${FUNDS_FEN} ${user}`);
+      await backEnd(`WALLET.TRANSFER external:bank user:${user} ${FUNDS_FEN} ${user}`);
       await until(async () => (await read(user, "/v1/wallet")).balance === FUNDS_FEN);
       const count = async (url, request) => {
         phone.lists += url.includes("/v1/nodes");

@@ -11,6 +11,10 @@ public struct WalletSettings: Sendable {
     public var isStoreShared = true
     /// The external wallets that commands may name; nil allows any.
     public var externalWallets: Set<WalletName>?
+    /// Without that list, the external wallets that may pay before they have a balance; nil allows any.
+    public var firstPayers: Set<WalletName>? = [
+        .named("external:bank"), .named("external:ad-budgets"),
+    ]
     /// The wallets of the cashier's providers, which report what they send back.
     public var providerWallets: Set<WalletName> = []
     /// The most that one transfer, hold or payout may move.
@@ -23,8 +27,21 @@ public struct WalletSettings: Sendable {
     func check(_ wallet: WalletName) throws(WalletError) {
         guard wallet.kind == .external else { return }
         try wallet.checkIsNotCashiers()
-        guard let externalWallets, !externalWallets.contains(wallet),
-            wallet != .loss, !wallet.isDebtWallet, !wallet.id.starts(with: LoadTestID.prefix.utf8)
+        try require(wallet, in: externalWallets)
+    }
+
+    /// Request ids are the payer's, so a retry that mistypes an external payer would pay again.
+    @inline(__always)
+    func check(payer: WalletName, balanceFen: Fen) throws(WalletError) {
+        guard payer.kind == .external, externalWallets == nil,
+            balanceFen == 0 || providerWallets.contains(payer)
+        else { return }
+        try require(payer, in: firstPayers)
+    }
+
+    private func require(_ wallet: WalletName, in list: Set<WalletName>?) throws(WalletError) {
+        guard let list, !list.contains(wallet), wallet != .loss, !wallet.isDebtWallet,
+            !wallet.id.starts(with: LoadTestID.prefix.utf8)
         else { return }
         throw WalletError(
             .badArgument,

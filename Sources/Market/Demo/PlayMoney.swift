@@ -3,7 +3,7 @@ import Hummingbird
 
 /// Lets the demo's users fill their own wallets. Outside the demo, the route replies 404.
 struct PlayMoney: Sendable {
-    static let source = "external:demo"
+    static let source = "external:bank"
     static let fen: Int64 = 10_000_000
 
     let platform: Platform

@@ -49,6 +49,8 @@ final class DemoCluster: Sendable {
         plan.inheritsTelemetry = true
         plan.settings["DOWNPOUR_STORE_URL"] = storeURL
         plan.settings["DOWNPOUR_REDIS_URL"] = redis
+        plan.settings["DOWNPOUR_EXTERNAL_WALLETS"] =
+            "external:bank,\(DemoSponsor.main.source),\(DemoTrial.sponsor.source)"
         plan.settings["DOWNPOUR_TOKEN_KEY"] = tokens.key
         plan.settings["DOWNPOUR_CORS_ORIGINS"] = page?.origins
         if let page {

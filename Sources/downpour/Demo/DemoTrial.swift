@@ -23,7 +23,7 @@ struct DemoTrial {
     private let audited: AuditReport
 
     private static let rain = "demo-trial"
-    private static let sponsor = DemoSponsor(
+    static let sponsor = DemoSponsor(
         wallet: "merchant:demo-trial", source: "external:demo-trial")
     /// Above the ids of the largest crowd.
     private static let firstUser = 100_000_000

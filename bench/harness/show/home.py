@@ -75,7 +75,7 @@ async def _send_evenly(phones: list[Phone], send: Send,
 async def _crowd(hall: Hall, home: int, seconds: int) -> None:
     users = hall.users_without(home)
     for user in users:
-        hall.call("WALLET.TRANSFER", "external:hall", f"user:{user}", 10**8, f"u{user}")
+        hall.call("WALLET.TRANSFER", "external:bank", f"user:{user}", 10**8, f"u{user}")
     phones = [await hall.join(user, node, "hall") for user, node in users.items()]
     before = hall.loop_seconds()
     await asyncio.sleep(2)

@@ -60,7 +60,7 @@ class Floods:
         self.users = self._users()
         self.site.call("GIFT.SET", "flood", "PRICE", 100)
         self._pipeline([
-            f"WALLET.TRANSFER external:flood user:{user} 1000000 u{user}" for user in self.users])
+            f"WALLET.TRANSFER external:bank user:{user} 1000000 u{user}" for user in self.users])
         meter.await_store()
         holders = self._holders([f"WALLET.TRANSFER user:{self.users[0]} user:{user} 1 u{user}"
                                  for user in self.users[1:200]])

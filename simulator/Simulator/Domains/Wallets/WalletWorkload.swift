@@ -24,7 +24,7 @@ final class WalletWorkload: DomainWorkload {
     private static let settlingMs: Int64 = 8_000
 
     static func faulty(_ domain: Domain) -> Domain {
-        WalletDefect.lostCredit.wrap(domain, WalletSettings())
+        WalletDefect.lostCredit.wrap(domain, .simulated)
     }
 
     unowned let driver: DomainDriver
@@ -312,10 +312,19 @@ final class WalletWorkload: DomainWorkload {
     }
 }
 
+extension WalletSettings {
+    /// The clients make up a new external wallet wherever they need one without a history.
+    fileprivate static var simulated: Self {
+        var settings = Self()
+        settings.firstPayers = nil
+        return settings
+    }
+}
+
 extension Scenario {
     /// Where pools leave memory, so do request ids, ended holds and providers' payments.
     var walletSettings: WalletSettings {
-        var settings = WalletSettings()
+        var settings = WalletSettings.simulated
         if isArchiving || hasLateRetries == true { settings.retentionMs = 2_000 }
         return settings
     }
