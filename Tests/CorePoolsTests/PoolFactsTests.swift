@@ -235,13 +235,15 @@ struct PoolFactsTests {
 
     @Test("a back end's opening may be 30 days ago, and its retry passes later")
     func openingOfBackEnd() throws {
-        let core = DomainCore()
+        func code(_ line: String) throws -> ErrorCode? {
+            if case .error(let code, _) = try core.pool(line) { code } else { nil }
+        }
         let oldestMs = core.now.wallMs - 30 * 86_400_000
         let creation = "RAIN.CREATE p AMOUNT 50 COUNT 5 OPENS "
-        #expect(try core.pool(creation + "\(oldestMs - 1)").errorCode == .badArgument)
-        #expect(try core.pool(creation + "\(oldestMs)") == .ok)
+        #expect(try code(creation + "\(oldestMs - 1)") == .badArgument)
+        #expect(try code(creation + "\(oldestMs)") == nil)
         core.pass(ms: 1_000)
-        #expect(try core.pool(creation + "\(oldestMs)") == .ok)
-        #expect(try core.pool("RAIN.ALTER p a OPENS \(oldestMs + 1)").errorCode == .badArgument)
+        #expect(try code(creation + "\(oldestMs)") == nil)
+        #expect(try code("RAIN.ALTER p a OPENS \(oldestMs + 1)") == .badArgument)
     }
 }
