@@ -588,7 +588,7 @@ targets += layer(
             "Authentication", "NodeRuntime", settings: application),
         test("DownpourClientTests", uses: "DownpourClient", "NIOCore", "NIOPosix", "NIOSSL"),
         test(
-            "MarketTests", uses: "Market", "DownpourClient", "RouteTestSupport",
+            "MarketTests", uses: "Market", "DownpourClient", "RouteTestSupport", "EdgeAdmin",
             "TestRun", "HTTPCalls", "Supervision", settings: application),
         test(
             "CapacityTests", uses: "ScenarioFiles", "StrictYAML", "CapacitySimulator", "Simulator",

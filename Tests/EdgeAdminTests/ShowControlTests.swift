@@ -3,6 +3,8 @@ import NodeRuntime
 import RouteTestSupport
 import Testing
 
+@testable import EdgeAdmin
+
 @Suite("Pausing and resuming a show through the admin API")
 struct ShowControlTests {
     /// Creates a rain in the room `gala`.
@@ -30,6 +32,32 @@ struct ShowControlTests {
             #expect(try await admin.call("GET /v1/rains/out")["state"] == .text("paused"))
             try await admin.call("POST /v1/shows/gala/resume")
             #expect(try await admin.call("GET /v1/rains/out")["state"] == .text("open"))
+        }
+    }
+
+    @Test("a pool that a back end attaches during a pause waits, and is resumed with the show")
+    func attachedByBackEnd() async throws {
+        try await InProcessNode.with { _ in
+        } _: { node in
+            let admin = RouteClient(AdminServer.responder(node.runner))
+            try await rain("first", "", admin)
+            try await admin.call("POST /v1/shows/gala/pause")
+            try await rain("second", "", admin)
+            for id in ["late", "over"] {
+                try await admin.call("POST /v1/stock", #"{"sku":"\#(id)","units":5}"#)
+            }
+            try await admin.call("POST /v1/stock/over/close")
+            let edge = try DownpourClient(.init(nodes: [node.respAddress]))
+            for id in ["late", "late", "over"] {
+                try await edge.call(.roomAttach("gala", .stock(id)))
+            }
+            await edge.close()
+            for state in ["paused", "open"] {
+                for path in ["rains/second", "stock/late"] {
+                    #expect(try await admin.call("GET /v1/\(path)")["state"] == .text(state))
+                }
+                try await admin.call("POST /v1/shows/gala/resume")
+            }
         }
     }
 

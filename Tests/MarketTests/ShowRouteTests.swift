@@ -61,6 +61,46 @@ import Testing
         }
     }
 
+    @Test("a sale and a rain that a host starts during a pause wait for its end")
+    func pausedShow() async throws {
+        try await TestMarket.with { market in
+            let stage = try await Stage(market)
+            let (host, admin) = (stage.host.api, market.admin)
+            let tea = try TestShop.id(
+                await host.call("POST /v1/products", #"{"title":"龙井","price":100,"stock":5}"#))
+            try await stage.reviewer.api.call(
+                "POST /v1/products/\(tea)/approval", #"{"revision":1}"#)
+            let sale = try await host.call(
+                "POST \(stage.path)/sales", #"{"product":\#(tea),"units":1}"#)
+            try await host.call("POST \(stage.path)/start")
+            try await stage.waitForRoom("live", market)
+            let (edge, wallet) = (market.platform.edge, "user:\(stage.host.id)")
+            try await edge.call(.walletTransfer(from: "external:bank", to: wallet, fen: 500))
+            try await waitUntil("the host has money") {
+                try await edge.call(.walletInfo(wallet)).balanceFen == 500
+            }
+            try await admin.call("POST /v1/shows/\(stage.room)/pause")
+
+            try await host.call(
+                "POST /v1/sales/\(try TestShop.id(sale))/start", #"{"countdown":0}"#)
+            let rain = try await host.with("Idempotency-Key", "k").call(
+                "POST \(stage.path)/rains",
+                #"{"amount":500,"count":5,"countdown":0,"seconds":300}"#)
+            let paths = [
+                "GET /v1/stock/\(try #require(sale["sku"]?.text))",
+                "GET /v1/rains/\(try #require(rain["id"]?.text))",
+            ]
+            for state in ["paused", "open"] {
+                for path in paths {
+                    try await waitUntil("\(path) says \(state)") {
+                        try await admin.call(path)["state"]?.text == state
+                    }
+                }
+                try await admin.call("POST /v1/shows/\(stage.room)/resume")
+            }
+        }
+    }
+
     @Test("a host pins a sale of the show, and a viewer who comes later reads it")
     func pin() async throws {
         try await TestMarket.with { market in

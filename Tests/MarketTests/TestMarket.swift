@@ -24,6 +24,7 @@ struct TestMarket: Sendable {
     let platform: Platform
     /// Sends no token.
     let guest: RouteClient
+    let node: InProcessNode
 
     /// - Parameter settings: by their names without `DOWNPOUR_MARKET_`.
     static func with(
@@ -57,7 +58,9 @@ struct TestMarket: Sendable {
             try await withThrowingTaskGroup(of: Void.self) { tasks in
                 for loop in loops { tasks.addTask { await loop.run(log: platform.log) } }
                 var failure: (any Error)?
-                do { try await body(TestMarket(platform: platform, guest: guest)) } catch {
+                do {
+                    try await body(TestMarket(platform: platform, guest: guest, node: node))
+                } catch {
                     failure = error
                 }
                 tasks.cancelAll()

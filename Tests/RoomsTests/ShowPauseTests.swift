@@ -1,8 +1,8 @@
-import EdgeMachine
 import EdgeTypes
 import RoomTypes
 import Testing
 
+@testable import EdgeMachine
 @testable import Rooms
 
 @Suite("A pause is a state of the show")
@@ -43,6 +43,57 @@ struct ShowPauseTests {
         #expect(found.hasStopped(pool))
         pool.resumedMs = 6
         #expect(!found.hasStopped(pool))
+    }
+
+    /// What a room with this pause decides about a rain that is being attached.
+    private func attach(
+        _ stage: PoolAttachment.Stage, in pause: ShowPause?,
+        _ change: (inout PoolAnnouncement) -> Void = { _ in }
+    ) -> [String] {
+        var room = RoomState(TestCluster.room, epoch: 1)
+        let record = RoomRecord(
+            room: room.name, epoch: 1, offset: 0, event: [], change: .showPaused(pause))
+        room.apply(record, timeMs: 9, sequence: 1)
+        var told = PoolAnnouncement(pool: PoolName(.rain, "late"), state: .open, opensAtMs: 0)
+        change(&told)
+        let given = PoolAttachment(
+            room: room.name, caller: Caller(node: 0, core: 0, id: 1), told: told, stage: stage)
+        let decision = Decision(.attach(given), room, RecentRequests(), ShardStep())
+        let steps = decision.changes.map { change, _ -> String in
+            switch change {
+            case .showPaused(let new) where new?.hasStopped(.init(told.pool)) == true: "stop"
+            case .announced(let new): new.run.isPaused ? "announce paused" : "announce"
+            default: "other"
+            }
+        }
+        switch decision.signal?.signal {
+        case .attaching(let next)?: return steps + ["\(next.stage)"]
+        case .result(_, .ok)?: return steps + ["ok"]
+        default: return steps
+        }
+    }
+
+    @Test("a pool that joins a paused show is announced only once it is paused")
+    func attaching() throws {
+        let (paused, ending) = (try pause(after: []), try pause(after: [.end(Self.first)]))
+        let stopped = try pause(after: [.stop([.init(PoolName(.rain, "late"), resumedMs: 0)])])
+        #expect(attach(.new, in: paused) == ["stop", "pausing"])
+        #expect(attach(.pausing, in: stopped) == ["announce paused", "ok"])
+        #expect(attach(.pausing, in: paused) == ["stop", "announce paused", "ok"])
+        #expect(attach(.resuming, in: paused) == ["stop", "pausing"])
+        for over in [ending, nil] {
+            #expect(attach(.new, in: over) == ["announce", "ok"])
+            #expect(attach(.pausing, in: over) == ["resuming"])
+            #expect(attach(.resuming, in: over) == ["announce", "ok"])
+        }
+    }
+
+    @Test("a pause does not take over a viewer's red packet, or a pool that is paused or closed")
+    func exempt() throws {
+        let paused = try pause(after: [])
+        #expect(attach(.new, in: paused) { $0.terms.fen = 1 } == ["announce", "ok"])
+        #expect(attach(.new, in: paused) { $0.run.isPaused = true } == ["announce paused", "ok"])
+        #expect(attach(.closed, in: paused) == ["announce", "ok"])
     }
 
     @Test("a snapshot and a reply keep it, and it ends with the broadcast")

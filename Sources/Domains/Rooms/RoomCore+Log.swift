@@ -86,6 +86,7 @@ extension RoomCore {
         case .awaitsPools(let room): homes.load(room, &context)
         case .renewed: return homes.forget([shard], of: context.place.shards)
         case .result(let caller, let result): context.reply(result, to: caller)
+        case .attaching(let attachment): context.effects.attachments.append(attachment)
         case .closed(let caller, let host):
             context.send(.call(caller, .inbox(host, .settle)), to: context.directory(of: host))
         case .list(let caller, let page, let countsVersion):
@@ -124,6 +125,7 @@ extension RoomCore {
             }
         case .result(let caller, _), .closed(let caller, _), .list(let caller, _, _):
             context.reply(.timedOut, to: caller)
+        case .attaching(let attachment): context.reply(.timedOut, to: attachment.caller)
         case .chatUnstored, .timeWasSetBack, .erased, .awaitsPools: break
         }
     }

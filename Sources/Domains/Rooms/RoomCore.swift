@@ -163,6 +163,14 @@ public struct RoomCore: ~Copyable {
         poolReported(pool, PoolReport(answer, title: title), isPromised: isPromised, now: now)
     }
 
+    /// The reply to the command of one of `RoomEffects.attachments`.
+    public mutating func poolAnswered(
+        _ attachment: PoolAttachment, _ answer: CoreAnswer, now: Instant
+    ) {
+        context.setTime(now)
+        homes.attach(attachment, after: answer, &context)
+    }
+
     /// The watcher that `RoomEffects.poolQueries` must name.
     public var poolWatcher: PoolWatcher {
         PoolWatcher(node: context.place.node, core: context.place.core)

@@ -65,6 +65,8 @@ public struct RoomEffects: ~Copyable {
     public var outbound: [Outbound] = []
     /// Read these pools' INFO and call `RoomCore.poolReplied`, once for each.
     public var poolQueries: [PoolName] = []
+    /// Send each one's command, and call `RoomCore.poolAnswered` once its reply is committed.
+    public var attachments: [PoolAttachment] = []
     /// For this event loop's core, in order. Pass its signals to `RoomCore.signalled`.
     public var logCalls: [LocalCall] = []
     /// Run these and call `RoomCore.storeReplied`, once for each.
@@ -87,6 +89,7 @@ public struct RoomEffects: ~Copyable {
         if !poolCalls.isEmpty { poolCalls.removeAll(keepingCapacity: true) }
         if !outbound.isEmpty { outbound.removeAll(keepingCapacity: true) }
         if !poolQueries.isEmpty { poolQueries.removeAll(keepingCapacity: true) }
+        if !attachments.isEmpty { attachments.removeAll() }
         if !logCalls.isEmpty { logCalls.removeAll(keepingCapacity: true) }
         if !storeQueries.isEmpty { storeQueries.removeAll(keepingCapacity: true) }
         if !reviews.isEmpty { reviews.removeAll(keepingCapacity: true) }

@@ -24,10 +24,6 @@ enum AdminCommands {
                     let family: PoolFamily = arguments.text("kind") == "rain" ? .rain : .stock
                     let pool = PoolName(family, arguments.text("id") ?? "")
                     try await AdminSpending(runner).checkDisplay(of: pool)
-                    if command == .attach {
-                        try await ShowControls(runner: runner)
-                            .admit(pool, to: arguments.text("room") ?? "")
-                    }
                 }
                 return try await AdminLimits(runner).run(
                     amount: { try await AdminAmounts(runner).fen(of: command.spec, arguments) },

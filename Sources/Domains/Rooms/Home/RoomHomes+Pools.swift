@@ -177,6 +177,22 @@ extension RoomHomes {
         return nil
     }
 
+    /// Goes on with the pool's reply to `PoolAttachment.command`.
+    func attach(
+        _ attachment: PoolAttachment, after answer: CoreAnswer, _ context: inout RoomContext
+    ) {
+        var next = attachment
+        if case .error(let code, let text) = answer {
+            // Only a closed pool rejects these commands for good.
+            guard code == .badArgument else {
+                let text = "the pool has not followed the show's pause (\(text)); attach it again"
+                return context.reply(.failure(.unknown, text), to: attachment.caller)
+            }
+            next.stage = .closed
+        }
+        request(.attach(next), attachment.room, &context)
+    }
+
     private static let tooManyPools = RoomResult.failure(
         .full, "\(RoomLimits.watchedPoolsPerCore) pools are attached on one core; close some")
 
@@ -259,14 +275,23 @@ extension RoomHomes {
             case .failed(let code, let text):
                 context.reply(.failure(code == .unknown ? .tryAgain : code, text), to: caller)
             case .found, .replaced:
+                // A pause must reach the pool that can give.
+                if case .replaced(let id, _) = report, let slot = rooms.slot(of: room),
+                    rooms[slot].state.pause != nil
+                {
+                    let result = attach(slot, PoolName(pool.family, id), caller, &context)
+                    if let result { context.reply(result, to: caller) }
+                    continue
+                }
                 let isOverLimit =
                     watch.rooms.isEmpty && watches.count > RoomLimits.watchedPoolsPerCore
                 guard !isOverLimit || dropWatch(for: report) else {
                     context.reply(Self.tooManyPools, to: caller)
                     continue
                 }
+                let told = report.firstAnnouncement(of: pool, context)
                 request(
-                    .attach(caller, report.firstAnnouncement(of: pool, context)), room, &context)
+                    .attach(PoolAttachment(room: room, caller: caller, told: told)), room, &context)
             }
         }
         for (room, var old, replacedMs) in watch.succeeding {

@@ -35,7 +35,7 @@ struct Decision {
             if room.isHost(host) { _ = edit(.close(), isByOperator: false, room, step) }
         case .publish(let caller, let request, let data):
             reply(publish(data, request: request, room, requests, step), caller, room, step)
-        case .attach(let caller, let told): reply(attach(told, room, step), caller, room, step)
+        case .attach(let attachment): attach(attachment, room, step)
         case .edit(let caller, let edit, let participant):
             let refusal = participant.flatMap { Self.refusal(of: edit, by: $0, room, step.timeMs) }
             let isByOperator = participant == nil
@@ -109,7 +109,33 @@ struct Decision {
         return .published(offset: room.position.offset + 1, isRepeat: false)
     }
 
-    private mutating func attach(
+    /// A pool that joins a paused show is paused too. See `PoolAttachment`.
+    private mutating func attach(_ given: PoolAttachment, _ room: RoomState, _ step: ShardStep) {
+        var (next, told) = (given, given.told)
+        let isStopped = given.stage == .pausing
+        guard let pause = room.pause, pause.ending == nil, given.needsStop else {
+            guard isStopped else { return reply(add(told, room, step), given.caller, room, step) }
+            next.stage = .resuming
+            signal = (.attaching(next), .committed)
+            return
+        }
+        told.run.isPaused = true
+        let result = add(told, room, step)
+        guard case .ok = result else { return reply(result, given.caller, room, step) }
+        // So far, `add` has only shown that the room has a place for the pool.
+        if !isStopped { changes = [] }
+        // The show may be in a later pause than the one that has recorded the stop.
+        if !isStopped || !pause.stops.contains(where: { $0.pool == told.pool }) {
+            let stop = ShowPause.Stop(told.pool, resumedMs: max(step.timeMs, told.run.resumedMs))
+            let stopped = ShowPause.after(.stop([stop]), pause, nowMs: step.timeMs)
+            changes.insert((.showPaused(stopped), []), at: 0)
+        }
+        if isStopped { return reply(.ok, given.caller, room, step) }
+        (next.stage, next.actor) = (.pausing, pause.actor)
+        signal = (.attaching(next), .committed)
+    }
+
+    private mutating func add(
         _ told: PoolAnnouncement, _ room: RoomState, _ step: ShardStep
     ) -> RoomResult {
         guard !room.pools.contains(where: { $0.pool == told.pool }) else { return .ok }

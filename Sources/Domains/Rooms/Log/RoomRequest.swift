@@ -8,7 +8,7 @@ enum RoomRequest: Sendable {
         /// Asks for `RoomSignal.loaded`.
         case load(token: UInt64)
         case publish(Caller, request: UInt64, data: [UInt8])
-        case attach(Caller, PoolAnnouncement)
+        case attach(PoolAttachment)
         /// An attached pool has another state.
         case announce(PoolAnnouncement)
         /// An attached pool leaves for its successor.
@@ -36,7 +36,8 @@ enum RoomRequest: Sendable {
 
     var caller: Caller? {
         switch self {
-        case .room(_, _, .publish(let caller, _, _)), .room(_, _, .attach(let caller, _)),
+        case .room(_, _, .attach(let attachment)): attachment.caller
+        case .room(_, _, .publish(let caller, _, _)),
             .room(_, _, .edit(let caller, _, _)), .list(let caller, _, _, _, _),
             .top(let caller, _, _):
             caller
@@ -58,6 +59,8 @@ enum RoomSignal: Sendable {
     case awaitsPools(RoomID)
     case erased(Pseudonyms)
     case result(Caller, RoomResult)
+    /// The pool must be paused or resumed before it is attached.
+    case attaching(PoolAttachment)
     /// A room has closed, and its host's shard knows.
     case closed(Caller, host: RoomUser)
     case list(Caller, LivePage, countsVersion: UInt64)

@@ -6,7 +6,7 @@ public struct ShowPause: Hashable, Sendable {
     /// A pool that this pause has stopped.
     public struct Stop: Hashable, Sendable {
         public var pool: PoolName
-        /// The end of the pool's last pause before. After a later one, another person has paused it.
+        /// The pool's earlier pauses had ended by then. After a later end, another person has paused it.
         public var resumedMs: UnixMs
 
         public init(_ pool: PoolName, resumedMs: UnixMs) {

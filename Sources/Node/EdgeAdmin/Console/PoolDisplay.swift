@@ -41,7 +41,6 @@ struct PoolDisplay {
         let id = pool.description
         do {
             if let room {
-                try await ShowControls(runner: runner).admit(PoolName(family, id), to: room.name)
                 try await runner.ask(.attach(room, PoolName(family, id))).check()
             }
             guard !title.isEmpty else { return }

@@ -58,7 +58,8 @@ extension ShowControls {
     }
 
     func resume(_ asked: Order) async throws -> [ShowChange.Pool] {
-        let members = try await show.members(of: asked.room)
+        // Rejects a mistyped room.
+        _ = try await show.members(of: asked.room)
         if let pause = try await show.pause(of: asked.room), pause.isOperators,
             !AdminCaller.current.isOperator
         {
@@ -72,7 +73,8 @@ extension ShowControls {
             (first.shiftMs, first.requestHash) = (ending.shiftMs, ending.requestHash)
         }
         let order = first
-        let (pools, unread) = await show.read(members)
+        // Until the room recorded the end, it paused each pool that was attached.
+        let (pools, unread) = try await show.read(show.members(of: order.room))
         let reaches = await reaching(pools, in: pause)
         let mayShift = isCovered(shiftMs: order.shiftMs, by: pause)
         let entitled = Set(reaches.filter { $0.isEntitled && mayShift }.map(\.pool.name))

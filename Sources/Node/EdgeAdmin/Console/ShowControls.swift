@@ -115,7 +115,13 @@ struct ShowControls: Sendable {
                 of: order.room,
                 .pause(actor: order.actor, isOperator: AdminCaller.current.isOperator))
         }
-        let tasks = members.map { member in Task { await pause(member, order) } }
+        var tasks = members.map { member in Task { await pause(member, order) } }
+        // The room itself stops only the pools that are attached after it has recorded the pause.
+        _ = await begun.result
+        for (pool, isViewers) in (try? await show.attached(to: order.room)) ?? []
+        where !isViewers && !members.contains(where: { $0.pool == pool }) {
+            tasks.append(Task { await pause(Member(pool: pool), order) })
+        }
         var (results, stops) = ([ShowChange.Pool](), [ShowPause.Stop]())
         for task in tasks {
             let (result, stop) = await task.value
@@ -178,23 +184,6 @@ struct ShowControls: Sendable {
             for step in plan.steps { try await shift(step, order) }
         } catch { result.problem = "paused, but not shifted: " + AdminProblem.detail(of: error) }
         return (result, stop)
-    }
-
-    /// Call it before a pool is attached. If the show is paused, the pool then waits with the others.
-    func admit(_ name: PoolName, to room: String) async throws {
-        guard let pause = try await show.pause(of: room), pause.ending == nil,
-            let pool = try await show.read(Member(pool: name)), pool.pausedMs == nil,
-            !pool.isClosed,
-            try await AdminPools.facts(name.family, Text64(name.id), runner).maker != .viewer
-        else { return }
-        let order = Order(room: room, actor: Text64(AdminCaller.current.account?.name ?? "admin"))
-        try await send(.pause, to: pool.name, order)
-        let stop = ShowPause.Stop(pool.name, resumedMs: pool.resumedMs)
-        guard try await show.pause(of: room, .stop([stop]))?.hasStopped(pool) != true else {
-            return
-        }
-        // The pause has ended meanwhile.
-        try await ask(.resume, pool.name, PoolArguments(), order).check()
     }
 
     // MARK: Commands

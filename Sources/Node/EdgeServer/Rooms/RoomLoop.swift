@@ -197,6 +197,14 @@ package final class RoomLoop {
         loop.scheduleTick()
     }
 
+    private func command(for attachment: PoolAttachment) {
+        let (request, payload) = attachment.command
+        loop.coordinator.ask(request, payload) { [self] answer in
+            core.poolAnswered(attachment, answer, now: now)
+            wake()
+        }
+    }
+
     /// The reply to a query. An announcement promises nothing, so it does not wait for the disk.
     func poolReplied(_ reply: Reply, _ body: Value?) {
         guard let pool = poolQueries.removeValue(forKey: reply.ticket.position) else { return }
@@ -236,6 +244,7 @@ package final class RoomLoop {
         for call in effects.poolCalls { viewer(call.slot)?.send(call) }
         for outbound in effects.outbound { send(outbound) }
         for pool in effects.poolQueries { query(pool) }
+        for attachment in effects.attachments { command(for: attachment) }
         if !effects.logCalls.isEmpty {
             loop.batch.localCalls += effects.logCalls
             loop.scheduleTick()

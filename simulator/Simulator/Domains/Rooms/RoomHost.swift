@@ -180,6 +180,16 @@ final class RoomHost {
         }
     }
 
+    private func command(for attachment: PoolAttachment) {
+        let (request, payload) = attachment.command
+        rooms.pools.ask(request, payload, at: node, core: core) { [self] answer in
+            post("a pool replies to rooms", atNs: world.nowNs) { [self] in
+                machine.core.poolAnswered(attachment, answer, now: node.now)
+                wake()
+            }
+        }
+    }
+
     // MARK: Running
 
     private func wake() { scheduleTurn(atNs: world.nowNs + world.stepNs(node)) }
@@ -222,6 +232,7 @@ final class RoomHost {
         }
         for call in effects.poolCalls { send(call) }
         for pool in effects.poolQueries { query(pool) }
+        for attachment in effects.attachments { command(for: attachment) }
         for (id, query, _) in effects.storeQueries { read(query, id: id) }
         for (token, result) in effects.results { waiters.removeValue(forKey: token)?(result) }
         for output in effects.outputs {
