@@ -109,6 +109,39 @@ struct DurableRoomTests {
         #expect(second == [.text("0"), .array((0..<100).reversed().map { .text("r\($0)") })])
     }
 
+    @Test(
+        "chat is shown at once, but it and its repeat are acknowledged only once it is committed",
+        arguments: [true, false])
+    func acknowledgement(isCommitted: Bool) {
+        let keyed = chat.replacing(#""text""#, with: #""key":"k","text""#)
+        func replies(_ lines: [String]) -> [Bool] {
+            lines.filter { $0.hasPrefix(#"{"id":3"#) }.map { !$0.contains(#""code":100"#) }
+        }
+        _ = node.visit(as: "fan", subscribe)
+        node.commits = .pending
+        let early = node.send(keyed) + node.send(keyed)
+        #expect(early.count { $0.contains("hello") } == 1)
+        #expect(replies(early).isEmpty)
+        node.commits = isCommitted ? .committed : .lost
+        #expect(replies(node.read(afterMs: 500)) == [isCommitted, isCommitted])
+        // A retry writes a message again only if the log may have lost it.
+        node.commits = .committed
+        let records = node.log.records.count
+        #expect(replies(node.send(keyed)) == [true])
+        #expect(node.log.records.count == records + (isCommitted ? 0 : 1))
+    }
+
+    @Test("with a full disk chat is shown, and is acknowledged when it has been written")
+    func chatOnFullDisk() {
+        _ = node.visit(as: "fan", subscribe)
+        node.log.isStorageFull = true
+        let early = node.send(chat)
+        #expect(early.contains { $0.contains("hello") })
+        #expect(!early.contains { $0.hasPrefix(#"{"id":3"#) })
+        node.log.isStorageFull = false
+        #expect(node.read(afterMs: 1_500).contains(#"{"id":3,"publish":{}}"#))
+    }
+
     @Test("with a full disk viewers chat, senders get FULL, and the chat is written later")
     func fullDisk() throws {
         node.log.isStorageFull = true

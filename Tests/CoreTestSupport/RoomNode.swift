@@ -9,6 +9,8 @@ import ViewerProtocol
 /// A core with its journal and its rooms, driven by the commands of back ends and by viewers.
 final class RoomNode {
     let log = DomainCore(shards: 4)
+    /// What becomes of records; while it is `pending`, their signals wait.
+    var commits = Signal.State.committed
     private var rooms = RoomNode.makeRooms(boot: 1)
     private var results: [RoomResult] = []
     private var lines: [String] = []
@@ -47,8 +49,13 @@ final class RoomNode {
     func visit(as user: String, _ commands: String = "") -> [String] {
         rooms.open(slot: slots, format: .json, mayNameUser: true, now: log.now)
         let frame = #"{"id":1,"connect":{"data":{"user":"\#(user)"}}}"# + commands
-        Array(frame.utf8).withUnsafeBytes { rooms.receive($0, slot: slots, now: log.now) }
         slots += 1
+        return send(frame)
+    }
+
+    /// Sends commands as the last viewer, and returns what any viewer has read by then.
+    func send(_ frame: String) -> [String] {
+        Array(frame.utf8).withUnsafeBytes { rooms.receive($0, slot: slots - 1, now: log.now) }
         return read(afterMs: 500)
     }
 
@@ -74,11 +81,13 @@ final class RoomNode {
     }
 
     func turn() {
-        for var signal in log.signals {
-            if signal.state == .pending { signal.state = .committed }
-            rooms.signalled(signal)
+        if commits != .pending {
+            for var signal in log.signals {
+                if signal.state == .pending { signal.state = commits }
+                rooms.signalled(signal)
+            }
+            log.signals = []
         }
-        log.signals = []
         var effects = RoomEffects()
         rooms.run(now: log.now) { _ in ShardLeader(node: 0, epoch: 0, isLeased: true) }
         rooms.takeEffects(into: &effects)

@@ -135,6 +135,7 @@ class Acts:
                     viewer.call("connect", token=rooms.token(user))
                     viewer.subscribe(room)
                     viewer.say(room, line)
+                    self.ledger.chat_acknowledged.add(line)
             except Refused as error:
                 return Failure(f"{'UNKNOWN' if error.temporary else 'ERR'} {error}")
             except Rejected as error:

@@ -104,7 +104,7 @@ class Checks:
         expect_rows("gifts shown in rooms", shown.items(), paid.items())
         lines = [line for line, in self._select("body FROM v1_room_messages")]
         assert len(set(lines)) == len(lines) and set(lines) <= self.ledger.chat_attempted
-        expect(self.ledger.chat_after_faults <= set(lines), "the last chat is not stored")
+        expect(self.ledger.chat_acknowledged <= set(lines), "acknowledged chat is not stored")
 
     def redis_totals(self) -> None:
         for kind, expected in (("rain", self._rain_totals()), ("stock", self._sale_totals())):

@@ -53,7 +53,7 @@ class Ledger:
     announcements: list[tuple[str, str, int]] = field(default_factory=list)
     # A crash may lose chat, so only the lines that were said after the faults must be stored.
     chat_attempted: set[str] = field(default_factory=set)
-    chat_after_faults: set[str] = field(default_factory=set)
+    chat_acknowledged: set[str] = field(default_factory=set)
     # By id: what the consumer group has delivered.
     events: dict[str, dict] = field(default_factory=dict)
 

@@ -52,8 +52,7 @@ class Show:
         self.ending.set()
         self.wait("the last turns", lambda: expect(
             all(act.done() for act in self.playing.values()), self.playing))
-        self.ledger.chat_after_faults = self.complete(
-            "the last chat", lambda: {self.acts.say(room, USERS[0]) for room in ROOMS})
+        self.complete("the last chat", lambda: {self.acts.say(room, USERS[0]) for room in ROOMS})
 
     def close(self) -> None:
         self.ending.set()

@@ -107,6 +107,18 @@ def test_the_largest_event_survives_a_kill(start_node, join):
     assert viewer.inbox_through(notice)[0]["data"] == data
 
 
+def test_acknowledged_chat_survives_a_kill(start_node, join):
+    node = start_node(env=rooms.UNLIMITED)
+    ann, texts = join(node, "ann", "hall"), [f"m{number}" for number in range(20)]
+    for text in texts:
+        ann.say("hall", text)
+    node.kill()
+    start_together([node])
+    bob = join(node, "bob", "hall")
+    wait_for(lambda: [one["text"] for one in insisting(bob.rpc, "room.messages", room="hall")[
+        "messages"]], texts[::-1], "the history has every message")
+
+
 def test_a_full_disk_rejects_events_and_viewers_keep_chatting(small_disk, make_node, join):
     # One core, because each has its own journal and finds the disk full at its own time.
     node = make_node("--data", small_disk / "data", "--room-event-bytes", 30_720, "--cores", 1,
@@ -131,7 +143,8 @@ def test_a_full_disk_rejects_events_and_viewers_keep_chatting(small_disk, make_n
         assert connection.call("ROOM.PUBLISH hall r1 {}") == ["repeat", first]
     assert refusal(bob.rpc, "dm.send", to="ann", text="hi", key="k") == 507
     late = join(node, "cat", "hall", "a-new-room")
-    ann.say("hall", "still here")
+    # The message is shown, but cannot be committed.
+    assert refusal(ann.say, "hall", "still here") == 100
     assert [one.await_chat("hall", 1)[0]["text"] for one in (bob, late)] == ["still here"] * 2
     assert ann.rpc("inbox.ack", seq=ann.await_inbox(1)[0]["seq"]) == {}
     assert command(node, "ROOM.MUTE hall bob 600") == "OK"

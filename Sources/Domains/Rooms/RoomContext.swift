@@ -100,9 +100,10 @@ struct RoomContext: ~Copyable {
     }
 
     /// The chat and the profiles of one run reach their shard in one call, before any later call.
-    mutating func askInBatch(_ chat: ChatRecord, _ shard: ShardID) {
+    mutating func askInBatch(_ chat: ChatRecord, _ receipt: ChatReceipt, _ shard: ShardID) {
         beginLogBatch(for: shard)
         logBatch.chat.append(chat)
+        logBatch.receipts.append(receipt)
     }
 
     mutating func askInBatch(_ giver: Profile, _ shard: ShardID) {

@@ -92,7 +92,8 @@ extension RoomCore {
         case .list(let caller, let page, let countsVersion):
             context.reply(.list(liveCounts.complete(page, askedAt: countsVersion)), to: caller)
         case .erased(let names): homes.rename(names, in: shard)
-        case .chatUnstored(let count): context.counters.chatUnstored += UInt64(count)
+        case .chatWritten(let receipts): homes.answer(receipts, with: .ok, &context)
+        case .chatUnstored(let receipts, let result): dropChat(receipts, result)
         }
         return []
     }
@@ -126,7 +127,9 @@ extension RoomCore {
         case .result(let caller, _), .closed(let caller, _), .list(let caller, _, _):
             context.reply(.timedOut, to: caller)
         case .attaching(let attachment): context.reply(.timedOut, to: attachment.caller)
-        case .chatUnstored, .timeWasSetBack, .erased, .awaitsPools: break
+        case .chatWritten(let receipts): homes.answer(receipts, with: .timedOut, &context)
+        case .chatUnstored(let receipts, let result): dropChat(receipts, result)
+        case .timeWasSetBack, .erased, .awaitsPools: break
         }
     }
 
@@ -155,9 +158,14 @@ extension RoomCore {
         }
         switch call as? RoomRequest {
         case .room(let room, _, .load(let token)): failLoading(room, token: token)
-        case .batch(let batch): context.counters.chatUnstored += UInt64(batch.chat.count)
+        case .batch(let batch): dropChat(batch.receipts, .timedOut)
         case let request: if let caller = request?.caller { context.reply(.noLeader, to: caller) }
         }
+    }
+
+    private mutating func dropChat(_ receipts: [ChatReceipt], _ result: RoomResult) {
+        context.counters.chatUnstored += UInt64(receipts.count)
+        homes.answer(receipts, with: result, &context)
     }
 
     private mutating func failLoading(_ room: RoomID, token: UInt64) {

@@ -217,11 +217,10 @@ struct RoomHome {
             role: sender.role(host: state.isLive ? state.broadcast?.host : nil))
     }
 
-    /// Delivers a message, and gives it to the log without waiting for that.
+    /// Delivers a message, which does not wait for the log.
     mutating func deliver(_ chat: ChatRecord, from viewer: ViewerRef, _ context: inout RoomContext)
         -> LaneItem
     {
-        context.askInBatch(chat, shard)
         context.counters.chatAccepted += 1
         chatCount += 1
         var item = LaneItem(lane: .chat, data: chat.json, sender: viewer)

@@ -21,15 +21,19 @@ struct HeldChat: ReviewedMessage {
 
 /// A chat message from its checks, through its review, to its delivery and its pin.
 extension RoomHomes {
-    /// - Returns: the result, unless it comes with the review's verdict.
+    /// - Returns: the result, unless it comes with the review's verdict or the commit.
     mutating func chat(
         _ slot: Int, _ viewer: ViewerRef, _ sender: Participant, _ text: [UInt8],
         _ details: MessageDetails, request: UInt64, _ caller: Caller, _ context: inout RoomContext
     ) -> RoomResult? {
         // A repeat comes first, because slow mode has counted its first copy.
         if request != 0 {
-            switch chatKeys[ChatKeys.name(of: request, from: sender.user, in: rooms[slot].id)] {
-            case .delivered: return .ok
+            let name = ChatKeys.name(of: request, from: sender.user, in: rooms[slot].id)
+            switch chatKeys[name] {
+            case .committed: return .ok
+            case .delivered:
+                chatKeys.addRepeat(caller, of: name)
+                return nil
             case .inReview: return .failure(.tryAgain, "the message is in review; try again")
             case nil: break
             }
@@ -46,8 +50,8 @@ extension RoomHomes {
         chat.request = request
         let held = HeldChat(chat: chat, viewer: viewer)
         guard review?.policy.mode == .before else {
-            deliver(held, isReviewed: false, slot, &context)
-            return .ok
+            deliver(held, isReviewed: false, slot, caller, &context)
+            return nil
         }
         chatKeys.set(.inReview, for: chat, nowMs: context.nowMs)
         submit(held, caller, &context)
@@ -60,15 +64,32 @@ extension RoomHomes {
         carryOut(verdicts, &context)
     }
 
+    /// Viewers get the message at once, and its sender gets the reply once the log has committed it.
     private mutating func deliver(
-        _ held: HeldChat, isReviewed: Bool, _ slot: Int, _ context: inout RoomContext
+        _ held: HeldChat, isReviewed: Bool, _ slot: Int, _ caller: Caller,
+        _ context: inout RoomContext
     ) {
         var held = held
-        chatKeys.set(.delivered, for: held.chat, nowMs: context.nowMs)
+        let key = chatKeys.set(.delivered, for: held.chat, nowMs: context.nowMs)
+        context.askInBatch(held.chat, ChatReceipt(caller: caller, key: key), rooms[slot].shard)
         let item = rooms[slot].deliver(held.chat, from: held.viewer, &context)
         held.isSampledOut = item.lane == .senderOnly
         if !held.isSampledOut { recentChat.put(item.data, for: held.chat.key) }
         if !isReviewed { submit(held, nil, &context) }
+    }
+
+    /// Replies to the senders of delivered messages, and to their repeats.
+    mutating func answer(
+        _ receipts: [ChatReceipt], with result: RoomResult, _ context: inout RoomContext
+    ) {
+        let isCommitted = result == .ok
+        for receipt in receipts {
+            context.reply(result, to: receipt.caller)
+            guard let key = receipt.key else { continue }
+            for caller in chatKeys.settle(key, isCommitted: isCommitted) {
+                context.reply(result, to: caller)
+            }
+        }
     }
 
     mutating func carryOut(_ verdicts: ChatReview<HeldChat>.Verdicts, _ context: inout RoomContext)
@@ -84,24 +105,25 @@ extension RoomHomes {
             case (nil, .refused): retract(item.message, &context)
             case (let caller?, .refused): context.reply(.refused, to: caller)
             case (let caller?, _):
-                let result =
+                let rejection =
                     verdict.rejection(policy)
-                    ?? release(item.message, isReviewed: verdict == .passed, &context)
-                context.reply(result, to: caller)
+                    ?? release(item.message, isReviewed: verdict == .passed, caller, &context)
+                if let rejection { context.reply(rejection, to: caller) }
             }
         }
     }
 
-    private mutating func release(_ held: HeldChat, isReviewed: Bool, _ context: inout RoomContext)
-        -> RoomResult
-    {
+    /// - Returns: why the message is not delivered; nil if it is.
+    private mutating func release(
+        _ held: HeldChat, isReviewed: Bool, _ caller: Caller, _ context: inout RoomContext
+    ) -> RoomResult? {
         guard let slot = rooms.slot(of: held.chat.room) else { return .noLeader }
         if let sanction = rooms[slot].sanction(of: held.chat.user, nowMs: context.wallMs) {
             return sanction
         }
-        deliver(held, isReviewed: isReviewed, slot, &context)
+        deliver(held, isReviewed: isReviewed, slot, caller, &context)
         scheduleFlush(slot, &context)
-        return .ok
+        return nil
     }
 
     private mutating func retract(_ held: HeldChat, _ context: inout RoomContext) {

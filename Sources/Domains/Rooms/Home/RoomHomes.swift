@@ -150,7 +150,6 @@ struct RoomHomes {
     ) {
         guard let slot = use(id, for: .call(caller, call), &context) else { return }
         let result = result(of: call, slot, caller, &context)
-        // Before the reply, so that in a quiet room a sender has its message when the reply comes.
         scheduleFlush(slot, &context)
         if let result { context.reply(result, to: caller) }
     }

@@ -84,9 +84,6 @@ struct Decision {
         signal = (.result(caller, result), .committed)
     }
 
-    private static let diskFull = RoomResult.failure(
-        .full, "the journal's disk is full; free some space, then try again")
-
     // MARK: Events
 
     private mutating func publish(
@@ -99,7 +96,7 @@ struct Decision {
             guard known.payloadHash == payloadHash else { return .mismatch }
             return .published(offset: UInt64(known.result), isRepeat: true)
         }
-        guard !step.isDiskFull else { return Self.diskFull }
+        guard !step.isDiskFull else { return .diskFull }
         changes = [
             (
                 .published(requestKey: key, payloadHash: payloadHash, keepsSize: !step.hasMemory),
@@ -139,7 +136,7 @@ struct Decision {
         _ told: PoolAnnouncement, _ room: RoomState, _ step: ShardStep
     ) -> RoomResult {
         guard !room.pools.contains(where: { $0.pool == told.pool }) else { return .ok }
-        guard !step.isDiskFull else { return Self.diskFull }
+        guard !step.isDiskFull else { return .diskFull }
         let limit = RoomLimits.poolsPerRoom
         let packets = room.pools.filter(\.isViewers)
         let isFull = room.pools.count >= limit
@@ -364,7 +361,7 @@ struct Decision {
             if broadcast.walletRegion == nil { broadcast.walletRegion = present.walletRegion }
             if broadcast == present { return .ok }
         }
-        guard !step.isDiskFull else { return Self.diskFull }
+        guard !step.isDiskFull else { return .diskFull }
         guard step.maySend else {
             return .failure(.tryAgain, "too many openings wait for another node; try again")
         }

@@ -20,6 +20,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     private var idleness = TimingWheel()
     /// Chat that waits for space on the disk, oldest first.
     private var unwrittenChat: [ChatRecord] = []
+    private var unwrittenReceipts: [ChatReceipt] = []
     private var unwrittenBytes = 0
     private var chatRetryMs = Int64.max
     /// Runs after the shard's time was set back. `shortening` has the rooms that it has reached.
@@ -99,7 +100,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
             step.signal(RoomSignal.result(caller, .json(top(of: room, count: count))))
         case .batch(let batch):
             for giver in batch.givers { profiles.put(giver, nowMs: step.monotonicMs) }
-            if !batch.chat.isEmpty { write(batch.chat, &step) }
+            if !batch.chat.isEmpty { write(batch, &step) }
         case .list(let caller, let cursor, let count, let knownVersion, let countsVersion):
             let isKnown = knownVersion == list.version &+ countsVersion
             let page =
@@ -149,23 +150,26 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     }
 
     /// Each message stays a record of its own, because its place is the id of its `chat.sent` event.
-    private mutating func write(_ batch: [ChatRecord], _ step: inout ShardStep) {
+    private mutating func write(_ batch: RoomRequest.Batch, _ step: inout ShardStep) {
         guard step.isDiskFull || !unwrittenChat.isEmpty else {
-            for chat in batch { commit(RoomRecordType.chat.rawValue, &step, write: chat.write) }
-            return
+            for chat in batch.chat {
+                commit(RoomRecordType.chat.rawValue, &step, write: chat.write)
+            }
+            return step.signal(RoomSignal.chatWritten(batch.receipts))
         }
-        var lost = 0
-        for chat in batch {
+        var lost: [ChatReceipt] = []
+        for (chat, receipt) in zip(batch.chat, batch.receipts) {
             if step.isDiskFull {
                 guard unwrittenBytes < RoomLimits.unwrittenChatBytes else {
-                    lost += 1
+                    lost.append(receipt)
                     continue
                 }
                 unwrittenBytes += chat.encodedBytes
             }
             unwrittenChat.append(chat)
+            unwrittenReceipts.append(receipt)
         }
-        if lost > 0 { step.signal(RoomSignal.chatUnstored(lost), when: .now) }
+        if !lost.isEmpty { step.signal(RoomSignal.chatUnstored(lost, .diskFull), when: .now) }
         writeChat(&step)
     }
 
@@ -174,7 +178,8 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         guard !step.isDiskFull else { return }
         for chat in unwrittenChat { commit(RoomRecordType.chat.rawValue, &step, write: chat.write) }
         unwrittenChat.removeAll(keepingCapacity: unwrittenChat.count <= 64)
-        unwrittenBytes = 0
+        if !unwrittenReceipts.isEmpty { step.signal(RoomSignal.chatWritten(unwrittenReceipts)) }
+        (unwrittenReceipts, unwrittenBytes) = ([], 0)
     }
 
     // MARK: Time
@@ -281,10 +286,10 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 
     public mutating func roleChanged(to role: ShardRole, _ step: inout ShardStep) {
         idleness = TimingWheel()
-        if !unwrittenChat.isEmpty {
-            step.signal(RoomSignal.chatUnstored(unwrittenChat.count), when: .now)
+        if !unwrittenReceipts.isEmpty {
+            step.signal(RoomSignal.chatUnstored(unwrittenReceipts, .timedOut), when: .now)
         }
-        (unwrittenChat, unwrittenBytes, chatRetryMs) = ([], 0, .max)
+        (unwrittenChat, unwrittenReceipts, unwrittenBytes, chatRetryMs) = ([], [], 0, .max)
         (scan, shortening) = (TableScan(), [])
         guard case .primary(let lost) = role else {
             profiles = GiverProfiles()

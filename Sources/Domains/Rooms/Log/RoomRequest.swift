@@ -20,6 +20,8 @@ enum RoomRequest: Sendable {
 
     struct Batch: Sendable {
         var chat: [ChatRecord] = []
+        /// The senders that wait until `chat` is committed.
+        var receipts: [ChatReceipt] = []
         var givers: [Profile] = []
     }
 
@@ -64,6 +66,14 @@ enum RoomSignal: Sendable {
     /// A room has closed, and its host's shard knows.
     case closed(Caller, host: RoomUser)
     case list(Caller, LivePage, countsVersion: UInt64)
-    /// So many chat messages will never reach the store.
-    case chatUnstored(Int)
+    case chatWritten([ChatReceipt])
+    /// These messages were shown, but will never reach the store. Their senders get the result.
+    case chatUnstored([ChatReceipt], RoomResult)
+}
+
+/// The reply that the sender of a delivered chat message waits for.
+struct ChatReceipt: Sendable {
+    let caller: Caller
+    /// The message's name in `ChatKeys`; nil if it has no key.
+    let key: UInt64?
 }

@@ -247,6 +247,8 @@ public enum RoomResult: Hashable, Sendable {
     static let unexpectedText = "another node replied with the result of a different command"
     static let timedOut = RoomResult.failure(
         .unknown, "the node that serves this room or user did not reply; retry with the same id")
+    static let diskFull = RoomResult.failure(
+        .full, "the journal's disk is full; free some space, then try again")
     static let banned = RoomResult.failure(.noPermission, "you are banned from this room")
     static let busy = RoomResult.failure(.tryAgain, "this node is too busy; try again")
     static let mismatch = RoomResult.failure(
