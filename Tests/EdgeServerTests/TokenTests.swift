@@ -43,9 +43,16 @@ struct TokenTests {
             ("1800000000123", 1_800_000_000_123), ("null", 0), ("-5", 0), ("1e30", 0),
         ] as [(String, Int64)])
     func issued(text: String, ms: Int64) throws {
-        #expect(
-            try verify(verifier, sign(#"{"sub":"1","exp":2000,"iat":\#(text)}"#)).get().issuedMs
-                == ms)
+        let token = sign(#"{"sub":"1","exp":1900000000,"iat":\#(text)}"#)
+        #expect(try verify(verifier, token, nowMs: 1_800_000_000_000).get().issuedMs == ms)
+    }
+
+    @Test(
+        "an iat that is over a minute ahead counts as absent",
+        arguments: [(1_060, 1_060_000), (1_061, 0), (1_000 + 8 * 3_600, 0)] as [(Int64, Int64)])
+    func issuedAhead(seconds: Int64, ms: Int64) throws {
+        let token = sign(#"{"sub":"1","exp":90000,"iat":\#(seconds)}"#)
+        #expect(try verify(verifier, token).get().issuedMs == ms)
     }
 
     @Test("the example of RFC 7515 has a right signature, and no user")

@@ -15,7 +15,7 @@ public struct TokenClaims: Hashable, Sendable {
     public var text: String?
     /// The claim `wallet_region`.
     public var walletRegion: HomeRegion?
-    /// The claim `iat`; 0 if the token has none.
+    /// The claim `iat`; 0 if the token has none, or if it is over a minute ahead.
     public var issuedMs: UnixMs = 0
     /// True if the token has `tags` or `info`, which `TokenPayload` reads.
     package var hasProfile = false

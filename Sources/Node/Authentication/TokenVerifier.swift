@@ -265,8 +265,11 @@ public final class TokenVerifier: Sendable {
         // Thirteen digits are milliseconds, as all other times are; as seconds they would never pass.
         if (1_000_000_000_000..<10_000_000_000_000).contains(expires) { expires /= 1_000 }
         // An issuer's clock may be a minute ahead.
-        guard notBefore <= nowSeconds + 60 else { throw .tooEarly }
+        let latestSeconds = nowSeconds + 60
+        guard notBefore <= latestSeconds else { throw .tooEarly }
         guard nowSeconds < expires else { throw .expired }
+        // A time of issue that is further ahead is wrong, and would outlast a revocation.
+        if (issuedMs ?? 0) / 1_000 > latestSeconds { issuedMs = nil }
         (caller.issuedMs, caller.hasProfile) = (issuedMs ?? 0, hasProfile)
         caller.region = region
         caller.walletRegion = walletRegion
