@@ -205,6 +205,14 @@ def test_a_pool_can_require_a_tag(trio, join, room, slices):
     assert over_resp(trio[0], room, "1") == WON
 
 
+def test_a_phone_learns_neither_the_excluded_tag_nor_the_room_of_a_pool(trio, room):
+    create_pools(trio[0], room, "REQUIRE", "fan", "EXCLUDE", "doubted", "ROOM", "backstage")
+    for family in "rains", "stock":
+        reply = wallets.phone(trio[0], "1", f"/v1/{family}/{room}").json()
+        assert reply["require"] == "fan" and not {"exclude", "room"} & set(reply)
+    assert command(trio[0], "RAIN.INFO", room)["exclude"] == "doubted"
+
+
 def test_a_refresh_with_another_users_token_lends_no_tag(trio, join, room):
     create_pools(trio[0], room, "REQUIRE", "vip")
     borrowed = rooms.token(f"{room}-vip", tags=["vip"])

@@ -100,6 +100,12 @@ public enum PoolReplies {
     public static let rain = ReplyType.map("Rain", completed(ofPool + ofRain, .rain))
     public static let stock = ReplyType.map("Stock", completed(ofPool + ofStock, .stock))
 
+    /// False for the fields of INFO that users must not learn: the wallet that pays, the tag that
+    /// keeps them out, and the room, whose name may be all that keeps it private.
+    public static func isForUsers(_ key: String) -> Bool { !privateKeys.contains(key) }
+
+    private static let privateKeys = [PoolOption.from, .exclude, .room].map(\.rawValue)
+
     /// Adds the options that have no fixed place in INFO.
     private static func completed(_ fields: [ReplyField], _ family: PoolFamily) -> [ReplyField] {
         let names = fields.map(\.name)

@@ -46,7 +46,7 @@ struct ClientContract {
             headers: [Self.key(isRequired: false), Self.deadline], mayReplay: true)
         add(
             "rainInfo", .get("/v1/rains/{id}"), "Shows a rain.", "Rain",
-            PoolReplies.rain.fields.filter { $0.name != "from" })
+            PoolReplies.rain.fields.filter { PoolReplies.isForUsers($0.name) })
         let claim = ReplyType.map(
             "Claim",
             [.integer("packet"), .integer("amount"), .integer("at"), .text("prize").orAbsent])
@@ -67,7 +67,9 @@ struct ClientContract {
                 .optional("price", .scalar("integer")),
             ], mayReplay: true
         )
-        add("stockInfo", .get("/v1/stock/{id}"), "Shows a SKU.", "Stock", PoolReplies.stock.fields)
+        add(
+            "stockInfo", .get("/v1/stock/{id}"), "Shows a SKU.", "Stock",
+            PoolReplies.stock.fields.filter { PoolReplies.isForUsers($0.name) })
         let order = ReplyType.map(
             "UserOrder",
             [.text("order"), PoolReplies.orderState, .integer("qty"), .integer("expires")])

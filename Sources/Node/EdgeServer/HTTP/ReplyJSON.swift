@@ -142,8 +142,7 @@ struct ReplyJSON: ~Copyable {
             lastTotals.json.withUnsafeBytes { body.append($0) }
         case (_, .map(let fields)) where !fields.isEmpty:
             body.append("{")
-            // Users do not learn which wallet pays for a rain.
-            JSONWriter.append(fields: fields.filter { $0.key != "from" }, to: &body)
+            JSONWriter.append(fields: fields.filter { PoolReplies.isForUsers($0.key) }, to: &body)
             if shape == .totals { lastTotals = (fields, Array(body.bytes)) }
         default:
             body.append("{\"value\":")
