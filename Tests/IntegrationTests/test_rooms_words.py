@@ -76,16 +76,13 @@ def test_refusal_and_a_list_that_is_reread(start_node, directory, join, room):
     for viewer in viewers:
         assert eventually(lambda one=viewer: refusal(one.say, room, "a fraud")) == 1001
         viewer.say(room, "a scam")
-    # A list that cannot be read is reported, and the last one stays in force.
-    logged = len(node.log())
-    file.unlink()
-    node.signal(signal.SIGHUP)
-    eventually(lambda: str(file) in node.log()[logged:], what="a line in the log")
-    assert refusal(viewers[0].say, room, "a fraud") == 1001
-    file.write_text("")
-    node.signal(signal.SIGHUP)
-    (line,) = eventually(lambda: [one for one in node.log().splitlines() if "no banned" in one])
-    assert "warn" in line.lower()
+    # A list that is missing, empty or on one line is reported, and the last one stays in force.
+    for spoil in (file.unlink, file.touch, lambda: file.write_text("spam scam ham\n")):
+        logged = len(node.log())
+        spoil()
+        node.signal(signal.SIGHUP)
+        eventually(lambda start=logged: str(file) in node.log()[start:], what="a line in the log")
+        assert refusal(viewers[0].say, room, "a fraud") == 1001
 
 
 def test_a_missing_list_is_a_configuration_error(directory):

@@ -22,6 +22,9 @@ struct WordListTests {
         #expect(filter.masking("ham spam 大麻 大麻哈鱼") == "ham **** ** 大麻哈鱼")
     }
 
+    static let appended =
+        String(repeating: "spam\n", count: 30) + String(repeating: "ham ", count: 21)
+
     static let rejected: [([UInt8], WordListError)] = [
         (Array("spam\r\n\r\n".utf8) + [0xB6, 0xC4, 0xB2, 0xA9], .invalidEncoding(line: 3)),
         (utf16("spam\n", littleEndian: true), .invalidEncoding(line: 1)),
@@ -30,6 +33,12 @@ struct WordListTests {
         (Array("ham\nspam\t3".utf8), .severalColumns(line: 2)),
         (Array("#\nspam,1\nham,2".utf8), .severalColumns(line: 2)),
         (Array("赌博、大麻".utf8), .severalColumns(line: 1)),
+        (Array("# ours\n赌博 大麻".utf8), .severalColumns(line: 2)),
+        (Array("赌博/大麻/枪支".utf8), .severalColumns(line: 1)),
+        (Array("赌博\u{3000}大麻\n枪支\u{3000}发票".utf8), .severalColumns(line: 1)),
+        (Array("spam scam fraud\n".utf8), .severalColumns(line: 1)),
+        (Array("words\nspam,scam,fraud,ham,jam".utf8), .severalColumns(line: 2)),
+        (Array(appended.utf8), .severalColumns(line: 31)),
         (Array("c#".utf8), .ambiguousComment(line: 1)),
         ([UInt8](repeating: 0x61, count: 1025), .lineTooLong(line: 1, bytes: 1025)),
     ]
@@ -43,6 +52,21 @@ struct WordListTests {
     @Test("a phrase may contain a comma")
     func comma() throws {
         #expect(try WordFilter("spam\nbuy, win").masking("buy win") == "*******")
+    }
+
+    @Test(
+        "a phrase, an address and a word that is spelt out are single entries",
+        arguments: ["spam\nbuy cheap pills", "buycheappills", "www.pills.example", "p i l l s"])
+    func phrases(list: String) throws {
+        #expect(try WordFilter(list).masking("buy cheap pills at www.pills.example") != nil)
+    }
+
+    @Test("a reload needs a banned entry", arguments: ["", "\u{FEFF}\r\n", "# spam", "+大麻哈鱼"])
+    func reload(list: String) throws {
+        #expect(throws: WordListError.empty) {
+            try WordFilter(list: Array(list.utf8), isReload: true)
+        }
+        #expect(try WordFilter(list: Array((list + "\nspam").utf8), isReload: true).count == 1)
     }
 
     @Test("the limits are exact")

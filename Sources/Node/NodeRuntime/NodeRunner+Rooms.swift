@@ -14,7 +14,7 @@ struct BannedWordsError: Error, CustomStringConvertible {
 
 extension NodeOptions {
     /// Reads and compiles the list; nil if there is none. It can take seconds.
-    func readBannedWords() throws(BannedWordsError) -> WordFilter? {
+    func readBannedWords(isReload: Bool = false) throws(BannedWordsError) -> WordFilter? {
         guard let path = bannedWordsPath else { return nil }
         let size = try? FileManager.default.attributesOfItem(atPath: path)[.size] as? NSNumber
         if let bytes = size?.intValue, bytes > WordFilter.maxListBytes {
@@ -25,7 +25,7 @@ extension NodeOptions {
             throw BannedWordsError(description: "cannot read \(path); check its name and owner")
         }
         do {
-            return try WordFilter(list: Array(data))
+            return try WordFilter(list: Array(data), isReload: isReload)
         } catch {
             throw BannedWordsError(description: "\(path): \(error)")
         }
@@ -48,11 +48,12 @@ extension NodeRunner {
         for loop in loops { loop.eventLoop.execute { loop.rooms.drain(withinMs: ms * 4 / 5) } }
     }
 
-    /// A list that cannot be read leaves the present one in place.
+    /// A list that is rejected leaves the present one in place.
     func reloadBannedWords() async {
         guard options.bannedWordsPath != nil else { return }
         do {
-            let filter = try await BackgroundThread.run { [options] in try options.readBannedWords()
+            let filter = try await BackgroundThread.run { [options] in
+                try options.readBannedWords(isReload: true)
             }
             for loop in loops {
                 try await loop.eventLoop.submit { loop.rooms.core.setBannedWords(filter) }.get()

@@ -11,6 +11,8 @@ public struct WordFilter: Sendable {
     public static let maxEntries = 500_000
     /// The longest line of a list, in bytes of UTF-8.
     public static let maxLineBytes = 1024
+    /// The most words in one banned entry.
+    public static let maxPhraseWords = 20
     /// The most separators that may stand between two characters of a match.
     public static let maxGap = 3
 
@@ -24,8 +26,12 @@ public struct WordFilter: Sendable {
     ///
     /// The file has one entry a line. `#` begins a comment and `+phrase` allows a phrase. A large
     /// list takes a noticeable time to build, so do not call this on an event loop.
-    public init(list: [UInt8]) throws(WordListError) {
+    ///
+    /// - Parameter isReload: true if it replaces a list. It must then ban something, because an empty
+    ///   file is usually one that is being written, or whose download has failed.
+    public init(list: [UInt8], isReload: Bool = false) throws(WordListError) {
         let entries = try WordList(list)
+        if isReload, !entries.hasBannedEntry { throw .empty }
         automaton = Automaton(keys: entries.keys, labels: entries.labels)
         hasLiteralKeys = entries.hasLiteralKeys
         warnings = entries.warnings

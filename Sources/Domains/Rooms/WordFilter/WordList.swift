@@ -9,9 +9,11 @@ struct WordList {
     /// The line of each key.
     private var lines: [Int] = []
 
-    /// The first entry that has a comma or a similar delimiter inside it.
+    /// The first entry that has a comma or a similar delimiter inside it, or several Chinese words.
     private var firstDelimitedLine: Int?
     private var delimitedCount = 0
+    /// The banned entry with the most words.
+    private var widest = (line: 0, words: 0)
 
     init(_ text: [UInt8]) throws(WordListError) {
         guard text.count <= WordFilter.maxListBytes else { throw .fileTooLarge(bytes: text.count) }
@@ -26,6 +28,10 @@ struct WordList {
         // A phrase may contain a comma, but if most entries do, the file is a table.
         if let firstDelimitedLine, delimitedCount * 2 > keys.count {
             throw .severalColumns(line: firstDelimitedLine)
+        }
+        // A phrase is short, and stands among other entries. Otherwise the line is a list itself.
+        if widest.words > min(2 * keys.count, WordFilter.maxPhraseWords) {
+            throw .severalColumns(line: widest.line)
         }
     }
 
@@ -58,7 +64,11 @@ struct WordList {
             throw .ambiguousComment(line: number)
         }
         guard keys.count < WordFilter.maxEntries else { throw .tooManyEntries(line: number) }
-        if entry.contains(where: { $0.isOne(of: Self.delimiters) }) {
+        let words = isAllowed ? [] : Self.words(of: entry)
+        if words.count > widest.words { widest = (number, words.count) }
+        if entry.contains(where: { $0.isOne(of: Self.delimiters) })
+            || words.count(where: { $0.first?.symbol.kind == .unspaced }) > 1
+        {
             firstDelimitedLine = firstDelimitedLine ?? number
             delimitedCount += 1
         }
@@ -79,9 +89,11 @@ struct WordList {
         hasLiteralKeys = hasLiteralKeys || isLiteral
     }
 
+    var hasBannedEntry: Bool { keys.contains { $0.roles.contains(.banned) } }
+
     /// The first few things in a valid list that its author is unlikely to have meant.
     var warnings: [String] {
-        guard keys.contains(where: { $0.roles.contains(.banned) }) else {
+        guard hasBannedEntry else {
             return ["the list has no banned entry, so nothing is filtered"]
         }
         var allowedLines: [ArraySlice<UInt32>: Int] = [:]
@@ -99,6 +111,18 @@ struct WordList {
     }
 
     private static let delimiters = ",;|、"
+
+    /// The parts that could be entries of their own. Single characters are a word that is spelt out,
+    /// and punctuation between letters belongs to a word, as in an address.
+    private static func words(
+        of entry: ArraySlice<FoldedText.Token>
+    ) -> [ArraySlice<FoldedText.Token>] {
+        let isUnspaced = entry.contains { $0.symbol.kind == .unspaced }
+        return entry.split {
+            $0.symbol.kind == .separator
+                && (isUnspaced || $0.symbol == .space || $0.isOne(of: delimiters))
+        }.filter { $0.count > 1 }
+    }
 
     /// Removes spaces, and the empty cells and quotes that spreadsheets write around an entry.
     private static func trimmed(

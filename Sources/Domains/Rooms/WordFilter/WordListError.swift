@@ -7,6 +7,7 @@ public enum WordListError: Error, Equatable, CustomStringConvertible {
     case severalColumns(line: Int)
     case emptyAllowedPhrase(line: Int)
     case ambiguousComment(line: Int)
+    case empty
 
     public var description: String {
         switch self {
@@ -23,7 +24,9 @@ public enum WordListError: Error, Equatable, CustomStringConvertible {
                 + "(iconv -f GB18030 -t UTF-8 converts from GBK, and -f UTF-16 from UTF-16)"
         case .severalColumns(let line):
             "line \(line) has several columns or entries; put each entry on a line of its own, "
-                + "without tabs, commas or semicolons"
+                + "and write a single phrase without its spaces and punctuation"
+        case .empty:
+            "the list has no banned entry; add one, or restart without a list to filter nothing"
         case .emptyAllowedPhrase(let line):
             "line \(line) has no phrase after '+'; add the phrase to allow, or remove the line"
         case .ambiguousComment(let line):
