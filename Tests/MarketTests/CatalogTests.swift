@@ -49,6 +49,26 @@ struct CatalogTests {
         #expect(rows == ["宝马 3系 18\" M 15800000 3500"])
     }
 
+    @Test("a cell has a limit, in any column", arguments: ["a,b,c,158000,", "b,c,158000,,"])
+    func limitsCells(cells: String) throws {
+        func sheet(marks: Int) -> String {
+            let long = "x" + String(repeating: "\u{301}\u{316}", count: marks / 2)
+            return "brand,series,model,yuan,note\n"
+                + (cells.hasPrefix("a") ? cells + long : long + "," + cells)
+        }
+        for marks in [CSVTable.maxCellLength, 80_000] {
+            #expect(
+                #expect(throws: Problem.self) { try prices(sheet(marks: marks)) }?.place?.line == 2)
+        }
+    }
+
+    @Test("a cell of the greatest length is read, and accents are composed")
+    func composesCells() throws {
+        let note = String(repeating: "注", count: CSVTable.maxCellLength)
+        let rows = try prices("brand,series,model,yuan,note\nCitroe\u{308}n,b,c,158000,\(note)")
+        #expect(rows.map { Array("\($0.car)".utf8) } == [Array("Citro\u{EB}n b c".utf8)])
+    }
+
     @Test(
         "an ambiguous row is rejected with its line",
         arguments: ["15.8,35", "158000,0.35", "158,000,35", "\"15,8万\",35", "\"158000,35", ",35"])

@@ -35,6 +35,9 @@ struct CSVTable: Sendable {
 
     static let maxBytes = 2 << 20
     static let maxRows = 10_000
+    /// In code points. Normalising a text, or comparing two, takes time that grows with the square
+    /// of its combining marks.
+    static let maxCellLength = 1_000
     /// A title and empty rows may come before the header.
     private static let headerRows = 20
 
@@ -51,7 +54,10 @@ struct CSVTable: Sendable {
             for heading in column { names[Spelling.key(heading)] = column[0] }
         }
         func columns(_ record: Record) -> [String?] {
-            record.cells.prefix(256).map { names[Spelling.key(String($0.prefix(64)))] }
+            record.cells.prefix(256).map { cell in
+                names[
+                    Spelling.key(String(String.UnicodeScalarView(cell.unicodeScalars.prefix(64))))]
+            }
         }
         var best: (delimiter: Character, index: Int, known: Int)?
         for delimiter in ",;\t，|" {
@@ -75,6 +81,11 @@ struct CSVTable: Sendable {
         if let openQuote { throw Self.problem(openQuote, "a quotation mark is not closed") }
         guard records.count - best.index - 1 <= Self.maxRows else {
             throw Problem.invalid("body", "must have at most \(Self.maxRows) rows; split the file")
+        }
+        for record in records
+        where record.cells.contains(where: { $0.unicodeScalars.count > Self.maxCellLength }) {
+            throw Self.problem(
+                record.line, "a cell has more than \(Self.maxCellLength) characters; shorten it")
         }
         let header = records[best.index]
         try read(records[(best.index + 1)...], header: header, columns: columns(header))
@@ -111,7 +122,8 @@ struct CSVTable: Sendable {
             }
             var cells: [String: String] = [:]
             for case (let column?, let cell) in zip(columns, record.cells) where !cell.isEmpty {
-                cells[column] = cell.replacing("\t", with: " ")
+                cells[column] =
+                    cell.replacing("\t", with: " ").precomposedStringWithCanonicalMapping
             }
             rows.append(Line(number: record.line, cells: cells))
         }
@@ -130,7 +142,7 @@ struct CSVTable: Sendable {
             }
             return Character(scalar).isNewline ? "\n" : " "
         }
-        return String(String.UnicodeScalarView(scalars)).precomposedStringWithCanonicalMapping
+        return String(String.UnicodeScalarView(scalars))
     }
 }
 

@@ -40,17 +40,21 @@ struct Call: Sendable {
         return try Field(name: "", value: json).object(fields)
     }
 
-    /// Limits the values and their nesting, because decoding each one is costly.
+    /// Limits the values and their nesting, because decoding each one is costly, and the names,
+    /// because hashing one takes time that grows with the square of its combining marks.
     private static func checkShape(of json: ByteBufferView) throws(Problem) {
         var (depth, values, isInText, isEscaped) = (0, 0, false, false)
+        var textBytes = 0
         for byte in json {
+            if isInText { textBytes += 1 }
             switch Unicode.Scalar(byte) {
             case _ where isEscaped: isEscaped = false
-            case "\"": isInText.toggle()
+            case "\"": (isInText, textBytes) = (!isInText, isInText ? textBytes : 0)
             case let scalar where isInText: isEscaped = scalar == "\\"
             case "[", "{": (depth, values) = (depth + 1, values + 1)
             case "]", "}": depth -= 1
             case ",": values += 1
+            case ":" where textBytes > 1_024: throw .invalid("body", "has a name that is too long")
             default: break
             }
             guard depth <= 8 else { throw .invalid("body", "must be nested at most 8 deep") }

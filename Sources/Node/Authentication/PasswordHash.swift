@@ -34,7 +34,9 @@ package struct PasswordHash: Equatable, Sendable {
     }
 
     package func matches(_ password: String) -> Bool {
-        derive(password).map { CRYPTO_memcmp($0, key, key.count) == 0 } ?? false
+        // Normalising takes time that grows with the square of the combining marks.
+        guard password.utf8.count <= 4_096 else { return false }
+        return derive(password).map { CRYPTO_memcmp($0, key, key.count) == 0 } ?? false
     }
 
     private func derive(_ password: String) -> [UInt8]? {

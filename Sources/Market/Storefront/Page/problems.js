@@ -51,6 +51,7 @@ const PROBLEMS = {
     [/must be CSV|two columns/, "请上传 CSV 文件，按提示填写表头，并选对“保存格式”"],
     [/spreadsheet's error/, "快递公司是表格公式的错误值，请填写快递公司的名称"],
     [/more cells|quotation mark/, "格式有误：含逗号的内容要用成对的英文双引号括起来"],
+    [/a cell has more than (\d+)/, "单元格最多 $1 个字符，请缩短"],
     [/write a price/, "价格请写成 158000 或 15.8万"],
     [/write a percentage/, "保值率请写成 35% 这样的百分数"],
     [/other figures on line (\d+)/, "与第 $1 行是同一车款，但数值不同"],
