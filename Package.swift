@@ -572,7 +572,7 @@ targets += layer(
             "EdgeLedger", "EdgeWire", "EdgeMemory", "EdgeTypes", "Simulator", "StoresTestSupport",
             "StoresTestChild", "Wallets", "MySQLClient", "Arbiters", "Audit", "Checkpoints",
             "EventDelivery", "EventQueues", "PersonalData", "RedisStore", "RedisSync",
-            "StoreQueries",
+            "StoreQueries", "Bills",
             "StoreRetention", "TestRun", "EdgeCluster", "GRDB"),
         test("EdgeWebSocketTests", uses: "EdgeWebSocket"),
         test(

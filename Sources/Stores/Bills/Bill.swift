@@ -29,7 +29,11 @@ public struct Bill {
         var kind: Kind
     }
 
-    private static let lineLimit = 16_000_000
+    /// The most that a file may unpack to. Every line of every text in it counts, also an empty one.
+    struct Limits {
+        var lines = 16_000_000
+        var bytes = 8 << 30
+    }
 
     public private(set) var payments = Total()
     public private(set) var refunds = Total()
@@ -68,8 +72,9 @@ public struct Bill {
         (isDayGiven, days, self.kinds, index) = (true, day...day, kinds, [-1])
     }
 
-    private init(
-        _ file: BillFile, day: String?, charset: Charset? = nil, isFromProvider: Bool = false
+    init(
+        _ file: BillFile, day: String?, charset: Charset? = nil, isFromProvider: Bool = false,
+        limits: Limits = Limits()
     ) throws {
         isDayGiven = day != nil
         days = day.flatMap { BillCell($0.utf8).day }.map { $0...$0 }
@@ -87,8 +92,15 @@ public struct Bill {
                     : "gbk for CSV from Alipay or Chinese Excel")
                 + ", or unpack an archive whose files differ in their encodings")
         var (isBill, isGarbled) = (false, false)
+        var left = limits
         try file.read { piece in
+            left.bytes -= piece?.count ?? 0
+            guard left.bytes >= 0 else { throw BillError("a bill may have \(limits.bytes) bytes") }
             try lines.add(piece) { line in
+                left.lines -= 1
+                guard left.lines >= 0 else {
+                    throw BillError("a bill may have \(limits.lines) lines, including empty ones")
+                }
                 if !funds.hasHeader { try trades.add(line, to: &self) }
                 if !trades.hasHeader { try funds.add(line, to: &self) }
                 guard !trades.hasHeader, !funds.hasHeader, !isGarbled else { return }
@@ -172,9 +184,7 @@ public struct Bill {
         let whole = payment.isEmpty ? id : id + [0x20] + payment
         let isUnique =
             payment.isEmpty || Trade.kind(ofID: String(decoding: id, as: UTF8.self)) == .refund
-        guard entries.count < Self.lineLimit, ids.count < Int(UInt32.max) else {
-            throw BillError("a bill may have \(Self.lineLimit) lines")
-        }
+        guard ids.count < Int(UInt32.max) else { throw BillError("its ids take more than 4 GiB") }
         if couponFen > 0 { coupons.append((entries.count, couponFen)) }
         entries.append(
             Entry(
