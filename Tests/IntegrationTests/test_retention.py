@@ -113,7 +113,10 @@ def assert_verified(node, folder):
         result = downpour("ledger", "verify", folder, "--data", node.data, "--json")
         return result.returncode, json.loads(result.stdout)
 
+    beside = next(folder.glob("*Z")) / "._orders.1.csv.gz"
+    beside.write_bytes(b"from a Mac")
     code, found = verify()
+    beside.unlink()
     assert (code, found["remarks"]) == (0, [])
     assert found["files"] == len(list(folder.glob("*/*.csv.gz")))
     [path] = folder.glob("*/orders.*")

@@ -150,6 +150,14 @@ def test_a_bill_in_another_encoding_is_not_left_out_of_an_archive(reconcile, tmp
         assert (result.returncode, result.stdout) == (65, "") and "encodings" in result.stderr
 
 
+def test_a_desktops_files_in_an_archive_are_skipped(reconcile, tmp_path):
+    with zipfile.ZipFile(bills.download("alipay", DAY, LINES, tmp_path / "bill"), "a") as archive:
+        for name in (".DS_Store", "账单/.DS_Store", "._a.csv", "__MACOSX/._a.csv", "Thumbs.db"):
+            archive.writestr(name, b"\0\0\0\1Bud1\xff\xff")
+    result = reconcile(tmp_path / "bill")
+    assert json.loads(result.stdout or "{}") == CLEAN, result.stderr
+
+
 def test_an_ambiguous_date_is_not_guessed(reconcile, tmp_path):
     path = tmp_path / "bill"
     path.write_text(text_of("wechat").replace(DAY, "3/4/2026"))

@@ -53,6 +53,13 @@ struct TextFilesTests {
         #expect(Charset.gbk.convert([0xba], to: .utf8) == nil)
     }
 
+    @Test("a desktop's own files are told from the user's")
+    func desktopFiles() {
+        let added = [".DS_Store", "a/._b.csv", "a/__MACOSX/b.csv", "a/Thumbs.db", "~$b.xlsx"]
+        #expect(added.filter(DesktopFiles.includes) == added)
+        #expect(["b.csv", "./b.csv", "账单/业务明细.csv", ""].filter(DesktopFiles.includes) == [])
+    }
+
     @Test(
         "a ring of keys means the same with commas and with line breaks",
         arguments: [

@@ -70,7 +70,7 @@ final class BillFile {
             zip_get_name(archive, $0, 0).map { String(cString: $0) } ?? ""
         }
         if names.contains(where: { $0.hasPrefix("xl/") }) { throw Self.workbook }
-        for (index, name) in names.enumerated() where !name.hasPrefix("__MACOSX/") {
+        for (index, name) in names.enumerated() where !DesktopFiles.includes(name) {
             guard let member = zip_fopen_index(archive, UInt64(index), 0) else {
                 throw BillError("the archive has a password or an unusual format; unpack it first")
             }

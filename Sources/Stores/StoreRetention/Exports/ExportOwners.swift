@@ -1,5 +1,6 @@
 import EdgeStores
 import Foundation
+import TextFiles
 
 /// The users and wallets that one export file names, so that an erasure need not read that file.
 ///
@@ -29,7 +30,8 @@ struct ExportOwners {
     static func all(in directory: String) throws -> [ExportOwners] {
         guard FileManager.default.fileExists(atPath: directory) else { return [] }
         return try FileManager.default.subpathsOfDirectory(atPath: directory)
-            .filter { $0.hasSuffix(".csv.gz") || $0.hasSuffix(".csv.gz.part") }.sorted()
+            .filter { $0.hasSuffix(".csv.gz") || $0.hasSuffix(".csv.gz.part") }
+            .filter { !DesktopFiles.includes($0) }.sorted()
             .map { ExportOwners(directory: directory, name: $0) }
     }
 

@@ -1,5 +1,6 @@
 import EdgeStores
 import Foundation
+import TextFiles
 
 /// Checks export files against their manifests, and the manifests against the store. It changes
 /// nothing.
@@ -53,7 +54,7 @@ public struct ExportVerification: Sendable {
                 grouping: try ExportManifest.stored(beginning: prefix, engine), by: \.folder)
         }
         let present = try directories.flatMap(FileManager.default.contentsOfDirectory(atPath:))
-            .filter { $0.hasPrefix(prefix) && $0.hasSuffix("Z") }
+            .filter { $0.hasPrefix(prefix) && $0.hasSuffix("Z") && !DesktopFiles.includes($0) }
         for folder in Set(stored.keys).union(present).sorted() {
             progress(folder)
             periods += 1
@@ -78,7 +79,8 @@ public struct ExportVerification: Sendable {
         var (listed, present): (Set<String>, Set<String>) = ([], [])
         for directory in directories {
             let path = "\(directory)/\(folder)"
-            let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+            let names = ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [])
+                .filter { !DesktopFiles.includes($0) }
             present.formUnion(names.filter { $0.hasSuffix(".csv.gz") }.map { "\(folder)/\($0)" })
             let file = "\(path)/\(ExportManifest.fileName)"
             do {

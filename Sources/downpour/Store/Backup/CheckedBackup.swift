@@ -3,6 +3,7 @@ import CLIShared
 import EdgeJournal
 import Foundation
 import StoreDumps
+import TextFiles
 
 /// A backup whose files are exactly those that its manifest describes.
 package struct CheckedBackup {
@@ -72,7 +73,9 @@ package struct CheckedBackup {
                 let names = try? FileManager.default.contentsOfDirectory(
                     atPath: path + "/" + folder)
                 for name in (names ?? []).map({ folder + "/" + $0 })
-                where !listed.contains(name) && !folders.contains(name) {
+                where !listed.contains(name) && !folders.contains(name)
+                    && !DesktopFiles.includes(name)
+                {
                     throw BackupFailure.damaged(
                         "\(path)/\(name) does not belong to backup \(manifest.id)")
                 }
