@@ -43,6 +43,10 @@ def test_an_import_adds_all_rows_or_none(market):
     assert aliases(market, "series", brand="丰田") == {}
     assert market.operator.problem(
         "POST", path, "brand,name\n丰田,绍兴".encode(), encoding="gbk") == (400, "body")
+    priced = sheet.encode("gbk").removesuffix(b"\r\n") + b"\x805\r\n"
+    assert market.operator.expect("POST", path, priced, encoding="gbk")["rows"] == 1
+    reply = market.operator.request("POST", path, priced + b"\xff\r\n", encoding="gbk")
+    assert (reply.status, reply.json()["line"]) == (400, 3)
     for encoding in ("gbk", "utf-8-sig", "utf-16"):
         summary = market.operator.expect(
             "POST", path, sheet.encode(encoding), encoding=encoding.removesuffix("-sig"))

@@ -53,6 +53,22 @@ struct TextFilesTests {
         #expect(Charset.gbk.convert([0xba], to: .utf8) == nil)
     }
 
+    @Test("the byte 0x80 of code page 936 is a euro sign, unless it ends another character")
+    func euro() throws {
+        #expect(try Charset.gbk.text(of: [0x80, 0x35, 0x81, 0x80, 0xa2, 0xe3, 0x80]) == "€5亐€€")
+        #expect(try Charset.gbk.text(of: [0x80, 0x80, 0x80]) == "€€€")
+    }
+
+    @Test(
+        "bytes that cannot be read name their line",
+        arguments: [
+            (.gbk, [0x80, 13, 10, 0xba, 0xec, 13, 10, 0xff, 10, 0xff]), (.gbk, [10, 10, 0xba]),
+            (.utf8, [13, 13, 0xba, 13]), (.utf16, [0xff, 0xfe, 10, 0, 10, 0, 0, 0xdc, 10, 0]),
+        ] as [(Charset, [UInt8])])
+    func unreadable(charset: Charset, bytes: [UInt8]) {
+        #expect(#expect(throws: TextError.self) { try charset.text(of: bytes) }?.line == 3)
+    }
+
     @Test("a desktop's own files are told from the user's")
     func desktopFiles() {
         let added = [".DS_Store", "a/._b.csv", "a/__MACOSX/b.csv", "a/Thumbs.db", "~$b.xlsx"]

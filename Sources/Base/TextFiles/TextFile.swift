@@ -46,6 +46,16 @@ public enum TextFile {
         throw TextError(
             "this line is not UTF-8 text; save the file as plain text in UTF-8 "
                 + "(iconv -f GB18030 -t UTF-8 converts from GBK, and -f UTF-16 from UTF-16)",
-            line: 1 + good.count { $0.0 == 0x0a })
+            line: line(after: bytes.prefix(good.count)))
+    }
+
+    /// The number of the line that these bytes end in, with any line ending.
+    static func line(after bytes: ArraySlice<UInt8>) -> Int {
+        var (line, previous) = (1, UInt8(0))
+        for byte in bytes {
+            if byte == 0x0d || (byte == 0x0a && previous != 0x0d) { line += 1 }
+            previous = byte
+        }
+        return line
     }
 }

@@ -129,7 +129,7 @@ struct CSVTable: Sendable {
         }
     }
 
-    private static func problem(_ line: Int, _ text: String) -> Problem {
+    fileprivate static func problem(_ line: Int, _ text: String) -> Problem {
         Problem(.badRequest, "invalid", text).at(line: line)
     }
 
@@ -160,12 +160,14 @@ extension Call {
         {
             throw Problem.invalid("body", "is not text in the encoding \(name); choose utf-8")
         }
-        guard let text = try? charset.convert(Array(file), to: .utf8).map(TextFile.text) else {
-            throw Problem.invalid(
-                "body",
-                "is not text in the encoding \(name); save the sheet as CSV UTF-8, or name its "
-                    + "encoding: gbk for CSV from Chinese Excel, and utf-16 for Unicode text")
+        do { return try charset.text(of: Array(file)) } catch {
+            let advice =
+                charset == .utf8
+                ? ", or name its encoding: gbk for CSV from Chinese Excel, and utf-16 for Unicode text"
+                : ""
+            throw CSVTable.problem(
+                error.line ?? 1,
+                "it is not text in the encoding \(name); save the sheet as CSV UTF-8\(advice)")
         }
-        return text
     }
 }
