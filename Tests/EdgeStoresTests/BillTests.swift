@@ -24,6 +24,14 @@ struct BillTests {
         }
     }
 
+    @Test("a column of amounts must be in yuan", arguments: ["（分）", "(万元)", "(USD)"])
+    func units(unit: String) throws {
+        #expect(try read(Self.text.replacing("订单金额", with: "订单金额（元）")).payments.fen == 500)
+        #expect(throws: BillError.self) {
+            try read(Self.text.replacing("订单金额", with: "订单金额" + unit))
+        }
+    }
+
     @Test("every byte counts towards the limit")
     func limitsBytes() throws {
         let limits = Bill.Limits(bytes: Self.text.utf8.count)

@@ -49,6 +49,30 @@ struct CatalogTests {
         #expect(rows == ["宝马 3系 18\" M 15800000 3500"])
     }
 
+    @Test(
+        "a price whose unit contradicts its column's is rejected with its line",
+        arguments: [
+            ("新车价(万)", "15.8元"), ("wan", "¥15元"), ("yuan,wan", "158000,16.8"),
+            ("Price ($)", "158000"), ("yuan", "万15.8"),
+        ])
+    func rejectsUnits(heading: String, price: String) {
+        let problem = #expect(throws: Problem.self) {
+            try prices("brand,series,model,\(heading)\na,b,c,\(price)")
+        }
+        #expect(problem?.place?.line == 2)
+    }
+
+    @Test(
+        "a price may repeat its column's unit",
+        arguments: [
+            ("新车价(万)", "15.8万元"), ("wan", "¥15.8"), ("yuan,wan", "158000元,15.8"),
+            ("Price (¥)", "158000"), ("新车价(元)", "15.8万"),
+        ])
+    func acceptsUnits(heading: String, price: String) throws {
+        let rows = try prices("brand,series,model,\(heading)\na,b,c,\(price)")
+        #expect(rows.map(\.newPrice) == [15_800_000])
+    }
+
     @Test("a cell has a limit, in any column", arguments: ["a,b,c,158000,", "b,c,158000,,"])
     func limitsCells(cells: String) throws {
         func sheet(marks: Int) -> String {

@@ -55,8 +55,10 @@ struct CSVTable: Sendable {
         }
         func columns(_ record: Record) -> [String?] {
             record.cells.prefix(256).map { cell in
-                names[
-                    Spelling.key(String(String.UnicodeScalarView(cell.unicodeScalars.prefix(64))))]
+                let heading = String(String.UnicodeScalarView(cell.unicodeScalars.prefix(64)))
+                // A key has no symbols, so `Price ($)` would be taken for the column of yuan.
+                let isForeign = heading.contains { $0.isCurrencySymbol && !"¥￥".contains($0) }
+                return isForeign ? nil : names[Spelling.key(heading)]
             }
         }
         var best: (delimiter: Character, index: Int, known: Int)?

@@ -16,13 +16,23 @@ struct PriceRow: Sendable {
     init(_ row: CSVTable.Line) throws {
         car = try CarModel { row[$0] }
         newPrice = try Self.fen(row["wan"].optional ?? row["yuan"])
+        if let yuan = row["yuan"].optional, try Self.fen(yuan) != newPrice {
+            throw Problem.invalid("yuan", "differs from the price in 万; correct one of them")
+        }
         retention = try row["retention"].optional.map(Self.basisPoints)
     }
 
     private static func fen(_ field: Field) throws -> Int64 {
         let text = try plain(field)
-        let isWan = field.name == "wan" || text.contains("万")
-        let digits = text.trimmingCharacters(in: CharacterSet(charactersIn: "¥万元"))
+        let unit = ["万元", "万", "元"].first { text.hasSuffix($0) } ?? ""
+        // 万 in a column of yuan is no contradiction: 15.8万 is a number of yuan.
+        guard field.name != "wan" || unit != "元" else {
+            throw Problem.invalid(
+                field.name, "is \(text), but its column is in 万; write 15.8 for 158000 yuan")
+        }
+        let isWan = field.name == "wan" || unit.hasPrefix("万")
+        let digits = text.dropLast(unit.count).trimmingCharacters(
+            in: CharacterSet(charactersIn: "¥"))
         // A price below ¥1,000 is in 万, and lacks the unit.
         guard let fen = scaled(digits, places: isWan ? 6 : 2),
             (100_000...Submission.maxPrice).contains(fen)

@@ -59,6 +59,18 @@ extension BillCell {
         String(bareText.prefix { $0 != "(" && $0 != "（" }.filter { $0.isLetter || $0 == "/" })
     }
 
+    /// Rejects a header that gives one of these columns another unit than yuan, as in `订单金额（分）`.
+    func requireYuan(in columns: [Int?], separatedBy separator: UInt8) throws {
+        let headings = cells(separatedBy: separator)
+        for case let place? in columns {
+            let unit = headings[place].bareText.drop { $0 != "(" && $0 != "（" }.uppercased()
+            let others = ["分", "角", "千", "万", "亿", "美", "港", "欧", "$", "€", "USD", "HKD", "EUR"]
+            guard others.contains(where: { unit.contains($0) }) else { continue }
+            throw BillError(
+                "the column \(headings[place].shown) is not in yuan; use the bill as downloaded")
+        }
+    }
+
     /// An amount of yuan in `unitsPerFen`, also as a spreadsheet formats it.
     var amount: Int64? {
         var text = bare

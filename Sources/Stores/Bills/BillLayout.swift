@@ -19,6 +19,8 @@ struct BillLayout {
     private let currency: Int?
     private let product: Int?
 
+    var amountColumns: [Int?] { [paid, fee, refund?.amount] + settled }
+
     /// Nil if the line is not a header.
     init?(header line: BillCell) throws {
         let readings = ",;\t|".utf8.map { ($0, line.cells(separatedBy: $0).map(\.columnName)) }

@@ -59,6 +59,7 @@ struct BillParser {
         guard number <= Self.titleLines else { return }
         if line.bareText.contains("起始日期"), let day = line.day { try bill.cover(day) }
         guard let found = try BillLayout(header: line) else { return }
+        try line.requireYuan(in: found.amountColumns, separatedBy: found.separator)
         layout = found
         bill.kinds.formUnion(found.kinds)
         let added = found.isAlipay ? [Self.alipayTotal] : Array(Self.totals.values)

@@ -107,6 +107,7 @@ struct FundsBillParser {
                 "it needs the columns \(wanted.joined(separator: ", ")); use the bill as downloaded"
             )
         }
+        try line.requireYuan(in: [places[3], places[4]], separatedBy: separator)
         return Columns(
             isAlipay: isAlipay, separator: separator, count: names.count, time: places[0],
             id: places[1], type: places[2], money: places[3])

@@ -53,6 +53,8 @@ const PROBLEMS = {
     [/spreadsheet's error/, "快递公司是表格公式的错误值，请填写快递公司的名称"],
     [/more cells|quotation mark/, "格式有误：含逗号的内容要用成对的英文双引号括起来"],
     [/a cell has more than (\d+)/, "单元格最多 $1 个字符，请缩短"],
+    [/its column is in/, "这一列的单位是万元，158000 元请写成 15.8"],
+    [/differs from the price in/, "以元和以万元填写的两个价格不一致"],
     [/write a price/, "价格请写成 158000 或 15.8万"],
     [/write a percentage/, "保值率请写成 35% 这样的百分数"],
     [/other figures on line (\d+)/, "与第 $1 行是同一车款，但数值不同"],
