@@ -337,7 +337,7 @@ targets += layer(
             "ServiceLifecycle", "UnixSignals"),
         module(
             "Backups", uses: "Arbiters", "EdgeJournal", "EdgeReconciler", "EdgeRecovery",
-            "EdgeServer", "EdgeStores", "EdgeTypes", "NodeRuntime", "StoreDumps",
+            "EdgeServer", "EdgeStores", "EdgeTypes", "NodeRuntime", "StoreDumps", "StoreRetention",
             "Logging", "NIOCore"),
         module(
             "UserRequests", uses: "Pools", "EdgeMachine", "EdgeServer", "EdgeStores", "EdgeTypes",

@@ -212,18 +212,36 @@ def test_a_restored_node_does_not_own_the_unfinished_exports_of_the_original(dir
     assert rows(directory / "drill", "SELECT node, bytes FROM ledger_exports") == [("#restored", 9)]
 
 
-def test_a_backup_names_the_exports_that_it_lacks(directory, start_node):
-    node = start_node(*SMALL_SEGMENTS)
+def test_a_backup_has_the_exports_and_names_those_that_no_node_has(directory, start_node):
+    folder = directory / "finance" / "2030-01-31T000000Z"
+    node = start_node(*SMALL_SEGMENTS, "--ledger-exports", folder.parent)
     eventually(lambda: rows(node.data, "SELECT count(*) FROM export_files"))
+    assert back_up(node, directory / "first")["missingExports"] == []
 
-    def notes(name):
-        made = downpour("backup", directory / name, "--admin", admin_url(node), timeout=120)
-        assert made.returncode == 0, made.stderr
-        return made.stderr
-    assert "export" not in notes("first")
+    large = os.urandom(5 << 20)
+    files = {"whole.csv.gz": large, "growing.csv.gz.part": b"more than listed",
+             "damaged.csv.gz": b"other", "manifest.json": b"{}"}
+    folder.mkdir(parents=True)
+    for name, content in {**files, "._whole.csv.gz": b"from a Mac"}.items():
+        (folder / name).write_bytes(content)
+    digest = hashlib.sha256(large).hexdigest()
     with closing(sqlite3.connect(node.data / "store.sqlite", timeout=60)) as store, store:
-        store.execute("INSERT INTO export_files VALUES ('p/1.csv.gz', 'gifts', 'n', 1, 1, 9, '')")
-    assert "not included" in (said := notes("second")) and "1 export files" in said
+        store.executemany("INSERT INTO export_files VALUES (?, 'gifts', 'n', 1, 1, ?, ?)", [
+            (f"{folder.name}/{name}.csv.gz", size, sha256) for name, size, sha256 in (
+                ("whole", len(large), digest), ("growing", 9, ""), ("damaged", 5, digest),
+                ("moved", 9, digest))])
+    backup = directory / "second"
+    made = back_up(node, backup)
+    verified = json.loads(succeeds("backup", "verify", backup, "--json").stdout)
+    assert sorted(made["missingExports"]) == sorted(verified["missingExports"]) == [
+        f"{folder.name}/damaged.csv.gz", f"{folder.name}/moved.csv.gz"]
+    copy = backup / "exports" / folder.name
+    assert {path.name: path.read_bytes() for path in copy.iterdir()} == files
+    assert_private(backup)
+    (next(backup.glob("node-*")) / ".DS_Store").touch()
+    succeeds("restore", backup, "--data", directory / "restored")
+    flip(copy / "whole.csv.gz")
+    fails(65, "does not match its checksum", "backup", "verify", backup)
 
 
 def test_nothing_is_overwritten(source, directory):

@@ -10,6 +10,7 @@ from collections import Counter
 import pytest
 
 import wallets
+from backups import back_up
 from cluster import Cluster, free_ports
 from coordination import store_rows
 from node import downpour, eventually
@@ -134,6 +135,14 @@ def assert_verified(node, folder):
         assert downpour("ledger", "verify", folder, *words).returncode == code
 
 
+def assert_backed_up(node, folder):
+    finished = {path.relative_to(folder): path.read_bytes() for path in folder.glob("*/*.csv.gz")}
+    assert back_up(node, folder.parent / "backup")["missingExports"] == []
+    copy = folder.parent / "backup" / "exports"
+    assert finished and {name: (copy / name).read_bytes() for name in finished} == finished
+    assert downpour("ledger", "verify", copy).returncode == 0
+
+
 def assert_audited(node, *store):
     for flags in ([], ["--full"]):
         result = downpour("audit", "--admin", f"http://{node.ready['admin']}", *store, *flags)
@@ -181,6 +190,7 @@ def test_a_lost_disk_is_rebuilt_after_an_export(directory, start_node):
         **SHORT, "DOWNPOUR_STORE_URL": f"sqlite:{directory}/store.sqlite"})
     order = trade(node)
     await_export(folder, lambda query: store_rows(node, query))
+    assert_backed_up(node, folder)
     node.stop()
     shutil.rmtree(node.data)
     record_loss(node).start()
@@ -231,6 +241,7 @@ def test_three_nodes_export_each_row_once_although_they_are_killed(directory, ma
     order = trade(node)
     await_export(folder, lambda query: server.sql(query, "dp"))
     assert sum(row["kind"] == "transfer" for row in exported(folder, "postings")) == 18_000
+    assert_backed_up(node, folder)
     assert_retries_change_nothing(node, order)
     command(node, "WALLET.TRANSFER external@here:bank user:cy 1 regional")
     eventually(lambda: server.sql("SELECT 1 FROM wallets WHERE balance = -1", "dp"), 60)

@@ -31,10 +31,12 @@ package struct BackupMembers: Codable, Sendable {
 /// The files that a node contributes. They are downloaded by their index in the list.
 package struct BackupListing: Codable, Sendable {
     package struct File: Codable, Sendable {
-        /// Relative to the data directory.
+        /// Relative to the data directory, or to the directory of exports.
         package let path: String
         package let bytes: UInt64
     }
 
     package let files: [File]
+    /// The ledger's export files, whose indexes follow those of `files`. Nil from an earlier release.
+    package let exports: [File]?
 }

@@ -9,6 +9,7 @@ import Foundation
 import Logging
 import NodeRuntime
 import StoreDumps
+import StoreRetention
 import Synchronization
 
 /// A node's part in one backup.
@@ -24,6 +25,20 @@ package final class BackupSession: RunningBackup {
         let snapshots: [BackupPart]
     }
 
+    private struct Files {
+        let data: [PinnedFile]
+        let exports: [PinnedFile]
+
+        var listing: BackupListing {
+            BackupListing(files: data.map(\.listed), exports: exports.map(\.listed))
+        }
+
+        subscript(index: Int) -> PinnedFile? {
+            if data.indices.contains(index) { return data[index] }
+            return exports.indices.contains(index - data.count) ? exports[index - data.count] : nil
+        }
+    }
+
     private struct State {
         var dump: StoreDump?
         /// Nil unless the arbiter is in etcd.
@@ -34,7 +49,7 @@ package final class BackupSession: RunningBackup {
         var pause: LoopPause?
         var cut: Cut?
         var isResumed = false
-        var files: [PinnedFile]?
+        var files: Files?
         var hasRows = false
     }
 
@@ -185,36 +200,48 @@ package final class BackupSession: RunningBackup {
     // MARK: Downloads
 
     /// The files of the data directory as of the pause. Waits until the journal has them on the disk.
+    ///
+    /// The export files are those of now. They only grow, so they have all rows that had left the store.
     package func listing() async throws -> BackupListing {
         let (cut, known) = state.withLock { ($0.isResumed ? $0.cut : nil, $0.files) }
-        if let known { return BackupListing(files: known.map(\.listed)) }
+        if let known { return known.listing }
         guard let cut else { throw Self.outOfOrder("files are listed after a successful resume") }
         for (core, position) in cut.positions.enumerated() {
             try await runner.waitForCommit(of: position, core)
         }
         let ends = Dictionary(uniqueKeysWithValues: zip(runner.writers.map(\.lane), cut.positions))
-        let directory = runner.directory
+        let (directory, exports) = (runner.directory, runner.options.exportDirectory)
         let arbiter = try state.withLock { $0.etcdContent }.map {
             [PinnedFile(path: EtcdContent.fileName, Array(try JSONEncoder().encode($0)))]
         }
         let smallFiles = cut.smallFiles + (arbiter ?? [])
         let files = try await BackgroundThread.run {
             let parts = try directory.segmentParts(upTo: ends) + cut.snapshots
-            return try smallFiles + parts.map { try PinnedFile($0, in: directory.path) }
+            return Files(
+                data: try smallFiles + parts.map { try PinnedFile($0, in: directory.path) },
+                exports: try Self.exportFiles(in: exports))
         }
         let kept = state.withLock { state in
             if state.files == nil { state.files = files }
             return state.files ?? files
         }
-        return BackupListing(files: kept.map(\.listed))
+        return kept.listing
+    }
+
+    private static func exportFiles(in directory: String) throws -> [PinnedFile] {
+        let paths: [String]
+        do { paths = try LedgerExports.paths(in: directory) } catch {
+            throw BackupError(.failed, "cannot list \(directory): \(error.localizedDescription)")
+        }
+        return try paths.map { try PinnedFile(export: $0, in: directory) }
     }
 
     /// A chunk of the listing's file number `index`; empty at its end.
     package func readFile(_ index: Int, from start: UInt64) async throws -> [UInt8] {
-        guard let files = state.withLock({ $0.files }), files.indices.contains(index) else {
+        guard index >= 0, let file = state.withLock({ $0.files?[index] }) else {
             throw Self.outOfOrder("the listing has no file \(index)")
         }
-        return try await BackgroundThread.run { try files[index].read(from: start) }
+        return try await BackgroundThread.run { try file.read(from: start) }
     }
 
     /// The next chunk of the store's rows, or the last one again; empty at their end.

@@ -8,6 +8,8 @@ struct PinnedFile: Sendable {
         case copied([UInt8])
         /// The first `bytes` of a file on the disk. Zeros follow them.
         case onDisk(path: String, inode: UInt64, bytes: UInt64)
+        /// An export file. Its name is never used again, but loses `.part` when it is finished.
+        case export(path: String)
     }
 
     static let chunkBytes: UInt64 = 4 << 20
@@ -31,6 +33,30 @@ struct PinnedFile: Sendable {
         content = .onDisk(path: path, inode: UInt64(status.st_ino), bytes: bytes)
     }
 
+    /// A file in the directory of exports. A manifest is replaced whenever a file is finished.
+    init(export name: String, in directory: String) throws {
+        let path = directory + "/" + name
+        let file = FileHandle(fileDescriptor: try Self.openExport(path), closeOnDealloc: true)
+        if name.hasSuffix(".json") {
+            self.init(path: name, Array(try file.readToEnd() ?? Data()))
+        } else {
+            self.init(.init(path: name, bytes: try file.seekToEnd()), .export(path: path))
+        }
+    }
+
+    private init(_ listed: BackupListing.File, _ content: Content) {
+        (self.listed, self.content) = (listed, content)
+    }
+
+    private static func openExport(_ path: String) throws -> Int32 {
+        var descriptor = open(path, O_RDONLY | O_CLOEXEC)
+        if descriptor < 0, errno == ENOENT, path.hasSuffix(".part") {
+            descriptor = open(String(path.dropLast(".part".count)), O_RDONLY | O_CLOEXEC)
+        }
+        guard descriptor >= 0 else { throw failure(path) }
+        return descriptor
+    }
+
     /// Up to `chunkBytes` from `start`; empty at the end. Blocks.
     func read(from start: UInt64) throws -> [UInt8] {
         guard start < listed.bytes else { return [] }
@@ -45,21 +71,32 @@ struct PinnedFile: Sendable {
             guard fstat(descriptor, &status) == 0, UInt64(status.st_ino) == inode else {
                 throw BackupError(.failed, "\(path) was replaced during the backup; try again")
             }
-            var chunk = [UInt8](repeating: 0, count: count)
             let wanted = start < bytes ? Int(min(UInt64(count), bytes - start)) : 0
-            var done = 0
-            while done < wanted {
-                let got = chunk.withUnsafeMutableBytes { all in
-                    let rest = UnsafeMutableRawBufferPointer(rebasing: all[done..<wanted])
-                    return pread(descriptor, rest.baseAddress, rest.count, Int(start) + done)
-                }
-                guard got >= 0 else { throw Self.failure(path) }
-                // A sealed segment has given back its reserved space, which was zeros.
-                if got == 0 { break }
-                done += got
-            }
-            return chunk
+            return try Self.read(descriptor, path, from: start, wanted, paddedTo: count)
+        case .export(let path):
+            let descriptor = try Self.openExport(path)
+            defer { close(descriptor) }
+            return try Self.read(descriptor, path, from: start, count, paddedTo: count)
         }
+    }
+
+    private static func read(
+        _ descriptor: Int32, _ path: String, from start: UInt64, _ wanted: Int, paddedTo count: Int
+    ) throws -> [UInt8] {
+        var chunk = [UInt8](repeating: 0, count: count)
+        var done = 0
+        while done < wanted {
+            let got = chunk.withUnsafeMutableBytes { all in
+                let rest = UnsafeMutableRawBufferPointer(rebasing: all[done..<wanted])
+                return pread(descriptor, rest.baseAddress, rest.count, Int(start) + done)
+            }
+            guard got >= 0 else { throw failure(path) }
+            // A sealed segment has given back its reserved space, which was zeros. An unfinished
+            // export has dropped rows that never left the store.
+            if got == 0 { break }
+            done += got
+        }
+        return chunk
     }
 
     private static func failure(_ path: String) -> BackupError {

@@ -3,24 +3,42 @@ import EdgeStores
 
 /// Loads the rows that `StoreDump` wrote into a new store. All calls block, and throw `StoreError`.
 public enum StoreRestore {
+    /// A row of the table `export_files`.
+    public struct ExportFile: Sendable {
+        public let name: String
+        public let bytes: UInt64
+        /// Empty while the file grows.
+        public let sha256: String
+    }
+
     /// Reads a file of rows to its end, and writes nothing.
     ///
-    /// - Returns: how many of the ledger's export files it lists.
-    public static func check(file: String) throws -> Int {
-        let exports = ExportCount()
+    /// - Returns: the ledger's export files that it lists.
+    public static func check(file: String) throws -> [ExportFile] {
+        let exports = ExportList()
         try RowsReader.read(file, into: exports)
         return exports.files
     }
 
-    private final class ExportCount: RowsSink {
-        private(set) var files = 0
-        private var isCounting = false
+    private final class ExportList: RowsSink {
+        private(set) var files: [ExportFile] = []
+        /// Nil in any other table.
+        private var names: [String]?
 
         func begin(_ part: StorePart, version: Int) {}
         func begin(table: String, _ columns: [RowsFile.Column]) {
-            isCounting = table == "export_files"
+            names = table == "export_files" ? columns.map(\.name) : nil
         }
-        func add(_ values: [UnsafeRawBufferPointer?]) { if isCounting { files += 1 } }
+        func add(_ values: [UnsafeRawBufferPointer?]) {
+            guard let names else { return }
+            func text(_ column: String) -> String {
+                names.firstIndex(of: column).flatMap { values[$0] }
+                    .map { String(decoding: $0, as: UTF8.self) } ?? ""
+            }
+            files.append(
+                ExportFile(
+                    name: text("name"), bytes: UInt64(text("bytes")) ?? 0, sha256: text("sha256")))
+        }
         func finish() {}
     }
 

@@ -149,7 +149,8 @@ package enum AdminAPI {
     package static let resumeAfterBackup = Endpoint<Never, Done>(
         "POST", "/v1/backup/{id}/resume", "Ends the pause. Fails if it has expired.")
     package static let backupFiles = Endpoint<Never, BackupListing>(
-        "GET", "/v1/backup/{id}/files", "Lists the data directory as of the pause.")
+        "GET", "/v1/backup/{id}/files",
+        "Lists the data directory as of the pause, and the ledger's export files.")
     package static let backupFile = Endpoint<Never, RawReply>(
         "GET", "/v1/backup/{id}/files/{index}", "Up to 4 MiB of a listed file; nothing at its end.",
         pathParameters: [.required("index", .count(0...Int32.max))], query: [from], reply: .bytes)

@@ -17,6 +17,13 @@ struct BackupAttempt {
         var pause: Duration
     }
 
+    /// Where to get one of the ledger's export files.
+    private struct Export {
+        let endpoint: Endpoint<Never, RawReply>
+        let peer: BackupPeer
+        let bytes: UInt64
+    }
+
     private let peers: BackupPeers
     private let compresses: Bool
     private let withoutStore: Bool
@@ -156,6 +163,7 @@ struct BackupAttempt {
                     AdminAPI.backupRows.at(id), of: peer, to: store.file, bytes: nil, folder,
                     compresses: store.isCompressed))
         }
+        var exports: [String: Export] = [:]
         for (node, peer) in zip(manifest.nodes, peers.present) {
             try folder.makeFolder(node.folder)
             for name in BackupManifest.nodeFolders {
@@ -163,19 +171,44 @@ struct BackupAttempt {
             }
             let listing = try peer.decode(
                 BackupListing.self, try await peer.download(AdminAPI.backupFiles.at(id)))
-            for (index, file) in listing.files.enumerated() {
+            for (index, file) in (listing.files + (listing.exports ?? [])).enumerated() {
                 guard BackupManifest.isPlain(file.path) else {
                     throw BackupFailure(
                         "\(peer.label) lists the path \(file.path)", Exit.unreachable)
                 }
-                manifest.files.append(
-                    try await copy(
-                        AdminAPI.backupFile.at(id).at("\(index)"), of: peer,
-                        to: node.folder + "/" + file.path,
-                        bytes: file.bytes, folder))
+                let endpoint = AdminAPI.backupFile.at(id).at("\(index)")
+                if index < listing.files.count {
+                    manifest.files.append(
+                        try await copy(
+                            endpoint, of: peer, to: node.folder + "/" + file.path,
+                            bytes: file.bytes, folder))
+                } else if exports[file.path].map({ $0.bytes < file.bytes }) ?? true {
+                    // Nodes may share the directory. If not, the longest manifest is the latest.
+                    exports[file.path] = Export(endpoint: endpoint, peer: peer, bytes: file.bytes)
+                }
             }
         }
+        manifest.files += try await copy(exports, folder)
         return manifest
+    }
+
+    private func copy(_ exports: [String: Export], _ folder: TargetFolder) async throws
+        -> [BackupManifest.File]
+    {
+        guard !exports.isEmpty else { return [] }
+        let root = BackupManifest.exportsFolder
+        try folder.makeFolder(root)
+        for period in Set(exports.keys.map { $0.prefix { $0 != "/" } }) {
+            try folder.makeFolder("\(root)/\(period)")
+        }
+        var files: [BackupManifest.File] = []
+        for (path, export) in exports.sorted(by: { $0.key < $1.key }) {
+            files.append(
+                try await copy(
+                    export.endpoint, of: export.peer, to: "\(root)/\(path)", bytes: export.bytes,
+                    folder))
+        }
+        return files
     }
 
     /// - Parameter bytes: nil if the size is not known before an empty chunk arrives.

@@ -19,7 +19,8 @@ package struct BackupCommand: AsyncParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Copy a running node, or all nodes of its cluster, and the store.",
+            abstract:
+                "Copy a running node, or all nodes of its cluster, with the store and the ledger's exports.",
             discussion: """
                 The backup is consistent as of one moment. To choose that moment, all nodes pause \
                 together for at most 500 ms. The command needs DOWNPOUR_ADMIN_TOKEN if the nodes \
@@ -105,9 +106,9 @@ package struct BackupCommand: AsyncParsableCommand {
         private func finish(
             _ manifest: BackupManifest, _ pause: Duration, _ folder: TargetFolder
         ) throws {
-            let omitted = try CheckedBackup.checkContent(of: manifest, in: folder.path)
+            let missing = try CheckedBackup.checkContent(of: manifest, in: folder.path)
             try manifest.write(to: folder)
-            for line in omitted { Console.note("downpour backup: " + line) }
+            CheckedBackup.note(missingExports: missing, "backup")
             for name in manifest.absentNodes {
                 Console.note(
                     "downpour backup: node \(name) did not reply; it holds no shard and is left out"
@@ -120,7 +121,7 @@ package struct BackupCommand: AsyncParsableCommand {
             try manifest.show(
                 json: options.json,
                 ["written to \(directory); the pause took at most \(pauseMs) ms"],
-                ["pauseMs": pauseMs])
+                ["pauseMs": pauseMs, "missingExports": missing])
         }
     }
 
@@ -140,8 +141,8 @@ package struct BackupCommand: AsyncParsableCommand {
         func run() async throws {
             try await BackupFailure.reporting("backup verify") {
                 let manifest = try CheckedBackup(directory).manifest
-                let omitted = try CheckedBackup.checkContent(of: manifest, in: directory)
-                for line in omitted { Console.note("downpour backup verify: " + line) }
+                let missing = try CheckedBackup.checkContent(of: manifest, in: directory)
+                CheckedBackup.note(missingExports: missing, "backup verify")
                 let reports = try manifest.stores.filter { $0.isLeftOut != true }.map {
                     try audit($0, of: manifest)
                 }
@@ -152,7 +153,7 @@ package struct BackupCommand: AsyncParsableCommand {
                 let lines = reports.isEmpty ? ["no store to audit"] : reports.map(\.description)
                 try manifest.show(
                     json: json, ["all files match the manifest"] + lines,
-                    ["clean": isClean, "audits": audits])
+                    ["clean": isClean, "audits": audits, "missingExports": missing])
                 if !isClean { throw Exit.failed }
             }
         }

@@ -54,8 +54,12 @@ package struct BackupManifest: Codable {
     static let checksumName = "manifest.sha256"
     /// The folders in the copy of a data directory.
     static let nodeFolders = ["journal", "snapshots"]
+    /// The folder with the ledger's export files of all nodes.
+    static let exportsFolder = "exports"
 
     var bytes: UInt64 { files.reduce(0) { $0 &+ $1.bytes } }
+
+    var hasExports: Bool { files.contains { $0.path.hasPrefix(Self.exportsFolder + "/") } }
 
     var summary: String {
         let source = cluster.map { "cluster \($0)" } ?? "a single node"

@@ -109,7 +109,7 @@ package struct CheckedBackup {
     /// Decodes all entries, snapshots and rows. A checksum of the manifest cannot show damage that
     /// a file had before it was copied.
     ///
-    /// - Returns: a line that names the ledger's export files, if there are any.
+    /// - Returns: the export files that the store lists, and that the backup does not have intact.
     static func checkContent(of manifest: BackupManifest, in path: String) throws -> [String] {
         for node in manifest.nodes {
             let folder = path + "/" + node.folder
@@ -117,9 +117,22 @@ package struct CheckedBackup {
             for name in BackupManifest.nodeFolders { mkdir(folder + "/" + name, 0o700) }
             try JournalDirectory(reading: folder).checkReadable()
         }
-        let exports = try manifest.stores.map { try StoreRestore.check(file: path + "/" + $0.file) }
-            .reduce(0, +)
-        guard exports > 0 else { return [] }
-        return ["not included: the ledger's \(exports) export files; copy --ledger-exports too"]
+        let held = Dictionary(manifest.files.map { ($0.path, $0) }) { first, _ in first }
+        return try manifest.stores.flatMap { try StoreRestore.check(file: path + "/" + $0.file) }
+            .filter { export in
+                let name = BackupManifest.exportsFolder + "/" + export.name
+                if let file = held[name], file.sha256 == export.sha256 { return false }
+                // A file that was growing may have grown further, and may have been finished.
+                let grown = held[name + ".part"] ?? (export.sha256.isEmpty ? held[name] : nil)
+                return grown.map { $0.bytes < export.bytes } ?? true
+            }.map(\.name)
+    }
+
+    static func note(missingExports names: [String], _ command: String) {
+        guard let first = names.first else { return }
+        Console.note(
+            "downpour \(command): not included: \(names.count) of the ledger's export files, such as "
+                + "\(first). No node had them intact in --ledger-exports; keep your own copy of those"
+        )
     }
 }

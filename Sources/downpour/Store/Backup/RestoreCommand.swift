@@ -220,6 +220,11 @@ package struct RestoreCommand: AsyncParsableCommand {
         if !rest.isEmpty {
             lines.append("also needed from this backup: " + rest.joined(separator: ", "))
         }
+        if manifest.hasExports {
+            lines.append(
+                "if the directory of --ledger-exports is lost too, fill a new one from "
+                    + "\(directory)/\(BackupManifest.exportsFolder)")
+        }
         try manifest.show(
             json: json, lines, ["restoredNodes": names, "restoredStore": external != nil])
         Console.note(
