@@ -39,6 +39,23 @@ struct MySQLSchemaTests {
         }
     }
 
+    @Test("Every column of every view can be compared, whatever the reader's collation is")
+    func comparable() throws {
+        let server = try MariaServer.shared.get()
+        let address = try server.address(server.newDatabase())
+        try MySQLSchema.store.prepare(address)
+        let reader = try MySQLConnection.open(address)
+        let views = try MySQLSchema.store.columns(of: StoreSchema.views.map(\.name), reader)
+        #expect(views.count == StoreSchema.views.count)
+        let queries = views.flatMap { view, columns in
+            columns.map { "SELECT 1 FROM \(view) WHERE `\($0)` = '1'" }
+        }
+        for collation in ["utf8mb4_general_ci", "utf8mb4_unicode_ci", "utf8mb4_bin"] {
+            try reader.run("SET NAMES utf8mb4 COLLATE \(collation)")
+            #expect(queries.filter { (try? reader.run($0)) == nil } == [], "\(collation)")
+        }
+    }
+
     @Test("SQLite and MySQL have the same tables, views and columns")
     func sameAsSQLite() throws {
         let (server, database) = try database()

@@ -55,7 +55,7 @@ def tokens(sql):
 
 def without_change(view, sql):
     pattern, released = CHANGED_VIEWS[view]
-    text, count = re.subn(pattern, released, tokens(sql))
+    text, count = re.subn(pattern, released, tokens(sql).replace(" collate utf8mb4_bin", ""))
     assert count == 1, sql
     return text
 

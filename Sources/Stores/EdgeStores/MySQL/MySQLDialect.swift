@@ -1,3 +1,4 @@
+import EdgeLedger
 import MySQLClient
 
 /// What a server offers for the definitions of tables and views.
@@ -5,7 +6,7 @@ import MySQLClient
 /// A migration is declared once, with the placeholders below, and `fill` completes it for a server.
 package struct MySQLDialect: Sendable {
     /// The character set of ids: `ascii`, where the server has it.
-    static let ascii = "{ascii}"
+    static let ascii = StoreView.asciiCharset
     /// Makes a view run with its reader's rights, because the user who created it may be dropped.
     static let invoker = "{invoker}"
     /// The type of a name that is compared byte by byte, trailing spaces included.

@@ -19,12 +19,14 @@ enum CashierViews {
             """
         let refunded = "t.refunded - coalesce(\(waived), 0)"
         let key = "CASE WHEN t.state = 'closed' THEN t.order_id END"
+        let state = """
+            CASE WHEN o.state = 'refunded' THEN 'refunded' WHEN o.state = 'paid' THEN 'paid'
+                WHEN t.state = 'closed' THEN 'unpaid'
+                WHEN t.fen > 0 AND \(refunded) = t.fen THEN 'refunded'
+                WHEN t.state = 'settled' THEN 'completed' ELSE 'paid' END
+            """
         return """
-            SELECT t.order_id, t.`reference`,
-                CASE WHEN o.state = 'refunded' THEN 'refunded' WHEN o.state = 'paid' THEN 'paid'
-                    WHEN t.state = 'closed' THEN 'unpaid'
-                    WHEN t.fen > 0 AND \(refunded) = t.fen THEN 'refunded'
-                    WHEN t.state = 'settled' THEN 'completed' ELSE 'paid' END AS state,
+            SELECT t.order_id, t.`reference`, \(StoreView.asciiText(state, dialect)) AS state,
                 t.wallet AS payee, t.order_payment AS fee_wallet, \(terms[4]) AS fee_points,
                 coalesce(o.paid_fen, t.fen) AS fen,
                 \(terms[0]) AS listed, \(terms[1]) AS goods, \(terms[2]) AS shipping,
@@ -36,7 +38,7 @@ enum CashierViews {
                 coalesce(o.paid_at, t.paid_at) AS paid_at, t.expires_at AS completed_at,
                 coalesce(\(waived), 0) AS waived
             FROM trades t LEFT JOIN orders o
-                ON o.order_id = \(dialect == .sqlite ? key : "CONVERT(\(key) USING \(MySQLDialect.ascii))")
+                ON o.order_id = \(StoreView.asciiText(key, dialect))
                 AND o.state IN ('paid', 'refunded')
                 AND NOT (length(o.payment) = 32 AND substr(o.payment, 1, 1) IN ('m', 'W')
                     AND \(isHex("substr(o.payment, 2)", dialect)))
@@ -49,14 +51,18 @@ enum CashierViews {
     }
 
     /// The numbers are those of `Repayment.Way`.
-    private static let orderRefunds = StoreView("v1_order_refunds", schemas: [18]) { dialect, _ in
+    private static let orderRefunds = StoreView("v1_order_refunds", schemas: [18, 22]) {
+        dialect, _ in
         let way = number(0, in: "`reference`", dialect)
+        let word = """
+            CASE WHEN \(way) IN (1, 5) THEN 'wallet' WHEN \(way) IN (2, 7) THEN 'outside'
+                WHEN \(way) = 4 THEN 'surplus' ELSE 'cashier' END
+            """
         return """
             SELECT id, order_id,
                 CASE WHEN state = 'succeeded' AND fen > 0 AND \(way) IN (2, 7) THEN 'recorded'
                     ELSE state END AS state,
-                CASE WHEN \(way) IN (1, 5) THEN 'wallet' WHEN \(way) IN (2, 7) THEN 'outside'
-                    WHEN \(way) = 4 THEN 'surplus' ELSE 'cashier' END AS way,
+                \(StoreView.asciiText(word, dialect)) AS way,
                 fen, \(number(1, in: "`reference`", dialect)) AS restock, receipt, transaction_id,
                 order_payment AS replaces, reason, actor, created_at, ended_at
             FROM trades WHERE id >= 'Y' AND id < 'Z' AND kind = 'repayment'

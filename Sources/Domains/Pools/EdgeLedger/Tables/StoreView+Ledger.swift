@@ -5,12 +5,13 @@ extension StoreView {
         StoreView("v1_rain_totals", schemas: [2, 5, 6]) { dialect, _ in
             dialect == .mysql ? mysqlRainTotals : sqliteRainTotals
         },
-        StoreView("v1_claims", schemas: [2, 7, 19]) { dialect, schema in
-            """
-            SELECT pool, `user`, packet, amount, granted_at, grant_id, shard,
-                sequence\(userText(schema))\(schema >= 19 ? ", \(grantKey(dialect)) AS grant_key" : "")
-            FROM claims
-            """
+        StoreView("v1_claims", schemas: [2, 7, 19, 22]) { dialect, schema in
+            let key = schema >= 22 ? asciiText(grantKey(dialect), dialect) : grantKey(dialect)
+            return """
+                SELECT pool, `user`, packet, amount, granted_at, grant_id, shard,
+                    sequence\(userText(schema))\(schema >= 19 ? ", \(key) AS grant_key" : "")
+                FROM claims
+                """
         },
         StoreView("v1_orders", schemas: [2, 7, 19, ScaledAmounts.schema]) { dialect, schema in
             guard schema < ScaledAmounts.schema else {
@@ -79,11 +80,13 @@ extension StoreView {
             FROM stock_movements
             """
         },
-        StoreView("v1_events", schemas: [2, 19]) { dialect, schema in
+        StoreView("v1_events", schemas: [2, 19, 22]) { dialect, schema in
             let source = schema >= 19 ? "coalesce(`source`, '/downpour')" : "'/downpour'"
+            // MariaDB finds no collation for an object of mixed texts, unless one of them names it.
+            let type = schema >= 22 && dialect == .mysql ? "type COLLATE utf8mb4_bin" : "type"
             return """
                 SELECT entry_id, json_object(
-                    'specversion', '1.0', 'id', id, 'source', \(source), 'type', type,
+                    'specversion', '1.0', 'id', id, 'source', \(source), 'type', \(type),
                     'subject', subject, 'time', \(dialect == .mysql ? mysqlTime : sqliteTime),
                     'datacontenttype', 'application/json',
                     'data', \(dialect == .mysql ? "json_extract(data, '$')" : "json(data)")) AS event

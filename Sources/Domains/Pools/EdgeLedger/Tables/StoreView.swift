@@ -14,4 +14,15 @@ public struct StoreView: Sendable {
         self.schemas = schemas
         self.query = query
     }
+
+    /// The placeholder for the character set of ids, which the store fills in for its server.
+    public static let asciiCharset = "{ascii}"
+
+    /// SQL for a computed column of ASCII text.
+    ///
+    /// In MySQL, it would keep the collation of the session that created the view, and a reader
+    /// with another collation could not compare it.
+    public static func asciiText(_ sql: String, _ dialect: Dialects) -> String {
+        dialect == .mysql ? "CONVERT(\(sql) USING \(asciiCharset))" : sql
+    }
 }
