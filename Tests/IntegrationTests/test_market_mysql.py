@@ -84,6 +84,21 @@ def test_a_migration_that_waits_for_a_report_holds_up_no_writer(marketplace, sta
 
 
 @pytest.mark.long
+def test_copies_wait_for_a_migration_that_outlasts_a_requests_timeout(marketplace, start_database):
+    database = start_database()
+    marketplace.start(database_url=database.url)
+    database.sql("DROP INDEX market_listings_views ON market_listings;"
+                 "DELETE FROM market_migrations WHERE number = 3;"
+                 "CREATE TRIGGER slow BEFORE INSERT ON market_migrations "
+                 "FOR EACH ROW SET @slept = sleep(35)", "dp")
+    copies = [Market(marketplace.directory, marketplace.node, name, database_url=database.url)
+              for name in ("one", "other")]
+    marketplace.copies += [copy.launch() for copy in copies]
+    logs = [copy.wait_until_ready().log_path.read_text() for copy in copies]
+    assert sum("market_listings_views" in log for log in logs) == 1
+
+
+@pytest.mark.long
 def test_a_copy_that_goes_silent_while_it_migrates_holds_up_no_other(marketplace, start_database):
     def holds_lock():
         return database.number_of("SELECT is_used_lock('market_migrations') IS NOT NULL")

@@ -66,6 +66,7 @@ final class Platform: Sendable {
         let url = try settings.text("DATABASE_URL") ?? ""
         let replicas = try settings.text("READ_URLS")?.split(whereSeparator: \.isWhitespace) ?? []
         let database: any Database
+        let migrating: any Database
         if url.hasPrefix("sqlite:"), url != "sqlite:" {
             guard replicas.isEmpty else {
                 throw SettingError("READ_URLS", "needs a MySQL database")
@@ -73,14 +74,18 @@ final class Platform: Sendable {
             let path = String(url.dropFirst("sqlite:".count))
             try FileChecks.requireWritable(path, setting: "DATABASE_URL")
             database = try SQLiteDatabase(path: path)
+            migrating = database
         } else if url.hasPrefix("mysql:") {
+            var primary = try MySQLSession.Address(url, setting: "DATABASE_URL")
             database = MySQLDatabase(
-                primary: try .init(url, setting: "DATABASE_URL"),
+                primary: primary,
                 replicas: try replicas.map { try .init(String($0), setting: "READ_URLS") })
+            primary.replySeconds = Migration.stepSeconds
+            migrating = MySQLDatabase(primary: primary, replicas: [])
         } else {
             throw SettingError("DATABASE_URL", "must be sqlite:PATH or mysql://…")
         }
-        try await Migration.apply(Services.migrations, to: database)
+        try await Migration.apply(Services.migrations, to: migrating)
         return database
     }
 

@@ -1,5 +1,7 @@
 import Foundation
+import Logging
 import MySQLClient
+import Supervision
 
 /// A numbered change of the schema. Once released, a migration is never edited.
 ///
@@ -14,7 +16,19 @@ struct Migration: Sendable {
         case column(String, on: String, String)
         /// A statement that fills a new column.
         case fill(SQL)
+
+        fileprivate var summary: String {
+            switch self {
+            case .table(let name, _): "creating the table \(name)"
+            case .index(let name, let table, _, _): "building the index \(name) of \(table)"
+            case .column(let name, let table, _): "adding the column \(name) to \(table)"
+            case .fill: "filling a new column"
+            }
+        }
     }
+
+    /// The longest wait for one step. An index of a large table can take hours.
+    static let stepSeconds = 86_400
 
     let number: Int
     let steps: [Step]
@@ -25,14 +39,16 @@ struct Migration: Sendable {
     }
 
     /// Applies the migrations that the database lacks. Copies that start together take turns.
+    ///
+    /// - Parameter database: on MySQL, its connection must serve nothing else afterwards.
     static func apply(_ migrations: [Migration], to database: any Database) async throws {
+        let log = SystemLog.logger(label: "market")
         try await database.write { db in
-            defer { if db.dialect == .mysql { _ = try? db.execute(MySQLSession.idleLimit) } }
             if db.dialect == .mysql {
                 // A change of the schema ends the transaction, and the lock outlives it.
                 try db.execute("SET SESSION wait_timeout = 15")
-                guard try db.integer("SELECT GET_LOCK('market_migrations', 25)") == 1 else {
-                    throw Unavailable("the database", "another copy is migrating it")
+                while try db.integer("SELECT GET_LOCK('market_migrations', 25)") != 1 {
+                    log.info("waiting for another copy, which is migrating the database")
                 }
             }
             defer {
@@ -47,6 +63,10 @@ struct Migration: Sendable {
             where !applied.contains(migration.number) {
                 let isDistributed = db.flavor?.isDistributed ?? false
                 for step in migration.steps {
+                    // A new database has hundreds of steps, and no rows to make one slow.
+                    if !applied.isEmpty {
+                        log.info("migration \(migration.number): \(step.summary)")
+                    }
                     try runWhenFree(isDistributed ? migration.withIndexes(step) : step, db)
                 }
                 try db.insertIfNew(

@@ -15,6 +15,8 @@ final class MySQLSession: Connection, @unchecked Sendable {
         let database: String
         let security: Security
         let authorityFile: String?
+        /// The longest wait for a statement's reply.
+        var replySeconds = 30
     }
 
     /// The server rolled this transaction back, to end a deadlock or because of a conflict.
@@ -23,7 +25,7 @@ final class MySQLSession: Connection, @unchecked Sendable {
     /// Makes the server end the transaction of a copy that has gone silent, and free its locks.
     /// Only MariaDB runs the comment. MySQL has no limit for transactions alone, so it also ends
     /// idle connections, which the pool replaces.
-    static let idleLimit: SQL = """
+    private static let idleLimit: SQL = """
         SET SESSION wait_timeout = 60 /*M! , wait_timeout = DEFAULT, idle_transaction_timeout = 20 */
         """
 
@@ -46,6 +48,7 @@ final class MySQLSession: Connection, @unchecked Sendable {
         target.password = address.password
         target.database = address.database
         target.connectSeconds = 3
+        target.replySeconds = address.replySeconds
         target.usesTLS = address.security != .off
         target.verifiesServer = address.security == .verify
         target.authorityFile = address.authorityFile
