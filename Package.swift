@@ -147,7 +147,7 @@ targets += layer(
         // Reads the files that people write: pools, settings, scenarios and topologies.
         module("StrictYAML", uses: "TextFiles", "Quantities", "CYaml"),
         // The client of MySQL and compatible engines, for the stores and the market.
-        module("MySQLClient", uses: "CMariaDB"),
+        module("MySQLClient", uses: "CMariaDB", "COpenSSL"),
         // Requests to other servers, for the node, the market and the command line.
         module("HTTPCalls", uses: "CCurl"),
         // A program's duties towards systemd and container engines.

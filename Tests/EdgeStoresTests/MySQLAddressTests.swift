@@ -36,6 +36,10 @@ struct MySQLAddressTests {
             ("jdbc:mysql://u@localhost/d?useSSL=true", .required),
             ("jdbc:mysql://u@db/d?sslMode=VERIFY_IDENTITY", .verify),
             ("jdbc:mariadb://u@db/d?useSSL=true", .verify),
+            ("mysql://u@db/d?tls=verify-ca&ca=/x", .verifyAuthority),
+            ("jdbc:mysql://u@db/d?sslMode=VERIFY_CA&ca=/x", .verifyAuthority),
+            ("jdbc:mysql://u@db/d?sslMode=VERIFY_CA&ca=/x&tls=verify", .verify),
+            ("jdbc:mysql://u@db/d?sslMode=VERIFY_CA", .verify),
         ])
     func defaults(_ text: String, _ security: MySQLAddress.Security) throws {
         #expect(try MySQLAddress(text).security == security)
@@ -56,6 +60,7 @@ struct MySQLAddressTests {
             "mysql://u:sEcret@h/d?tsl=verify", "mysql://u:sEcret@h/d?tls=verify&useSSL=false",
             "mysql://u:sEcret@h/d?key=/k", "mysql://u:sEcret@h/d?tls=off&cert=/c",
             "mysql://u:sEcret@h/d?user=v", "mysql://u:sEcret@h/d?ca=/x@y/z&tls=bad",
+            "mysql://u:sEcret@h/d?tls=verify-ca",
         ])
     func refused(_ text: String) {
         do {

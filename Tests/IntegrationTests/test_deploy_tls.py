@@ -189,8 +189,12 @@ def test_a_database_on_another_address_needs_a_trusted_certificate_for_it(direct
         url = maria.url.replace("127.0.0.1", host) + query
         return downpour("store", "migrate", "--print", "--store", url)
 
-    for rejected in (migrate("127.0.0.2"), migrate("127.0.0.3", f"?ca={files.ca}")):
+    (directory / "other").mkdir()
+    other = make_certificates(directory / "other", "127.0.0.2")
+    for rejected in (migrate("127.0.0.2"), migrate("127.0.0.3", f"?ca={files.ca}"),
+                     migrate("127.0.0.2", f"?tls=verify-ca&ca={other.ca}")):
         assert rejected.returncode == 77 and "ca=FILE" in rejected.stderr, rejected.stderr
-    for host, query in [("127.0.0.2", f"?ca={files.ca}"), ("127.0.0.3", "?tls=required")]:
+    for host, query in [("127.0.0.2", f"?ca={files.ca}"), ("127.0.0.3", "?tls=required"),
+                        ("127.0.0.3", f"?tls=verify-ca&ca={files.ca}")]:
         accepted = migrate(host, query)
         assert accepted.returncode == 0, accepted.stderr

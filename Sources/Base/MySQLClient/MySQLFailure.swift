@@ -80,6 +80,7 @@ public enum MySQLFailure: Sendable {
     /// What an operator can change in a database's URL after `tlsFailed`.
     public static let tlsRemedy =
         "Use a host that the database's certificate names, and give its authority with ca=FILE. "
+        + "If the certificate names no host, as MySQL's own does not, add tls=verify-ca. "
         + "On a network that you trust, tls=required accepts any certificate, and tls=off needs none"
 
     public init(code: some BinaryInteger) {

@@ -1,4 +1,5 @@
 public import CMariaDB
+import COpenSSL
 import Glibc
 
 /// An error of a server or of the client library.
@@ -26,6 +27,8 @@ public final class MySQLHandle {
         /// The caller must also check `isEncrypted`: some versions of the library go on without TLS.
         public var usesTLS = false
         public var verifiesServer = false
+        /// True if a certificate that the `authorityFile` vouches for need not name the host.
+        public var ignoresHostName = false
         public var authorityFile: String?
         public var certificateFile: String?
         public var keyFile: String?
@@ -94,6 +97,7 @@ public final class MySQLHandle {
             set(MYSQL_OPT_SSL_CERT, text: target.certificateFile)
             set(MYSQL_OPT_SSL_KEY, text: target.keyFile)
         }
+        if verifies, target.ignoresHostName, target.authorityFile != nil { ignoreHostName() }
         let flags =
             UInt(CLIENT_FOUND_ROWS) | (target.allowsPipelines ? UInt(CLIENT_MULTI_STATEMENTS) : 0)
         let connected = mysql_real_connect(
@@ -103,6 +107,30 @@ public final class MySQLHandle {
     }
 
     deinit { mysql_close(pointer) }
+
+    /// The library has no option for this. Where neither way works, it goes on checking the name.
+    private func ignoreHostName() {
+        var library: UnsafePointer<CChar>?
+        guard mariadb_get_info(pointer, MARIADB_TLS_LIBRARY, &library) == 0,
+            library.map({ String(cString: $0).hasPrefix("OpenSSL") }) == true
+        else { return }
+        // Before 3.4, it checks the authority whenever it has a file. Later versions do not.
+        guard mysql_get_client_version() >= 30_400 else {
+            return set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, UInt8(0))
+        }
+        typealias Check = @convention(c) (UnsafePointer<OpaquePointer?>, UInt32) -> Int32
+        let rejects: Check = { tls, _ in
+            // SAFETY: the third pointer of a `MARIADB_TLS` is OpenSSL's connection. Its header
+            // needs others that are not installed.
+            let ssl = tls[2]
+            let isTrusted =
+                SSL_get_peer_cert_chain(ssl) != nil && SSL_get_verify_result(ssl) == X509_V_OK
+            return isTrusted ? 0 : 1
+        }
+        // MARIADB_OPT_TLS_VERIFICATION_CALLBACK, which earlier headers lack.
+        let option = mysql_option(rawValue: 7_031)
+        _ = mysql_options(pointer, option, unsafeBitCast(rejects, to: UnsafeRawPointer.self))
+    }
 
     private func set(_ option: mysql_option, _ value: some BitwiseCopyable) {
         // SAFETY: the library copies the value, whose type is the option's.

@@ -6,7 +6,10 @@ import MySQLClient
 final class MySQLSession: Connection, @unchecked Sendable {
     /// Where to connect, from `mysql://user:password@host:port/database?tls=…&ca=…`.
     struct Address: Sendable {
-        enum Security: String { case off, required, verify }
+        enum Security: String {
+            case off, required, verify
+            case verifyAuthority = "verify-ca"
+        }
 
         let host: String
         let port: Int
@@ -50,7 +53,8 @@ final class MySQLSession: Connection, @unchecked Sendable {
         target.connectSeconds = 3
         target.replySeconds = address.replySeconds
         target.usesTLS = address.security != .off
-        target.verifiesServer = address.security == .verify
+        target.ignoresHostName = address.security == .verifyAuthority
+        target.verifiesServer = address.security == .verify || target.ignoresHostName
         target.authorityFile = address.authorityFile
         do throws(MySQLError) { handle = try MySQLHandle(target) } catch {
             let remedy = error.failure == .tlsFailed ? ". " + MySQLFailure.tlsRemedy : ""
@@ -155,7 +159,10 @@ extension MySQLSession.Address {
         let isLoopback = ["localhost", "127.0.0.1", "[::1]", "::1"].contains(name)
         let usual = isLoopback && options["ca"] == nil ? "off" : "verify"
         guard let security = Security(rawValue: options["tls"] ?? usual)
-        else { throw SettingError(setting, "must have tls=off, tls=required or tls=verify") }
+        else { throw SettingError(setting, "must have tls=off, required, verify-ca or verify") }
+        if security == .verifyAuthority, options["ca", default: ""].isEmpty {
+            throw SettingError(setting, "has tls=verify-ca, which needs ca=FILE")
+        }
         if security != .off, let file = options["ca"], !file.isEmpty {
             try FileChecks.requireReadable(file, setting: setting)
         }

@@ -11,8 +11,12 @@ public struct MySQLAddress: Hashable, Sendable {
         case off
         /// TLS, with any certificate.
         case required
+        /// TLS, with a certificate for any name from the authority in `authorityFile`.
+        case verifyAuthority = "verify-ca"
         /// TLS, with a certificate for that name from a known authority. The default elsewhere.
         case verify
+
+        var verifies: Bool { self == .verify || self == .verifyAuthority }
     }
 
     public struct Endpoint: Hashable, Sendable {
@@ -83,8 +87,11 @@ public struct MySQLAddress: Hashable, Sendable {
         guard socket != nil || !endpoints.isEmpty else {
             throw ServerURL.Problem("the host is missing; name one, or add ?socket=PATH")
         }
-        guard security == .verify || authorityFile == nil else {
-            throw ServerURL.Problem("ca is only used with tls=verify; remove ca, or set tls=verify")
+        guard security.verifies || authorityFile == nil else {
+            throw ServerURL.Problem("ca is only used to verify; remove ca, or set tls=verify")
+        }
+        guard security != .verifyAuthority || authorityFile != nil else {
+            throw ServerURL.Problem("tls=verify-ca needs the server's own authority; add ca=FILE")
         }
         guard keyFile == nil || certificateFile != nil else {
             throw ServerURL.Problem("key needs the certificate that belongs to it; add cert=FILE")

@@ -152,7 +152,8 @@ package final class MySQLConnection {
         target.allowsPipelines = address.pipelines
         target.usesTLS = address.security != .off
         if target.usesTLS {
-            target.verifiesServer = address.security == .verify
+            target.verifiesServer = address.security.verifies
+            target.ignoresHostName = address.security == .verifyAuthority
             target.authorityFile = try readable(address.authorityFile, "ca")
             target.certificateFile = try readable(address.certificateFile, "cert")
             target.keyFile = try readable(address.keyFile, "key")

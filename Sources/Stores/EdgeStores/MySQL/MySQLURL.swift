@@ -130,7 +130,7 @@ struct MySQLURL {
         let allowed = try jdbcSecurities()
         if let word = parameters["tls"] {
             guard let asked = MySQLAddress.Security(rawValue: word) else {
-                throw Problem("tls must be off, required or verify")
+                throw Problem("tls must be off, required, verify-ca or verify")
             }
             guard allowed.contains(asked) else {
                 throw Problem("tls=\(word) contradicts sslMode or useSSL; remove one of them")
@@ -147,9 +147,13 @@ struct MySQLURL {
             switch mode.lowercased() {
             case "disabled", "disable": return [.off]
             case "preferred": return MySQLAddress.Security.allCases
-            case "required": return [.required, .verify]
+            case "required": return [.required, .verifyAuthority, .verify]
             case "trust": return [.required]
-            case "verify_ca", "verify-ca", "verify_identity", "verify-full": return [.verify]
+            case "verify_ca", "verify-ca":
+                // The system's authorities would vouch for anyone's server.
+                let hasOwn = parameters["ca"] != nil && parameters["tls"] != "verify"
+                return hasOwn ? [.verifyAuthority] : [.verify]
+            case "verify_identity", "verify-full": return [.verify]
             default:
                 throw Problem(
                     "sslMode must be DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY")
@@ -162,7 +166,7 @@ struct MySQLURL {
         if verifies == true { return [.verify] }
         guard uses == true || requires == true else { return MySQLAddress.Security.allCases }
         if trusts == true || verifies == false { return [.required] }
-        return verifiesByDefault ? [.verify] : [.required, .verify]
+        return verifiesByDefault ? [.verify] : [.required, .verifyAuthority, .verify]
     }
 
     private func flag(_ name: String) throws(Problem) -> Bool? {
