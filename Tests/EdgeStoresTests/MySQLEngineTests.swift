@@ -540,6 +540,13 @@ struct MySQLEngineTests {
         let server = try MariaServer()
         let database = try server.newDatabase()
         try maria(server, database, "SET GLOBAL slave_exec_mode = 'IDEMPOTENT'")
+        // Without a channel, the setting does nothing.
+        #expect(try MySQLEngine(server.address(database)).replicationWarnings() == [])
+        let channel =
+            MariaServer.isMariaDB
+            ? "CHANGE MASTER TO master_host = '127.0.0.1', master_port"
+            : "CHANGE REPLICATION SOURCE TO source_host = '127.0.0.1', source_port"
+        try maria(server, database, "\(channel) = \(server.port)")
         do {
             _ = try MySQLEngine(server.address(database))
             Issue.record("connected")

@@ -212,14 +212,18 @@ extension MySQLConnection {
     }
 
     /// MariaDB tells every account whether it replicates. MySQL does not.
-    private func requireNoApplier() throws(StoreError) {
+    private func mayReplicate() throws(StoreError) -> Bool {
         var mayReplicate = true
         do {
             try query("SHOW GLOBAL STATUS LIKE 'Slaves_running'") {
                 mayReplicate = $0.text(1) != "0"
             }
         } catch { throw StoreError.of(error) }
-        guard mayReplicate else { return }
+        return mayReplicate
+    }
+
+    private func requireNoApplier() throws(StoreError) {
+        guard try mayReplicate() else { return }
         throw .denied(
             "\(place): the account cannot see whether the server still applies a former primary's "
                 + "log, so writes wait; run \(applierGrant) TO that account")
@@ -234,8 +238,12 @@ extension MySQLConnection {
     }
 
     /// The setting by which the server's replication leaves out rows that collide; nil if none does.
-    func rowSkippingSetting() throws -> String? {
-        Self.rowSkippingSetting(among: try globals(Self.skippingVariables))
+    /// Such a setting does nothing on a server without a channel.
+    func rowSkippingSetting() throws(StoreError) -> String? {
+        guard let setting = Self.rowSkippingSetting(among: try globals(Self.skippingVariables))
+        else { return nil }
+        guard let channels = try appliers() else { return try mayReplicate() ? setting : nil }
+        return channels.isEmpty ? nil : setting
     }
 
     static let skippingVariables = [

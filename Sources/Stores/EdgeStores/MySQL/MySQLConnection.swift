@@ -67,8 +67,8 @@ package final class MySQLConnection {
     let endpoint: MySQLAddress.Endpoint?
     /// Where the server takes rows in bulk.
     private(set) var bulk: MySQLBulk?
-    /// What `rowSkippingSetting` would have returned when it connected.
-    private var skipsRowsBy: String?
+    /// False if `rowSkippingSetting` would have found nothing when it connected.
+    private var maySkipRows = false
 
     /// Connects to the address's server; `MySQLHosts` chooses among several.
     ///
@@ -79,12 +79,12 @@ package final class MySQLConnection {
     ) throws(StoreError) -> MySQLConnection {
         let made = try choose(address, options)
         guard options.needsWriting else { return made }
-        if let setting = made.skipsRowsBy {
+        try made.requireIdleAppliers(of: address.database)
+        if made.maySkipRows, let setting = try made.rowSkippingSetting() {
             throw .readOnly(
                 "\(made.place): the server has \(setting), so its replication can apply half of a "
                     + "batch and make the books wrong; writes wait until you remove that setting")
         }
-        try made.requireIdleAppliers(of: address.database)
         if options.choosesHost { MySQLHosts.countMove(on: made, address) }
         return made
     }
@@ -217,7 +217,7 @@ package final class MySQLConnection {
         }
         let names = Self.readOnlyVariables + Self.skippingVariables + ["innodb_snapshot_isolation"]
         let values = try globals(names, after: setup)
-        skipsRowsBy = found.flavor.isDistributed ? nil : Self.rowSkippingSetting(among: values)
+        maySkipRows = Self.rowSkippingSetting(among: values) != nil
         let on = values.filter { Self.isReadOnly($0.value) }.map { $0.name }
         let readOnly = on.filter(Self.readOnlyVariables.contains)
         found.isReadOnly = !readOnly.isEmpty
