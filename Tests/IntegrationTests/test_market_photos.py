@@ -3,14 +3,16 @@
 import shutil
 import struct
 import subprocess
+import threading
 import zlib
 from contextlib import closing
+from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
 from cluster import free_ports
 from conda_forge import conda_file
-from market import CAR, DAY_MS
+from market import CAR, DAY_MS, Market
 from market_fixtures import Marketplace
 from market_pictures import png, properties, vips
 from node import _die_with_parent, eventually
@@ -104,6 +106,41 @@ def test_used_photos_stay_and_others_are_removed(marketplace):
     eventually(lambda: not list(folder.rglob("*.jpg")))
 
 
+def launch(marketplace, url):
+    market = Market(marketplace.directory, marketplace.node, "tried",
+                    **marketplace.settings, photos_url=url)
+    marketplace.copies.append(market)
+    return market.launch()
+
+
+@pytest.fixture
+def bucket():
+    """A server that replies with its `statuses`, by method, and notes its `calls`."""
+    class Handler(BaseHTTPRequestHandler):
+        def reply(self):
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            server.calls.append((self.command, self.path))
+            self.send_response(server.statuses.get(self.command, 200))
+            self.end_headers()
+
+        do_GET = do_PUT = do_DELETE = reply
+
+    with HTTPServer(("127.0.0.1", 0), Handler) as server:
+        server.calls = []
+        server.url = f"http://key:hush@127.0.0.1:{server.server_port}"
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+def test_a_bucket_that_rejects_a_write_stops_the_start_and_an_outage_does_not(marketplace, bucket):
+    bucket.statuses = {"PUT": 403}
+    assert launch(marketplace, bucket.url).process.wait(60) == 78
+    assert bucket.calls == [("PUT", "/start-check")]
+    bucket.statuses = {"PUT": 503}
+    launch(marketplace, bucket.url).wait_until_ready()
+
+
 @pytest.fixture
 def minio(directory):
     """The address of a MinIO server with the bucket `shop`."""
@@ -126,6 +163,6 @@ def test_photos_in_s3(marketplace, minio):
     market = marketplace.start(photos_url=url)
     eventually(lambda: fetch(market, "0" * 32).status == 404, 60, "MinIO")
     check_life_of_photos(market)
-    wrong = marketplace.start(photos_url=url.replace("%2B", ""))
-    assert wrong.user().problem("POST", "/v1/photos", png(4, 3))[0] == 503
+    wrong = launch(marketplace, url.replace("%2B", ""))
+    assert wrong.process.wait(60) == 78
     assert "SignatureDoesNotMatch" in wrong.log_tail() and "hush" not in wrong.log_tail()

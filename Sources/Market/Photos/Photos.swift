@@ -40,6 +40,8 @@ struct Photos: Sendable {
         maxInShop = try Self.maxInShop(platform.settings)
         if let folder = store as? DiskPhotos {
             try await platform.database.write { try folder.checkIsShared($0) }
+        } else if let bucket = store as? S3Photos {
+            try await bucket.check(log: platform.log)
         }
     }
 

@@ -1,4 +1,5 @@
 import Foundation
+import Logging
 
 /// A bucket of S3, or of a service that takes its Signature Version 4.
 struct S3Photos: PhotoStore {
@@ -20,7 +21,7 @@ struct S3Photos: PhotoStore {
         else {
             throw SettingError(
                 "PHOTOS_URL",
-                "must be file:FOLDER, or like https://KEY:SECRET@host/bucket?region=NAME "
+                "must be file:FOLDER, or like https://KEY:SECRET@bucket.host?region=NAME "
                     + "with the secret percent-encoded")
         }
         (self.scheme, self.accessKey, self.secret) = (scheme, accessKey, secret)
@@ -33,14 +34,45 @@ struct S3Photos: PhotoStore {
     func read(_ name: String) async throws -> Data? { try await send("GET", name) }
     func remove(_ name: String) async throws { _ = try await send("DELETE", name) }
 
+    /// Writes and removes a file. An outage is only logged, since
+    /// the shop can sell without photos.
+    ///
+    /// - Throws: `SettingError` if the service rejects the write.
+    func check(log: Logger) async throws {
+        do {
+            let written = try await call("PUT", "start-check", Data("ok".utf8))
+            guard !(300..<500).contains(written.status) || [408, 429].contains(written.status)
+            else {
+                throw SettingError(
+                    "PHOTOS_URL",
+                    "names a bucket that rejects a write. Check the key, its rights and the region; "
+                        + "Aliyun OSS needs the form bucket.host. \(Self.failure(written).reason)")
+            }
+            guard (200..<300).contains(written.status) else { throw Self.failure(written) }
+            try await remove("start-check")
+        } catch let error as Unavailable {
+            log.warning("\(error)")
+        }
+    }
+
     private func send(_ method: String, _ name: String, _ body: Data? = nil) async throws -> Data? {
-        let reply = try await curl.http(
-            method, "\(scheme)://\(host)\(prefix)\(name)", body: body, type: "image/jpeg",
-            headers: signedHeaders(method, path: prefix + name), timeoutMs: 15_000)
+        let reply = try await call(method, name, body)
         if (200..<300).contains(reply.status) { return reply.body }
         if reply.status == 404, body == nil { return nil }
+        throw Self.failure(reply)
+    }
+
+    private func call(_ method: String, _ name: String, _ body: Data? = nil) async throws
+        -> Curl.Reply
+    {
+        try await curl.http(
+            method, "\(scheme)://\(host)\(prefix)\(name)", body: body, type: "image/jpeg",
+            headers: signedHeaders(method, path: prefix + name), timeoutMs: 15_000)
+    }
+
+    private static func failure(_ reply: Curl.Reply) -> Unavailable {
         let words = String(decoding: reply.body.prefix(200), as: UTF8.self)
-        throw Unavailable(Self.part, "status \(reply.status): \(words)")
+        return Unavailable(part, "status \(reply.status): \(words)")
     }
 
     private func signedHeaders(_ method: String, path: String) -> [String] {
