@@ -141,6 +141,12 @@ def test_a_bucket_that_rejects_a_write_stops_the_start_and_an_outage_does_not(ma
     launch(marketplace, bucket.url).wait_until_ready()
 
 
+def test_the_start_names_the_right_that_tells_a_missing_photo_from_an_outage(marketplace, bucket):
+    bucket.statuses = {"GET": 403}
+    assert "s3:ListBucket" in marketplace.start(photos_url=bucket.url).log_tail()
+    assert [method for method, _ in bucket.calls] == ["PUT", "DELETE", "GET"]
+
+
 @pytest.fixture
 def minio(directory):
     """The address of a MinIO server with the bucket `shop`."""

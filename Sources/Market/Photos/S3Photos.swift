@@ -34,7 +34,7 @@ struct S3Photos: PhotoStore {
     func read(_ name: String) async throws -> Data? { try await send("GET", name) }
     func remove(_ name: String) async throws { _ = try await send("DELETE", name) }
 
-    /// Writes and removes a file. An outage is only logged, since
+    /// Writes and removes a file, and asks for one that is missing. An outage is only logged, since
     /// the shop can sell without photos.
     ///
     /// - Throws: `SettingError` if the service rejects the write.
@@ -50,6 +50,11 @@ struct S3Photos: PhotoStore {
             }
             guard (200..<300).contains(written.status) else { throw Self.failure(written) }
             try await remove("start-check")
+            if try await call("GET", "never-written").status == 403 {
+                log.warning(
+                    "the key in PHOTOS_URL lacks s3:GetObject or s3:ListBucket; without the second, a missing photo looks like an outage"
+                )
+            }
         } catch let error as Unavailable {
             log.warning("\(error)")
         }
