@@ -69,6 +69,20 @@ def test_each_alert_passes_its_test_and_has_advice_in_the_manual(run_tool):
     assert re.findall(r"^\| `(Downpour\w+)`", page, re.MULTILINE) == names
 
 
+def test_alerts_with_short_ranges_fire_with_one_scrape_a_minute(run_tool, directory):
+    names = re.compile("Downpour(SlowReplies|Shedding|SheddingChat|DiskSlow|MemoryFull)")
+    tests = [test for test in yaml.safe_load((FOLDER / "alerts.test.yaml").read_text())["tests"]
+             if names.fullmatch(test["name"])]
+    assert len(tests) == 5
+    for test in tests:
+        firing = next(check for check in test["alert_rule_test"] if check["exp_alerts"])
+        test.update(interval="1m", alert_rule_test=[{**firing, "eval_time": "570s"}])
+    file = directory / "minutely.yaml"
+    file.write_text(yaml.safe_dump({
+        "rule_files": [str(FOLDER / "alerts.yaml")], "evaluation_interval": "15s", "tests": tests}))
+    run_tool("promtool", "test", "rules", file, timeout=300)
+
+
 def test_each_alert_and_each_problem_links_to_a_section_of_the_manual(shared):
     metrics = eventually(lambda: re.findall(
         r'^downpour_problem\{problem="(\w+)".*section="([\w-]+)"',

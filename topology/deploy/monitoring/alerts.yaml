@@ -116,10 +116,12 @@ groups:
           summary: "{{ $labels.instance }} has kept an old secret or certificate."
           runbook_url: "http://127.0.0.1:8000/operating/Secrets.html#rejected-files"
 
+      # With one scrape a minute, rate(…[1m]) is empty. A longer range would prolong each burst.
       - alert: DownpourSlowReplies
         expr: |-
           histogram_quantile(0.99, sum by (job, instance, command, le) (
             rate(downpour_command_duration_seconds_bucket{command=~"rain.grab|stock.reserve"}[1m])
+            or irate(downpour_command_duration_seconds_bucket{command=~"rain.grab|stock.reserve"}[2m])
           )) > 0.25
         for: 2m
         labels: {severity: warning}
@@ -129,7 +131,11 @@ groups:
 
       # One burst, such as the start of a rain, shows in these three for a minute, and fires none.
       - alert: DownpourShedding
-        expr: sum by (job, instance) (rate(downpour_admission_shed_total{lane!="phones_low"}[1m])) > 0
+        expr: |-
+          sum by (job, instance) (
+            rate(downpour_admission_shed_total{lane!="phones_low"}[1m])
+            or irate(downpour_admission_shed_total{lane!="phones_low"}[2m])
+          ) > 0
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -138,7 +144,11 @@ groups:
           description: "Add cores or nodes. If only this node sheds, check its CPU and how the balancer spreads clients."
 
       - alert: DownpourSheddingChat
-        expr: sum by (job, instance) (rate(downpour_admission_shed_by_class_total{class="low"}[1m])) > 0
+        expr: |-
+          sum by (job, instance) (
+            rate(downpour_admission_shed_by_class_total{class="low"}[1m])
+            or irate(downpour_admission_shed_by_class_total{class="low"}[2m])
+          ) > 0
         for: 3m
         labels: {severity: warning}
         annotations:
