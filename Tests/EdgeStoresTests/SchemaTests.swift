@@ -56,6 +56,33 @@ struct SchemaTests {
         #expect(try number(path, total) == 11)
     }
 
+    @Test("The views give a text user no number, and find a numeric user's orders by the index")
+    func usersInViews() throws {
+        let scratch = try Scratch()
+        let path = scratch.file()
+        defer { withExtendedLifetime(scratch) {} }
+        try SQLStore(path: path).close()
+        try tamper(
+            path,
+            """
+            INSERT INTO claims (grant_id, pool, user, packet, amount, granted_at, user_text)
+            VALUES (1, 'r', 42, 0, 5, 9, NULL), (2, 'r', 42, 1, 6, 9, 'oAbC123');
+            INSERT INTO orders VALUES
+                ('a','s',0,42,1,7,'reserved',1,9,NULL,NULL,NULL,0,0,0,NULL,NULL,NULL),
+                ('b','s',0,42,1,7,'reserved',1,9,NULL,NULL,NULL,0,0,0,NULL,'oAbC123',NULL)
+            """)
+        for view in ["v1_claims", "v1_orders", "v1_users"] {
+            let rows = "SELECT count(*) FROM \(view) WHERE "
+            #expect(try number(path, rows + "user = 42") == 1)
+            #expect(try number(path, rows + "user IS NULL AND user_text = 'oAbC123'") == 1)
+        }
+        let plan = try DatabaseQueue(path: path).read {
+            try Row.fetchAll($0, sql: "EXPLAIN QUERY PLAN SELECT * FROM v1_orders WHERE user = 42")
+                .map { row -> String in row["detail"] }
+        }
+        #expect(plan.allSatisfy { $0.hasPrefix("SEARCH") }, "\(plan)")
+    }
+
     /// Takes back what later versions have added to the first.
     private func downgrade(_ path: String) throws {
         let views = [

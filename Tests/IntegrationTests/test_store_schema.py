@@ -22,11 +22,11 @@ ADDED_COLUMNS = {"claims": "installation", "v1_claims": "grant_key", "outbox": "
                  "orders": "note", "v1_orders": "note"}
 # The one change in the query of each of these views: a pattern, and the released text in its place.
 CHANGED_VIEWS = {
-    "v1_claims": (r"(?<=user_text) , .* AS grant_key", ""),
     "v1_events": (r"coalesce \( (outbox \. )?source , '/downpour' \)", "'/downpour'"),
 }
-# These correct the amounts of earlier priced orders, and keep only the names of their columns.
-REWRITTEN_VIEWS = ["v1_orders", "v1_users", "v1_payments", "v1_refunds", "v1_stock_totals"]
+# These correct earlier amounts or hide a user's hash, and keep only the names of their columns.
+REWRITTEN_VIEWS = ["v1_orders", "v1_users", "v1_payments", "v1_refunds", "v1_stock_totals",
+                   "v1_claims"]
 ADDED_INDEXES = {"claims_by_pool", "rains_by_end", "orders_by_time", "payments_by_time",
                  "refunds_by_time", "orders_by_sale",
                  "rains_by_age", "rains_by_amount", "stock_by_age", "stock_by_price",

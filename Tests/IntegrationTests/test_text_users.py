@@ -50,6 +50,8 @@ class Store:
         found = {number if numeric == "1" else bytes.fromhex(text).decode(): value
                  for numeric, number, text, value in rows}
         assert len(found) == len(rows)
+        if table.startswith("v1_"):
+            assert not self.sql(f"SELECT 1 FROM {table} WHERE (user IS NULL) = (user_text IS NULL)")
         return found
 
 

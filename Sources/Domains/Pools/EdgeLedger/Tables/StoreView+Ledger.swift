@@ -6,21 +6,30 @@ extension StoreView {
             dialect == .mysql ? mysqlRainTotals : sqliteRainTotals
         },
         StoreView("v1_claims", schemas: [2, 7, 19, 22]) { dialect, schema in
-            let key = schema >= 22 ? asciiText(grantKey(dialect), dialect) : grantKey(dialect)
+            guard schema < 22 else {
+                return """
+                    SELECT c.pool, n.`user`, c.packet, c.amount, c.granted_at, c.grant_id, c.shard,
+                        c.sequence, c.user_text, \(asciiText(grantKey(dialect, "c."), dialect)) AS grant_key
+                    FROM claims c \(numericClaims)
+                    """
+            }
             return """
                 SELECT pool, `user`, packet, amount, granted_at, grant_id, shard,
-                    sequence\(userText(schema))\(schema >= 19 ? ", \(key) AS grant_key" : "")
+                    sequence\(userText(schema))\(schema >= 19 ? ", \(grantKey(dialect)) AS grant_key" : "")
                 FROM claims
                 """
         },
-        StoreView("v1_orders", schemas: [2, 7, 19, ScaledAmounts.schema]) { dialect, schema in
+        StoreView("v1_orders", schemas: [2, 7, 19, ScaledAmounts.schema, 22]) { dialect, schema in
             guard schema < ScaledAmounts.schema else {
+                let (user, join) =
+                    schema >= 22 ? ("n.`user`", " " + numericOrders) : ("o.`user`", "")
                 return ScaledAmounts.orders(
                     """
-                    o.order_id, sku, `user`, qty, price, qty * price AS amount, o.state, reserved_at,
-                    o.expires_at, o.paid_at, o.ended_at, payment, \(ScaledAmounts.paidFen) AS paid_fen,
-                    \(ScaledAmounts.refundedFen(dialect)) AS refunded_fen, restocked, user_text, note
-                    """)
+                    o.order_id, o.sku, \(user), o.qty, o.price, o.qty * o.price AS amount, o.state,
+                    o.reserved_at, o.expires_at, o.paid_at, o.ended_at, o.payment,
+                    \(ScaledAmounts.paidFen) AS paid_fen, \(ScaledAmounts.refundedFen(dialect)) AS refunded_fen,
+                    o.restocked, o.user_text, o.note
+                    """) + join
             }
             return """
                 SELECT order_id, sku, `user`, qty, price, qty * price AS amount, state, reserved_at,
@@ -39,24 +48,36 @@ extension StoreView {
                         + "sum(\(ScaledAmounts.refundedFen(dialect))) AS refunded_fen")
             return dialect == .mysql ? mysqlStockTotals(orders) : sqliteStockTotals(orders)
         },
-        StoreView("v1_users", schemas: [2, 7, ScaledAmounts.schema]) { dialect, schema in
+        StoreView("v1_users", schemas: [2, 7, ScaledAmounts.schema, 22]) { dialect, schema in
             // MySQL names a column after its expression, and cannot load a dump with a long name.
             let amounts =
                 "\(ScaledAmounts.paidFen) AS paid, \(ScaledAmounts.refundedFen(dialect)) AS refunded"
-            let orders =
-                schema < ScaledAmounts.schema
-                ? "SELECT `user`, 0, 0, 1, paid_fen, refunded_fen\(userText(schema)) FROM orders"
-                : ScaledAmounts.orders("`user`, 0, 0, 1, \(amounts), user_text")
+            func rows(_ user: String, _ condition: String = "") -> String {
+                let orders =
+                    schema < ScaledAmounts.schema
+                    ? "SELECT `user`, 0, 0, 1, paid_fen, refunded_fen\(userText(schema)) FROM orders"
+                    : ScaledAmounts.orders("\(user), 0, 0, 1, \(amounts), user_text")
+                return """
+                    SELECT \(user), 1 AS claims, amount AS claimed, 0 AS orders, 0 AS paid,
+                        0 AS refunded\(userText(schema))
+                    FROM claims\(condition)
+                    UNION ALL
+                    \(orders)\(condition)
+                    """
+            }
+            // Within a union, a join does not let `WHERE user = 42` use the index either.
+            let null = dialect == .mysql ? "CAST(NULL AS UNSIGNED)" : "NULL"
+            let all =
+                schema < 22
+                ? rows("`user`")
+                : rows("`user`", " WHERE user_text IS NULL") + "\nUNION ALL\n"
+                    + rows(null, " WHERE user_text IS NOT NULL")
             return """
                 SELECT `user`, sum(claims) AS claims, sum(claimed) AS claimed_amount,
                     sum(orders) AS orders, sum(paid) AS paid_fen,
                     sum(refunded) AS refunded_fen\(userText(schema))
                 FROM (
-                    SELECT `user`, 1 AS claims, amount AS claimed, 0 AS orders, 0 AS paid,
-                        0 AS refunded\(userText(schema))
-                    FROM claims
-                    UNION ALL
-                    \(orders)
+                    \(all)
                 )\(dialect == .mysql ? " a" : "")
                 GROUP BY `user`\(userText(schema))
                 """
@@ -97,12 +118,24 @@ extension StoreView {
 
     private static func userText(_ schema: Int) -> String { schema >= 7 ? ", user_text" : "" }
 
+    // A text user's row has a hash as its `user`, which looks like another user's id. So the views take
+    // that column from `n`: the same row, if its user is numeric. A CASE would keep `WHERE user = 42`
+    // from using the index.
+
+    private static let numericClaims =
+        "LEFT JOIN claims n ON n.grant_id = c.grant_id AND n.user_text IS NULL"
+    private static let numericOrders =
+        "LEFT JOIN orders n ON n.order_id = o.order_id AND n.user_text IS NULL"
+
     /// As `Installation.grantKey`; null for a claim without an installation.
-    private static func grantKey(_ dialect: Dialects) -> String {
-        dialect == .mysql
-            ? "lower(concat(hex(installation + granted_at), lpad(hex(grant_id), 16, '0')))"
-            : "CASE WHEN installation IS NOT NULL "
-                + "THEN printf('%016x%016x', installation + granted_at, grant_id) END"
+    ///
+    /// - Parameter row: the prefix of the claim's columns.
+    private static func grantKey(_ dialect: Dialects, _ row: String = "") -> String {
+        let (first, second) = ("\(row)installation + \(row)granted_at", "\(row)grant_id")
+        return dialect == .mysql
+            ? "lower(concat(hex(\(first)), lpad(hex(\(second)), 16, '0')))"
+            : "CASE WHEN \(row)installation IS NOT NULL "
+                + "THEN printf('%016x%016x', \(first), \(second)) END"
     }
 
     private static let sqliteTime = "strftime('%Y-%m-%dT%H:%M:%fZ', time / 1000.0, 'unixepoch')"
