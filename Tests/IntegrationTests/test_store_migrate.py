@@ -5,7 +5,6 @@ import sqlite3
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from pathlib import Path
 
 import pytest
 
@@ -65,17 +64,30 @@ def test_an_index_on_a_copy_of_a_table_does_not_count(maria):
     assert maria.sql("SHOW INDEX FROM postings WHERE key_name = 'postings_by_transfer'", "dp")
 
 
-@pytest.mark.long
-@needs_mariadb
-def test_the_rights_that_the_manual_gives_to_finance_are_enough(maria, directory):
-    migrate(maria.url)
-    page = (Path(__file__).parents[2] / "Sources/Manual/operating/Database.md").read_text()
-    tables = re.search(r"for table in (.*?); do", page, re.DOTALL)[1].replace("\\", "").split()
-    maria.sql("CREATE USER finance@'127.0.0.1' IDENTIFIED BY 'x';" + "".join(
-        f"GRANT SELECT ON dp.{table} TO finance@'127.0.0.1';" for table in tables))
+def grant(maria, user, *views):
+    """Makes an account with the printed grants, reads all that they name, and returns the names."""
+    printed = downpour("store", "grants", f"{user}@127.0.0.1", *views)
+    assert printed.returncode == 0, printed.stderr
+    maria.sql(f"CREATE USER {user}@'127.0.0.1' IDENTIFIED BY 'x';" + printed.stdout, "dp")
+    names = set(re.findall(r"`(\w+)`", printed.stdout))
     subprocess.run(
-        [program("mariadb"), "--no-defaults", "-ufinance", "-px", "-h127.0.0.1", f"-P{maria.port}",
-         "-e", "".join(f"SELECT * FROM {table};" for table in tables), "dp"], check=True)
+        [program("mariadb"), "--no-defaults", f"-u{user}", "-px", "-h127.0.0.1", f"-P{maria.port}",
+         "-e", "".join(f"SELECT * FROM {name};" for name in names), "dp"], check=True)
+    return names
+
+
+@needs_mariadb
+def test_the_printed_grants_are_enough_and_reach_no_secret(maria, directory):
+    migrate(maria.url)
+    secrets = {"pool_secrets", "log_entries", "log_batches", "checkpoint_pieces"}
+    views = [row[0] for row in maria.sql("SHOW TABLES LIKE 'v1\\_%'", "dp")]
+    assert grant(maria, "winners", "v1_claims") == {"v1_claims", "claims"}
+    assert grant(maria, "everything", *views) & {*views, *secrets} == set(views)
+    usual = grant(maria, "finance")
+    assert usual >= {"v1_priced_orders", "v1_postings", "v1_timers", "v1_rain_prizes"}
+    assert not usual & {"inbox_messages", "room_messages", "draw_salts", *secrets}
+    for words in (["finance", "pool_secrets"], ["o'brien"]):
+        assert downpour("store", "grants", *words).returncode == 64
     maria.sql("INSERT INTO export_files VALUES ('2030Z/gifts.1.csv.gz', 'gifts', 'n', 1, 1, 1, '')",
               "dp")
     result = downpour(

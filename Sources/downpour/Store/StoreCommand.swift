@@ -14,8 +14,8 @@ import NodeRuntime
 /// The database behind the nodes.
 package struct StoreCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "store", abstract: "Migrate or repair the database that the nodes write to.",
-        subcommands: [Feed.self, Migrate.self, Dumped.self])
+        commandName: "store", abstract: "Migrate, repair or grant access to the nodes' database.",
+        subcommands: [Feed.self, Migrate.self, Dumped.self, Grants.self])
 
     package init() {}
 
