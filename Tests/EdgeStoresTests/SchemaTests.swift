@@ -83,6 +83,23 @@ struct SchemaTests {
         #expect(plan.allSatisfy { $0.hasPrefix("SEARCH") }, "\(plan)")
     }
 
+    @Test("The views from which a team pays leave out the wins of load tests")
+    func loadTestWins() throws {
+        let scratch = try Scratch()
+        let path = scratch.file()
+        defer { withExtendedLifetime(scratch) {} }
+        let earlier = Array(SQLiteSchema.migrations.prefix(19))
+        try SQLiteEngine(writing: path, migrations: earlier).close()
+        try tamper(
+            path,
+            "INSERT INTO claims (grant_id, pool, user, packet, amount, granted_at) VALUES "
+                + "(1, 'downpour-load.r', 42, 0, 5, 9), (2, 'downpour-loads', 42, 0, 6, 9)")
+
+        try SQLStore(path: path).close()
+        #expect(try number(path, "SELECT sum(amount) FROM v1_claims") == 6)
+        #expect(try number(path, "SELECT claimed_amount FROM v1_users") == 6)
+    }
+
     /// Takes back what later versions have added to the first.
     private func downgrade(_ path: String) throws {
         let views = [

@@ -20,6 +20,7 @@ from test_namespaces import inside, ip, network  # noqa: F401
 NODES = {f"n{number}": f"10.0.0.1{number}" for number in range(1, 6)}
 OPERATOR, NGINX, DATABASE, REDIS = "10.0.0.2", "10.0.0.8", "10.0.0.31", "10.0.0.32"
 DOMAIN = "edge.example.com"
+TRIAL = "downpour-load.trial"
 STEPS = steps_of(DEPLOY_GUIDE)
 GRAB = next(place for place, step in enumerate(STEPS) if "/grab" in step.command)
 
@@ -129,10 +130,13 @@ def test_the_guide_leads_to_a_local_grab_a_load_test_and_a_fourth_node(site):
         return {own for own, _ in places}
 
     first = ["n1", "n2", "n3"]
-    eventually(lambda: local_grabs("rain", first) == set(first), what="local grabs")
+    eventually(lambda: local_grabs(TRIAL, first) == set(first), what="local grabs")
 
     assert "topology export" in "".join(follow(shell, STEPS[GRAB + 1 :]))
     admin = "--admin 10.0.0.11:7603"
+    assert maria.sql("SELECT count(*) FROM v1_claims", "downpour") == [["0"]]
+    assert maria.sql("SELECT pool FROM v1_rains WHERE pool NOT LIKE 'downpour-load.%'",
+                     "downpour") == []
     output_of(shell, f"downpour rain create later --amount 1000000 --count 20000 {admin}")
     eventually(lambda: "n4" in local_grabs("later", [*first, "n4"]), what="a grab at n4")
     assert "4 of 4 nodes are healthy" in output_of(shell, f"downpour cluster status {admin}")
@@ -166,7 +170,7 @@ def test_the_big_evening_uses_the_rented_nodes_and_needs_none_of_their_disks(sit
         before, deciding = hops(shell, nodes), set()
         for _ in range(20):
             winners.append(len(winners) + 1)
-            deciding.add(grab(shell, winners[-1], "rain")[1])
+            deciding.add(grab(shell, winners[-1], TRIAL)[1])
         return deciding == set(nodes) and hops(shell, nodes) == before
 
     def has_all_claims():

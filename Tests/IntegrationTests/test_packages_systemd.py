@@ -15,7 +15,7 @@ from releases import FORMER, TODAYS, previous_binary
 from remote_shell import script_with
 from sandbox import needs_root
 from systemd_site import boot, install, prepared_site
-from test_deploy_guide import DATABASE, GRAB, STEPS, follow, grab, output_of
+from test_deploy_guide import DATABASE, GRAB, STEPS, TRIAL, follow, grab, output_of
 from test_manual import DEPLOY_GUIDE, EVENING_GUIDE, steps_of
 
 pytestmark = [pytest.mark.long, pytest.mark.load, needs_root]
@@ -61,7 +61,7 @@ def restart(site, node):
 def win(site):
     """A new user wins a packet through nginx."""
     user = next(users)
-    eventually(lambda: grab(site, user, "rain"), what="a grab")
+    eventually(lambda: grab(site, user, TRIAL), what="a grab")
 
 
 def audited_claims(site):
@@ -291,7 +291,7 @@ def test_the_big_evening_grows_to_five_machines_and_gives_two_back(deb):
         while deciding != {node.name for node in site.nodes}:
             assert len(winners) < 200, deciding
             winners.append(next(users))
-            deciding.add(eventually(lambda: grab(site, winners[-1], "rain"))[1])
+            deciding.add(eventually(lambda: grab(site, winners[-1], TRIAL))[1])
         assert_claims(site, 1000 + len(winners))
         follow(site, steps[audit:])
         for node in site.nodes[3:]:

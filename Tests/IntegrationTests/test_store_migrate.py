@@ -33,7 +33,7 @@ def test_the_printed_sql_does_what_the_command_does_in_sqlite(directory, version
     with closing(sqlite3.connect(printed)) as store:
         store.executescript(script)
     assert describe_sqlite(printed) == describe_sqlite(ran)
-    assert describe_sqlite(ran)["version"][0] == (21,)
+    assert describe_sqlite(ran)["version"][0] == (22,)
     assert migrate(f"sqlite:{printed}", "--print") == ""
     assert "migrations applied: 0" in migrate(f"sqlite:{ran}")
 

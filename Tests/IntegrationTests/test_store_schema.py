@@ -24,7 +24,7 @@ ADDED_COLUMNS = {"claims": "installation", "v1_claims": "grant_key", "outbox": "
 CHANGED_VIEWS = {
     "v1_events": (r"coalesce \( (outbox \. )?source , '/downpour' \)", "'/downpour'"),
 }
-# These correct earlier amounts or hide a user's hash, and keep only the names of their columns.
+# These keep only the names of their columns.
 REWRITTEN_VIEWS = ["v1_orders", "v1_users", "v1_payments", "v1_refunds", "v1_stock_totals",
                    "v1_claims"]
 ADDED_INDEXES = {"claims_by_pool", "rains_by_end", "orders_by_time", "payments_by_time",

@@ -16,9 +16,7 @@ enum EventTable {
 
     /// Begins a condition, and leaves out the rows that are no events.
     var whereEvents: String {
-        let prefix = LoadTestID.prefix
-        return self == .outbox
-            ? " WHERE " : " WHERE SUBSTR(pool, 1, \(prefix.utf8.count)) <> '\(prefix)' AND "
+        self == .outbox ? " WHERE " : " WHERE \(LoadTestID.sqlExcluding("pool")) AND "
     }
 
     /// The tables that have the events of these types in some ranges, each with its own ranges.

@@ -176,7 +176,7 @@ struct Deployment {
         }
         return lines + [
             ". " + path("operator.env"), "until downpour cluster status \(admin); do sleep 1; done",
-            "downpour pool apply \(path("pools.yaml")) \(admin)",
+            StarterFiles.trialRain(cores: cores, regions: regions) + " " + admin,
         ]
     }
 }

@@ -136,7 +136,7 @@ package struct InitCommand: ParsableCommand {
         let task =
             machines.hosts == nil
             ? "start the cluster, send it a crowd and audit the result"
-            : "install the files, with your certificate and key for nginx, and create a rain"
+            : "install the files, with your certificate and key for nginx, and try a rain"
         Console.say("\nNext, \(task):\n")
         for line in result.next { Console.say("  " + line) }
     }

@@ -1,5 +1,6 @@
 import EdgeCluster
 import EdgeServer
+import EdgeTypes
 import Foundation
 import Pages
 
@@ -104,8 +105,7 @@ enum StarterFiles {
     ///   - settings: values for variables of secrets.env.example.
     ///   - cores: by node, as is `regions`.
     static func common(settings: [String: String], cores: [Int], regions: [String]) -> [NewFile] {
-        // A pool takes the layout if it has 20,000 units, and 50 for each loop.
-        let thousands = max(20, cores.reduce(0, +) / 10)
+        let thousands = thousandsOfPackets(cores: cores)
         return [
             NewFile("secrets.env", secrets(with: settings), mode: 0o600),
             NewFile("accounts.txt", accounts, mode: 0o600),
@@ -113,6 +113,18 @@ enum StarterFiles {
                 "pools.yaml", pools(thousands: thousands) + (Set(regions).count > 1 ? local : "")),
             NewFile("scenario.yaml", scenario(thousands: thousands)),
         ]
+    }
+
+    /// A pool takes the layout if it has 20,000 units, and 50 for each loop.
+    private static func thousandsOfPackets(cores: [Int]) -> Int {
+        max(20, cores.reduce(0, +) / 10)
+    }
+
+    /// The command that creates a rain to try a cluster with. Its wins count for nothing.
+    static func trialRain(cores: [Int], regions: [String]) -> String {
+        let count = thousandsOfPackets(cores: cores) * 1_000
+        return "downpour rain create \(LoadTestID.prefix)trial --amount \(count * 10) "
+            + "--count \(count) --closes +1h" + (Set(regions).count > 1 ? " --regions all" : "")
     }
 
     /// secrets.env.example with new random secrets, for both a shell and systemd's `EnvironmentFile`.
@@ -152,7 +164,8 @@ enum StarterFiles {
 
     private static func pools(thousands: Int) -> String {
         """
-        # The rains and sales that `downpour pool apply pools.yaml` creates.
+        # The rain that scenario.yaml plays. Put your own rains and sales here, before
+        # `downpour pool apply pools.yaml` creates them for real users.
         rains:
           # A rain of this size without `slices` is local: each user's own node decides the grab.
           - id: rain

@@ -1,3 +1,5 @@
+import EdgeTypes
+
 /// The views of `StoreTable.ledger`. They have the same columns in both databases.
 extension StoreView {
     public static let ledger = [
@@ -11,6 +13,7 @@ extension StoreView {
                     SELECT c.pool, n.`user`, c.packet, c.amount, c.granted_at, c.grant_id, c.shard,
                         c.sequence, c.user_text, \(asciiText(grantKey(dialect, "c."), dialect)) AS grant_key
                     FROM claims c \(numericClaims)
+                    WHERE \(LoadTestID.sqlExcluding("c.pool"))
                     """
             }
             return """
@@ -57,10 +60,11 @@ extension StoreView {
                     schema < ScaledAmounts.schema
                     ? "SELECT `user`, 0, 0, 1, paid_fen, refunded_fen\(userText(schema)) FROM orders"
                     : ScaledAmounts.orders("\(user), 0, 0, 1, \(amounts), user_text")
+                let isReal = schema < 22 ? "" : " AND " + LoadTestID.sqlExcluding("pool")
                 return """
                     SELECT \(user), 1 AS claims, amount AS claimed, 0 AS orders, 0 AS paid,
                         0 AS refunded\(userText(schema))
-                    FROM claims\(condition)
+                    FROM claims\(condition)\(isReal)
                     UNION ALL
                     \(orders)\(condition)
                     """
