@@ -88,7 +88,7 @@ def test_urls_and_their_files_reach_the_nodes_and_the_operator(directory):
     assert on_nodes["DOWNPOUR_TRUSTED_PROXIES"] == "10.0.0.8,10.0.1.0/24"
     assert "DOWNPOUR_REDIS_URL" not in on_nodes
     checked = downpour("node", "--check-config", "--topology", home / "topology.yaml",
-                       "--name", "n1", env=own)
+                       "--name", "n1", "--cluster-tls", "off", env=own)
     assert checked.returncode == 0, checked.stderr
 
 
@@ -256,7 +256,8 @@ def test_systemd_keeps_starting_a_node_whose_address_comes_late(directory):
     result = subprocess.run(
         [shutil.which("unshare"), "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh",
          BINARY, "node", "--topology", directory / "topology.yaml", "--name", "n1", "--cores", "1",
-         "--data", directory / "n1"], capture_output=True, text=True, timeout=120, check=False,
+         "--data", directory / "n1", "--cluster-tls", "off"],
+        capture_output=True, text=True, timeout=120, check=False,
         env=clean_environment(settings_in(directory / "operator.env") | store))
     assert "not have that address" in result.stderr, result.stderr
     unit = dict(re.findall(r"(?m)^(\w+)=(.*)", (DEPLOY / "downpour@.service").read_text()))

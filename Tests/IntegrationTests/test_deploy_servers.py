@@ -105,5 +105,6 @@ def test_etcd_becomes_the_arbiter(directory, request, maria, init):
     assert settings_in(home / "secrets.env")["DOWNPOUR_ETCD_URLS"] == urls.format(
         "/etc/downpour/tls/etcd-ca.pem")
     checked = downpour("node", "--check-config", "--topology", home / "topology.yaml",
-                       "--name", "n1", env=settings_in(home / "operator.env"))
+                       "--name", "n1", "--cluster-tls", "off",
+                       env=settings_in(home / "operator.env"))
     assert checked.returncode == 0, checked.stderr

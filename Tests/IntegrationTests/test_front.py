@@ -523,7 +523,8 @@ def test_the_example_of_secrets_is_what_a_node_on_a_network_needs():
             "DOWNPOUR_ADMIN_READ_TOKEN": "the-token-of-prometheus",
             "DOWNPOUR_STORE_URL": "mysql://downpour:secret@10.0.0.31/downpour"}
     assert set(names) == set(good)
-    check = ("node", "--check-config", "--topology", DEPLOY / "topology.yaml", "--name", "n1")
+    check = ("node", "--check-config", "--topology", DEPLOY / "topology.yaml", "--name", "n1",
+             "--cluster-tls", "off")
     result = downpour(*check, env=good)
     assert result.returncode == 0, result.stderr
     for name in names:

@@ -60,8 +60,8 @@ def test_commands_call_nodes_without_the_proxy(site):
 def test_the_shop_uses_the_proxy_only_for_outside_services(site, directory, request):
     node, port, env, seen = site
     market = Market(
-        directory, node, edge_admin_url=f"http://{Network.middle}:{port}",
-        edge_admin_token=ERASE_TOKEN, sms_url=f"http://{OUTSIDE}/codes",
+        directory, node, edge_admin_url=f"http://{Network.middle}:{port}?tls=off",
+        edge_admin_token=ERASE_TOKEN, sms_url=f"http://{OUTSIDE}/codes?tls=off",
         sms_secret="whsec_" + "c2Vj" * 11)
     request.addfinalizer(market.kill)
     market.variables |= env

@@ -8,6 +8,7 @@ import pytest
 import tokens
 from issuer import verdict
 from node import downpour
+from test_proxies_tls import certificate
 
 A, B, C, D = (secrets.token_hex(32) for _ in range(4))
 GOOD = {
@@ -17,7 +18,8 @@ GOOD = {
     "DOWNPOUR_ADMIN_READ_TOKEN": D,
 }
 # A check opens no listener.
-PUBLIC = ["--http", "0.0.0.0:0", "--resp", "0.0.0.0:0", "--admin", "0.0.0.0:0"]
+PUBLIC = ["--http", "0.0.0.0:0", "--resp", "0.0.0.0:0", "--admin", "0.0.0.0:0",
+          "--cluster-tls", "off"]
 
 
 def check(changes, *options):
@@ -43,6 +45,33 @@ def test_a_placeholder_is_refused_on_a_public_address(variable, value):
     public, local = check(changes, *PUBLIC), check(changes)
     assert public.returncode == 78 and f"{variable} is a placeholder" in public.stderr
     assert local.returncode == 0 and f"{variable} is weak" in local.stderr
+
+
+@pytest.mark.parametrize("listener", ["--resp", "--admin"])
+def test_a_listener_for_other_machines_needs_a_certificate(directory, listener):
+    cert, key = certificate(directory, "node")
+    both = directory / "both.pem"
+    both.write_text(cert.read_text() + key.read_text())
+    public = listener, "0.0.0.0:0"
+    rejected = check({}, *public)
+    assert rejected.returncode == 78 and "DOWNPOUR_CLUSTER_TLS" in rejected.stderr
+    assert check({"DOWNPOUR_CLUSTER_TLS": "off"}, *public).returncode == 0
+    assert check({}, *public, "--cluster-cert", both).returncode == 0
+    phones = check({}, *public, "--tls-cert", cert, "--tls-key", key)
+    assert phones.returncode == {"--resp": 0, "--admin": 78}[listener]
+
+
+@pytest.mark.parametrize("variable", ["WEBHOOKS", "CHAT_REVIEW_URL", "OTLP_ENDPOINT"])
+def test_a_url_of_another_machine_needs_tls(variable):
+    secret = "whsec_" + base64.b64encode(secrets.token_bytes(32)).decode()
+    for url, status in [("http://hook.invalid/a", 78), ("http://hook.invalid/a?tls=off", 0),
+                        ("https://hook.invalid/a", 0), ("http://127.0.0.1/a", 0)]:
+        changes = {f"DOWNPOUR_{variable}": f"a {url} {secret}" if variable == "WEBHOOKS" else url}
+        if variable == "CHAT_REVIEW_URL":
+            changes["DOWNPOUR_CHAT_REVIEW_SECRET"] = secret
+        result = check(changes)
+        assert result.returncode == status, result.stderr
+        assert ("tls=off" in result.stderr) == (status == 78)
 
 
 @pytest.mark.parametrize(("variable", "value", "problem"), [

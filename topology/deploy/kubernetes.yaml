@@ -107,6 +107,8 @@ spec:
             - {name: DOWNPOUR_BUS, value: "$(POD_IP):7602"}
             # Also on localhost, where `kubectl port-forward` connects.
             - {name: DOWNPOUR_ADMIN, value: "0.0.0.0:7603"}
+            # RESP and the admin API go in clear until you mount a DOWNPOUR_CLUSTER_CERT.
+            - {name: DOWNPOUR_CLUSTER_TLS, value: "off"}
             - {name: DOWNPOUR_TOPOLOGY, value: /etc/downpour/topology.yaml}
             - {name: DOWNPOUR_DATA, value: /var/lib/downpour/data}
           ports:

@@ -25,7 +25,7 @@ struct EdgeErasure: Sendable {
         curl = Curl(
             "the edge's admin API", connections: 1, usesProxy: false,
             authorities: try platform.settings.text("EDGE_CA"))
-        let url = try platform.settings.text("EDGE_ADMIN_URL") ?? ""
+        let url = try platform.settings.serverURL("EDGE_ADMIN_URL") ?? ""
         guard url.hasPrefix("http://") || url.hasPrefix("https://") else {
             throw SettingError(
                 "EDGE_ADMIN_URL",

@@ -20,7 +20,7 @@ struct SMSWebhook: Sendable {
 
     /// - Returns: nil if the shop has no SMS service.
     init?(_ settings: Settings) throws {
-        guard let url = try settings.text("SMS_URL") else { return nil }
+        guard let url = try settings.serverURL("SMS_URL") else { return nil }
         guard let parts = URLComponents(string: url), ["http", "https"].contains(parts.scheme),
             parts.host?.isEmpty == false
         else { throw SettingError("SMS_URL", "must be like https://sms.example.com/codes") }

@@ -75,7 +75,7 @@ final class WeChat: Sendable {
 
     /// `WECHAT_URL` puts one stand-in in the place of all of WeChat's hosts.
     private static func origin(_ host: String, _ settings: Settings) throws -> String {
-        guard let url = try settings.text("WECHAT_URL") else { return "https://" + host }
+        guard let url = try settings.serverURL("WECHAT_URL") else { return "https://" + host }
         guard url.wholeMatch(of: /https?:\/\/[A-Za-z0-9.\-]+(:[0-9]+)?/) != nil else {
             throw SettingError("WECHAT_URL", "must be like http://127.0.0.1:8080, without a path")
         }

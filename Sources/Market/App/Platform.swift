@@ -1,5 +1,6 @@
 import DownpourClient
 import Foundation
+import HTTPCalls
 import Logging
 import NIOSSL
 import Supervision
@@ -89,10 +90,11 @@ final class Platform: Sendable {
         return database
     }
 
-    private static func edge(_ settings: Settings, timeout: Duration) throws -> DownpourClient {
+    static func edge(_ settings: Settings, timeout: Duration) throws -> DownpourClient {
         let nodes = try settings.text("EDGE") ?? "127.0.0.1:7601"
+        let places = nodes.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
         var configuration = DownpourClient.Configuration(
-            nodes: nodes.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) },
+            nodes: places,
             username: try settings.text("EDGE_USER") ?? "default",
             password: try settings.text("EDGE_PASSWORD"))
         configuration.timeout = timeout
@@ -103,6 +105,12 @@ final class Platform: Sendable {
                 tls.trustRoots = .file(file)
             }
             configuration.tls = tls
+        } else if try settings.text("EDGE_TLS") == nil,
+            let problem = ClearText.problem(
+                places.map { ClearText.host(of: $0[...]) }, secure: "set \(Settings.prefix)EDGE_CA",
+                plain: "\(Settings.prefix)EDGE_TLS=off")
+        {
+            throw SettingError("EDGE", problem)
         }
         do { return try DownpourClient(configuration) } catch {
             throw SettingError("EDGE", "is wrong: \(error.message)")

@@ -1,4 +1,5 @@
 import Foundation
+import HTTPCalls
 import TextFiles
 
 /// The environment variables `DOWNPOUR_MARKET_…`. Each service reads its own when it starts.
@@ -46,6 +47,12 @@ struct Settings: Sendable {
         precondition(Self.names.contains(name), "\(name) is missing from Settings.names")
         let text = try variable(Self.prefix + name)?.trimmingCharacters(in: .whitespacesAndNewlines)
         return text?.isEmpty == true ? nil : text
+    }
+
+    /// The URL of a server that the market calls. It needs TLS, or says that it does not.
+    func serverURL(_ name: String) throws(SettingError) -> String? {
+        guard let url = try text(name) else { return nil }
+        do { return try ClearText.checked(url) } catch { throw SettingError(name, "\(error)") }
     }
 
     func integer(

@@ -15,7 +15,7 @@ extension PhotoStore {
 
 extension Settings {
     func photoStore() throws -> any PhotoStore {
-        if let url = try text("PHOTOS_URL") {
+        if let url = try serverURL("PHOTOS_URL") {
             guard url.hasPrefix("file:"), url != "file:" else { return try S3Photos(url) }
             return DiskPhotos(folder: String(url.dropFirst("file:".count)))
         }

@@ -1,6 +1,5 @@
 import DownpourClient
 import Foundation
-import HTTPCalls
 
 /// An index in OpenSearch or Elasticsearch, which all copies share.
 ///
@@ -23,9 +22,7 @@ struct OpenSearch: SearchEngine {
     /// - Parameter suffix: is appended to the alias that the URL names.
     init(_ text: String, suffix: String, indexSettings: String?) throws(SettingError) {
         self.indexSettings = try Self.indexSettings(indexSettings ?? "{}")
-        let isTrusted = text.hasPrefix("http://") && text.hasSuffix("?tls=off")
-        let place = isTrusted ? String(text.dropLast("?tls=off".count)) : text
-        let base = place.hasSuffix("/") ? String(place.dropLast()) : place
+        let base = text.hasSuffix("/") ? String(text.dropLast()) : text
         guard let parts = URLComponents(string: base), parts.host?.isEmpty == false,
             (1...65_535).contains(parts.port ?? 80), parts.query == nil, parts.fragment == nil,
             let alias = parts.percentEncodedPath.split(
@@ -36,11 +33,6 @@ struct OpenSearch: SearchEngine {
             throw SettingError(
                 "SEARCH_URL",
                 "must be like https://host:9200/listings, with the index's name in lower case")
-        }
-        if parts.scheme == "http", !isTrusted,
-            let problem = ClearText.problem([parts.host ?? ""], secure: "write https://")
-        {
-            throw SettingError("SEARCH_URL", problem)
         }
         url = base + suffix
         self.alias = String(alias) + suffix

@@ -83,7 +83,7 @@ struct Search: Sendable {
 
     /// - Parameter suffix: is appended to the name of the file or the alias.
     private static func engine(_ settings: Settings, suffix: String) throws -> any SearchEngine {
-        guard let url = try settings.text("SEARCH_URL") else {
+        guard let url = try settings.serverURL("SEARCH_URL") else {
             return try SQLiteSearch(path: defaultPath(settings) + suffix)
         }
         if url.hasPrefix("http://") || url.hasPrefix("https://") {

@@ -34,7 +34,7 @@ struct StreamSettings: Sendable {
         guard let user = api.user, let password = api.password, password.utf8.count >= 16 else {
             throw SettingError(
                 "STREAM_API_URL",
-                "needs a user and a password of at least 16 characters: http://market:PASSWORD@HOST:9997"
+                "needs a user and a password of at least 16 characters: http://market:PASSWORD@HOST:9997?tls=off"
             )
         }
         (apiURL, apiUser, apiPassword) = (Self.base(api), user, password)
@@ -53,13 +53,16 @@ struct StreamSettings: Sendable {
     private static func url(
         _ name: String, schemes: [String], in settings: Settings
     ) throws(SettingError) -> URLComponents? {
-        guard let text = try settings.text(name) else { return nil }
+        let isCalled = name == "STREAM_API_URL"
+        guard let text = try isCalled ? settings.serverURL(name) : settings.text(name) else {
+            return nil
+        }
         guard let url = URLComponents(string: text), schemes.contains(url.scheme ?? ""),
             let host = url.encodedHost, !host.isEmpty, url.query == nil, url.fragment == nil,
             (1...65_535).contains(url.port ?? 1),
             host.allSatisfy({ $0.isLetter || $0.isNumber || ".-_:[]".contains($0) })
         else { throw SettingError(name, "must be a URL like \(schemes[0])://stream.example.com") }
-        guard url.user == nil || name == "STREAM_API_URL" else {
+        guard url.user == nil || isCalled else {
             throw SettingError(name, "is shown to users, so it must have no user or password")
         }
         return url

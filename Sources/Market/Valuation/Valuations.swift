@@ -12,7 +12,7 @@ struct Valuations: Sendable {
     init(_ platform: Platform, lists: Lists, cache: any Cache) throws {
         let settings = platform.settings
         prices = PriceList(platform: platform, lists: lists)
-        service = try settings.text("PRICE_URL").map { try PriceService($0, cache: cache) }
+        service = try settings.serverURL("PRICE_URL").map { try PriceService($0, cache: cache) }
         defaultRetention = try settings.integer("DEFAULT_RETENTION", default: 1_500, in: 0...10_000)
     }
 

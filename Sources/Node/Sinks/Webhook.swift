@@ -1,6 +1,7 @@
 import Authentication
 import EventDelivery
 import Foundation
+import HTTPCalls
 import OutboundHTTP
 import TextFiles
 
@@ -49,7 +50,11 @@ package struct Webhook: Sendable {
                 "expected NAME URL whsec_… [events=TYPE,…] [after=commit] [batch=N], with a name of "
                     + "1 to 32 of A-Z a-z 0-9 . _ -")
         }
-        guard let url = OutboundURL(words[1]) else {
+        let place: String
+        do { place = try ClearText.checked(words[1]) } catch {
+            throw SinkOptions.Problem("the URL \(error)")
+        }
+        guard let url = OutboundURL(place) else {
             throw SinkOptions.Problem("the second word must be an http:// or https:// URL")
         }
         name = words[0]

@@ -1,10 +1,11 @@
 import EdgeServer
 import Foundation
+import HTTPCalls
 import OutboundHTTP
 
 extension Parse {
     static func collector(_ text: String) throws -> OutboundURL {
-        guard let url = NodeSettings.tracesURL(base: text) else {
+        guard let url = NodeSettings.tracesURL(base: try serverURL(text)) else {
             throw Complaint(NodeSettings.urlRule)
         }
         return url
@@ -50,10 +51,12 @@ extension NodeSettings {
             standardVariables["OTEL_SDK_DISABLED"]?.lowercased() != "true",
             standardVariables["OTEL_TRACES_EXPORTER"] != "none"
         else { return }
+        let place: String
+        do { place = try ClearText.checked(endpoint.text) } catch {
+            return telemetry.warnings.append("traces are off: \(endpoint.name) \(error)")
+        }
         let isComplete = endpoint.name.contains("TRACES")
-        guard
-            let url = isComplete ? OutboundURL(endpoint.text) : Self.tracesURL(base: endpoint.text)
-        else {
+        guard let url = isComplete ? OutboundURL(place) : Self.tracesURL(base: place) else {
             return telemetry.warnings.append("traces are off: \(endpoint.name): \(Self.urlRule)")
         }
         if let chosen = variable("PROTOCOL"), chosen.text == "grpc" {

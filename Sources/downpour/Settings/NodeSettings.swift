@@ -170,7 +170,7 @@ package struct NodeSettings: Sendable {
     private func takeChatReview(_ options: inout NodeOptions) throws {
         let secret = values["chat-review-secret"]?.text ?? ""
         try take("chat-review-url") { url in
-            guard OutboundURL(url) != nil else {
+            guard OutboundURL(try Parse.serverURL(url)) != nil else {
                 throw Complaint("expected an http:// or https:// URL")
             }
             guard let service = try? Webhook.parse("review \(url) \(secret)").first else {

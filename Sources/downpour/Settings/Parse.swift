@@ -34,6 +34,10 @@ package enum Parse {
         }
     }
 
+    static func serverURL(_ text: String) throws -> String {
+        do { return try ClearText.checked(text) } catch { throw Complaint("\(error)") }
+    }
+
     static func durability(_ text: String) throws -> Durability {
         for value in Durability.allCases where "\(value)" == text { return value }
         throw Complaint("expected memory, journal or replicated")

@@ -119,6 +119,13 @@ package enum ListenerSection: SettingSection {
             """
         ) { $0.clusterAuthority = $1 },
         .value(
+            "cluster-tls", "mode", default: "`on`",
+            """
+            With `off`, RESP and the admin API may listen beyond loopback without a certificate. \
+            Only for a network that you trust.
+            """
+        ) { $0.requiresCertificate = try Parse.flag($1) },
+        .value(
             "secret-overlap", "duration", default: "`10m`",
             "How long a secret stays valid after it was [replaced](../operating/Secrets.md), up to `30d`."
         ) { $0.secretOverlapMs = try Parse.durationMs($1, from: "0s", to: "30d") },
@@ -137,8 +144,8 @@ package enum ListenerSection: SettingSection {
         .toggle(
             "insecure",
             """
-            For development: allow any address without secrets, with weak ones or with play money, \
-            and accept [users without tokens](../guides/SigningIn.md#without-tokens).
+            For development: allow any address without secrets or TLS, with weak secrets or with play \
+            money, and accept [users without tokens](../guides/SigningIn.md#without-tokens).
             """
         ) { $0.insecure = try Parse.flag($1) },
     ]

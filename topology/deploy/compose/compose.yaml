@@ -20,6 +20,7 @@ x-node-settings: &node-settings
   DOWNPOUR_ADMIN_READ_TOKEN: ${DOWNPOUR_ADMIN_READ_TOKEN:?run ./make-secrets}
   DOWNPOUR_ADMIN_ERASE_TOKEN: ${DOWNPOUR_ADMIN_ERASE_TOKEN:?run ./make-secrets}
   # Without TLS, because this traffic does not leave the machine.
+  DOWNPOUR_CLUSTER_TLS: "off"
   DOWNPOUR_STORE_URL: mysql://downpour:${STORE_PASSWORD:?run ./make-secrets}@mariadb:3306/downpour?tls=off
   DOWNPOUR_STORE_READ_URL: mysql://downpour:${STORE_PASSWORD}@mariadb-replica:3306/downpour?tls=off
   DOWNPOUR_REDIS_URL: redis://:${REDIS_PASSWORD:?run ./make-secrets}@redis:6379/0?tls=off

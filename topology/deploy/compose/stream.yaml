@@ -40,7 +40,7 @@ services:
 
   market:
     environment:
-      DOWNPOUR_MARKET_STREAM_API_URL: http://market:${STREAM_PASSWORD:?run ./make-secrets}@172.29.76.41:9997
+      DOWNPOUR_MARKET_STREAM_API_URL: http://market:${STREAM_PASSWORD:?run ./make-secrets}@172.29.76.41:9997?tls=off
       DOWNPOUR_MARKET_STREAM_PUBLISH_URL: rtmp://127.0.0.1:1935
       DOWNPOUR_MARKET_STREAM_HLS_URL: https://shop.localhost:8888
       DOWNPOUR_MARKET_STREAM_WEBRTC_URL: https://shop.localhost:8889

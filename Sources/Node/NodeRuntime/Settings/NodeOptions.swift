@@ -34,6 +34,8 @@ public struct NodeOptions: Sendable {
     public var clusterCertificate: String?
     /// A PEM file of the authority that has issued the nodes' `clusterCertificate`.
     public var clusterAuthority: String?
+    /// False if the admin and RESP listeners may serve other machines in clear.
+    public var requiresCertificate = true
     /// How the URLs of this node's admin API, and of its peers', begin.
     package var adminScheme: String { clusterCertificate == nil ? "http://" : "https://" }
     public var drainMs: Int64 = 10_000
@@ -234,7 +236,7 @@ public struct NodeOptions: Sendable {
         return found
     }
 
-    /// A listener on a non-loopback address wants its secret.
+    /// A listener on a non-loopback address wants its secret, and RESP and the admin API want TLS.
     private func openListeners() -> [String] {
         guard !insecure else { return [] }
         var found = exposureProblems()
@@ -248,6 +250,14 @@ public struct NodeOptions: Sendable {
         }
         if !Self.isLoopback(admin.host), adminToken == nil {
             found.append("--admin on \(admin.host) needs DOWNPOUR_ADMIN_TOKEN (or --insecure)")
+        }
+        guard requiresCertificate, clusterCertificate == nil else { return found }
+        let inClear = (tlsCertificate == nil ? [("--resp", resp)] : []) + [("--admin", admin)]
+        for (flag, address) in inClear where !Self.isLoopback(address.host) {
+            found.append(
+                "\(flag) on \(address.host) would take passwords and data in clear; set "
+                    + "DOWNPOUR_CLUSTER_CERT, or on a network that you trust, DOWNPOUR_CLUSTER_TLS=off"
+            )
         }
         return found
     }
