@@ -120,6 +120,7 @@ var targets = layer(
         systemLibrary("CZstd", pkgConfig: "libzstd", apt: "libzstd-dev"),
     ],
     others: [
+        .target(name: "CFileBirth"),
         .target(name: "CLoad"),
         .target(name: "CSemaphore"),
         .target(name: "CSendRing"),
@@ -334,7 +335,7 @@ targets += layer(
             "EventQueues", "EventRuntime", "RedisStore",
             "RedisSync", "Rooms", "Sinks", "StoreDumps", "StoreQueries", "StoreRetention",
             "Wallets", "WordFilter", "RoomTypes", "Logging", "NIOCore", "NIOPosix",
-            "ServiceLifecycle", "UnixSignals"),
+            "ServiceLifecycle", "UnixSignals", "CFileBirth"),
         module(
             "Backups", uses: "Arbiters", "EdgeJournal", "EdgeReconciler", "EdgeRecovery",
             "EdgeServer", "EdgeStores", "EdgeTypes", "NodeRuntime", "StoreDumps", "StoreRetention",

@@ -96,6 +96,9 @@ def the_tail(node, orders):
 
 
 def anonymous(member):
+    # With it, a node would take the unpacked directory for a copy.
+    if member.name.endswith("/birthmark"):
+        return None
     return member.replace(uid=0, gid=0, uname="", gname="", deep=False)
 
 

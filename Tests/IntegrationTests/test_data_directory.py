@@ -1,4 +1,4 @@
-"""Names of the data directory, and its removal under a running node."""
+"""Names of the data directory, its copies, and its removal under a running node."""
 
 import shutil
 import signal
@@ -6,7 +6,8 @@ import signal
 import pytest
 
 import wallets
-from node import Node
+from node import Node, eventually
+from recovery import losses, recover, recovered
 from resp import Closed
 
 
@@ -37,3 +38,64 @@ def test_an_idle_node_stops_when_its_directory_is_moved(start_node):
     node.data.rename(node.directory / "elsewhere")
     assert node.wait() == -signal.SIGABRT
     assert str(node.data) in node.log()
+
+
+def stopped_with_pools(start_node):
+    node = start_node()
+    with node.resp() as connection:
+        connection.call("STOCK.CREATE sku UNITS 1 PRICE 5")
+        for rain in "open", "held":
+            connection.call(f"RAIN.CREATE {rain} AMOUNT 100 COUNT 10")
+        connection.call("RAIN.PAUSE held")
+    assert node.stop() == 0
+    return node
+
+
+@pytest.mark.parametrize("in_place", [False, True])
+def test_an_older_copy_sells_nothing_and_repeats_no_order_id(start_node, directory, in_place):
+    node = stopped_with_pools(start_node)
+    copy = shutil.copytree(node.data, directory / "copy")
+    outcome, order = node.start().resp().call("STOCK.RESERVE sku ann 1 a")[:2]
+    assert outcome == "reserved"
+    node.kill()
+    for path in node.data.iterdir():
+        if not (in_place and path.name == "birthmark"):
+            shutil.rmtree(path) if path.is_dir() else path.unlink()
+    shutil.copytree(copy, node.data, dirs_exist_ok=True)
+
+    connection = node.start().resp()
+    assert connection.call("STOCK.RESERVE sku bob 1 b")[0] == "paused"
+    assert recover(node, "--yes").returncode == 1
+    assert recovered(node, "--copy", "older")["copy"] == "older"
+    assert connection.call("STOCK.RESERVE sku bob 1 b")[0] == "paused"
+    assert (node.data / "payments-pause.json").exists()
+    connection.call("STOCK.RESUME sku")
+    outcome, other = connection.call("STOCK.RESERVE sku bob 1 b")[:2]
+    assert outcome == "reserved" and other != order
+
+
+def test_a_moved_directory_resumes_the_pools_that_its_start_has_paused(start_node, directory):
+    node = stopped_with_pools(start_node)
+    shutil.copytree(node.data.rename(directory / "old"), node.data)
+    assert node.start().resp().call("RAIN.GRAB open ann")[0] == "paused"
+    node.kill()
+    found = losses(node.start())
+    assert (found["isCopy"], found["pausedRains"], found["pausedSkus"]) == (True, ["open"], ["sku"])
+    assert recover(node, "--dry-run").returncode == 1
+    recovered(node, "--copy", "moved")
+    connection = node.resp()
+    eventually(lambda: connection.call("RAIN.GRAB open ann")[0] == "granted")
+    assert connection.call("STOCK.RESERVE sku ann 1 a")[0] == "reserved"
+    assert connection.call("RAIN.GRAB held ann")[0] == "paused"
+    node.kill()
+    assert not losses(node.start())["isCopy"]
+
+
+def test_new_permissions_and_a_missing_mark_show_no_copy(start_node):
+    node = stopped_with_pools(start_node)
+    mark = node.data / "birthmark"
+    for change in (lambda: mark.chmod(0o660), mark.unlink):
+        change()
+        assert not losses(node.start())["isCopy"]
+        node.kill()
+    assert node.start().resp().call("RAIN.GRAB open ann")[0] == "granted"

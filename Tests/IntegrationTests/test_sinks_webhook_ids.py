@@ -52,7 +52,8 @@ def test_an_entry_that_is_issued_again_after_a_restore_has_another_id(
     fire(node, "before")
     receiver.wait_for(["before"])
     assert node.stop() == 0
-    shutil.copytree(node.data, directory / "copy")
+    # A node that notices the copy writes further entries.
+    shutil.copytree(node.data, directory / "copy", ignore=shutil.ignore_patterns("birthmark"))
     for count in (1, 2):
         node.start()
         fire(node, "t")

@@ -28,6 +28,8 @@ public struct PoolMachine: ~Copyable {
     var holdsChanged = false
     /// Set after a restore from a backup: see `skipOrdersAfterRestore`.
     package var orderSkip: ClosedRange<UInt64> = 0...0
+    /// The names of the pools that this process has paused for that reason.
+    package var pausedAfterRestore: [PoolFamily: [String]] = [:]
     let configuration: PoolSettings
 
     /// The SKU slices and orders of each local shard.

@@ -34,6 +34,13 @@ enum AdminLosses {
             return AcceptedLoss(shards: found.shards)
         }
         routes.serve(AdminAPI.dismissLosses) { request, _ in
+            if let text = request.uri.queryParameters["copy"] {
+                guard let answer = CopyAnswer(rawValue: String(text)) else {
+                    throw AdminProblem.badRequest("copy must be moved or older")
+                }
+                try await BackgroundThread.run { try runner.settleCopy(isOlder: answer == .older) }
+                return Dismissal()
+            }
             let shown = request.uri.queryParameters["report"].map(String.init)
             guard let reports = runner.losses.update({ $0.dismiss(shown: shown) }) else {
                 throw changed("the reports have changed since they were shown")
@@ -64,6 +71,10 @@ enum AdminLosses {
         report.waiting = file.waiting.map(reply)
         report.possibleLosses = file.reports.map(reply)
         report.debitsWaiting = try await BooksRepair(runner).suspendedShards().map { Int($0) }
+        if let copy = try await BackgroundThread.run({ FoundCopy.read(in: runner.directory) }) {
+            report.isCopy = true
+            (report.pausedRains, report.pausedSkus) = (copy.rains.sorted(), copy.skus.sorted())
+        }
         var logs: [EntryHeader] = []
         if let replicas = runner.cluster?.replicas {
             report.process = process(replicas)

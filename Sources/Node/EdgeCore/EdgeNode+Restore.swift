@@ -1,3 +1,4 @@
+public import EdgeTypes
 import Pools
 
 extension EdgeNode {
@@ -7,4 +8,7 @@ extension EdgeNode {
     /// Makes each shard whose next order number is below the range continue at the range's upper end,
     /// which must be below 2^40. Call it before `finishRecovery`.
     public mutating func skipOrderNumbers(_ range: ClosedRange<UInt64>) { pools.orderSkip = range }
+
+    /// The names of the open pools that such shards have paused.
+    public var pausedAfterRestore: [PoolFamily: [String]] { pools.pausedAfterRestore }
 }

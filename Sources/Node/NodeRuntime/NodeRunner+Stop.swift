@@ -148,6 +148,7 @@ extension NodeRunner {
         await eventService?.stop()
         // What it does not get now, it reads from the store at the next start.
         if let follower, !follower.stop() { log.info("Redis lags behind the store at the stop") }
+        if Birthmark.isNeeded(options) { Birthmark.renew(directory, log) }
         try await group.shutdownGracefully()
         return isClean
     }

@@ -230,6 +230,7 @@ public final class NodeRunner: Sendable {
         snapshotted = SavedSnapshots(try directory.snapshots.coveredSequences(keeping: 1))
         replayedEntries = report.entries
         try await openShards(logFacts, wasClean: report.wasClean)
+        try await reportCopy()
         timeKeeper.follow(loops)
         Self.report(report, recovery.snapshots, log)
         follower?.start()

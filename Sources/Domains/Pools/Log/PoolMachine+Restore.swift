@@ -49,6 +49,8 @@ extension PoolMachine {
             guard !treasuries[treasury].isBranch, !treasuries[treasury].isClosed, !control.closing,
                 !control.paused, control.terms.opensMs <= nowMs
             else { continue }
+            let definition = treasuries[treasury].definition
+            pausedAfterRestore[definition.kind.family, default: []].append("\(definition.name)")
             change(
                 treasury, to: treasuries[treasury].pausing(true, nowMs: nowMs), requestHash: 0,
                 value: 0, event: PoolEvent(.paused, timeMs: nowMs), actor: Text64("restore"), &log,

@@ -82,7 +82,11 @@ package enum AdminAPI {
     package static let dismissLosses = Endpoint<Never, Dismissal>(
         "POST", "/v1/losses/dismiss",
         "Removes this node's reports of losses. Debits still wait for a repair.",
-        query: [.optional("report")])
+        query: [
+            .optional("report"),
+            .optional(
+                "copy", .text, "moved or older: removes only the report of a copied directory."),
+        ])
     /// A plan reads every posting if the books have no closing.
     package static let repairPlan = Endpoint<Never, RepairReply>(
         "GET", "/v1/losses/repair", "The plan that makes the books of all wallets add up.",

@@ -33,6 +33,16 @@ package struct LossReport: ReplyRecord, Decodable {
     package var pools: [PoolAtRisk] = []
     /// True if the accepted losses are those of nodes that were left out of a restore.
     package var restored = false
+    /// True if the data directory is a copy, and no operator has said which kind.
+    package var isCopy = false
+    /// The pools that the node has paused for that reason.
+    package var pausedRains: [String] = []
+    package var pausedSkus: [String] = []
+}
+
+/// What an operator says of a data directory that is a copy.
+package enum CopyAnswer: String, CaseIterable, Sendable {
+    case moved, older
 }
 
 /// What the store has of an open pool on shards that have lost their logs.

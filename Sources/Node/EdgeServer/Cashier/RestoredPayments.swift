@@ -19,7 +19,7 @@ package struct RestoredPayments: Codable, Sendable {
 
     private static let name = "payments-pause.json"
 
-    var gap: HistoryGap { .restore(backup: backup, atMs: atMs) }
+    package var gap: HistoryGap { .restore(backup: backup, atMs: atMs) }
 
     package func write(to directory: JournalDirectory) throws {
         try directory.replace(Self.name, with: Array(JSONEncoder().encode(self)))

@@ -62,6 +62,13 @@ final class NodeStart: RecoveryHost {
             highest = max(highest, recovery.cores[core].highestOrderNumber)
         }
         try RestoreFile.finish(options, directory, highestOrderNumber: highest, log)
+        if Birthmark.isNeeded(options) {
+            if Birthmark.showsCopy(directory) {
+                try OrderFloor(above: highest).write(to: directory)
+                try (FoundCopy.read(in: directory) ?? FoundCopy()).write(to: directory)
+            }
+            Birthmark.renew(directory, log)
+        }
         if let skip = try OrderFloor.read(in: directory)?.drawSkip() {
             for core in 0..<recovery.cores.count { recovery.cores[core].skipOrderNumbers(skip) }
         }

@@ -2,7 +2,7 @@ import EdgeJournal
 import EdgeServer
 import Foundation
 
-/// `order-floor.json`, which a restored data directory keeps for good.
+/// `order-floor.json`, which a restored or copied data directory keeps for good.
 ///
 /// The history after the backup has issued order numbers that the restored shards do not know. A shard
 /// therefore issues none below the floor. The file outlives the first start, because a shard may

@@ -41,6 +41,9 @@ final class ClusterRecovery {
             } else if try await !giveUp(survey) {
                 if survey.cluster?.unserved ?? 0 > 0 {
                     try wait(for: survey, seconds: round / 4)
+                } else if let node = survey.nodes.first(where: \.losses.isCopy) {
+                    try await CopyRecovery(session).settle(node)
+                    hasActed = true
                 } else if try await !cleanUp(survey) {
                     return try await finish(survey)
                 }

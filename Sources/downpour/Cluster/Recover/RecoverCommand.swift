@@ -1,5 +1,6 @@
 import ArgumentParser
 import CLIShared
+import EdgeAdmin
 import Foundation
 
 /// `downpour recover`.
@@ -27,6 +28,9 @@ package struct RecoverCommand: AsyncParsableCommand {
             """, valueName: "names"))
     var gone: String?
     @Flag(help: "Put units on sale that a lost shard may have sold already.") var sellAgain = false
+    @Option(
+        help: "For a data directory that is a copy: whether it lacks what its original did later.")
+    var copy: CopyAnswer?
     @Flag(help: "Ask nothing. Only what --gone names is given up.") var yes = false
     @Option(
         help: ArgumentHelp(
@@ -51,9 +55,10 @@ package struct RecoverCommand: AsyncParsableCommand {
         if gone != nil, goneNames.isEmpty {
             throw ValidationError("--gone: name at least one node or region")
         }
-        if data != nil, gone != nil || sellAgain {
+        if data != nil, gone != nil || sellAgain || copy != nil {
             throw ValidationError(
-                "--data takes neither --gone nor --sell-again; give them once the node runs")
+                "--data takes none of --gone, --sell-again and --copy; give them once the node runs"
+            )
         }
     }
 

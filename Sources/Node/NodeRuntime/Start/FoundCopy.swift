@@ -1,0 +1,27 @@
+import EdgeJournal
+import Foundation
+
+/// `copy-found.json`, which a directory keeps from the start that has found it to be a copy, until
+/// `downpour recover` has learned whether it was moved or is older.
+package struct FoundCopy: Codable, Sendable {
+    /// The pools that the node has paused for that reason.
+    package var rains: Set<String> = []
+    package var skus: Set<String> = []
+
+    private static let name = "copy-found.json"
+
+    /// A file that cannot be read still says that there is a copy.
+    package static func read(in directory: JournalDirectory) -> Self? {
+        FileManager.default.contents(atPath: directory.path + "/" + name).map {
+            (try? JSONDecoder().decode(Self.self, from: $0)) ?? Self()
+        }
+    }
+
+    func write(to directory: JournalDirectory) throws {
+        try directory.replace(Self.name, with: Array(JSONEncoder().encode(self)))
+    }
+
+    static func remove(in directory: JournalDirectory) throws {
+        try FileManager.default.removeItem(atPath: directory.path + "/" + name)
+    }
+}
