@@ -18,7 +18,8 @@ LOST_FEN = 1_000
 
 
 def pay(node, request, fen):
-    wallets.retried(node, [["WALLET.TRANSFER", f"external:downpour-load.{number}", merchant, fen, request]
+    wallets.retried(node, [["WALLET.TRANSFER", f"external:downpour-load.{number}", merchant, fen,
+                            request]
                            for number, merchant in enumerate(MERCHANTS)])
 
 

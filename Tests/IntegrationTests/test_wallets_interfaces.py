@@ -64,7 +64,8 @@ def test_a_phone_reads_only_its_own_wallet(node, name, bob, shop):
 def test_the_admin_api_moves_and_shows_money(node, name, shop):
     wallet = f"user:{name}/张 三"
     path = f"/v1/wallets/{quote(wallet, safe='')}"
-    body = {"from": f"external:downpour-load.{name}", "to": wallet, "fen": 1000, "request": "a", "memo": "hi"}
+    body = {"from": f"external:downpour-load.{name}", "to": wallet, "fen": 1000, "request": "a",
+            "memo": "hi"}
     for outcome in ("transferred", "repeat"):
         assert api(node, "POST", "/v1/transfers", body) == {"outcome": outcome, "balance": -1000}
     wait_for(lambda: api(node, "GET", path), {"balance": 1000, "held": 0}, "the credit")
@@ -111,7 +112,8 @@ def test_the_admin_api_pays_for_gifts_orders_and_rains(node, name, shop):
 
 def test_the_cli_has_every_command(node, name, shop):
     wallet = f"user:{name}"
-    assert cli(node, f"wallet transfer external:downpour-load.{name} {wallet} 1000 a MEMO", "两 words") == {
+    assert cli(node, f"wallet transfer external:downpour-load.{name} {wallet} 1000 a MEMO",
+               "两 words") == {
         "outcome": "transferred", "balance": -1000}
     await_postings(node, wallet, [("transfer", 1000)])
     [posting] = cli(node, f"wallet history {wallet} COUNT 5")["postings"]

@@ -93,7 +93,8 @@ def test_the_view_has_an_order_that_was_paid_outside(stored):
         assert command(node, f"ORDER.PAY {order} WX{fen:030}") == ["paid"]
         assert command(node, f"REFUND.CREATE {order} back {fen}")["state"] == "recorded"
     details = command(node, "ORDER.DETAILS", ann)
-    assert [details[key] for key in ("way", "shipping", "payee")] == ["outside", 600, "merchant:tea"]
+    assert [details[key] for key in ("way", "shipping", "payee")] == [
+        "outside", 600, "merchant:tea"]
     wait_for(lambda: lines("SELECT reference, state, fen, refunded, waiting FROM v1_priced_orders "
                            "WHERE paid_at IS NOT NULL"),
              ["ann paid 20000 700 0", "bob refunded 20000 20000 0"], "the orders")

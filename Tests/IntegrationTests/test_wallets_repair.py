@@ -145,8 +145,9 @@ class LostPricedOrders(LostBooks):
     def before_payments(self):
         command(self.node, f"STOCK.CREATE sku UNITS 4000 PRICE {PRICE} SLICES 16 HOLD 3600")
         self.orders = [wallets.reserve(self.node, "sku", number) for number in range(len(USERS))]
-        wallets.retried(self.node, [["ORDER.PRICE", order, "TO", merchant]
-                                    for order, merchant in zip(self.orders, MERCHANTS, strict=True)])
+        wallets.retried(self.node, [
+            ["ORDER.PRICE", order, "TO", merchant]
+            for order, merchant in zip(self.orders, MERCHANTS, strict=True)])
         wait_for(lambda: store_rows(self.node, "SELECT count(*) FROM v1_priced_orders"),
                  [(len(USERS),)], "the stored prices")
 
@@ -158,15 +159,16 @@ class LostPricedOrders(LostBooks):
 def test_each_order_that_has_lost_its_debit_or_its_payment_has_a_case(directory, make_node):
     books = LostPricedOrders(directory, make_node)
     node, plan = books.node, shown_plan(books)
-    undebited, unrecorded = ({one["order"] for one in plan[key]} for key in ("undebited", "unrecorded"))
+    undebited, unrecorded = (
+        {one["order"] for one in plan[key]} for key in ("undebited", "unrecorded"))
     assert undebited and unrecorded
     books.recover()
     listed = "SELECT orders, id FROM v1_cases WHERE problem = 'lost' AND state = 'open'"
     wait_for(lambda: set(dict(store_rows(node, listed))), undebited | unrecorded, "the cases")
     cases = dict(store_rows(node, listed))
     for order in undebited:
-        wait_for(lambda order=order: command(node, "ORDER.DETAILS", order).get("case"), cases[order],
-                 "the hold")
+        wait_for(lambda order=order: command(node, "ORDER.DETAILS", order).get("case"),
+                 cases[order], "the hold")
         assert wallets.rejection(node, f"REFUND.CREATE {order} back") == "FROZEN"
     wallets.retried(node, [["PAYMENT.DECIDE", case, "book", "checked"] for case in cases.values()])
 

@@ -32,10 +32,11 @@ def test_a_transfer_debits_at_once_and_credits_once(bank, ann, bob):
 def test_only_an_external_wallet_goes_below_zero(node, name, ann):
     for kind in ("user", "merchant", "platform"):
         assert command(node, f"WALLET.TRANSFER {kind}:{name} {ann} 5 a") == ["insufficient", 0]
-    assert command(node, f"WALLET.TRANSFER external:downpour-load.{name} {ann} 5 a") == ["transferred", -5]
+    bank = f"external:downpour-load.{name}"
+    assert command(node, f"WALLET.TRANSFER {bank} {ann} 5 a") == ["transferred", -5]
     await_balances(node, {ann: 5})
-    assert command(node, f"WALLET.TRANSFER {ann} external:downpour-load.{name} 2 a") == ["transferred", 3]
-    await_balances(node, {f"external:downpour-load.{name}": -3})
+    assert command(node, f"WALLET.TRANSFER {ann} {bank} 2 a") == ["transferred", 3]
+    await_balances(node, {bank: -3})
 
 
 def test_a_request_id_belongs_to_its_payer_and_its_values(node, ann, bob, shop):

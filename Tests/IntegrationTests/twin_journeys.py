@@ -101,7 +101,8 @@ def drawn(ask: Asker) -> None:
 
 def wallets(ask: Asker) -> None:
     paying = {"from": "user:ann~", "to": "user:bob~"}
-    ask("WALLET.TRANSFER", **{"from": "external:downpour-load.~"}, to="user:ann~", fen=9000, request="a")
+    ask("WALLET.TRANSFER", **{"from": "external:downpour-load.~"}, to="user:ann~", fen=9000,
+        request="a")
     await_balance(ask, "user:ann~", 9000)
     for fen in 10**6, 100, 100:
         moved = ask("WALLET.TRANSFER", **paying, fen=fen, request=f"t{fen}", details="yes")

@@ -1327,7 +1327,7 @@ public final class Replies {
 
         /** UNRECOGNIZED is a word that is newer than this client; reply() has it. */
         public enum Outcome {
-            HELD, REPEAT, INSUFFICIENT, UNRECOGNIZED;
+            HELD, REPEAT, ENDED, INSUFFICIENT, UNRECOGNIZED;
 
             private static final Map<String, Outcome> byWord = words(values());
         }
