@@ -148,7 +148,7 @@ struct WalletRegionTests {
     func fullOutbox() throws {
         // Shard 0 is in the east. It sends each change of the catalogue to the 31 others.
         let bank = try #require(
-            (0..<99).compactMap { WalletName("external@east:\($0)") }
+            (0..<99).compactMap { WalletName("external@east:\(LoadTestID.prefix)\($0)") }
                 .first { $0.shard(of: 32) == 0 })
         let set = WalletCommand.giftSet.declared
         let given = try CommandArguments(set.spec, named: ["gift": [0x61], "price": [0x31]])

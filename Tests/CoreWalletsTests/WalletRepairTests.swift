@@ -11,7 +11,7 @@ import Wallets
 struct WalletRepairTests {
     private static let shards = 4
     private static let retentionMs: Int64 = 300_000
-    private static let bank = name("external:bank", on: 0)
+    private static let bank = name("external:" + LoadTestID.prefix, on: 0)
     private static let ann = name("user:ann", on: 1)
     private static let shop = name("merchant:shop", on: 2)
     private static let bob = name("user:bob", on: 3)

@@ -36,7 +36,7 @@ public struct WalletSettings: Sendable {
         guard payer.kind == .external, externalWallets == nil,
             balanceFen == 0 || providerWallets.contains(payer)
         else { return }
-        try require(payer, in: firstPayers)
+        try require(payer.at(nil) ?? payer, in: firstPayers)
     }
 
     private func require(_ wallet: WalletName, in list: Set<WalletName>?) throws(WalletError) {

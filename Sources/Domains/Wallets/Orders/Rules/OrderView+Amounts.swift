@@ -36,9 +36,10 @@ extension OrderView {
     /// What is noted as refunded although Downpour has sent nothing.
     public var recordedFen: Fen {
         guard funded == nil else { return sum { Repayment($0)?.isRecorded == true } }
+        let beyondFen = max(0, order.refundedFen - refundedFen)
         // The order records a provider's refund just before that ends.
-        let endingFen = sum { $0.kind == .refund && $0.isOpen && !$0.transaction.isEmpty }
-        return max(0, order.refundedFen - refundedFen - endingFen)
+        let pending = refunds.filter { $0.kind == .refund && $0.isOpen }.map(\.fen)
+        return pending.contains(beyondFen) || pending.reduce(0, +) == beyondFen ? 0 : beyondFen
     }
 
     /// A refund that is only recorded may have been made at the provider, so it counts.
