@@ -256,6 +256,8 @@ struct WalletFinanceTests {
         for line in ["transfer external:bnak user:1 1 a", "hold external:bnak user:1 1 a ttl 1"] {
             #expect(try core.run("wallet." + line) == ["-badArgument"])
         }
+        #expect(
+            try core.create(.luck, "a", fen: 70, funder: "external:bnak") == .text("badArgument"))
         for (wallet, outcome) in [("external:own", "transferred"), ("external:wx", "-badArgument")]
         {
             _ = try core.settled("wallet.transfer external:bank \(wallet) 5 \(wallet)")

@@ -37,7 +37,7 @@ def prepare(nodes):
         "ROOM.OPEN hall HOST 9",
         "TIMER.SET later AT +1h",
         "STOCK.CREATE sku UNITS 900 PRICE 20 LIMIT 99 SLICES 8",
-        "RAIN.CREATE paid AMOUNT 900 COUNT 300 KIND equal LIMIT 99 SLICES 8 FROM external:rain",
+        "RAIN.CREATE paid AMOUNT 900 COUNT 300 KIND equal LIMIT 99 SLICES 8 FROM external:ad-budgets",
         "RAIN.CREATE rain AMOUNT 100000000 COUNT 1000000 SLICES 12",
     ):
         insist(nodes, line)
@@ -52,7 +52,7 @@ def check(nodes, turns):
     await_balances(nodes[0], {
         **{f"user:{user}": 10_000 - turns * (1 + 10 - 3 + 20 - 5) for user in USERS},
         "merchant:t": count, "merchant:o": 15 * count, "user:9": 5 * count,
-        "external:rain": -3 * count})
+        "external:ad-budgets": -3 * count})
 
 
 @pytest.mark.long

@@ -148,7 +148,7 @@ def test_each_command_needs_its_role(start_node):
         "pay": ["WALLET.TRANSFER external:bank user:1 5 a", "WALLET.HOLD user:1 user:2 1 b TTL 9",
                 "WALLET.CAPTURE h", "WALLET.VOID h", "GIFT.SEND hall 1 rose 1 c",
                 "ORDER.PAY 00000000000zz p WALLET merchant:a"],
-        "operator": ["GIFT.SET rose PRICE 1", "RAIN.CREATE r AMOUNT 5 COUNT 1 FROM external:b"]}
+        "operator": ["GIFT.SET rose PRICE 1", "RAIN.CREATE r AMOUNT 5 COUNT 1 FROM external:bank"]}
     lines, allowed = sum(needs.values(), []), set()
     for role, more in needs.items():
         allowed |= set(more)

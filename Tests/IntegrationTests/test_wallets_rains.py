@@ -42,12 +42,13 @@ def test_grants_are_credited_and_the_rest_returns_at_closing(bank, name, shop):
 
 @pytest.mark.parametrize("kind", ["spread", "luck", "equal"])
 def test_a_sold_out_rain_has_paid_out_all(bank, name, kind):
-    command(bank[0], f"RAIN.CREATE {name} AMOUNT 4000 COUNT 40 KIND {kind} FROM external:{name}")
+    funder = f"external:downpour-load.{name}"
+    command(bank[0], f"RAIN.CREATE {name} AMOUNT 4000 COUNT 40 KIND {kind} FROM {funder}")
     parts = at_once(bank, 3, lambda node, part: grab(
         node, name, [f"{name}-{part}-{number}" for number in range(30)]))
     won = parts[0] | parts[1] | parts[2]
     assert sum(won.values()) == 4000
-    await_balances(bank[0], {**won, f"escrow:{name}": 0, f"external:{name}": -4000})
+    await_balances(bank[0], {**won, f"escrow:{name}": 0, funder: -4000})
 
 
 @pytest.mark.long
@@ -100,7 +101,7 @@ def test_concurrent_rains_cannot_overdraw_their_funder(bank, name, shop):
 
 
 def test_a_rain_with_money_is_journaled(node, name):
-    line = f"RAIN.CREATE {name} AMOUNT 9 COUNT 3 FROM external:{name}"
+    line = f"RAIN.CREATE {name} AMOUNT 9 COUNT 3 FROM external:bank"
     assert rejection(node, f"{line} DURABILITY memory") == "BADARG"
     command(node, line)
     assert command(node, "RAIN.INFO", name)["durability"] == "journal"

@@ -67,7 +67,7 @@ def test_no_fen_is_lost_or_doubled_when_a_node_is_killed(directory, make_node):
     for line in ("GIFT.SET rose PRICE 10", "ROOM.OPEN hall HOST 9",
                  "STOCK.CREATE sku UNITS 9000 PRICE 20 LIMIT 99 SLICES 8",
                  "RAIN.CREATE rain AMOUNT 9000 COUNT 3000 KIND equal LIMIT 99 SLICES 8 "
-                 "FROM external:rain"):
+                 "FROM external:ad-budgets"):
         command(nodes[0], line)
 
     def spend(_, number):
@@ -90,7 +90,7 @@ def test_no_fen_is_lost_or_doubled_when_a_node_is_killed(directory, make_node):
     await_balances(nodes[2], {
         **{f"user:{user}": 10_000 - turns * (1 + 10 + 20 - 3) for user in users},
         "merchant:t": count, "merchant:o": 20 * count, "user:9": 5 * count, "escrow:rain": 0,
-        "external:rain": -3 * count})
+        "external:ad-budgets": -3 * count})
     wait_for(lambda: sorted(command(nodes[0], "GIFT.TOP hall")),
              [[user, 10 * turns] for user in users], "the leaderboard")
     wait_for_lag(nodes)

@@ -49,7 +49,11 @@ extension WalletMachine {
             parts[0].fee = fee
             try checkPayment(parts[0])
         }
-        if wanted.kind == .rain { try settings.check(wanted.hold.from) }
+        if wanted.kind == .rain {
+            try settings.check(wanted.hold.from)
+            // Only the funder's own shard knows its balance.
+            try settings.check(payer: wanted.hold.from, balanceFen: 0)
+        }
         let payee = wanted.hold.to
         if parts.allSatisfy({ $0.hold.from.region == wanted.hold.from.region }) {
             step.sendsOnly(
