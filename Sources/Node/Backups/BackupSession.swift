@@ -233,7 +233,8 @@ package final class BackupSession: RunningBackup {
         do { paths = try LedgerExports.paths(in: directory) } catch {
             throw BackupError(.failed, "cannot list \(directory): \(error.localizedDescription)")
         }
-        return try paths.map { try PinnedFile(export: $0, in: directory) }
+        // The command reports those that the store lists, and that no node has sent.
+        return paths.compactMap { try? PinnedFile(export: $0, in: directory) }
     }
 
     /// A chunk of the listing's file number `index`; empty at its end.
