@@ -1,14 +1,20 @@
 """Names of the data directory, its copies, and its removal under a running node."""
 
+import json
 import shutil
 import signal
 
 import pytest
 
 import wallets
-from node import Node, eventually
+from node import Node, downpour, eventually
 from recovery import losses, recover, recovered
 from resp import Closed
+
+
+def problems(node):
+    shown = downpour("cluster", "status", "--json", "--admin", node.ready["admin"], env=node.env)
+    return [problem["kind"] for problem in json.loads(shown.stdout)["problems"]]
 
 
 def test_a_relative_name_of_one_letter_works(directory, monkeypatch):
@@ -81,8 +87,10 @@ def test_a_moved_directory_resumes_the_pools_that_its_start_has_paused(start_nod
     node.kill()
     found = losses(node.start())
     assert (found["isCopy"], found["pausedRains"], found["pausedSkus"]) == (True, ["open"], ["sku"])
+    assert problems(node) == ["directory_copied"]
     assert recover(node, "--dry-run").returncode == 1
     recovered(node, "--copy", "moved")
+    assert problems(node) == []
     connection = node.resp()
     eventually(lambda: connection.call("RAIN.GRAB open ann")[0] == "granted")
     assert connection.call("STOCK.RESERVE sku ann 1 a")[0] == "reserved"

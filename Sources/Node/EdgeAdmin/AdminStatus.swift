@@ -65,6 +65,7 @@ enum AdminStatus {
                 status.outdatedGroups = (status.outdatedGroups ?? []) + outdated.groups
             }
         }
+        if runner.isCopy.load(ordering: .relaxed) { status.isCopy = true }
         status.memoryBytes = ProcessMemory.usedBytes
         status.memoryLimitBytes = runner.options.maxMemoryBytes
         status.sharedSettings = runner.options.sharedSettings.sorted { $0.key < $1.key }.map {

@@ -13,6 +13,7 @@ extension NodeRunner {
     /// Records the pools that this start has paused. Call it once the shards are open.
     func reportCopy() async throws {
         guard var copy = FoundCopy.read(in: directory) else { return }
+        isCopy.store(true, ordering: .relaxed)
         let known = copy.rains.count + copy.skus.count
         for loop in loops {
             let paused = try await loop.eventLoop.submit { loop.core.pausedAfterRestore }.get()
@@ -36,5 +37,6 @@ extension NodeRunner {
             shared.historyGaps.withLock { $0[restore.gap] = [] }
         }
         try FoundCopy.remove(in: directory)
+        isCopy.store(false, ordering: .relaxed)
     }
 }

@@ -62,6 +62,8 @@ public final class NodeRunner: Sendable {
     package let limits: LimitWatch
     /// True while checkpoints fail, or the store's log cannot be cut behind them.
     package let isStoreLogHeld = Atomic(false)
+    /// True while the data directory has a `FoundCopy`.
+    package let isCopy = Atomic(false)
     private let logFacts: LogFacts
     package let installation: InstallationFile
     let webhookIDs: WebhookIDFile

@@ -133,7 +133,7 @@ struct ClusterStatus: AsyncParsableCommand {
     private static let relayedKeys = [
         "clock", "consumerGroups", "failover", "providerRejections", "storeBlocked", "storeWarning",
         "viewers", "viewersHopping", "quarantined", "payouts", "outdatedPools", "outdatedGroups",
-        "shardsUnrepaired", "hasWallets", "storeProof", "warnings",
+        "shardsUnrepaired", "hasWallets", "isCopy", "storeProof", "warnings",
         "unfit", "stopped", "diskReplacedMs", "sharedSettings",
     ]
 

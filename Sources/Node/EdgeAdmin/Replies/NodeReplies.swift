@@ -154,6 +154,8 @@ package struct NodeStatus: ReplyRecord, Decodable {
     package var replayedEntries: Int64 = 0
     package var shardsWaiting = 0
     package var shardsPossiblyLost = 0
+    /// True while `downpour recover` has not asked about a data directory that is a copy.
+    package var isCopy: Bool?
     /// The shards that it leads which have had a loss, and no repair since. That matters only if
     /// some node `hasWallets`.
     package var shardsUnrepaired: Int?

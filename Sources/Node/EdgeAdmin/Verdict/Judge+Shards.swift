@@ -84,6 +84,9 @@ extension Judge {
         add(
             .entriesLost, of: names { $0.shardsPossiblyLost > 0 }, remedy: Self.recover, count: lost
         ) { "\(lost) shards may have lost acknowledged entries, on \($0)" }
+        add(.directoryCopied, of: names { $0.isCopy == true }, remedy: Self.recover) {
+            "the data directory is a copy on \($0)"
+        }
         let unrepaired = nodes.reduce(0) { $0 + ($1.shardsUnrepaired ?? 0) }
         if unrepaired > 0, nodes.contains(where: { $0.hasWallets == true }) {
             add(

@@ -1,6 +1,7 @@
 /// The kinds of problems in a `Verdict`, the worst first. The console has each in Chinese.
 package enum ProblemKind: String, CaseIterable, Sendable {
     case entriesLost = "entries_lost"
+    case directoryCopied = "directory_copied"
     case shardsWaiting = "shards_waiting"
     case shardsUnserved = "shards_unserved"
     case shardsFull = "shards_full"
@@ -32,6 +33,7 @@ package enum ProblemKind: String, CaseIterable, Sendable {
     var effect: String {
         switch self {
         case .entriesLost: "recent wins, orders or transfers may be gone, and wallets pay nothing"
+        case .directoryCopied: "its pools are paused, and its wallets may have earlier balances"
         case .shardsWaiting, .shardsUnserved: "requests for these shards get TRYAGAIN"
         case .shardsFull: "new grabs and orders on these shards get FULL"
         case .usersLeftOut: "they get `lost`, or `closed` for a SKU, although the pool is open"
@@ -54,6 +56,7 @@ package enum ProblemKind: String, CaseIterable, Sendable {
     var section: String {
         switch self {
         case .entriesLost, .shardsWaiting: "a-disk-is-lost-or-damaged"
+        case .directoryCopied: "a-data-directory-is-a-copy"
         case .shardsUnserved, .revocationsStale, .stopPrepared: "shards-do-not-serve"
         case .shardsFull, .nodeUnfit, .linkBroken: "a-node-is-unfit"
         case .usersLeftOut, .unitsQuarantined: "units-are-quarantined"

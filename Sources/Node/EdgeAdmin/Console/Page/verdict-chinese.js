@@ -10,6 +10,7 @@ const ARBITER = "恢复仲裁后，分片会自动恢复。不要停止 {1}。";
 /** By kind: the summary, what users notice, the remedy, and whether the English summary has more facts. */
 export const PROBLEMS = {
   entries_lost: ["{1} 上有 {0} 个分片可能丢失了已确认的记录", "最近的中奖、订单或转账可能丢失，钱包暂停出账。", RECOVER],
+  directory_copied: ["{1} 的数据目录是一份拷贝", "活动已暂停，钱包余额可能是旧的。", RECOVER],
   shards_waiting: ["{1} 上有 {0} 个分片因日志不完整而等待", "这些分片的请求会收到 TRYAGAIN。", `用原来的数据目录重启节点；目录已丢失则${RECOVER}`],
   shards_unserved: ["{0} 个分片无法提供服务", "这些分片的请求会收到 TRYAGAIN。", `启动或重新连通 {1}；磁盘已永久丢失则${RECOVER}`, true],
   shards_full: ["{0} 个分片因 {1} 已满而不接受新请求", "这些分片上新的抢红包和下单会收到 FULL。", "为 {1} 或其备份节点腾出空间。"],
