@@ -37,7 +37,8 @@ def prepare(nodes):
         "ROOM.OPEN hall HOST 9",
         "TIMER.SET later AT +1h",
         "STOCK.CREATE sku UNITS 900 PRICE 20 LIMIT 99 SLICES 8",
-        "RAIN.CREATE paid AMOUNT 900 COUNT 300 KIND equal LIMIT 99 SLICES 8 FROM external:ad-budgets",
+        "RAIN.CREATE paid AMOUNT 900 COUNT 300 KIND equal LIMIT 99 SLICES 8 "
+        "FROM external:ad-budgets",
         "RAIN.CREATE rain AMOUNT 100000000 COUNT 1000000 SLICES 12",
     ):
         insist(nodes, line)
