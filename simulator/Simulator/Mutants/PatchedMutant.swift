@@ -16,7 +16,7 @@ public enum PatchedMutant: String, Sendable, CaseIterable {
     case deadNeverContacted
     case definitionsClash
     case epochCheckOff
-    case feeSharesOvertake
+    case feeShareRoundedAlone
     case inquiryKept
     case lastUnitKept
     case lateWordsForget
