@@ -72,9 +72,10 @@ private struct Relay: ShardStateMachine {
 struct OutboxTests {
     @Test(
         "records reach the other shard once and in order, through loss, copies and restarts",
-        arguments: 1...UInt64(4))
-    func exactlyOnce(seed: UInt64) throws {
+        arguments: 1...UInt64(4), [false, true])
+    func exactlyOnce(seed: UInt64, isBusy: Bool) throws {
         let core = DomainCore(shards: 4, domains: [Relay.domain])
+        core.isBusy = isBusy
         func deliver(_ messages: [ShardMessage]) { core.step { $0.frames = messages } }
         for number in 0..<UInt64(60) {
             _ = try core.ask("relay.send from to\(seed) \(number)")
@@ -207,7 +208,7 @@ struct OutboxTests {
         let sender = core.journal[0].header.shard
         try core.lose([sender], after: core.journal.count)
         try core.lose([sender], after: core.journal.count)
-        let names = core.records.compactMap(OutboxProgress.init).filter { $0.kind == .lost }
+        let names = core.progress.filter { $0.kind == .lost }
         #expect(Set(names.map(\.number)).subtracting([0]).count == 2)
     }
 
@@ -226,11 +227,39 @@ struct OutboxTests {
         #expect(try core.ask("relay.read to").parts == (0..<3).map(Value.integer))
     }
 
+    @Test("after an undetected loss, a record whose acknowledgement was only heard is not repeated")
+    func unnoticedLossOfHeard() throws {
+        let core = DomainCore(shards: 64, domains: [Relay.domain])
+        core.isBusy = true
+        for number in 0..<2 { _ = try core.settled("relay.send from to \(number)") }
+        try #require(core.progress.map(\.number) == [1])
+        let (copied, sender) = (core.journal.count, core.journal[0].header.shard)
+        for number in 2..<4 { _ = try core.settled("relay.send from to \(number)") }
+        core.journal =
+            core.journal[..<copied] + core.journal[copied...].filter { $0.header.shard != sender }
+        try core.restart(fromSnapshots: false)
+        _ = try core.settled("relay.send from to 4")
+        #expect(try core.ask("relay.read to").parts == (0..<5).map(Value.integer))
+    }
+
+    @Test("a busy core keeps no more than 1,024 heard records of a shard")
+    func heardLimit() throws {
+        let core = DomainCore(shards: 64, domains: [Relay.domain])
+        core.isBusy = true
+        _ = try core.settled("relay.send from to 0")
+        for _ in 1..<1_023 { _ = try core.ask("relay.send from to 1") }
+        _ = try core.settled("relay.send from to 2")
+        #expect(core.progress.map(\.number) == [1])
+        _ = try core.settled("relay.send from to 3")
+        #expect(core.progress.map(\.number) == [1, 1_025])
+    }
+
     @Test(
         "whatever its sender loses, under any clock, each surviving record arrives once",
-        arguments: 1...UInt64(200))
+        arguments: 1...UInt64(300))
     func manyLosses(seed: UInt64) throws {
         let core = DomainCore(shards: 8, domains: [Relay.domain])
+        core.isBusy = seed > 200
         _ = try core.settled("relay.send from to 0")
         let sender = core.journal[0].header.shard
         try #require(core.journal.contains { $0.header.shard != sender })

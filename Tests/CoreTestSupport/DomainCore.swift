@@ -137,6 +137,9 @@ final class DomainCore {
         journal.compactMap { if case .record(let record) = $0.entry { record } else { nil } }
     }
 
+    /// What the outboxes have logged of their own numbers.
+    var progress: [OutboxProgress] { records.flatMap { OutboxProgress.all(in: $0) ?? [] } }
+
     private func take(_ effects: borrowing EffectBuffer) {
         var offset = 0
         while let frame = try? JournalFrame.parse(effects.journal.bytes, at: offset),

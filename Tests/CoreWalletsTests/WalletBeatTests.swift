@@ -21,6 +21,25 @@ struct WalletBeatTests {
         }
     }
 
+    @Test("a transfer takes at most 2.35 entries, with 500 a second on 16 shards")
+    func entries() throws {
+        let core = DomainCore(shards: 16)
+        core.isBusy = true
+        for number in 0..<1_000 {
+            let payer = "external:\(LoadTestID.prefix)\(number % 97)"
+            _ = try core.ask("wallet.transfer \(payer) user:\(1 + number % 50) 1 t\(number)")
+            let frames = exchange(&core.messages, with: [])
+            core.step { $0.frames = frames }
+            core.pass(ms: 2)
+        }
+        core.pass(ms: 250)
+        core.settle()
+        core.pass(ms: 1_000)
+        #expect(try (1...50).map { try core.money("user:\($0)")[0] }.allSatisfy { $0 == 20 })
+        #expect(core.progress.count > 200, "most pairs of shards have logged an acknowledgement")
+        #expect(core.journal.count <= 2_350)
+    }
+
     @Test(
         "a quiet shard sends at once, and then with the others on the beat",
         arguments: [true, false])

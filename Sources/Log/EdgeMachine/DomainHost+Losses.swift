@@ -14,7 +14,7 @@ public enum LossNotice: Sendable {
 public enum OutboxRequest: Sendable {
     /// Bring the numbering in step with the other shards again, as after a loss.
     case resynchronize
-    /// Reply with an array of these values, followed by `ShardOutbox.summary`.
+    /// Log what is heard, and reply with these values, followed by `ShardOutbox.summary`.
     case reply(Ticket, [Value])
 }
 
@@ -123,6 +123,7 @@ extension DomainHost {
     private mutating func resynchronize(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
+        logHeard(local, &log, into: &effects)
         let records = outboxes[local].lossRecords(
             of: log.shards[local].id, name: nameOfLoss(local, log))
         note(records, local, &log, into: &effects)
@@ -145,6 +146,8 @@ extension DomainHost {
         switch request {
         case .resynchronize: resynchronize(local, &log, into: &effects)
         case .reply(let ticket, let values):
+            // A repair must find in the log that a record has arrived, or it could arrive again.
+            logHeard(local, &log, into: &effects)
             let stream = log.shards[local].stream | CommitStream.andDisk
             effects.answer(ticket, .array(values + outboxes[local].summary), stream: stream)
         }

@@ -4,6 +4,9 @@ public import EdgeTypes
 
 /// Records on their way between shards. `ShardOutbox` describes the protocol.
 extension DomainHost {
+    /// The shards of a busy core log their acknowledgements together, this often.
+    private static let loggingIntervalMs: Int64 = 1_000
+
     /// Takes a batch from another shard. What cannot be taken now is dropped, and will come again.
     public mutating func receive(
         _ batch: OutboxBatch, _ log: inout ShardLog, into effects: inout EffectBuffer
@@ -15,6 +18,7 @@ extension DomainHost {
         if outboxes[local].provesLoss(batch) { log.counters.rollbacks &+= 1 }
         note(
             outboxes[local].progress(in: batch, nowMs: log.now.wallMs), local, &log, into: &effects)
+        hear(batch, local, &log, into: &effects)
         for record in batch.records {
             guard let origin = record.origin, origin.shard == batch.from,
                 outboxes[local].expects(origin)
@@ -36,6 +40,40 @@ extension DomainHost {
         if !batch.records.isEmpty { outboxes[local].oweAcknowledgement(to: batch.from) }
         if sending.last != local { sending.append(local) }
         isInUse = true
+    }
+
+    private mutating func hear(
+        _ batch: OutboxBatch, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let hadHeard = outboxes[local].heardCount > 0
+        outboxes[local].hear(batch)
+        if outboxes[local].heardCount >= ShardOutbox.heardLimit {
+            logHeard(local, &log, into: &effects)
+        } else if !hadHeard, outboxes[local].heardCount > 0 {
+            hearing.append(local)
+        }
+    }
+
+    /// Logs the acknowledgements that a served shard has heard.
+    mutating func logHeard(_ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer) {
+        let records = outboxes[local].takeHeard(peersPerRecord: log.acknowledgementsPerRecord)
+        note(records, local, &log, into: &effects)
+        precondition(outboxes[local].heardCount == 0, "an acknowledgement was left out")
+    }
+
+    /// Logs the acknowledgements of all shards. A core that is not busy does so in every step, so
+    /// that its log is complete as soon as nothing is in transit.
+    mutating func logHeardIfDue(_ log: inout ShardLog, into effects: inout EffectBuffer) {
+        let nowMs = Int64(log.now.monotonicNs / 1_000_000)
+        guard !hearing.isEmpty, !step.isBusy || nowMs >= loggingMs else { return }
+        loggingMs = (nowMs / Self.loggingIntervalMs + 1) * Self.loggingIntervalMs
+        for local in Swift.exchange(&hearing, with: []) where outboxes[local].heardCount > 0 {
+            if log.isLeased(log.shards[local].id) {
+                logHeard(local, &log, into: &effects)
+            } else {
+                hearing.append(local)
+            }
+        }
     }
 
     /// Applies and appends an outbox's own records.

@@ -75,7 +75,7 @@ extension DomainHost {
         {
             undelivered[local].removeFirst()
             if undelivered[local].isEmpty { undelivered[local] = [] }
-            // The record of the acknowledgement may be lost, so nothing waits for its sync.
+            // The receivers have committed the records, so nothing waits for a logged acknowledgement.
             let isSynced = first.position <= log.laneSynced
             pass(first.body, .pending, isSynced: isSynced, local, log, into: &effects)
         }

@@ -27,6 +27,10 @@ public struct DomainHost: ~Copyable {
     var sending: [Int] = []
     /// When unacknowledged records are sent again, by the monotonic clock.
     var resendMs = Int64.max
+    /// The local shards whose outbox may have heard acknowledgements that their log lacks.
+    var hearing: [Int] = []
+    /// When a busy core logs those next, by the monotonic clock.
+    var loggingMs: Int64 = 0
     /// By local shard: the signals that wait for the outbox, oldest first.
     var undelivered: [ArraySlice<UndeliveredSignal>]
     /// The losses that their shards' logs do not record yet.
@@ -190,6 +194,7 @@ public struct DomainHost: ~Copyable {
     public mutating func startServing(
         _ local: Int, _ lost: LostEntries, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
+        outboxes[local].startServing()
         beginAfterLoss(local, &log, into: &effects)
         takeNotices(&log)
         for place in domains.indices {
@@ -210,6 +215,7 @@ public struct DomainHost: ~Copyable {
         takeNotices(&log, into: &effects)
         abandonUndelivered(local, log, into: &effects)
         forgetLoss(local)
+        outboxes[local].forgetHeard()
         creditAges[local] = CreditAges()
         for place in domains.indices {
             guard let machine = machines[index(local, place)], machine.isPrimary else { continue }
@@ -277,6 +283,7 @@ public struct DomainHost: ~Copyable {
                 tick(index, &log, into: &effects)
             }
         }
+        logHeardIfDue(&log, into: &effects)
         sendBatches(&log, into: &effects)
         var dueMs = UnixMs.max
         if wakeup.monotonicMs != .max { dueMs = wallMs + max(0, wakeup.monotonicMs - monotonicMs) }
@@ -284,7 +291,7 @@ public struct DomainHost: ~Copyable {
         if announcedMs <= wallMs || abs(dueMs - announcedMs) > 2 { announcedMs = dueMs }
         effects.nextDeadlineMs = min(effects.nextDeadlineMs, wakeup.timeMs, announcedMs)
         // These must get steps even if the wall clock is set back.
-        if waiting > 0 || resendMs != .max { effects.awaitsFrames = true }
+        if waiting > 0 || resendMs != .max || !hearing.isEmpty { effects.awaitsFrames = true }
     }
 
     private mutating func tick(

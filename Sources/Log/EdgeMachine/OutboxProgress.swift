@@ -1,6 +1,8 @@
 public import EdgeTypes
 
-/// One of the records that a `ShardOutbox` keeps of its own numbers.
+/// What a `ShardOutbox` logs of its own numbers.
+///
+/// A record holds one of these. From protocol 27 on, it may hold several acknowledgements.
 public struct OutboxProgress: Hashable, Sendable {
     public enum Kind: UInt8, Sendable {
         case acknowledged = 0
@@ -16,6 +18,11 @@ public struct OutboxProgress: Hashable, Sendable {
         /// A heading has come from the peer. The records after it, up to the number, had come before.
         case runBegan
     }
+
+    /// The bytes of a peer and its number.
+    private static let bytes = 16
+    /// The most acknowledgements that fit into a record.
+    static let mostPerRecord = DomainRecord.byteLimit / bytes
 
     public let kind: Kind
     public let peer: ShardID
@@ -33,22 +40,35 @@ public struct OutboxProgress: Hashable, Sendable {
     }
 
     /// Nil for a record of a domain, and for a malformed one.
-    public init?(_ record: DomainRecord) {
+    public static func all(in record: DomainRecord) -> [OutboxProgress]? {
         guard record.domain == ShardOutbox.domain, let kind = Kind(rawValue: record.type) else {
             return nil
         }
         var reader = FieldReader(record.bytes)
-        let peer = ShardID(reader.integer(in: 0...Int64(Limits.shards - 1)))
-        self.init(kind, peer: peer, number: UInt64(reader.integer()))
-        if kind == .runBegan { run = OutboxRun(reading: &reader) }
-        guard reader.isComplete else { return nil }
+        var all: [OutboxProgress] = []
+        all.reserveCapacity(record.bytes.count / bytes)
+        repeat {
+            let peer = ShardID(reader.integer(in: 0...Int64(Limits.shards - 1)))
+            var progress = OutboxProgress(kind, peer: peer, number: UInt64(reader.integer()))
+            if kind == .runBegan { progress.run = OutboxRun(reading: &reader) }
+            all.append(progress)
+        } while kind == .acknowledged && reader.hasMore
+        return reader.isComplete ? all : nil
     }
 
-    public var record: DomainRecord {
-        var fields = FieldWriter(capacity: 16)
-        fields.put(Int64(peer))
-        fields.put(Int64(clamping: number))
-        run?.write(to: &fields)
+    public var record: DomainRecord { Self.record(of: [self]) }
+
+    /// - Precondition: `all` is one item, or at most `mostPerRecord` acknowledgements.
+    static func record(of all: ArraySlice<OutboxProgress>) -> DomainRecord {
+        let kind = all[all.startIndex].kind
+        precondition(all.count == 1 || all.allSatisfy { $0.kind == .acknowledged })
+        precondition(all.count <= mostPerRecord)
+        var fields = FieldWriter(capacity: all.count * bytes)
+        for progress in all {
+            fields.put(Int64(progress.peer))
+            fields.put(Int64(clamping: progress.number))
+            progress.run?.write(to: &fields)
+        }
         return DomainRecord(domain: ShardOutbox.domain, type: kind.rawValue, bytes: fields.bytes)
     }
 }

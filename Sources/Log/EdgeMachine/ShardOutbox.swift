@@ -8,6 +8,10 @@ import EdgeTypes
 /// `origin`, so the log itself says what has arrived. Batches and acknowledgements leave only after
 /// the entries before them are committed.
 ///
+/// An acknowledgement is first *heard*, in the primary's memory. That releases replies and ends the
+/// resending. It is logged later, with those of all other peers in one entry, and only that removes
+/// the records. A new primary has heard nothing, so it sends them again, and the receiver drops them.
+///
 /// A sender that has lost the end of its log has forgotten numbers that receivers have seen. Its
 /// surviving records keep their numbers, so each arrives once. New records are held back until the
 /// receiver has those, and has said how far it is; they then continue far above that number. A receiver
@@ -17,6 +21,8 @@ struct ShardOutbox: Sendable {
     static let domain = DomainID(rawValue: 0)
     /// The number of unacknowledged records at which `ShardStep.maySend` turns false.
     static let limit = 65_536
+    /// The number of heard records at which their acknowledgements are logged without delay.
+    static let heardLimit = 1_024
     private static let batchBytes = 16 * DomainRecord.byteLimit
     /// The numbers left out after a loss: more than can still be on their way from before it.
     private static let gap: UInt64 = 1 << 32
@@ -24,45 +30,21 @@ struct ShardOutbox: Sendable {
     private static let latestMs: UnixMs = 4_000_000_000_000
     /// Makes a peer acknowledge what it has. It has no origin, so the peer drops it.
     private static let probe = DomainRecord(domain: domain, type: 0, bytes: [])
-    /// In a snapshot, it stands in place of a shard before the numbers of `Peer.survivedThrough`.
+    /// In a snapshot, it stands in place of a shard before the numbers of `survivedThrough`.
     private static let lossMarker: Int64 = -1
     /// The same before `lossName` and the peers' runs.
     private static let runsMarker: Int64 = -2
 
-    private struct Peer {
-        let shard: ShardID
-        /// The number of the last record from the peer that is in this shard's log.
-        var received: UInt64 = 0
-        /// The number of the last record that the peer has acknowledged. `queue` holds the rest.
-        var acknowledged: UInt64 = 0
-        var queue: [DomainRecord] = []
-        /// After a loss, until the queue is renumbered: the last record that may be sent as it is.
-        var survivedThrough: UInt64?
-        var runs = OutboxRuns()
-        // Not durable.
-        /// How many records of `queue` are on their way.
-        var sent = 0
-        /// The first unacknowledged record has waited since this time of the monotonic clock.
-        var waitingSinceMs: Int64 = 0
-        var owesAcknowledgement = false
-        /// True if the peer is in `pending`.
-        var isPending = false
-
-        var last: UInt64 { acknowledged + UInt64(queue.count) }
-
-        /// How many records of `queue` may be sent.
-        var sendable: Int {
-            survivedThrough.map { Int(min(max($0, acknowledged), last) - acknowledged) }
-                ?? queue.count
-        }
-    }
-
     /// Sorted by shard.
-    private var peers: [Peer] = []
+    private var peers: [OutboxPeer] = []
     /// The peers that may have unsent records or be owed an acknowledgement.
     private var pending: [ShardID] = []
-    /// The number of unacknowledged records.
+    /// The peers that have heard records.
+    private var unlogged: [ShardID] = []
+    /// The number of records whose acknowledgement is neither heard nor logged.
     private(set) var count = 0
+    /// The number of records that are kept until their acknowledgement is logged.
+    private(set) var heardCount = 0
     /// True after a loss. Any shard that is no peer yet may then have records of this one.
     private var hasLost = false
     /// True if the log says so too.
@@ -122,28 +104,34 @@ struct ShardOutbox: Sendable {
 
     /// The number of unacknowledged records for the shards of a group. O(peers).
     func count(to group: ShardGroup) -> Int {
-        peers.reduce(0) { $0 + (ShardGroup(of: $1.shard) == group ? $1.queue.count : 0) }
+        peers.reduce(0) { $0 + (ShardGroup(of: $1.shard) == group ? $1.waiting : 0) }
     }
 
     /// The number of the last record for each peer that has unacknowledged ones. O(peers).
     var marks: [DomainRecord.Origin] {
-        peers.filter { !$0.queue.isEmpty }.map {
-            DomainRecord.Origin(shard: $0.shard, number: $0.acknowledged + UInt64($0.queue.count))
+        peers.indices.compactMap { index in
+            guard peers[index].waiting > 0 else { return nil }
+            return DomainRecord.Origin(shard: peers[index].shard, number: peers[index].last)
         }
     }
 
     /// The same for the records of one domain. O(`count`).
     func marks(of domain: DomainID) -> [DomainRecord.Origin] {
-        peers.compactMap { peer in
-            peer.queue.last { $0.domain == domain }?.origin.map {
-                DomainRecord.Origin(shard: peer.shard, number: $0.number)
+        peers.indices.compactMap { index in
+            guard peers[index].waiting > 0 else { return nil }
+            let waiting = peers[index].queue[peers[index].heard...]
+            return waiting.last { $0.domain == domain }?.origin.map {
+                DomainRecord.Origin(shard: peers[index].shard, number: $0.number)
             }
         }
     }
 
     func hasDelivered(_ marks: [DomainRecord.Origin]) -> Bool {
-        marks.allSatisfy { numbers($0.shard).acknowledged >= $0.number }
+        marks.allSatisfy { mark in find(mark.shard).map { peers[$0].delivered } ?? 0 >= mark.number
+        }
     }
+
+    // MARK: Acknowledgements
 
     /// True if the batch's sender has received records that this shard's log has lost.
     func provesLoss(_ batch: OutboxBatch) -> Bool {
@@ -152,7 +140,46 @@ struct ShardOutbox: Sendable {
         return batch.acknowledged > max(last, known.acknowledged)
     }
 
-    /// The records that take note of what is new in a batch's numbers.
+    /// Takes a batch's acknowledgement into memory. Around a loss, `progress` logs it instead.
+    mutating func hear(_ batch: OutboxBatch) {
+        guard let index = find(batch.from), peers[index].survivedThrough == nil,
+            batch.acknowledged > peers[index].delivered, batch.acknowledged <= peers[index].last
+        else { return }
+        if peers[index].heard == 0 { unlogged.append(batch.from) }
+        setHeard(index, to: Int(batch.acknowledged - peers[index].acknowledged))
+    }
+
+    private mutating func setHeard(_ index: Int, to heard: Int) {
+        let added = heard - peers[index].heard
+        (count, heardCount) = (count - added, heardCount + added)
+        (peers[index].heard, peers[index].sent) = (heard, max(peers[index].sent, heard))
+        precondition(heard <= peers[index].queue.count, "a record is heard before it exists")
+        precondition(count >= 0 && heardCount >= 0, "a record is counted twice")
+    }
+
+    /// The records that log all that is heard. The caller must apply them. O(those peers).
+    mutating func takeHeard(peersPerRecord: Int) -> [DomainRecord] {
+        var heard: [OutboxProgress] = []
+        heard.reserveCapacity(unlogged.count)
+        for shard in unlogged.sorted() {
+            let index = place(shard)
+            // A renumbering may have logged it since, and the peer may then be listed twice.
+            guard peers[index].heard > 0, heard.last?.peer != shard else { continue }
+            heard.append(OutboxProgress(.acknowledged, peer: shard, number: peers[index].delivered))
+        }
+        unlogged.removeAll(keepingCapacity: true)
+        return stride(from: 0, to: heard.count, by: peersPerRecord).map {
+            OutboxProgress.record(of: heard[$0...].prefix(peersPerRecord))
+        }
+    }
+
+    /// Only a primary may know more than the log.
+    mutating func forgetHeard() {
+        for shard in unlogged { setHeard(place(shard), to: 0) }
+        unlogged = []
+    }
+
+    /// The records that take note of a loss that a batch's numbers show or end. Usually none.
     func progress(in batch: OutboxBatch, nowMs: UnixMs) -> [DomainRecord] {
         let known = numbers(batch.from)
         var records: [DomainRecord] = []
@@ -166,28 +193,38 @@ struct ShardOutbox: Sendable {
             // keeps the new numbers above those.
             let least = lossName == 0 ? 0 : UInt64(clamping: min(nowMs, Self.latestMs)) << 20
             note(.renumbered, max(least, max(batch.acknowledged, known.acknowledged) + Self.gap))
-        } else if batch.acknowledged > known.acknowledged {
-            // Records that it never had show a loss that no witness has noticed.
-            let isKnown = batch.acknowledged - known.acknowledged <= known.queued
-            note(isKnown ? .acknowledged : .renumbered, batch.acknowledged)
+        } else if batch.acknowledged > known.acknowledged + known.queued {
+            // Records that it never had show a loss that no witness has noticed. The peer has those
+            // that have survived it, so only later ones get new numbers.
+            let arrived =
+                find(batch.from).map { max(peers[$0].delivered, peers[$0].inherited) } ?? 0
+            if arrived > known.acknowledged { note(.acknowledged, arrived) }
+            note(.renumbered, batch.acknowledged)
+        } else if through != nil, batch.acknowledged > known.acknowledged {
+            note(.acknowledged, batch.acknowledged)
         }
         if batch.forgotten > known.received { note(.skipped, batch.forgotten) }
         return records
     }
 
-    /// Applies what `progress` or `lossRecords` made. O(the peer's queue).
+    /// Applies what `takeHeard`, `progress` or `lossRecords` made. O(those peers' queues).
     mutating func apply(_ record: DomainRecord, on own: ShardID) -> Bool {
-        guard let progress = OutboxProgress(record) else { return false }
+        OutboxProgress.all(in: record)?.allSatisfy { apply($0, on: own) } ?? false
+    }
+
+    private mutating func apply(_ progress: OutboxProgress, on own: ShardID) -> Bool {
         let (shard, number) = (progress.peer, progress.number)
         guard progress.kind != .acknowledged || isNew(number, from: shard) else { return false }
         let index = add(shard)
         switch progress.kind {
         case .acknowledged:
             let done = Int(number - peers[index].acknowledged)
+            setHeard(index, to: max(done, peers[index].heard))
             peers[index].queue.removeFirst(done)
             peers[index].acknowledged = number
-            peers[index].sent = max(0, peers[index].sent - done)
-            count -= done
+            peers[index].heard -= done
+            peers[index].sent -= done
+            heardCount -= done
         case .skipped: peers[index].received = number
         case .runBegan:
             guard let run = progress.run else { return false }
@@ -209,6 +246,7 @@ struct ShardOutbox: Sendable {
     // MARK: Losses
 
     private mutating func renumber(_ index: Int, after number: UInt64, on own: ShardID) {
+        precondition(peers[index].heard == 0, "a record that has arrived would be sent again")
         var (records, number) = (peers[index].queue, number)
         count -= records.count
         if peers[index].survivedThrough.take() != nil, lossName != 0, number > 0 {
@@ -250,8 +288,8 @@ struct ShardOutbox: Sendable {
         return peers[index].survivedThrough
     }
 
-    /// 1 if records are held back, else 0. Then for each peer: its shard, the last number that it has
-    /// acknowledged, and the last number of its queue. O(peers).
+    /// 1 if records are held back, else 0. Then for each peer: its shard, its last acknowledgement in
+    /// the log, and the last number of its queue. O(peers).
     var summary: [Value] {
         var numbers: [Int64] = [peers.contains { $0.sendable < $0.queue.count } ? 1 : 0]
         for peer in peers where peer.last > 0 {
@@ -262,13 +300,18 @@ struct ShardOutbox: Sendable {
 
     // MARK: Sending
 
+    /// This core is the shard's primary from now on. Call it before any new record is enqueued.
+    mutating func startServing() {
+        for index in peers.indices { peers[index].inherited = peers[index].last }
+    }
+
     /// Makes the next `takeBatches` begin with each peer's first unacknowledged record.
     ///
     /// - Parameter sentByMs: peers whose records were sent later, by the monotonic clock, get more time.
     mutating func sendAgain(sentByMs: Int64 = .max) {
         for index in peers.indices
-        where !peers[index].queue.isEmpty && peers[index].waitingSinceMs <= sentByMs {
-            peers[index].sent = 0
+        where peers[index].waiting > 0 && peers[index].waitingSinceMs <= sentByMs {
+            peers[index].sent = peers[index].heard
             markPending(index)
         }
     }
@@ -288,7 +331,9 @@ struct ShardOutbox: Sendable {
                     room -= $0.bytes.count
                     return room >= 0
                 })
-            if peers[index].sent == 0, !records.isEmpty { peers[index].waitingSinceMs = nowMs }
+            if peers[index].sent == peers[index].heard, !records.isEmpty {
+                peers[index].waitingSinceMs = nowMs
+            }
             peers[index].sent += records.count
             peers[index].isPending = false
             if peers[index].sent < sendable { markPending(index) }
@@ -334,7 +379,7 @@ struct ShardOutbox: Sendable {
     private mutating func add(_ shard: ShardID) -> Int {
         if let index = find(shard) { return index }
         let index = place(shard)
-        peers.insert(Peer(shard: shard, survivedThrough: hasLost ? 0 : nil), at: index)
+        peers.insert(OutboxPeer(shard: shard, survivedThrough: hasLost ? 0 : nil), at: index)
         return index
     }
 
@@ -342,7 +387,7 @@ struct ShardOutbox: Sendable {
 
     private var hasRuns: Bool { lossName != 0 || peers.contains { !$0.runs.isEmpty } }
 
-    /// The durable state; empty if the shard has never sent or received. O(`count`).
+    /// The durable state; empty if the shard has never sent or received. O(peers + records).
     var encoded: [UInt8] {
         var fields = FieldWriter(capacity: 0)
         for peer in peers {

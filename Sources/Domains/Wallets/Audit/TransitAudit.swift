@@ -64,8 +64,8 @@ public struct TransitAudit {
             resumedMs[shard] = timeMs
         }
         guard case .record(let record) = entry else { return true }
-        if let progress = OutboxProgress(record) {
-            enter(progress, header)
+        if let all = OutboxProgress.all(in: record) {
+            for progress in all { enter(progress, header) }
             return true
         }
         var credits: RecordCredits?
