@@ -41,19 +41,21 @@ struct WalletBeatTests {
     }
 
     @Test(
-        "a quiet shard sends at once, and then with the others on the beat",
+        "a quiet shard sends at once, but on a busy core with the others on the beat",
         arguments: [true, false])
     func beat(isBusy: Bool) throws {
         core.isBusy = isBusy
+        // The clock starts on a beat, and a core's first tick after it still counts.
+        _ = try core.ask("wallet.transfer user:2 user:1 1 insufficient")
         try transfer("a")
-        #expect(sent == 2)
+        #expect(sent == (isBusy ? 0 : 2))
         for request in ["b", "c", "d"] {
             core.pass(ms: 40)
             try transfer(request)
         }
-        #expect(sent == (isBusy ? 2 : 8))
+        #expect(sent == (isBusy ? 0 : 8))
         core.pass(ms: 5)
-        #expect(sent == (isBusy ? 4 : 8))
+        #expect(sent == (isBusy ? 2 : 8))
         core.settle()
         #expect(try core.money("user:1") == [8, 0])
     }

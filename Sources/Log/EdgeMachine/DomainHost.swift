@@ -41,6 +41,8 @@ public struct DomainHost: ~Copyable {
     public internal(set) var isInUse = false
     private(set) var waiting = 0
     private var workRenewedMs: Int64 = 0
+    /// The number of the last beat before the last tick.
+    private var beat: Int64 = -1
     /// By index in `machines`: when a primary has work, by the wall clock and by the monotonic one.
     private var wallTimes: DueTimes
     private var monotonicTimes: DueTimes
@@ -270,6 +272,8 @@ public struct DomainHost: ~Copyable {
     public mutating func tick(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         takeNotices(&log, into: &effects)
         let (wallMs, monotonicMs) = (log.now.wallMs, Int64(log.now.monotonicNs / 1_000_000))
+        step.isOnBeat = !step.isBusy || monotonicMs / ShardStep.beatMs != beat
+        beat = monotonicMs / ShardStep.beatMs
         if wallMs >= wakeup.timeMs || monotonicMs >= wakeup.monotonicMs {
             if monotonicMs - workRenewedMs >= ShardStep.workMs {
                 (step.workLeft, workRenewedMs) = (Self.workPerPeriod, monotonicMs)

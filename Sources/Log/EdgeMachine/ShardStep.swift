@@ -30,7 +30,9 @@ public struct ShardStep: Sendable {
     public internal(set) var isDiskFull = false
     /// As in `RequestBatch`. Durable state must not depend on it.
     var isBusy = false
-    private static let beatMs: Int64 = 125
+    static let beatMs: Int64 = 125
+    /// False in a tick of a busy core that falls between two beats. See `onBeat`.
+    public internal(set) var isOnBeat = true
     /// The items that ticks may still work through, shared by all machines of the core. Once it is
     /// used up, a machine asks for its next tick in `workMs`.
     public var workLeft = 0
