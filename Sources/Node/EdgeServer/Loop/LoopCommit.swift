@@ -24,7 +24,7 @@ struct LoopCommit {
     /// Tells the next step about the state of the journal, and about the load.
     @inline(__always)
     mutating func describe(to batch: inout RequestBatch, isMemoryFull: Bool, nowNs: UInt64) {
-        batch.isBusy = load.step(requests: batch.requests.count, nowNs: nowNs)
+        batch.isBusy = load.step(batch, nowNs: nowNs)
         let isDiskFull = disk.journal?.isFull ?? false
         batch.lacksOnlyMemory = !isDiskFull && isMemoryFull
         batch.storageIsFull = isDiskFull || isMemoryFull
