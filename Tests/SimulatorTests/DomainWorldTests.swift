@@ -33,6 +33,18 @@ struct DomainWorldTests {
     @Test("every oracle holds")
     func holds() { #expect(run(DomainWorkloads.names, faulty: nil) == nil) }
 
+    @Test("every oracle holds on busy cores")
+    func holdsWhenBusy() { #expect(run(DomainWorkloads.names, faulty: nil, seed: 3) == nil) }
+
+    @Test("the oracle of wallets finds a credit that a busy core has heard too early")
+    func findsEarlyHearing() {
+        // Cores are busy with every third seed, which also decides whether a crash drops a credit.
+        let isFound = (1...UInt64(12)).contains {
+            run(["wallets"], faulty: nil, defect: .heardWhenSent, seed: 3 * $0)?.oracle == "wallets"
+        }
+        #expect(isFound)
+    }
+
     @Test("each oracle finds its domain's bug", arguments: DomainWorkloads.names)
     func finds(domain: String) { #expect(run([domain], faulty: domain)?.oracle == domain) }
 

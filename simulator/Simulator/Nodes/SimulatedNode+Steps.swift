@@ -140,6 +140,7 @@ extension SimulatedNode {
         if isMemoryFull { shell.batch.storageIsFull = true }
         shell.batch.isCaughtUp = shell.gate.isCaughtUp
         (shell.batch.laneEnd, shell.batch.laneSynced) = (shell.submitted, shell.gate.committed)
+        shell.batch.isBusy = isBusy(core)
         prepareTime(shell)
         shell.access?.denyBanned(in: &shell.batch, nowMs: now.wallMs)
         if let access = shell.access { shell.node.setBans(access) }
@@ -151,6 +152,7 @@ extension SimulatedNode {
         }
         if shell.node.counters.doorRefusals > 0 { world.probe(.refusedAtDoor) }
         noteOutages(shell)
+        if world.walletDefect == .heardWhenSent { hearSentRecords(core) }
         execute(core)
     }
 

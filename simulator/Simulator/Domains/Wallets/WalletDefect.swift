@@ -7,6 +7,8 @@ import Wallets
 public enum WalletDefect: CaseIterable, Sendable {
     case lostCredit
     case doubledCredit
+    /// A busy core counts a record as heard once it has sent it, and so never sends it again.
+    case heardWhenSent
     case lostGift
     case doubledGift
     /// A rain's packets are granted, and their money goes back to the funder.
@@ -65,6 +67,7 @@ public enum WalletDefect: CaseIterable, Sendable {
         case .forgottenRequest: forgetful()
         case .redPacketPaidTwice, .unpacedPayouts, .throttleAsSilence, .unfundedPayoutFails: domain
         case .replacedAfterGrant, .uncheckedOrders, .scaledRefunds, .unstoredRequest: domain
+        case .heardWhenSent: domain
         }
     }
 }
