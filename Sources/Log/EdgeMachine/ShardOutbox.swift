@@ -35,12 +35,25 @@ struct ShardOutbox: Sendable {
     /// The same before `lossName` and the peers' runs.
     private static let runsMarker: Int64 = -2
 
-    /// Sorted by shard.
+    /// A peer's shard and its index in `peers`, in four bytes.
+    private struct Place: Comparable, Sendable {
+        let shard: ShardID
+        private let small: UInt16
+        var index: Int { Int(small) }
+
+        init(_ shard: ShardID, index: Int) { (self.shard, small) = (shard, UInt16(index)) }
+
+        static func < (left: Place, right: Place) -> Bool { left.shard < right.shard }
+    }
+
+    /// New peers are appended, since there may be thousands and each is large.
     private var peers: [OutboxPeer] = []
+    /// All peers, sorted by shard.
+    private var order: [Place] = []
     /// The peers that may have unsent records or be owed an acknowledgement.
-    private var pending: [ShardID] = []
+    private var pending: [Place] = []
     /// The peers that have heard records.
-    private var unlogged: [ShardID] = []
+    private var unlogged: [Place] = []
     /// The number of records whose acknowledgement is neither heard nor logged.
     private(set) var count = 0
     /// The number of records that are kept until their acknowledgement is logged.
@@ -67,7 +80,7 @@ struct ShardOutbox: Sendable {
     private mutating func markPending(_ index: Int) {
         guard !peers[index].isPending else { return }
         peers[index].isPending = true
-        pending.append(peers[index].shard)
+        pending.append(Place(peers[index].shard, index: index))
     }
 
     /// True if this is the next record of its sender.
@@ -145,7 +158,7 @@ struct ShardOutbox: Sendable {
         guard let index = find(batch.from), peers[index].survivedThrough == nil,
             batch.acknowledged > peers[index].delivered, batch.acknowledged <= peers[index].last
         else { return }
-        if peers[index].heard == 0 { unlogged.append(batch.from) }
+        if peers[index].heard == 0 { unlogged.append(Place(batch.from, index: index)) }
         setHeard(index, to: Int(batch.acknowledged - peers[index].acknowledged))
     }
 
@@ -161,8 +174,9 @@ struct ShardOutbox: Sendable {
     mutating func takeHeard(peersPerRecord: Int) -> [DomainRecord] {
         var heard: [OutboxProgress] = []
         heard.reserveCapacity(unlogged.count)
-        for shard in unlogged.sorted() {
-            let index = place(shard)
+        unlogged.sort()
+        for place in unlogged {
+            let (shard, index) = (place.shard, place.index)
             // A renumbering may have logged it since, and the peer may then be listed twice.
             guard peers[index].heard > 0, heard.last?.peer != shard else { continue }
             heard.append(OutboxProgress(.acknowledged, peer: shard, number: peers[index].delivered))
@@ -175,7 +189,7 @@ struct ShardOutbox: Sendable {
 
     /// Only a primary may know more than the log.
     mutating func forgetHeard() {
-        for shard in unlogged { setHeard(place(shard), to: 0) }
+        for place in unlogged { setHeard(place.index, to: 0) }
         unlogged = []
     }
 
@@ -320,9 +334,13 @@ struct ShardOutbox: Sendable {
     mutating func takeBatches(from shard: ShardID, nowMs: Int64) -> [OutboxBatch] {
         guard !pending.isEmpty else { return [] }
         var batches: [OutboxBatch] = []
-        let due = pending.sorted()
-        pending.removeAll(keepingCapacity: true)
-        for index in due.map(place) {
+        pending.sort()
+        // A peer that needs a further batch is appended again meanwhile.
+        let due = pending.count
+        defer { pending.removeFirst(due) }
+        batches.reserveCapacity(due)
+        for turn in 0..<due {
+            let index = pending[turn].index
             var room = Self.batchBytes
             let sendable = peers[index].sendable
             let unsent = min(peers[index].sent, sendable)..<sendable
@@ -354,18 +372,19 @@ struct ShardOutbox: Sendable {
         return number > known.acknowledged && number - known.acknowledged <= known.queued
     }
 
-    private func place(_ shard: ShardID) -> Int {
-        var (low, high) = (0, peers.count)
+    /// Where a shard is or belongs in `order`.
+    private func rank(_ shard: ShardID) -> Int {
+        var (low, high) = (0, order.count)
         while low < high {
             let middle = (low + high) / 2
-            if peers[middle].shard < shard { low = middle + 1 } else { high = middle }
+            if order[middle].shard < shard { low = middle + 1 } else { high = middle }
         }
         return low
     }
 
     private func find(_ shard: ShardID) -> Int? {
-        let index = place(shard)
-        return index < peers.count && peers[index].shard == shard ? index : nil
+        let rank = rank(shard)
+        return rank < order.count && order[rank].shard == shard ? order[rank].index : nil
     }
 
     /// A peer's numbers, without a copy of its queue.
@@ -378,9 +397,9 @@ struct ShardOutbox: Sendable {
 
     private mutating func add(_ shard: ShardID) -> Int {
         if let index = find(shard) { return index }
-        let index = place(shard)
-        peers.insert(OutboxPeer(shard: shard, survivedThrough: hasLost ? 0 : nil), at: index)
-        return index
+        order.insert(Place(shard, index: peers.count), at: rank(shard))
+        peers.append(OutboxPeer(shard: shard, survivedThrough: hasLost ? 0 : nil))
+        return peers.count - 1
     }
 
     // MARK: Snapshots
@@ -390,6 +409,7 @@ struct ShardOutbox: Sendable {
     /// The durable state; empty if the shard has never sent or received. O(peers + records).
     var encoded: [UInt8] {
         var fields = FieldWriter(capacity: 0)
+        let peers = order.lazy.map { self.peers[$0.index] }
         for peer in peers {
             fields.put(Int64(peer.shard))
             fields.put(Int64(peer.received))
