@@ -79,7 +79,9 @@ struct PendingReceipts: Sendable {
     }
 
     /// Sends a record of parcels with the receipts of these places, which may need further records.
-    func send(_ parcels: [UInt8], with places: [Int], to shard: ShardID, _ step: inout ShardStep) {
+    func send(
+        _ parcels: [UInt8], with places: ArraySlice<Int>, to shard: ShardID, _ step: inout ShardStep
+    ) {
         var record: [UInt8] = []
         let wanted = places.reduce(parcels.count + Self.headerBytes) { $0 + range(of: $1).count }
         record.reserveCapacity(min(wanted, DomainRecord.byteLimit))

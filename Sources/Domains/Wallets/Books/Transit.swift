@@ -65,8 +65,8 @@ struct Transit: Sendable {
     /// Moves everything into the outbox, in order for each shard. O(count · log count).
     mutating func flush(_ step: inout ShardStep) {
         var merged: [Parcel] = []
-        var fields = FieldWriter(capacity: 1_024)
-        Self.group(parcels.map { $0.addressee.shard(of: step.shards) }) { shard, places in
+        var fields = FieldWriter(capacity: 32 * min(parcels.count, 16))
+        Self.group(parcels.map { Int($0.addressee.shard(of: step.shards)) }) { shard, places in
             merged.removeAll(keepingCapacity: true)
             for place in places { Self.merge(parcels[place], into: &merged) }
             for start in stride(from: 0, to: merged.count, by: Self.itemsPerRecord) {
@@ -79,8 +79,10 @@ struct Transit: Sendable {
                 receipts.send(fields.bytes, with: hasReceipts ? places : [], to: shard, &step)
             }
         }
-        Self.group(gifts.map { $0.room.shard(of: step.shards) }) { shard, places in
-            for start in stride(from: 0, to: places.count, by: Self.itemsPerRecord) {
+        Self.group(gifts.map { Int($0.room.shard(of: step.shards)) }) { shard, places in
+            for start in stride(
+                from: places.startIndex, to: places.endIndex, by: Self.itemsPerRecord)
+            {
                 let some = places[start...].prefix(Self.itemsPerRecord).map { gifts[$0] }
                 step.send(GiftNote.record(some), to: shard)
             }
@@ -91,15 +93,19 @@ struct Transit: Sendable {
     }
 
     /// Calls `body` with each shard and the places at which it occurs, in ascending order.
-    private static func group(_ shards: [ShardID], _ body: (ShardID, [Int]) -> Void) {
-        var keys = shards.indices.map { (Int(shards[$0]) << 32) | $0 }
+    private static func group(_ shards: consuming [Int], _ body: (ShardID, ArraySlice<Int>) -> Void)
+    {
+        // One array holds the shards, then the keys to sort by, and then the places.
+        var keys = consume shards
+        for index in keys.indices { keys[index] = (keys[index] << 32) | index }
         keys.sort()
-        var places: [Int] = []
-        for (index, key) in keys.enumerated() {
-            places.append(key & 0xffff_ffff)
-            if index + 1 < keys.count, (keys[index + 1] >> 32) == (key >> 32) { continue }
-            body(ShardID(key >> 32), places)
-            places.removeAll(keepingCapacity: true)
+        var first = 0
+        for index in keys.indices {
+            let shard = keys[index] >> 32
+            keys[index] &= 0xffff_ffff
+            if index + 1 < keys.count, (keys[index + 1] >> 32) == shard { continue }
+            body(ShardID(shard), keys[first...index])
+            first = index + 1
         }
     }
 
