@@ -140,7 +140,9 @@ struct ShardOutbox: Sendable {
     }
 
     func hasDelivered(_ marks: [DomainRecord.Origin]) -> Bool {
-        marks.allSatisfy { mark in find(mark.shard).map { peers[$0].delivered } ?? 0 >= mark.number
+        marks.allSatisfy { mark in
+            let delivered = find(mark.shard).map { peers[$0].delivered } ?? 0
+            return delivered >= mark.number
         }
     }
 
