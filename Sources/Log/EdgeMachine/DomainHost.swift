@@ -290,7 +290,9 @@ public struct DomainHost: ~Copyable {
         logHeardIfDue(&log, into: &effects)
         sendBatches(&log, into: &effects)
         var dueMs = UnixMs.max
-        if wakeup.monotonicMs != .max { dueMs = wallMs + max(0, wakeup.monotonicMs - monotonicMs) }
+        // If the load ends, what is heard is logged on the next beat.
+        let nextMs = min(wakeup.monotonicMs, hearing.isEmpty ? .max : (beat + 1) * ShardStep.beatMs)
+        if nextMs != .max { dueMs = wallMs + max(0, nextMs - monotonicMs) }
         // The two clocks tick apart. A deadline that changed with every step would reset a timer.
         if announcedMs <= wallMs || abs(dueMs - announcedMs) > 2 { announcedMs = dueMs }
         effects.nextDeadlineMs = min(effects.nextDeadlineMs, wakeup.timeMs, announcedMs)
