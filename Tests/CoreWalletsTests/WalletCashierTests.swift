@@ -65,9 +65,9 @@ final class Till {
             change.before == nil, var new = Repayment(change.after)
         else { return given }
         new.stage = .failing
-        return try TradeStep.put(
+        return TradeStep.put(
             TradeChange(from: nil, to: new.trade), checked: given.number("checked") ?? 0, keptFen: 0
-        ).arguments()
+        ).arguments
     }
 
     /// The reply's fields as texts; none if the listener has died after `steps` steps.

@@ -47,10 +47,12 @@ struct WalletProcedureTests {
     static let noRain = failure(.noRain)
     static let ban = failure(.noPermission)
 
-    private func gift(count: UInt64 = 3, deadlineMs: UnixMs = 0) throws -> GiftSend {
-        GiftSend(
+    private func gift(count: UInt64 = 3, key: String = "k", deadlineMs: UnixMs = 0) throws
+        -> GiftSend
+    {
+        try GiftSend(
             room: try #require(RoomID("hall".utf8)), viewer: try #require(RoomUser([0x31])),
-            gift: Array("rose".utf8), count: count, key: Array("k".utf8),
+            gift: Array("rose".utf8), count: count, key: Array(key.utf8),
             deadline: CallDeadline(ms: deadlineMs))
     }
 
@@ -189,9 +191,32 @@ struct WalletProcedureTests {
         #expect(viewers == [["1", "1"], [nil, nil]])
     }
 
+    @Test("a gift's arguments reach the giver's shard in their declared places")
+    func giftArguments() throws {
+        let words = "hall@east ann rose 3 k WALLET_REGION west PRICE 10".split(separator: " ")
+        var sent = try CommandArguments(
+            WalletCommand.giftSend.spec, words: words.map { Array($0.utf8) })
+        sent.attribute(to: Array("shop".utf8))
+        let host = Self.array(.text("mei"), .text("east"), .integer(7), .text("crowded"))
+        let found = try [GiftSend(sent), gift(deadlineMs: 9)].map { gift -> String in
+            var gift = gift
+            guard case .command(let command, let given) = gift.resume(with: host) else { return "" }
+            let values = command.spec.arguments.map { "\($0.name)=\(given.text($0.name) ?? "")" }
+            return values.joined(separator: " ") + " by \(given.actor)"
+        }
+        let ofHost = "count=3 host=mei opened=7 host_region=east"
+        #expect(
+            found == [
+                "wallet=user@west:ann room=hall@east gift=rose request=k \(ofHost) price=10 "
+                    + "crowded=1 deadline= by shop",
+                "wallet=user:1 room=hall gift=rose request=k \(ofHost) price= "
+                    + "crowded=1 deadline=9 by viewer",
+            ])
+    }
+
     @Test("bad values are rejected before any money moves")
     func badValues() throws {
-        try Script("", [Self.live], "room", "-badArgument").check(gift(count: 0))
+        #expect(try run(gift(count: 0), on: funded()) == "-badArgument")
         #expect(throws: ArgumentError.self) { try packet(fen: 2) }
         let words = ["hall", "", "rose", "3", "k"].map { Array($0.utf8) }
         let given = try CommandArguments(WalletCommand.giftSend.spec, words: words)
@@ -284,6 +309,33 @@ struct WalletProcedureTests {
         #expect(
             try ["user:1", "user:host", "platform:gifts"].map(core.money)
                 == [[970, 0], [15, 0], [15, 0]])
+    }
+
+    @Test("a crowd's gifts make two visits and one entry each, and share all other entries")
+    func giftCosts() throws {
+        let (core, count) = (try funded(), 30)
+        let (entries, crowded) = (
+            core.journal.count, Self.array(.text("host"), .integer(7), .text("crowded"))
+        )
+        var visits = 0
+        for number in 0..<count {
+            var procedure = try gift(key: "k\(number)")
+            let reply = try drive(&procedure) { step in
+                visits += 1
+                guard case .command(let command, let given) = step else { return crowded }
+                let (request, payload) = try command.request(given, .unassigned)
+                let sent = core.send(request, .command(payload))
+                return core.answers[sent]
+            }
+            #expect(reply?.word == "sent")
+        }
+        #expect(visits == 2 * count)
+        core.pass(ms: GiftNote.gatherMs(shards: 4))
+        core.settle()
+        #expect(try core.money("user:host") == [15 * Fen(count), 0])
+        // A flush; a record for the host, the platform and the room, each with its acknowledgement;
+        // and a few of the room's own.
+        #expect(core.journal.count - entries <= count + 12)
     }
 
     enum EndOfGathering: CaseIterable { case deadline, transfer, restart }

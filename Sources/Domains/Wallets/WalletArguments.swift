@@ -18,6 +18,12 @@ extension CommandArguments {
         return name
     }
 
+    mutating func put(_ wallet: WalletName, at place: Int) {
+        withUnsafeTemporaryAllocation(byteCount: WalletName.textCapacity, alignment: 1) {
+            put(UnsafeRawBufferPointer(rebasing: $0[..<wallet.write(into: $0)]), at: place)
+        }
+    }
+
     /// Whole fen, or yuan with a unit.
     public func fen(
         at place: Int, _ what: StaticString, in range: ClosedRange<Fen> = 1...Limits.amountFen

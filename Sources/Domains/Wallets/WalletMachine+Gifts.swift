@@ -5,9 +5,6 @@ import RoomTypes
 
 /// The catalogue, of which every shard has a copy, and paying for gifts.
 extension WalletMachine {
-    /// The actor of a phone's call.
-    private static let viewer: Text64 = "viewer"
-
     mutating func setGift(_ command: Command, _ step: inout ShardStep) throws {
         let given = command.arguments
         let id = given.name("gift")
@@ -43,20 +40,19 @@ extension WalletMachine {
     mutating func payGift(_ command: Command, _ step: inout ShardStep) throws {
         let given = command.arguments
         let giver = try given.wallet(at: 0, "user")
-        let (id, count) = (given.name("gift"), given.number(at: 4) ?? 0)
-        guard let room = given["room"].flatMap({ RoomID($0) }), let user = RoomUser(giver.id) else {
+        let (id, count) = (given.name(at: 2), given.number(at: 4) ?? 0)
+        guard let room = given.read(at: 1, { RoomID($0) }), let user = RoomUser(giver.id) else {
             throw ArgumentError("a gift needs a room and a user")
         }
         let request = try given.request(
             at: 3, of: giver, isGift: true, values: Hash64.text(id, salt: room.requestKey(count)))
         func reply(_ outcome: String) {
-            step.reply(
-                command.ticket, .array([.text(outcome), .integer(accounts.balance(of: giver))]))
+            step.reply(command.ticket, items: .text(outcome), .integer(accounts.balance(of: giver)))
         }
         guard try earlier(request, giver) == nil else { return reply("repeat") }
         // A phone retries for minutes, and a back end perhaps after days.
         let attribution = Attribution(request, given)
-        let isBackEnd = attribution.actor != Self.viewer
+        let isBackEnd = attribution.actor != GiftPayment.viewer
         if isBackEnd, try waitsForStore(command, request, payer: giver, &step) { return }
         if CallDeadline(ms: UnixMs(given.number(at: 10) ?? 0)).hasPassed(nowMs: step.nodeMs) {
             throw WalletError(.tryAgain, CallDeadline.expiredText)

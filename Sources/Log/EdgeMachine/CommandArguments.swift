@@ -95,18 +95,21 @@ public struct CommandArguments: Sendable {
     /// Takes arguments by name. A missing request id means none. The name `actor` gives the actor,
     /// so it must not come from a client.
     public init(_ spec: CommandSpec, named given: [String: [UInt8]]) throws(ArgumentError) {
-        try self.init(spec, value: { given[$0] })
-    }
-
-    /// As `init(_:named:)`, without a dictionary.
-    public init(_ spec: CommandSpec, value: (_ name: String) -> [UInt8]?) throws(ArgumentError) {
         declared = spec.arguments
         encoded.reserveCapacity(24 * declared.count)
         for place in declared.indices {
-            value(declared[place].name)?.withUnsafeBytes { append(place, $0) }
+            given[declared[place].name]?.withUnsafeBytes { append(place, $0) }
         }
-        if spec.recordsActor, let actor = value("actor") { attribute(to: actor) }
+        if spec.recordsActor, let actor = given["actor"] { attribute(to: actor) }
         try check()
+    }
+
+    /// No arguments yet, for a listener's own step. It sets them with `put`, and the shard checks them.
+    ///
+    /// - Parameter capacity: the bytes of the values, and 5 more for each.
+    public init(for command: DeclaredCommand, capacity: Int) {
+        declared = command.arguments
+        encoded.reserveCapacity(capacity)
     }
 
     /// Reads the `encoded` form, which may have come from another node.
@@ -118,18 +121,20 @@ public struct CommandArguments: Sendable {
     }
 
     /// Nil for an option that was left out, and for the request id `-`.
-    public subscript(name: String) -> [UInt8]? {
-        guard let place = place(of: name), let range = range(place) else { return nil }
-        let bytes = Array(encoded[range])
-        switch declared[place].kind {
-        case .request: return bytes == [UInt8(ascii: "-")] ? nil : bytes
-        case .choice: return Array(String(decoding: bytes, as: UTF8.self).lowercased().utf8)
-        case .id, .label, .user, .json, .number, .text: return bytes
-        }
-    }
+    public subscript(name: String) -> [UInt8]? { value(name).map { Array($0) } }
 
     public func text(_ name: String) -> String? {
-        self[name].map { String(decoding: $0, as: UTF8.self) }
+        value(name).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    private func value(_ name: String) -> ArraySlice<UInt8>? {
+        guard let place = place(of: name), let range = range(place) else { return nil }
+        let bytes = encoded[range]
+        switch declared[place].kind {
+        case .request: return bytes.count == 1 && bytes.first == UInt8(ascii: "-") ? nil : bytes
+        case .choice: return ArraySlice(String(decoding: bytes, as: UTF8.self).lowercased().utf8)
+        case .id, .label, .user, .json, .number, .text: return bytes
+        }
     }
 
     public func number(_ name: String) -> UInt64? {
@@ -195,7 +200,26 @@ public struct CommandArguments: Sendable {
         name.prefix(Text64.capacity).withUnsafeBytes { append(Self.actorPlace, $0) }
     }
 
+    public mutating func attribute(to name: Text64) {
+        precondition(declared.count <= Self.actorPlace)
+        name.withBytes { append(Self.actorPlace, $0) }
+    }
+
     // MARK: The encoded form
+
+    /// Sets the argument at a place of the spec.
+    public mutating func put(_ value: UnsafeRawBufferPointer, at place: Int) {
+        precondition(place < declared.count, "the spec has no such argument")
+        precondition(starts[place] == 0, "an argument is given twice")
+        append(place, value)
+    }
+
+    public mutating func put(_ text: String, at place: Int) {
+        var text = text
+        text.withUTF8 { put(UnsafeRawBufferPointer($0), at: place) }
+    }
+
+    public mutating func put(_ number: UInt64, at place: Int) { put(String(number), at: place) }
 
     private mutating func append(_ place: Int, _ value: UnsafeRawBufferPointer) {
         encoded.append(UInt8(place))

@@ -38,6 +38,15 @@ public struct FieldWriter: Sendable {
         bytes.append(contentsOf: blob)
     }
 
+    /// The text's UTF-8 as a blob.
+    public mutating func put(blob text: String) {
+        var text = text
+        text.withUTF8 { utf8 in
+            withUnsafeBytes(of: UInt16(utf8.count).littleEndian) { bytes.append(contentsOf: $0) }
+            bytes.append(contentsOf: utf8)
+        }
+    }
+
     public mutating func removeAll() { bytes.removeAll(keepingCapacity: true) }
 }
 

@@ -87,34 +87,7 @@ extension Coordinator {
     }
 
     package func run(_ procedure: any Procedure, then: @escaping (CoreAnswer) -> Void) {
-        perform(procedure.start(), of: procedure, then: then)
-    }
-
-    private func perform(
-        _ step: ProcedureStep, of procedure: any Procedure, then: @escaping (CoreAnswer) -> Void
-    ) {
-        func resume(_ answer: CoreAnswer) {
-            var procedure = procedure
-            let next = procedure.resume(with: answer)
-            perform(next, of: procedure, then: then)
-        }
-        switch step {
-        case .command(let command, let given): run(command, given, then: resume)
-        case .pools(let request, let payload): ask(request, payload, then: resume)
-        case .room(let call): ask(call, then: resume)
-        case .read(let query, let reply): read(query, reply: reply, then: resume)
-        case .provider(let call, let trade): ask(call, trade, then: resume)
-        case .turn(let trade):
-            takeTurn(for: trade) { [self] answer, done in
-                var procedure = procedure
-                let next = procedure.resume(with: answer)
-                perform(next, of: procedure) {
-                    done()
-                    then($0)
-                }
-            }
-        case .reply(let answer): then(answer)
-        }
+        ProcedureRun(procedure, on: self, then: then).start()
     }
 
     /// Sends a call to a room's home.
@@ -123,7 +96,7 @@ extension Coordinator {
         host.post { then(.error(.tryAgain, "the node is stopping")) }
     }
 
-    private func read(
+    func read(
         _ query: RowQuery, importance: Importance = .critical,
         reply: @escaping @Sendable ([[Projection.Cell]]) -> CoreAnswer,
         then: @escaping (CoreAnswer) -> Void

@@ -24,6 +24,8 @@ package final class Coordinator {
     /// What to do with the reply to each of its requests, by the ticket's position.
     private var asks: [UInt32: (CoreAnswer) -> Void] = [:]
     private var nextAsk: UInt32 = 0
+    /// The replies that leave together in the loop's next turn.
+    private var replies: [(answer: CoreAnswer, ticket: Ticket)] = []
     /// Listings of pools, of which the first is running.
     var listings: [(ticket: Ticket, listing: PoolListing)] = []
     /// The trades whose bills are being reconciled.
@@ -102,7 +104,11 @@ package final class Coordinator {
     /// Sends a committed result to a client. It leaves in a later turn of the loop, because the
     /// client's connection may not have counted its request yet.
     package func reply(_ answer: CoreAnswer, to ticket: Ticket) {
-        host.post { [self] in replyNow(answer, to: ticket) }
+        replies.append((answer, ticket))
+        guard replies.count == 1 else { return }
+        host.post { [self] in
+            for (answer, ticket) in exchange(&replies, with: []) { replyNow(answer, to: ticket) }
+        }
     }
 
     func replyNow(_ answer: CoreAnswer, to ticket: Ticket) {

@@ -17,56 +17,28 @@ public struct GiftSend: Procedure {
         case lookingUp(ban: CoreAnswer)
     }
 
-    /// The arguments of both steps.
-    private struct Given {
-        var room, gift, count, request, price, actor, wallet, viewer, deadline: [UInt8]?
-        /// From the room's shard.
-        var host, opened, hostRegion, crowded: [UInt8]?
-
-        func value(_ name: String) -> [UInt8]? {
-            switch name {
-            case "room": room
-            case "gift": gift
-            case "count": count
-            case "request": request
-            case "price": price
-            case "actor": actor
-            case "wallet": wallet
-            case "viewer": viewer
-            case "deadline": deadline
-            case "host": host
-            case "opened": opened
-            case "host_region": hostRegion
-            case "crowded": crowded
-            default: nil
-            }
-        }
-    }
-
     private var state = State.sharingRead
-    private let room: RoomID
+    private var payment: GiftPayment
     private var viewer: RoomUser?
-    private var given: Given
-    private var intendedHost: [UInt8]?
+    private var intendedHost: RoomUser?
 
     private var isBanned: @Sendable ([UInt8]) -> Bool = { _ in false }
 
-    /// A back end's command. It is not subject to the room's bans.
-    public init(_ arguments: CommandArguments) throws(ArgumentError) {
-        guard let giver = arguments["user"]?.withUnsafeBytes({ WalletName(.user, id: $0) }) else {
+    /// A back end's command, with checked arguments. It is not subject to the room's bans.
+    public init(_ given: CommandArguments) throws(ArgumentError) {
+        guard let user = given.read(at: 1, { WalletName(.user, id: $0) }) else {
             throw ArgumentError(UserName.rule)
         }
-        guard let wallet = giver.at(arguments.region("wallet_region")) else {
+        guard let giver = user.at(given.read(at: 5, { HomeRegion($0) })) else {
             throw ArgumentError(WalletName.regionalRule)
         }
-        guard let room = arguments["room"].flatMap({ RoomID($0) }) else {
+        guard let room = given.read(at: 0, { RoomID($0) }) else {
             throw ArgumentError("a gift needs a room")
         }
-        self.room = room
-        given = Given(
-            room: arguments["room"], gift: arguments["gift"], count: arguments["count"],
-            request: arguments["request"], price: arguments["price"], actor: arguments.actor.bytes,
-            wallet: Array(wallet.description.utf8))
+        payment = GiftPayment(
+            giver: giver, room: room, gift: given.name(at: 2), count: given.number(at: 3) ?? 0,
+            request: given.bytes(at: 4), actor: given.actor)
+        if given.read(at: 6, { $0.count }) != nil { payment.price = given.bytes(at: 6) }
     }
 
     /// A viewer's call. A viewer who is banned from the room is rejected, unless the call repeats a
@@ -79,13 +51,17 @@ public struct GiftSend: Procedure {
         room: RoomID, viewer: RoomUser, walletRegion: HomeRegion? = nil, gift: [UInt8],
         count: UInt64, key: [UInt8], priceFen: UInt64 = 0, host: RoomUser? = nil,
         deadline: CallDeadline = CallDeadline()
-    ) {
-        (self.room, self.viewer, intendedHost) = (room, viewer, host?.bytes)
-        given = Given(
-            room: Array(room.name.utf8), gift: gift, count: Array(String(count).utf8), request: key,
-            price: priceFen > 0 ? Array(String(priceFen).utf8) : nil, actor: Array("viewer".utf8),
-            wallet: WalletName.text(user: viewer.bytes, in: walletRegion), viewer: viewer.bytes,
-            deadline: deadline.ms > 0 ? Array(String(deadline.ms).utf8) : nil)
+    ) throws(ArgumentError) {
+        guard let giver = viewer.wallet(in: walletRegion) else {
+            throw ArgumentError(WalletName.regionalRule)
+        }
+        // The shard rejects an empty id as it would a long one.
+        payment = GiftPayment(
+            giver: giver, room: room, gift: Text64(gift) ?? Text64(), count: count,
+            request: key[...], actor: GiftPayment.viewer)
+        if priceFen > 0 { payment.price = ArraySlice(String(priceFen).utf8) }
+        payment.deadline = deadline
+        (self.viewer, intendedHost) = (viewer, host)
     }
 
     /// The same gift, for which a room counts as closed if this says that its host is banned.
@@ -95,7 +71,7 @@ public struct GiftSend: Procedure {
         return gift
     }
 
-    public func start() -> ProcedureStep { .room(.query(room, .host(viewer: viewer))) }
+    public func start() -> ProcedureStep { .room(.query(payment.room, .host(viewer: viewer))) }
 
     public mutating func resume(with answer: CoreAnswer) -> ProcedureStep {
         switch (state, answer) {
@@ -103,19 +79,27 @@ public struct GiftSend: Procedure {
         case (.lookingUp(let ban), _): return .reply(Self.outcome(ofLookUp: answer, ban: ban))
         case (_, .error(.noPermission, _)):
             state = .lookingUp(ban: answer)
-            given.deadline = nil
-            return .send(WalletCommand.giftPay.declared, value: given.value)
+            payment.deadline = CallDeadline()
+            return pay
         case (.sharingRead, .error(.tryAgain, _)):
             state = .findingHost
-            return .send(GiftCommand.host.declared, value: given.value)
+            var given = ["room": Array(payment.room.name.utf8)]
+            given["viewer"] = viewer?.bytes
+            return .send(GiftCommand.host.declared, given)
         case (_, .body(let live)):
-            if case .array(let fields) = live { takeHost(fields[...]) }
+            if let host = GiftHost(live), !isBanned(host.user.bytes),
+                intendedHost ?? host.user == host.user
+            {
+                payment.host = host
+            }
             // The giver's shard is asked even if the room is closed, because this may be a retry.
             state = .paying
-            return .send(WalletCommand.giftPay.declared, value: given.value)
+            return pay
         case (.sharingRead, _), (.findingHost, _): return .reply(answer.ofRead)
         }
     }
+
+    private var pay: ProcedureStep { .command(WalletCommand.giftPay.declared, payment.arguments) }
 
     /// The ban is reported only once it is known that this gift was not paid.
     private static func outcome(ofLookUp answer: CoreAnswer, ban: CoreAnswer) -> CoreAnswer {
@@ -124,20 +108,5 @@ public struct GiftSend: Procedure {
         case .error(.tryAgain, _), .error(.unknown, _), .error(.throttled, _): return answer.ofRead
         default: return ban
         }
-    }
-
-    /// Reads a `GiftHost`.
-    private mutating func takeHost(_ fields: ArraySlice<Value>) {
-        var (fields, region) = (fields, [UInt8]?.none)
-        guard case .text(let name)? = fields.popFirst() else { return }
-        if case .text(let text)? = fields.first {
-            (region, fields) = (Array(text.utf8), fields.dropFirst())
-        }
-        let host = Array(name.utf8)
-        guard case .integer(let openedMs)? = fields.popFirst(), !isBanned(host),
-            intendedHost ?? host == host
-        else { return }
-        (given.host, given.hostRegion, given.opened) = (host, region, Array(String(openedMs).utf8))
-        if !fields.isEmpty { given.crowded = [UInt8(ascii: "1")] }
     }
 }

@@ -38,12 +38,7 @@ public enum ProcedureStep: Sendable {
     /// The step that sends a command, or the reply that rejects its arguments.
     public static func send(_ command: DeclaredCommand, _ given: [String: [UInt8]]) -> ProcedureStep
     {
-        send(command, value: { given[$0] })
-    }
-
-    /// - Parameter value: gives an argument by its name.
-    static func send(_ command: DeclaredCommand, value: (String) -> [UInt8]?) -> ProcedureStep {
-        do { return .command(command, try CommandArguments(command.spec, value: value)) } catch {
+        do { return .command(command, try CommandArguments(command.spec, named: given)) } catch {
             return .reply(.error(.badArgument, error.description))
         }
     }

@@ -56,7 +56,8 @@ public struct RoomUser: Hashable, Comparable, Sendable, CustomStringConvertible,
 
     public init?(_ text: [UInt8]) {
         guard let name = text.withUnsafeBytes({ UserName($0) }) else { return nil }
-        bytes = name.text == nil ? Array(name.description.utf8) : text
+        let isPadded = text[0] == UInt8(ascii: "0") && name.text == nil
+        bytes = isPadded ? Array(name.description.utf8) : text
         key = bytes.withUnsafeBytes { Hash64.bytes($0, salt: 0x7573_6572) }
     }
 
@@ -90,7 +91,7 @@ public struct RoomUser: Hashable, Comparable, Sendable, CustomStringConvertible,
 }
 
 extension FieldWriter {
-    public mutating func put(_ room: RoomID) { put(blob: Array(room.name.utf8)) }
+    public mutating func put(_ room: RoomID) { put(blob: room.name) }
     public mutating func put(_ user: RoomUser?) { put(blob: user?.bytes ?? []) }
 }
 

@@ -15,24 +15,24 @@ public enum TradeStep {
         }
     }
 
-    public func arguments() throws(ArgumentError) -> CommandArguments {
+    /// In the places that the command's spec has. The shard checks them.
+    public var arguments: CommandArguments {
         switch self {
         case .get(let id):
-            try CommandArguments(TradeCommand.getSpec) { $0 == "id" ? Array(id.utf8) : nil }
+            var given = CommandArguments(for: command, capacity: 40)
+            given.put(id, at: 0)
+            return given
         case .put(let change, let checked, let keptFen):
-            try CommandArguments(TradeCommand.putSpec) { name in
-                let wallet = change.after.namedWallet
-                return switch name {
-                case "id": Array(change.after.id.utf8)
-                case "change": change.bytes
-                case "checked": Array(String(checked).utf8)
-                case "keep" where keptFen > 0: Array(String(keptFen).utf8)
-                // The shard checks that the wallet's region exists.
-                case "wallet" where !wallet.isEmpty && wallet != change.before?.namedWallet:
-                    Array(wallet.utf8)
-                default: nil
-                }
-            }
+            let bytes = change.bytes
+            var given = CommandArguments(for: command, capacity: bytes.count + 128)
+            given.put(change.after.id, at: 0)
+            bytes.withUnsafeBytes { given.put($0, at: 1) }
+            given.put(checked, at: 2)
+            // The shard checks that the wallet's region exists.
+            let wallet = change.after.namedWallet
+            if !wallet.isEmpty, wallet != change.before?.namedWallet { given.put(wallet, at: 3) }
+            if keptFen > 0 { given.put(UInt64(keptFen), at: 4) }
+            return given
         }
     }
 }

@@ -136,8 +136,6 @@ extension Clerk {
 
 extension ProcedureStep {
     fileprivate static func trade(_ step: TradeStep) -> Self {
-        do { return .command(step.command, try step.arguments()) } catch {
-            return .reply(.error(.badArgument, error.description))
-        }
+        .command(step.command, step.arguments)
     }
 }

@@ -33,11 +33,14 @@ extension ViewerConnection {
             loop.rooms.catalogue.ask(
                 nearby, isPaced: true, then: reply(as: WalletCommand.giftList.declared))
         case .sendGift(let room, let gift, let count, let key, let priceFen, let host, let deadline):
-            coordinator.send(
-                GiftSend(
+            do {
+                let procedure = try GiftSend(
                     room: room, viewer: user, walletRegion: region, gift: gift, count: count,
-                    key: key, priceFen: priceFen, host: host, deadline: deadline),
-                then: reply(as: WalletCommand.giftSend.declared))
+                    key: key, priceFen: priceFen, host: host, deadline: deadline)
+                coordinator.send(procedure, then: reply(as: WalletCommand.giftSend.declared))
+            } catch {
+                deliver(.error(.badArgument, error.description))
+            }
         case .winners(let rain, let count):
             let slot = ticket.connection
             coordinator.winners.top(

@@ -89,7 +89,7 @@ extension WalletWorkload {
             let call =
                 isViewer
                 ? DomainCall("gift.send \(key) of viewer \(user)") {
-                    GiftSend(
+                    try GiftSend(
                         room: Self.room(room.id), viewer: Self.user(user), walletRegion: region,
                         gift: Array(gift.id.utf8), count: UInt64(count), key: Array(key.utf8))
                 }

@@ -2,24 +2,7 @@ import EdgeMemory
 import EdgeTypes
 import RoomTypes
 
-/// What a gift must know of a live room.
-public struct GiftHost: Hashable, Sendable {
-    var user: RoomUser
-    var walletRegion: HomeRegion?
-    var openedMs: UnixMs
-    /// See `RoomBeat.crowdedGiftsPerSecond`.
-    var isCrowded: Bool
-
-    /// `[host, [wallet-region,] opened-ms [, "crowded"]]`, as `GIFT.HOST` replies.
-    var value: Value {
-        var fields = [Value.text(user.description)]
-        fields.reserveCapacity(4)
-        if let walletRegion { fields.append(.text(walletRegion.description)) }
-        fields.append(.integer(openedMs))
-        if isCrowded { fields.append(.text("crowded")) }
-        return .array(fields)
-    }
-
+extension GiftHost {
     static func bannedText(_ room: RoomID) -> String { "you are banned from room \(room.name)" }
 }
 
