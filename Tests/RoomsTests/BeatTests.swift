@@ -25,6 +25,26 @@ extension Crowd {
         #""publish":{"channel":"room:a","data":{"text":"\#(text)"}}"#
     }
 
+    /// A back end's gift, on another node than the room's home.
+    fileprivate func give() { cluster.submit(.query(TestCluster.room, .host(viewer: nil)), on: 1) }
+
+    /// One gift whose read gets no result yet, and a second one after it.
+    fileprivate func giveDuringRead() {
+        cluster.holdsResults = true
+        give()
+        cluster.pass(ms: 5)
+        give()
+    }
+
+    fileprivate var hostReads: Int {
+        asked.count { if case .call(_, .query(_, .shared(.host, _))) = $0 { true } else { false } }
+    }
+
+    /// For each gift that has its result, whether the room was live.
+    fileprivate var foundHosts: [Bool] {
+        cluster.results.compactMap { if case .host(let host) = $0 { host != nil } else { nil } }
+    }
+
     fileprivate func batches(to node: UInt16) -> [RoomBatch] {
         cluster.crossings.compactMap {
             if $0.node == node, case .batch(let batch) = $0.message { batch } else { nil }
@@ -222,6 +242,39 @@ struct BeatTests {
         crowd.cluster.pass(ms: 20)
         #expect(crowd.asked.count { if case .call = $0 { true } else { false } } == 2)
         #expect(crowd.cluster.results.count { if case .host(_?) = $0 { true } else { false } } == 5)
+    }
+
+    @Test("a back end's gifts that come during a read share the next, which is no older than they")
+    func giftsDuringRead() {
+        let crowd = Crowd.large()
+        crowd.giveDuringRead()
+        crowd.cluster.submit(.edit(TestCluster.room, .close(), by: nil), on: 0)
+        crowd.cluster.pass(ms: 5)
+        #expect(crowd.hostReads == 1)
+        for _ in 0..<3 { crowd.give() }
+        crowd.cluster.holdsResults = false
+        crowd.cluster.pass(ms: 20)
+        #expect(crowd.hostReads == 2)
+        #expect(crowd.foundHosts == [true, false, false, false, false])
+    }
+
+    @Test("a back end's next command does not overtake a gift that waits for a read")
+    func commandDuringRead() {
+        let crowd = Crowd.large()
+        crowd.giveDuringRead()
+        crowd.cluster.submit(.edit(TestCluster.room, .close(), by: nil), on: 1)
+        crowd.cluster.pass(ms: 5)
+        crowd.cluster.holdsResults = false
+        crowd.cluster.pass(ms: 20)
+        #expect(crowd.foundHosts == [true, true])
+    }
+
+    @Test("a lost read does not keep a back end's later gifts from theirs")
+    func giftsBehindLostRead() {
+        let crowd = Crowd.large()
+        crowd.giveDuringRead()
+        crowd.cluster.pass(ms: 2 * RoomTimes.giftRowMs)
+        #expect(crowd.hostReads == 2)
     }
 
     @Test("a ban or a mute costs the same bytes after many others", arguments: [true, false])

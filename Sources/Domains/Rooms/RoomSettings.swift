@@ -166,6 +166,8 @@ enum RoomTimes {
     static let callMs: Int64 = 4_000
     /// Shorter for the read of a host, because all later gifts wait behind one that is lost.
     static let hostReadMs: Int64 = 2_000
+    /// Back ends' gifts wait for their room's previous read only while that is younger than this.
+    static let giftRowMs: Int64 = 10
     /// How long a gift may take from its giver's profile to its event.
     static let giftTransitMs: Int64 = 7_000
     /// How long a connect waits for the user's directory. It is then admitted without it.

@@ -17,6 +17,7 @@ public enum PatchedMutant: String, Sendable, CaseIterable {
     case definitionsClash
     case epochCheckOff
     case feeShareRoundedAlone
+    case giftRowOvertaken
     case inquiryKept
     case lastUnitKept
     case lateWordsForget

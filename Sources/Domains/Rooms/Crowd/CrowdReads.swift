@@ -9,8 +9,7 @@ struct CrowdReads {
         case room(RoomID, RoomRead)
         /// The room's home is on this loop, and reads for all hubs.
         case home(RoomID, RoomRead)
-        /// The gifts of back ends that came in a row ask for the host. They wait neither for the beat
-        /// nor for an earlier read, so a later command of their pipeline cannot overtake them.
+        /// The gifts of a `GiftRow` ask for the host.
         case backEnd(RoomID, row: UInt64)
 
         var isForGifts: Bool {
@@ -27,14 +26,45 @@ struct CrowdReads {
         let call: RoomCall
     }
 
+    /// Gifts of back ends for one room that came in a row, and share a read.
+    ///
+    /// A row does not wait for the beat, but stays open while the room's previous read is under way.
+    /// Any other call of a back end ends it first, so that no command of a pipeline overtakes a gift.
+    struct GiftRow {
+        private(set) var number: UInt64 = 0
+        /// Nil until a gift has joined it.
+        var room: RoomID?
+        /// The previous row's read, until it has ended.
+        private var previous: (room: RoomID, sentMs: Int64)?
+
+        /// True while more gifts may join it. A read that is slow or lost holds no row for long.
+        func waits(nowMs: Int64) -> Bool {
+            guard let previous, previous.room == room else { return false }
+            return nowMs - previous.sentMs < RoomTimes.giftRowMs
+        }
+
+        /// Begins the next row, and returns the key of this one's read; nil if it has no gift.
+        mutating func end(nowMs: Int64) -> Key? {
+            guard let room = room.take() else { return nil }
+            (previous, number) = ((room, nowMs), number + 1)
+            return .backEnd(room, row: number - 1)
+        }
+
+        /// - Returns: true if that was the previous row's read.
+        mutating func finishRead(of row: UInt64) -> Bool {
+            guard row + 1 == number else { return false }
+            previous = nil
+            return true
+        }
+    }
+
     private var shared = SharedReads<Key, Reader>()
     /// The keys of the users who wait for each next read.
     private var users: [Key: [UInt64]] = [:]
     /// The readers whose read has ended, oldest first.
     private var ready: ArraySlice<(reader: Reader, result: RoomResult)> = []
 
-    /// The latest row of back ends' gifts, and its room while more may join it.
-    var giftRow: (number: UInt64, room: RoomID?) = (0, nil)
+    var giftRow = GiftRow()
 
     var readerCount: Int { shared.callerCount + ready.count }
 

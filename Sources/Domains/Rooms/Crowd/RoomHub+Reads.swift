@@ -23,7 +23,7 @@ extension RoomHub {
         beginRead(key, &context)
     }
 
-    /// Only the beat paces these reads, so a gift in a quiet room does not wait.
+    /// These reads are not paced as others are, so a gift in a quiet room does not wait.
     mutating func findHost(
         of room: RoomID, for viewer: RoomUser?, _ purpose: PendingCalls.Purpose,
         _ context: inout RoomContext
@@ -44,13 +44,11 @@ extension RoomHub {
     }
 
     mutating func endGiftRow(_ context: inout RoomContext) {
-        guard let room = reads.giftRow.room.take() else { return }
-        sendRead(.backEnd(room, row: reads.giftRow.number), &context)
-        reads.giftRow.number += 1
+        if let key = reads.giftRow.end(nowMs: context.nowMs) { sendRead(key, &context) }
     }
 
     mutating func beginDueReads(_ context: inout RoomContext) {
-        endGiftRow(&context)
+        if !reads.giftRow.waits(nowMs: context.nowMs) { endGiftRow(&context) }
         while let key = reads.nextDue(nowNs: context.nowNs) { beginRead(key, &context) }
     }
 
@@ -84,6 +82,9 @@ extension RoomHub {
         _ key: CrowdReads.Key, _ result: RoomResult, _ context: inout RoomContext
     ) {
         for reader in reads.finish(key, result.asJSON) { reply(to: reader, result, &context) }
+        if case .backEnd(_, let row) = key, reads.giftRow.finishRead(of: row) {
+            endGiftRow(&context)
+        }
         beginRead(key, &context)
     }
 

@@ -23,7 +23,7 @@ extension RoomHub {
         if case .query(let room, .host(let viewer)) = call {
             return findHost(of: room, for: viewer, purpose, &context)
         }
-        endGiftRow(&context)
+        if case .shell = purpose { endGiftRow(&context) }
         if case .viewer = purpose, let (room, read) = call.sharedRead {
             return share(call, as: .room(room, read), purpose, &context)
         }
