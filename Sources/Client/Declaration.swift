@@ -21,18 +21,21 @@ final class Declaration: Sendable {
     let options: [String: Argument]
     /// The number, from 1, of the argument whose user's node should get the command.
     let userPlace: Int?
+    /// True if it should go to the node of the order in its first argument, or in its option `ORDER`.
+    let isRoutedByOrder: Bool
     /// True if it gives back what the caller holds, so that a cancelled task must still send it.
     let isCleanup: Bool
 
     init(
         _ name: String, _ lane: Lane, _ leading: [Argument], options: [Argument] = [],
-        userPlace: Int? = nil, isCleanup: Bool = false
+        userPlace: Int? = nil, isRoutedByOrder: Bool = false, isCleanup: Bool = false
     ) {
         self.name = name
         self.lane = lane
         self.leading = leading
         self.options = Dictionary(uniqueKeysWithValues: options.map { ($0.name.uppercased(), $0) })
         self.userPlace = userPlace
+        self.isRoutedByOrder = isRoutedByOrder
         self.isCleanup = isCleanup
     }
 }

@@ -62,6 +62,42 @@ struct DiscoveryTests {
         #expect(try await node("last") == "first")
     }
 
+    @Test("a call about an order goes to its shard's node, though another has an idle connection")
+    func orderRoutes() async throws {
+        let first = try await FakeNode(.send("+first"))
+        let second = try await FakeNode(.send("+second"))
+        let client = try first.client(and: second) { $0.discoveryInterval = .milliseconds(5) }
+        let rows = [first, second].enumerated().map {
+            "*4\r\n+shard\r\n:\($0)\r\n+resp\r\n+\($1.address)"
+        }
+        let table = (["*2"] + rows).joined(separator: "\r\n")
+        for node in [first, second] { node.fixed.withLock { $0["SHARDS"] = table } }
+        for (order, name) in [("10000g0000001", "first"), ("10001g0000001", "second")] {
+            var streak = 0
+            try await until {
+                let node = try await client.call(Command.orderInfo(order).untyped).text()
+                streak = node == name ? streak + 1 : 0
+                return streak == 30
+            }
+        }
+        await client.close()
+    }
+
+    @Test("an order's id names its shard, in the first argument or in the option ORDER")
+    func orderShards() {
+        let ids = ["1001z00000000", "13ZZZG0000001", "11zzzg0000001", "1001u00000000", "shop-1"]
+        #expect(ids.map(Routes.shard(ofOrder:)) == [63, nil, 65_535, nil, nil])
+        let order = "1001Z00000000"
+        let requests = [
+            Command.orderInfo(order).request,
+            Command.paymentCreate(provider: "wx", fen: 1, for: .order(order)).request,
+            Command.paymentCreate(provider: "wx", fen: 1, for: .wallet("user:1")).request,
+            Command.stockInfo(order).request,
+        ]
+        #expect(requests.map(\.orderShard) == [63, 63, nil, nil])
+        #expect(Routes(primaries: ["a"]).address(for: requests[0]) == nil)
+    }
+
     @Test("a user with a region is served there")
     func regionalRoutes() {
         let routes = Routes(

@@ -142,7 +142,7 @@ def test_a_test_node_can_be_one_that_runs_already(java, start_node):
 
 
 @pytest.mark.long
-def test_grabs_go_to_their_users_nodes(java, make_node, directory):
+def test_grabs_and_orders_go_to_their_nodes(java, make_node, directory):
     cluster = Cluster(directory, make_node, regions={"n3": "there"}).start()
     with subprocess.Popen(
             [*java, "Routed", cluster.nodes["n1"].ready["resp"]], text=True, stdin=subprocess.PIPE,
@@ -150,13 +150,28 @@ def test_grabs_go_to_their_users_nodes(java, make_node, directory):
         def forwarded():
             return metric(cluster.nodes.values(), "downpour_grabs_forwarded_total")
 
-        def is_a_round_local():
-            before = forwarded()
+        def reads(address):
+            nodes = [node for node in cluster.nodes.values() if node.ready["resp"] == address]
+            return metric(nodes, 'downpour_command_duration_seconds_count{command="order.info"}')
+
+        def run_round():
             print(file=program.stdin, flush=True)
-            assert program.stdout.readline() == "261\n"
-            return forwarded() == before
+            count, order = program.stdout.readline().split()
+            assert count == "291"
+            return order
+
+        def is_a_round_local():
+            before = forwarded(), reads(home) + 30
+            run_round()
+            return (forwarded(), reads(home)) == before
 
         try:
+            shard = 0
+            for digit in run_round()[1:5]:
+                shard = 32 * shard + "0123456789abcdefghjkmnpqrstvwxyz".index(digit)
+            with cluster.nodes["n1"].resp() as back_end:
+                row = back_end.call("SHARDS")[shard]
+            home = row[row.index("resp") + 1]
             eventually(is_a_round_local, 60)
         finally:
             program.kill()

@@ -8,7 +8,10 @@ import java.util.List;
 import java.util.Scanner;
 import java.util.concurrent.CompletableFuture;
 
-/** For each line of its input, users of every form grab and reserve. Argument: one node. */
+/**
+ * For each line of its input, users of every form grab and reserve, and one order is read 30 times.
+ * Argument: one node.
+ */
 public final class Routed {
     public static void main(String[] arguments) {
         List<String> users = new ArrayList<>(asList(
@@ -22,6 +25,7 @@ public final class Routed {
             edge.call(stockCreate("s", 30_000).regions("all"));
             edge.call(groupSet("g"));
             edge.call(stockCreate("c", 30_000).group("g"));
+            String order = edge.call(stockReserve("s", "first", 1).region("here")).order();
             for (Scanner input = new Scanner(System.in); input.hasNextLine(); input.nextLine()) {
                 List<CompletableFuture<?>> calls = new ArrayList<>();
                 for (String user : users) {
@@ -29,8 +33,11 @@ public final class Routed {
                     calls.add(edge.send(stockReserve("s", user, 1).region("here")));
                     calls.add(edge.send(cartReserve(user, "c=1")));
                 }
+                for (int i = 0; i < 30; i++) {
+                    calls.add(edge.send(orderInfo(order)));
+                }
                 calls.forEach(CompletableFuture::join);
-                System.out.println(calls.size());
+                System.out.println(calls.size() + " " + order);
             }
         }
     }

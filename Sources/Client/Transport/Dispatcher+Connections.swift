@@ -64,22 +64,35 @@ extension Dispatcher {
 
     private func send(_ lane: Lane, to nodes: [Node], mayShare: Bool, now: NIODeadline) {
         while let job = queues[lane.rawValue].first {
-            if !job.isFinished {
-                guard let connection = connection(for: job, among: nodes, mayShare: mayShare) else {
-                    return
-                }
-                connection.send(job, now: now)
+            guard !job.isFinished else {
+                queues[lane.rawValue].removeFirst()
+                continue
             }
+            let home = routes.address(for: job.requests[0])
+            guard let connection = connection(for: job, home, among: nodes, mayShare: mayShare)
+            else { return }
+            connection.send(job, now: now)
             queues[lane.rawValue].removeFirst()
+            if !mayShare, let home, connection.node.address != home {
+                openAhead(lane, to: nodes.first { $0.address == home }, now: now)
+            }
         }
     }
 
+    /// A job has gone elsewhere because its own node had no idle connection. The next should find one.
+    private func openAhead(_ lane: Lane, to node: Node?, now: NIODeadline) {
+        guard let node, node.isAvailable, node.rejection == nil, node.isPrompt(now: now),
+            node.count(of: lane) < lane.mostConnections(configuration),
+            !node.connections(of: lane).contains(where: { $0.isIdle || $0.state == .connecting })
+        else { return }
+        open(lane, to: node)
+    }
+
     /// The best ready connection. In this order, it prefers another node than that of the last
-    /// attempt, a near node, the user's node, and the least load.
-    private func connection(for job: Job, among nodes: [Node], mayShare: Bool) -> Connection? {
-        let home = job.requests[0].userKey.flatMap {
-            routes.address(ofUser: $0, region: job.requests[0].userRegion)
-        }
+    /// attempt, a near node, the job's `home`, and the least load.
+    private func connection(for job: Job, _ home: String?, among nodes: [Node], mayShare: Bool)
+        -> Connection?
+    {
         var best: Connection?
         var bestCost = Int.max
         for offset in nodes.indices {

@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// Follows the cluster's list of serving nodes, and its table of the users' nodes.
+/// Follows the cluster's list of serving nodes, and its table of the shards' nodes.
 extension Dispatcher {
     /// The most nodes that are used in the client's region, and in all others, beside the configured ones.
     private static let mostNear = 64

@@ -120,7 +120,7 @@ final class Dispatcher: @unchecked Sendable {
     private func admitJobs() {
         let jobs = inbox.withLock { exchange(&$0.jobs, with: []) }
         if jobs.contains(where: { !$0.isDiscovery }) {
-            discover(needsRoutes: jobs.contains { $0.requests[0].userKey != nil })
+            discover(needsRoutes: jobs.contains { $0.requests[0].isRouted })
         }
         let isAvailable = nodes.contains { $0.isAvailable }
         for job in jobs {

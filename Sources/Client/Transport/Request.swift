@@ -40,6 +40,10 @@ struct Request: Sendable {
     private(set) var userKey: UInt64?
     private(set) var userRegion: String?
     private var userPlace: Int?
+    /// Set if the command should go to an order's node.
+    private(set) var orderShard: UInt16?
+
+    var isRouted: Bool { userKey != nil || orderShard != nil }
 
     init(_ name: String, _ safety: RetrySafety) {
         self.safety = safety
@@ -55,6 +59,7 @@ struct Request: Sendable {
             userPlace = nil
         }
         if argumentCount == userPlace { userKey = Routes.key(ofUser: text) }
+        if argumentCount == 1 { route(byOrder: text) }
         var text = text
         let length = text.utf8.count
         if length < 100 {
@@ -78,6 +83,10 @@ struct Request: Sendable {
         if length > 65_536 || argumentCount > 1_024 || bytes.count > (1 << 20) - 8 {
             defect = defect ?? .tooLarge
         }
+    }
+
+    private mutating func route(byOrder id: String) {
+        if declaration?.isRoutedByOrder == true { orderShard = Routes.shard(ofOrder: id) }
     }
 
     private mutating func check(_ text: String, as argument: Declaration.Argument) {
@@ -108,6 +117,7 @@ struct Request: Sendable {
         guard let text else { return self }
         if let argument = declaration?.options[keyword] { check(text, as: argument) }
         if keyword == "REGION" { userRegion = text }
+        if keyword == "ORDER" { route(byOrder: text) }
         return with(keyword).with(text)
     }
 

@@ -1,4 +1,5 @@
-/// The node that decides for each user in a large pool. It is a hint: any other node forwards.
+/// The node that decides for each order, and for each user in a large pool. It is a hint: any other
+/// node forwards.
 struct Routes: Sendable {
     /// By shard, the address of its primary.
     private let primaries: [String?]
@@ -35,6 +36,26 @@ struct Routes: Sendable {
         let table = region.flatMap { byRegion[$0] } ?? primaries
         return table.isEmpty
             ? nil : table[Int(key.multipliedFullWidth(by: UInt64(table.count)).high)]
+    }
+
+    /// Nil if the request has no node of its own, or that is not known.
+    func address(for request: Request) -> String? {
+        if let key = request.userKey { return address(ofUser: key, region: request.userRegion) }
+        return request.orderShard.flatMap { Int($0) < primaries.count ? primaries[Int($0)] : nil }
+    }
+
+    private static let orderDigits = Array("0123456789abcdefghjkmnpqrstvwxyz".utf8)
+
+    /// The shard that the id of an order or a cart names; nil for any other text.
+    static func shard(ofOrder id: String) -> UInt16? {
+        guard id.utf8.count == 13, id.utf8.first == UInt8(ascii: "1") else { return nil }
+        var bits: UInt64 = 0
+        for byte in id.utf8 {
+            let lower = byte >= UInt8(ascii: "A") ? byte | 0x20 : byte
+            guard let digit = orderDigits.firstIndex(of: lower) else { return nil }
+            bits = (bits << 5) | UInt64(digit)
+        }
+        return (bits >> 56) == 0x10 ? UInt16(truncatingIfNeeded: bits >> 40) : nil
     }
 
     /// The nodes' `PoolUser.walletKey`, which is the same in every release.

@@ -44,6 +44,12 @@ extension CommandSpec {
     /// True if the first or second argument is a user, whose node decides it in a large pool.
     var isRouted: Bool { isOfPools && arguments.prefix(2).contains { $0.kind == .user } }
 
+    /// True if its first argument, or its option `ORDER`, is the id of an order or a cart. That id
+    /// names the shard that decides it.
+    var isRoutedByOrder: Bool {
+        group == "order" || arguments.contains { $0.name == "order" || $0.name == "cart" }
+    }
+
     /// True if it gives back what the caller holds, so that a cancelled caller must still send it.
     var isCleanup: Bool {
         ["lock.release", "wallet.void", "order.cancel", "cart.cancel"].contains(name)

@@ -51,7 +51,7 @@ package struct Declarations: ParsableCommand {
             "name": .text(spec.title), "identifier": .text(spec.identifier),
             "help": .text(spec.help), "role": .text("\(spec.role)"), "retry": .text(retry),
             "lane": .text(spec.lane.rawValue), "routed": .boolean(spec.isRouted),
-            "cleanup": .boolean(spec.isCleanup),
+            "routedByOrder": .boolean(spec.isRoutedByOrder), "cleanup": .boolean(spec.isCleanup),
             "arguments": .array(arguments), "reply": reply(of: spec),
         ])
     }

@@ -107,6 +107,14 @@ public class Call<T> {
         return isRouted && (place == 1 || values[0].indexOf('@') < 0) ? values[place - 1] : null;
     }
 
+    /** The id of the order or cart whose node should get it, or null. */
+    final String routedOrder() {
+        if (!signature.declaration.isRoutedByOrder() || values.length == 0) {
+            return null;
+        }
+        return values[Math.max(0, Arrays.asList(signature.keywords).indexOf("ORDER"))];
+    }
+
     /** The user whose tokens it revokes, or null. */
     final String revokedUser() {
         return signature.name.equalsIgnoreCase("USER.REVOKE") ? values[0] : null;

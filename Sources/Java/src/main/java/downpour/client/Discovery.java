@@ -40,10 +40,11 @@ final class Discovery {
         ask("NODES").thenAccept(reply -> follow(reply.list(Listed::of)));
     }
 
-    /** The address of the node of a job's user, or null. An old table is renewed meanwhile. */
+    /** The address of a job's user's or order's node, or null. Renews an old table meanwhile. */
     String home(Job<?> job) {
         String user = job.call.routedUser();
-        if (user == null) {
+        int shard = Routes.shardOfOrder(job.call.routedOrder());
+        if (user == null && shard < 0) {
             return null;
         }
         long due = routesDueAt.get();
@@ -51,7 +52,7 @@ final class Discovery {
         if (job.startedAt - due >= 0 && routesDueAt.compareAndSet(due, next)) {
             ask("NODES").thenAcceptBoth(ask("SHARDS"), this::route);
         }
-        return routes.address(user, job.call.region());
+        return user == null ? routes.address(shard) : routes.address(user, job.call.region());
     }
 
     private void route(Reply nodes, Reply shards) {

@@ -8,11 +8,15 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** The node that decides for each user in a large pool. It is a hint: any other node forwards. */
+/**
+ * The node that decides for each order, and for each user in a large pool. It is a hint: any other
+ * node forwards.
+ */
 final class Routes {
     static final Routes NONE = new Routes(Lists.of(), Collections.emptyMap());
 
     private static final long USER = 1L << 56;
+    private static final String ORDER_DIGITS = "0123456789abcdefghjkmnpqrstvwxyz";
 
     /** By shard, the address of its primary, or null. */
     private final List<String> primaries;
@@ -51,6 +55,27 @@ final class Routes {
     String address(String user, String region) {
         List<String> table = byRegion.getOrDefault(region, primaries);
         return table.isEmpty() ? null : table.get((int) highWord(key(user), table.size()));
+    }
+
+    /** Null if it is not known. */
+    String address(int shard) {
+        return shard < primaries.size() ? primaries.get(shard) : null;
+    }
+
+    /** The shard that the id of an order or a cart names; -1 for any other text, and for null. */
+    static int shardOfOrder(String id) {
+        if (id == null || id.length() != 13 || id.charAt(0) != '1') {
+            return -1;
+        }
+        long bits = 0;
+        for (int i = 0; i < id.length(); i++) {
+            int digit = ORDER_DIGITS.indexOf(Character.toLowerCase(id.charAt(i)));
+            if (digit < 0) {
+                return -1;
+            }
+            bits = (bits << 5) | digit;
+        }
+        return (bits >>> 56) == 0x10 ? (int) (bits >>> 40) & 0xffff : -1;
     }
 
     /** The nodes' PoolUser.walletKey, which is the same in every release. */
