@@ -1,11 +1,14 @@
 import Cashier
 import EdgeTypes
 import EdgeWire
+import JSON
 import Procedures
 import Quantities
 import Wallets
 
 /// A stand-in with play money: anyone who has a payment's id can pay it with one button.
+///
+/// It calls no server and checks no signature, so event loops call it directly.
 package struct DemoProvider: PaymentProvider {
     package static let limits: [CallLane: CallLimit] = [:]
 
@@ -43,7 +46,12 @@ package struct DemoProvider: PaymentProvider {
     package func read(headers: [String: String], body: [UInt8], nowMs: UnixMs) throws(HTTPProblem)
         -> ProviderNotice
     {
-        guard let id = ProviderJSON(body)?["id"], Trade.kind(ofID: id) == .payment else {
+        let given = body.withUnsafeBytes {
+            JSONSlice(validating: $0, maximumDepth: 16)?["id"]?.text?.bytes
+        }
+        guard let id = given.map({ String(decoding: $0, as: UTF8.self) }),
+            Trade.kind(ofID: id) == .payment
+        else {
             throw HTTPProblem(
                 .badArgument, "the body must be a JSON object with the id of a payment")
         }

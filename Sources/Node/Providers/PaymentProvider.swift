@@ -8,7 +8,7 @@ import Wallets
 
 /// A provider's API. To add one, conform a type and list it in `PaymentProviders.formats`.
 ///
-/// Its methods never run on an event loop.
+/// Its methods may take long, so only those of `DemoProvider` run on an event loop.
 package protocol PaymentProvider: Sendable {
     /// The limits that the provider publishes.
     static var limits: [CallLane: CallLimit] { get }

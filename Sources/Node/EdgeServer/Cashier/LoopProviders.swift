@@ -48,6 +48,9 @@ final class LoopProviders {
         }
         let isBill = trade.kind == .bill
         let (nowMs, store) = (shared.settings.clock().wallMs, shared.settings.payments.store)
+        if !isBill, let demo = provider as? DemoProvider {
+            return then(demo.perform(call, trade, nowMs: nowMs).answer)
+        }
         loop.eventLoop.makeFutureWithTask { [loop = loop as ServerLoop] () -> ProviderResult in
             guard isBill else { return try await provider.perform(call, trade, nowMs: nowMs) }
             guard let store else { throw ProviderError("a bill needs a store") }
@@ -83,35 +86,41 @@ final class LoopProviders {
         _ name: String, _ provider: any PaymentProvider, headers: [String: String], body: [UInt8],
         then: @escaping (HTTPProblem?) -> Void
     ) {
-        func finish(_ answer: CoreAnswer) {
-            if case .error(let code, let text) = answer {
-                then(HTTPProblem(code, text))
-            } else {
-                then(nil)
-            }
-        }
         let nowMs = shared.settings.clock().wallMs
+        if let demo = provider as? DemoProvider {
+            let notice = Result<ProviderNotice, any Error> {
+                try demo.read(headers: headers, body: body, nowMs: nowMs)
+            }
+            return record(notice, from: name, then: then)
+        }
         loop.eventLoop.makeFutureWithTask {
             try await provider.read(headers: headers, body: body, nowMs: nowMs)
         }
-        .assumeIsolated().whenComplete { [self] result in
-            let cashier = loop.coordinator.cashier
-            func run(_ procedure: CashierProcedure) {
-                loop.coordinator.run(procedure, then: finish)
+        .assumeIsolated().whenComplete { [self] in record($0, from: name, then: then) }
+    }
+
+    private func record(
+        _ notice: Result<ProviderNotice, any Error>, from name: String,
+        then: @escaping (HTTPProblem?) -> Void
+    ) {
+        let cashier = loop.coordinator.cashier
+        func run(_ procedure: CashierProcedure) {
+            loop.coordinator.run(procedure) {
+                guard case .error(let code, let text) = $0 else { return then(nil) }
+                then(HTTPProblem(code, text))
             }
-            switch result {
-            case .success(.paid(let report)): run(cashier.notified(report))
-            case .success(.pretended(let id)): run(cashier.pretendPaid(id, at: name))
-            case .success(.sent(let fact, let payment)):
-                run(cashier.notified(fact, of: payment))
-            case .success(.changed(let id)): run(cashier.notified(ofChange: id))
-            case .success(.nothing): then(nil)
-            case .failure(let error):
-                let problem = error as? HTTPProblem ?? HTTPProblem(.badArgument, "\(error)")
-                warn("rejected a payment notification (\(problem.code))", name, problem.detail)
-                shared.rejectedNotifications.add(1, ordering: .relaxed)
-                then(problem)
-            }
+        }
+        switch notice {
+        case .success(.paid(let report)): run(cashier.notified(report))
+        case .success(.pretended(let id)): run(cashier.pretendPaid(id, at: name))
+        case .success(.sent(let fact, let payment)): run(cashier.notified(fact, of: payment))
+        case .success(.changed(let id)): run(cashier.notified(ofChange: id))
+        case .success(.nothing): then(nil)
+        case .failure(let error):
+            let problem = error as? HTTPProblem ?? HTTPProblem(.badArgument, "\(error)")
+            warn("rejected a payment notification (\(problem.code))", name, problem.detail)
+            shared.rejectedNotifications.add(1, ordering: .relaxed)
+            then(problem)
         }
     }
 
