@@ -76,9 +76,7 @@ public struct Cashier: Sendable {
         return Trade.id(.receipt, hash: hash([provider, transaction]), shard: shard)
     }
 
-    static func order(_ text: String) -> OrderID? {
-        Array(text.utf8).withUnsafeBytes { OrderID(text: $0) }
-    }
+    static func order(_ text: String) -> OrderID? { OrderID(text: text) }
 }
 
 extension Clerk {

@@ -5,13 +5,14 @@ import EdgeTypes
 /// The account of an order that `hasOwnBooks`, in journals, snapshots and replies to listeners. It
 /// has one cell for each field, and the length before each list.
 extension Trade {
-    /// Nil for a trade that is written in columns.
-    var accountCells: [Projection.Cell]? {
-        guard let own = accountFields, OrderID(text: order)?.hasOwnBooks == true else { return nil }
-        var cells: [Projection.Cell] = []
-        cells.reserveCapacity(27 + 5 * own.refunds.count + own.holds.count)
-        func add(_ texts: String...) { for text in texts { cells.append(.text(text)) } }
-        func add(numbers: Int64...) { for number in numbers { cells.append(.integer(number)) } }
+    /// False for a trade that is written in columns.
+    var hasAccountCells: Bool { accountFields != nil && OrderID(text: order)?.hasOwnBooks == true }
+
+    @inline(__always)
+    func forEachAccountCell(_ visit: (Projection.Cell) -> Void) {
+        guard let own = accountFields else { preconditionFailure("the trade is no account") }
+        func add(_ texts: String...) { for text in texts { visit(.text(text)) } }
+        func add(numbers: Int64...) { for number in numbers { visit(.integer(number)) } }
         let terms = own.terms
         add(id, state.rawValue, order, actor)
         add(numbers: fen, version, createdMs, endedMs)
@@ -26,7 +27,6 @@ extension Trade {
         }
         add(numbers: Int64(own.holds.count))
         for hold in own.holds { add(hold) }
-        return cells
     }
 
     init?(accountCells next: () -> Projection.Cell) {

@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import RoomTypes
 
 /// The price of an order, and where its money is.
 ///
@@ -106,7 +107,7 @@ public struct OrderAccount: TradeRecord {
     /// The id of the account of an order that `hasOwnBooks`.
     public static func id(of order: OrderID) -> String {
         precondition(order.hasOwnBooks, "the account of an earlier order has a hash as its id")
-        let digits = String(repeating: "0", count: 11) + String(order.rawValue, radix: 16)
+        let digits = sortableID((0, 11), (order.rawValue, 16))
         return Trade.id(.order, hash: digits, shard: order.shard)
     }
 

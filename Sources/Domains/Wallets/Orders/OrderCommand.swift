@@ -17,8 +17,6 @@ public enum OrderCommand: CaseIterable, Sendable {
         self = Self.allCases[index]
     }
 
-    public static let detailKeys = WalletReplies.orderDetails.fields.map(\.name)
-
     /// The admin API's paths of orders all call it `id`.
     private static let order = Argument("id", .id, value: "order", help: "The order's id.")
     private static let request = Argument(

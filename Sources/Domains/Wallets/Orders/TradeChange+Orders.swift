@@ -30,7 +30,7 @@ extension TradeChange {
 
     /// Its payer is a wallet of the trade's shard.
     var orderDebit: Debit? {
-        if let (old, new) = accounts {
+        if let old = before?.accountFields, let new = after.accountFields {
             let terms = new.terms
             let (restFen, feeFen) = terms.shares(
                 between: old.releasedFen, and: max(old.releasedFen, new.releasedFen))
@@ -79,7 +79,7 @@ extension TradeChange {
     }
 
     func enterOrder(in books: inout some Books) {
-        let memo = Array(after.order.utf8)
+        var memo: [UInt8] { Array(after.order.utf8) }
         if case let fen = writtenBackFen, fen > 0, let escrow = WalletName(escrow) {
             books.advance(
                 fen, from: .named(Trade.writeOffWallet), to: escrow, .writeOff, memo: memo)

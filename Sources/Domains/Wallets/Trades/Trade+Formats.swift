@@ -1,8 +1,8 @@
 import EdgeMachine
 import EdgeTypes
 
-/// A trade as a row, a record and a reply. All follow from one list of cells, or from the
-/// `accountCells`, which a 0 precedes.
+/// A trade as a row, a record and a reply. All follow from one list of cells, or from an
+/// account's own cells, which a 0 precedes.
 extension Trade {
     public static let table = Projection.Table(
         "trades", schema: 16,
@@ -20,7 +20,13 @@ extension Trade {
     static let replyKeys = WalletReplies.trade.fields.map(\.name)
 
     /// The columns of `table`.
-    var row: [Projection.Cell] { inColumns.cells(withPending: false) { $0 } }
+    var row: [Projection.Cell] {
+        var cells: [Projection.Cell] = []
+        cells.reserveCapacity(cellCount(withPending: false))
+        forEachColumn(withPending: false) { cells.append($0) }
+        precondition(cells.count == cellCount(withPending: false))
+        return cells
+    }
 
     /// A charge that makes a debt ends in the record that begins it.
     private var hasPendingFields: Bool { isOpen || (kind == .charge && debtFen > 0) }
@@ -40,7 +46,15 @@ extension Trade {
     }
 
     @inline(__always)
-    private func forEachCell(withPending: Bool, _ visit: (Projection.Cell) -> Void) {
+    private func forEachColumn(withPending: Bool, _ visit: (Projection.Cell) -> Void) {
+        guard accountFields == nil else {
+            return inColumns.forEachFlatColumn(withPending: withPending, visit)
+        }
+        forEachFlatColumn(withPending: withPending, visit)
+    }
+
+    @inline(__always)
+    private func forEachFlatColumn(withPending: Bool, _ visit: (Projection.Cell) -> Void) {
         func add(_ texts: String...) {
             for text in texts { visit(text.isEmpty ? .null : .text(text)) }
         }
@@ -59,13 +73,11 @@ extension Trade {
         if !request.isEmpty { add(request) }
     }
 
+    /// The cells of a record or a reply.
     @inline(__always)
-    private func cells<Item>(withPending: Bool, as item: (Projection.Cell) -> Item) -> [Item] {
-        var items: [Item] = []
-        items.reserveCapacity(cellCount(withPending: withPending))
-        forEachCell(withPending: withPending) { items.append(item($0)) }
-        precondition(items.count == cellCount(withPending: withPending))
-        return items
+    private func forEachCell(_ visit: (Projection.Cell) -> Void) {
+        if hasAccountCells { return forEachAccountCell(visit) }
+        forEachColumn(withPending: hasPendingFields, visit)
     }
 
     /// Reads a row of `table`, which the fields of a pending trade may follow.
@@ -103,8 +115,11 @@ extension Trade {
 
     /// All of it, for a listener.
     public var value: Value {
-        if let cells = accountCells { return .array([.integer(0)] + cells.map(Self.value)) }
-        return .array(inColumns.cells(withPending: hasPendingFields, as: Self.value))
+        var items: [Value] = []
+        items.reserveCapacity(cellCount(withPending: true))
+        if hasAccountCells { items.append(.integer(0)) }
+        forEachCell { items.append(Self.value($0)) }
+        return .array(items)
     }
 
     public init?(_ value: Value) {
@@ -175,15 +190,9 @@ extension Trade: RecordBody {
         self = trade
     }
 
-    @inline(__always)
-    private func forEachCell(of own: [Projection.Cell]?, _ visit: (Projection.Cell) -> Void) {
-        if let own { return own.forEach(visit) }
-        inColumns.forEachCell(withPending: hasPendingFields, visit)
-    }
-
     var encodedBytes: Int {
         var total = 1
-        forEachCell(of: accountCells) { cell in
+        forEachCell { cell in
             switch cell {
             case .null: total += 1
             case .integer: total += 9
@@ -194,21 +203,16 @@ extension Trade: RecordBody {
     }
 
     func write(to fields: inout FieldWriter) {
-        let own = accountCells
-        fields.put(byte: own == nil ? UInt8(cellCount(withPending: hasPendingFields)) : 0)
-        var utf8: [UInt8] = []
-        utf8.reserveCapacity(256)
-        forEachCell(of: own) { cell in
+        fields.put(byte: hasAccountCells ? 0 : UInt8(cellCount(withPending: hasPendingFields)))
+        forEachCell { cell in
             switch cell {
             case .null: fields.put(byte: 0)
             case .integer(let number):
                 fields.put(byte: 1)
                 fields.put(number)
-            case .text(var text):
-                utf8.removeAll(keepingCapacity: true)
-                text.withUTF8 { utf8.append(contentsOf: $0) }
+            case .text(let text):
                 fields.put(byte: 2)
-                fields.put(blob: utf8)
+                fields.put(blob: text)
             }
         }
     }

@@ -169,9 +169,16 @@ public struct Trade: Equatable, Sendable {
 
     /// 32 letters and digits, which both WeChat Pay and Alipay accept: kind, hash and shard.
     public static func id(_ kind: Kind, hash: String, shard: ShardID) -> String {
-        let place = hex([UInt8(shard >> 8), UInt8(shard & 255)])
-        return String(
-            decoding: Array(kind.letter.utf8) + hash.utf8.prefix(27) + place, as: UTF8.self)
+        String(unsafeUninitializedCapacity: 32) { text in
+            // SAFETY: at most 1 + 27 + 4 bytes are written.
+            var count = 0
+            for byte in kind.letter.utf8.prefix(1) { (text[count], count) = (byte, count + 1) }
+            for byte in hash.utf8.prefix(27) { (text[count], count) = (byte, count + 1) }
+            for place in 0..<4 {
+                text[count + place] = hexDigit(UInt8(truncatingIfNeeded: shard >> (12 - 4 * place)))
+            }
+            return count + 4
+        }
     }
 
     /// The 32 hexadecimal digits of which an id is made. Each part is hashed with its length.
@@ -183,14 +190,20 @@ public struct Trade: Equatable, Sendable {
             input.append(UInt8(ascii: ":"))
             input += part.utf8
         }
-        return String(decoding: hex(digest(input).prefix(16)), as: UTF8.self)
+        let bytes = digest(input).prefix(16)
+        return String(unsafeUninitializedCapacity: 32) { text in
+            // SAFETY: two digits are written for each of at most 16 bytes.
+            for (place, byte) in bytes.enumerated() {
+                (text[2 * place], text[2 * place + 1]) = (hexDigit(byte >> 4), hexDigit(byte))
+            }
+            return 2 * bytes.count
+        }
     }
 
-    private static func hex(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
-        (0..<2 * bytes.count).map { place in
-            let digit = (bytes[bytes.startIndex + place / 2] >> (place % 2 == 0 ? 4 : 0)) & 15
-            return digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
-        }
+    /// The digit of the lower four bits.
+    private static func hexDigit(_ bits: UInt8) -> UInt8 {
+        let digit = bits & 15
+        return digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
     }
 
     /// Nil if the text is not an id.

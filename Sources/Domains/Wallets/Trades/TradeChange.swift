@@ -77,14 +77,15 @@ public struct TradeChange: Sendable {
     /// The refund has failed, but the provider has taken its payment back.
     private var isReversedRefund: Bool { after.kind == .refund && after.settledFen > 0 }
 
-    var shares: [Fen] { PaymentReceipt(after)?.shares ?? [] }
+    /// Few changes have shares, and the test of their column spares the others a decoding.
+    var shares: [Fen] { after.account.isEmpty ? [] : PaymentReceipt(after)?.shares ?? [] }
     private var external: String { "external:" + after.provider }
 
     /// The money that enters the books. A top-up enters with its `ProviderPayment` instead.
     var issuedFen: Fen {
         guard after.kind == .receipt, before?.state != after.state, before?.wasSuspended != true
         else { return 0 }
-        let isBooked = !after.wallet.isEmpty || !shares.isEmpty
+        var isBooked: Bool { !after.wallet.isEmpty || !shares.isEmpty }
         let paysOrder = after.state == .paid && !after.order.isEmpty && isBooked
         return paysOrder || after.wasSuspended ? after.fen : 0
     }
@@ -113,7 +114,7 @@ public struct TradeChange: Sendable {
     func enter(in books: inout some Books) {
         enterDebt(in: &books)
         if after.kind.isOfOrder { return enterOrder(in: &books) }
-        let memo = Array(after.id.utf8)
+        var memo: [UInt8] { Array(after.id.utf8) }
         if let (hold, end) = hold {
             guard let end else { return hold.enter(in: &books) }
             let kind: PostingKind = after.kind == .refund ? .providerRefund : .payout
@@ -124,7 +125,7 @@ public struct TradeChange: Sendable {
             books.credit(from, -fen)
             books.pay(fen, from: from, to: to, kind, memo: memo)
         }
-        let suspense = Trade.suspenseWallet
+        let (suspense, issuedFen) = (Trade.suspenseWallet, self.issuedFen)
         if let deduction = Deduction(after) {
             move(
                 after.fen, deduction.payer, deduction.payee,

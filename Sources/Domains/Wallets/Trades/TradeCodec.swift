@@ -42,6 +42,9 @@ public struct TradeCodec {
             &items, column,
             read: { text in
                 guard !text.isEmpty else { return [] }
+                guard text.utf8.contains(UInt8(ascii: separator)) else {
+                    return Item(word: text[...]).map { [$0] }
+                }
                 let words = text.utf8.split(
                     separator: UInt8(ascii: separator), omittingEmptySubsequences: false)
                 let items = words.compactMap { Item(word: Substring($0)) }

@@ -30,7 +30,7 @@ public struct CashierProcedure: Procedure {
     }
 
     private mutating func replay() {
-        let clerk = Clerk(cashier, history: history)
+        let clerk = Clerk(cashier, history: exchange(&history, with: []))
         do {
             step = .reply(try clerk.attempt { try body(clerk) }.answer)
             precondition(clerk.awaited == nil, "a procedure has ignored a step")
@@ -97,7 +97,7 @@ final class Clerk {
     fileprivate var awaited: ProcedureStep?
     private var depth = 0
 
-    fileprivate init(_ cashier: Cashier, history: [Entry]) {
+    fileprivate init(_ cashier: Cashier, history: consuming [Entry]) {
         self.cashier = cashier
         self.history = history
     }

@@ -63,6 +63,7 @@ extension OrderView {
 
     /// The reply to `ORDER.DETAILS`.
     public var details: Value {
+        let (funded, receipt) = (self.funded, self.receipt)
         var (terms, way, payee) = (account?.terms, "", account?.terms.payee ?? "")
         switch source {
         case .unpaid, .paying, .lost: break
@@ -73,34 +74,50 @@ extension OrderView {
         case .purchase(let wallet): (terms, way, payee) = (nil, "wallet", wallet)
         case .outside: way = order.mayHaveForgottenPurchase && account == nil ? "" : "outside"
         }
-        let texts = [
-            "order": order.id.text, "reference": account?.terms.reference, "state": state,
-            "sku": order.sku, "user": order.user, "way": way, "provider": receipt?.provider,
-            "payment": receipt?.transaction ?? order.payment, "receipt": receipt?.id,
-            "payee": payee,
-        ]
-        var fields = texts.mapValues { Value(unlessEmpty: $0 ?? "") }
-        let numbers: [String: Int64] = [
-            "qty": order.quantity, "restocked": order.restocked, "priced": terms == nil ? 0 : 1,
-            "fen": totalFen, "goods": terms?.goodsFen ?? order.listedFen,
-            "shipping": terms?.shippingFen ?? 0, "discount": terms?.discountFen ?? 0,
-            "waiting": funded?.waitingFen ?? 0, "fee": funded?.feeFen ?? 0, "refunded": refundedFen,
-            "refunding": refundingFen, "recorded": recordedFen, "refundable": refundableFen,
-        ]
-        for (key, number) in numbers { fields[key] = .integer(number) }
-        for (key, fen) in [("owed", owedFen), ("waived", sum { $0.state == .closed })] where fen > 0
-        {
-            fields[key] = .integer(fen)
+        var fields: [Value.Field] = []
+        fields.reserveCapacity(32)
+        func add(_ key: String, _ text: String?) {
+            fields.append(.init(key, Value(unlessEmpty: text ?? "")))
         }
-        fields["expires"] = Value(unlessZero: order.expiresMs)
-        fields["created"] = Value(unlessZero: account?.createdMs ?? 0)
-        fields["paid"] = Value(unlessZero: funded?.paidMs ?? receipt?.createdMs ?? 0)
-        fields["completed"] = Value(unlessZero: funded?.completedMs ?? 0)
-        fields["refunds"] = .array(refunds.map { Repayment($0)?.reply ?? $0.reply })
+        func add(_ key: String, number: Int64?) { fields.append(.init(key, .integer(number ?? 0))) }
+        func add(_ key: String, timeMs: UnixMs?) {
+            fields.append(.init(key, Value(unlessZero: timeMs ?? 0)))
+        }
+        // In the order that `WalletReplies.orderDetails` declares.
+        add("order", order.id.text)
+        add("reference", account?.terms.reference)
+        add("state", state)
+        add("sku", order.sku)
+        add("user", order.user)
+        add("qty", number: order.quantity)
+        add("restocked", number: order.restocked)
+        add("expires", timeMs: order.expiresMs)
+        add("priced", number: terms == nil ? 0 : 1)
+        add("fen", number: totalFen)
+        add("goods", number: terms?.goodsFen ?? order.listedFen)
+        add("shipping", number: terms?.shippingFen)
+        add("discount", number: terms?.discountFen)
+        add("way", way)
+        add("provider", receipt?.provider)
+        add("payment", receipt?.transaction ?? order.payment)
+        add("receipt", receipt?.id)
+        add("payee", payee)
+        add("waiting", number: funded?.waitingFen)
+        add("fee", number: funded?.feeFen)
+        add("refunded", number: refundedFen)
+        add("refunding", number: refundingFen)
+        add("recorded", number: recordedFen)
+        add("refundable", number: refundableFen)
+        add("created", timeMs: account?.createdMs)
+        add("paid", timeMs: funded?.paidMs ?? receipt?.createdMs)
+        add("completed", timeMs: funded?.completedMs)
+        fields.append(.init("refunds", .array(refunds.map { Repayment($0)?.reply ?? $0.reply })))
         if let hold = cases.first(where: { $0.problem != .rejected }) ?? cases.first {
-            (fields["case"], fields["problem"]) = (.text(hold.id), .text(hold.problem.rawValue))
+            add("case", hold.id)
+            add("problem", hold.problem.rawValue)
         }
-        return .map(
-            OrderCommand.detailKeys.compactMap { key in fields[key].map { .init(key, $0) } })
+        if case let fen = owedFen, fen > 0 { add("owed", number: fen) }
+        if case let fen = sum({ $0.state == .closed }), fen > 0 { add("waived", number: fen) }
+        return .map(fields)
     }
 }
