@@ -162,12 +162,29 @@ def test_a_drop_ends_waiting_reads_which_keep_no_acknowledgement_out(start_node)
         assert connection.call("EVENTS.DROP idle") == 0
 
 
+def test_every_verdict_takes_the_ids_of_a_page(start_node):
+    node = start_node()
+    with node.resp() as connection:
+        fire(connection, *"abcdefgh")
+        a, b, c, d, e, f, g, h = read_all(connection, "g", 8)
+        assert connection.call("EVENTS.EXTEND", "g", a, b, f"{c},{d}", "lease", 60_000) == 4
+        assert connection.call("EVENTS.NACK", "g", a, b) == 2
+        assert connection.call("EVENTS.NACK", "g", c, d, "REASON", "delay", "DELAY", 60_000) == 2
+        assert operate_json(node, "events", "nack", "g", e, f, "--delay=60000") == {"returned": 2}
+        body = {"ids": f"{g},{h}", "delay": 60_000}
+        reply = node.request("POST", "/v1/events/g/nack", body=body, listener="admin")
+        assert reply.json() == {"returned": 2}
+        assert read_all(connection, "g", 2).keys() == {a, b}
+
+
 def test_invalid_arguments_are_rejected(resp):
     for words in (
         ["EVENTS.READ", "a b"],
         ["EVENTS.SET", "g", "TYPES", "order.payed"],
         ["EVENTS.READ", "g", "TYPES", "order.payed"],
         ["EVENTS.NACK", "g", "1-1", "DELAY", 3_600_001],
+        ["EVENTS.NACK", "g", "DELAY", 5],
+        ["EVENTS.NACK", "g", "1-1", "DELAY", 5, "1-2"],
         ["EVENTS.EXTEND", "g", "1-1-1"],
         ["EVENTS.READ", "g", "COUNT", 0],
         ["EVENTS.READ", "g", "WAIT", 30001],

@@ -67,13 +67,18 @@ public struct CommandArguments: Sendable {
             index += 1
             return UnsafeRawBufferPointer(rebasing: bytes[word(index - 1)])
         }
-        // The remaining words become one value, separated by commas.
-        if declared.last?.form == .oneOrMore, index < count {
-            let list = (index..<count).map { bytes[word($0)] }
-            Array(list.joined(separator: [UInt8(ascii: ",")])).withUnsafeBytes {
-                append(declared.count - 1, $0)
+        // The words up to the first option become one value, separated by commas.
+        if index < count, required < declared.count, declared[required].form == .oneOrMore {
+            let keywords = declared.filter(\.hasKeyword).map(\.name.utf8)
+            func isKeyword(_ text: Slice<UnsafeRawBufferPointer>) -> Bool {
+                keywords.contains { $0.elementsEqual(text) { $0 == $1 | 0x20 } }
             }
-            return
+            var list = [UInt8](try next())
+            while index < count, !isKeyword(bytes[word(index)]) {
+                list.append(UInt8(ascii: ","))
+                list.append(contentsOf: try next())
+            }
+            list.withUnsafeBytes { append(required, $0) }
         }
         while index < count {
             let first = try next()

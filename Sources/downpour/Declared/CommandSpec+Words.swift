@@ -8,7 +8,7 @@ extension CommandSpec {
     /// Before `--`, no flag is ever taken for a value. Otherwise a flag such as `--dry-run` could
     /// become a request id, and the command would run.
     func respWords(from commandLine: [String]) throws -> [[UInt8]] {
-        let positional = arguments.filter { $0.form == .positional }
+        let positional = arguments.filter { $0.form == .positional || $0.form == .oneOrMore }
         let advice = "use downpour \(group) \(verb) \(syntax)"
         var words: [String] = []
         var (takesFlagsAsText, awaitsValue) = (false, false)

@@ -11,8 +11,8 @@ package enum EventCommand: CaseIterable, Sendable {
 
     package var spec: CommandSpec {
         let group = CommandSpec.Argument("group", .id, help: "The consumer group's name.")
-        let ids = CommandSpec.Argument(
-            "ids", .text, help: "Up to \(Self.countLimit) events' ids, separated by commas.")
+        let idsHelp = "Up to \(Self.countLimit) events' ids, separated by commas."
+        let ids = CommandSpec.Argument("ids", .text, .oneOrMore, value: "id", help: idsHelp)
         var spec =
             switch self {
             case .read:
@@ -25,13 +25,8 @@ package enum EventCommand: CaseIterable, Sendable {
                     replyHelp: "An array of `[id, CloudEvent as JSON]`.")
             case .ack:
                 CommandSpec(
-                    "events.ack",
-                    [
-                        group,
-                        .init(
-                            "id", .text, .oneOrMore,
-                            help: "Up to \(Self.countLimit) events' ids, separated by commas."),
-                    ], role: .events, reply: .value(.integer("acknowledged")),
+                    "events.ack", [group, .init("id", .text, .oneOrMore, help: idsHelp)],
+                    role: .events, reply: .value(.integer("acknowledged")),
                     route: .post("/v1/events/{group}/ack"),
                     help: "Acknowledges events, so that they are not delivered again.",
                     replyHelp: "The number of them that were not acknowledged yet.")
