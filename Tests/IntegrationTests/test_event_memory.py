@@ -110,6 +110,24 @@ def test_a_cluster_delivers_while_its_store_is_locked_and_a_node_dies(directory,
         assert maria.number_of("SELECT count(*) FROM outbox WHERE type = 'rain.claimed'") == 0
 
 
+def test_the_last_payments_of_a_closed_sale_arrive_while_the_store_is_down(start_node, maria):
+    node = start_node(env={"DOWNPOUR_STORE_URL": maria.url})
+    with node.resp() as connection:
+        connection.call("STOCK.CREATE sale UNITS 8 PRICE 100 SLICES 2")
+        # These orders are older than the group, as they would be after a restart.
+        orders = [insist(connection, "STOCK.RESERVE", "sale", user, 1, "r")[1] for user in "abc"]
+        insist(connection, "EVENTS.SET", "g", "TYPES", "order.*,stock.closed", "AFTER", "commit")
+        take(connection, "g", 3)
+        wait_for_lag([node])
+        eventually(lambda: insist(connection, "EVENTS.READ", "g") == [])
+        maria.kill()
+        connection.call("STOCK.CLOSE sale")
+        for order in orders:
+            assert connection.call("ORDER.PAY", order, f"p-{order}", 100) == ["paid"]
+        types = sorted(json.loads(text)["type"] for text in take(connection, "g", 4).values())
+        assert types == ["order.paid"] * 3 + ["stock.closed"]
+
+
 def test_a_group_behind_the_ring_gets_the_same_texts_from_the_store(start_node):
     node = start_node("--event-memory", "64KiB")
     with node.resp() as connection:

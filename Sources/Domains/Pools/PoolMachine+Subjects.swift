@@ -11,8 +11,8 @@ extension PoolMachine {
         package var quantity: UInt32
         package let refundedFen: Fen
         package let cart: Cart?
-        /// True once its sale may have closed.
-        package let isClosing: Bool
+        /// True once its slice has made its final return, so that its sale may have closed.
+        package let isSealed: Bool
     }
 
     /// Nil if the order has left memory.
@@ -24,8 +24,7 @@ extension PoolMachine {
         return OrderSubject(
             sku: info.sku, user: user.description, quantity: info.quantity,
             refundedFen: info.refundedFen, cart: info.line?.cart(of: order),
-            isClosing: books[local].control(slot: slot).closing || books[local].isSealed(slot: slot)
-        )
+            isSealed: books[local].isSealed(slot: slot))
     }
 
     /// Nil if this core does not know the pool.

@@ -71,7 +71,8 @@ struct StepEvents {
         switch subject {
         case .order(let order):
             // An erasure renames the user in the rows of a closed sale, but not in memory.
-            guard let found = log.subject(order), !found.isClosing || order.number >= unerasedFrom
+            guard let found = log.subject(order),
+                order.number >= unerasedFrom || !(found.isSealed && Self.mayFollowSeal(entry))
             else { return Self.recent(type, header, nil) }
             let facts = OrderFacts(
                 sku: found.sku, user: found.user, quantity: found.quantity,
@@ -83,6 +84,15 @@ struct StepEvents {
         case .inEntry: row = maker.event(of: entry, header)
         }
         return row.map { Self.recent(type, header, $0) }
+    }
+
+    /// A sealed slice has no open order, and sells nothing. Any other entry of its orders came before
+    /// the seal, even if that is in the same step.
+    private static func mayFollowSeal(_ entry: Entry) -> Bool {
+        switch entry {
+        case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderWithdrawn: false
+        default: true
+        }
     }
 
     /// Nil in a load test.
