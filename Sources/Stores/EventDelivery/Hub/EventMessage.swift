@@ -21,20 +21,6 @@ enum Supply: UInt8, Comparable, Sendable {
     static func < (one: Self, other: Self) -> Bool { one.rawValue < other.rawValue }
 }
 
-package struct DeliveredEvent: Equatable, Sendable {
-    package var entry: Int64
-    /// The CloudEvent.
-    package var json: String
-    /// 1 for the event's first delivery to the group.
-    package var number: Int
-
-    package init(entry: Int64, json: String, number: Int) {
-        self.entry = entry
-        self.json = json
-        self.number = number
-    }
-}
-
 /// What a group's reader says about some events.
 package enum ReaderVerdict: Equatable, Sendable {
     case acknowledge

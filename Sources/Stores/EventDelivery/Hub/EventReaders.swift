@@ -232,7 +232,7 @@ final class EventReaders {
             read.givers.insert(node)
             // Unless the reader is in a hurry, or a last attempt may have to come alone, the other
             // nodes fill the page.
-            let bytes = read.events.reduce(0) { $0 + $1.json.utf8.count }
+            let bytes = read.events.reduce(0) { $0 + $1.bytes }
             guard !terms.isEarly, terms.attemptLimit == nil, read.events.count < page.count,
                 bytes < QueueLimits.pageBytes / 4
             else { return read.end(.events([])) }

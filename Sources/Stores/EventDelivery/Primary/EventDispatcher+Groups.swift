@@ -1,3 +1,4 @@
+import EdgeLedger
 import EdgeTypes
 
 /// Leases events to the readers of consumer groups.
@@ -18,9 +19,9 @@ extension EventDispatcher {
                 && scale * bytes < QueueLimits.pageBytes
         }
 
-        mutating func add(_ text: QueuedEvent, number: Int) {
-            events.append(DeliveredEvent(entry: text.entry, json: text.json, number: number))
-            bytes += text.json.utf8.count
+        mutating func add(_ event: DeliveredEvent) {
+            bytes += event.bytes
+            events.append(event)
         }
     }
 
@@ -95,7 +96,8 @@ extension EventDispatcher {
                 lastDelivered[cursor.shard] = max(last, sequence)
                 let isLate = event.kind == .usual && !event.isReplayed && sequence < last
                 event.lease(untilMs: page.untilMs)
-                page.add(text, number: max(event.attempts, isLate ? 2 : 1))
+                let number = max(event.attempts, isLate ? 2 : 1)
+                page.add(DeliveredEvent(entry: text.entry, json: text.json, number: number))
                 page.isClosed = isAlone
             }
             event.firstLeasedMs = nil
@@ -118,15 +120,15 @@ extension EventDispatcher {
         for shard in queue.available.all(from: queue.nextShard) where page.hasRoom && room > 0 {
             let cursor = queue.cursor(shard)
             var passed = cursor.passed
-            visitFresh(cursor, in: queue, textless: others) { fresh in
+            visitFresh(cursor, in: queue) { fresh in
                 precondition(fresh.sequence > passed, "a shard's events are delivered in order")
                 var event = OpenEvent(type: fresh.type, timeMs: fresh.timeMs)
-                if let text = fresh.text {
+                if others.has(fresh.type) {
+                    (event.kind, event.newReason) = (.aside, QueuedEvent.asideReason)
+                } else {
                     event.lease(untilMs: page.untilMs)
                     event.firstLeasedMs = nowMs
-                    page.add(text, number: cursor.mayRepeat(fresh.sequence) ? 2 : 1)
-                } else {
-                    (event.kind, event.newReason) = (.aside, QueuedEvent.asideReason)
+                    page.add(firstDelivery(of: fresh, cursor))
                 }
                 cursor.keep(event, at: fresh.sequence)
                 passed = fresh.sequence
@@ -140,6 +142,17 @@ extension EventDispatcher {
         if queue.terms.isEarly, queue.available.isEmpty, queue.behind.isEmpty {
             queue.gathersUntilMs = nowMs + EventPace.gatherMs
         }
+    }
+
+    private func firstDelivery(of fresh: FreshEvent, _ cursor: QueueCursor) -> DeliveredEvent {
+        let text: DeliveredEvent.Text =
+            switch fresh.source {
+            case .store(let event): .made(event.json)
+            case .ring(let event): .unmade(event, maker)
+            }
+        return DeliveredEvent(
+            entry: EntryID.of(shard: cursor.shard, sequence: fresh.sequence), text: text,
+            number: cursor.mayRepeat(fresh.sequence) ? 2 : 1)
     }
 
     /// When the first queue's events have gathered.

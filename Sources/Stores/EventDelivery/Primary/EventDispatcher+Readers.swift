@@ -87,20 +87,19 @@ extension EventDispatcher {
 
     /// An event that a cursor has not passed.
     struct FreshEvent {
+        enum Source {
+            case store(QueuedEvent)
+            case ring(RecentEvent)
+        }
+
         let sequence: UInt64
         let type: EventTypes.Number
         let timeMs: UnixMs
-        /// Nil if the visitor has not asked for its type.
-        let text: QueuedEvent?
+        let source: Source
     }
 
     /// Visits the cursor's next events that are at hand, in order, until `body` returns false.
-    ///
-    /// - Parameter textless: the types whose texts are not needed.
-    func visitFresh(
-        _ cursor: QueueCursor, in queue: QueueState, textless: EventTypes = [],
-        _ body: (FreshEvent) -> Bool
-    ) {
+    func visitFresh(_ cursor: QueueCursor, in queue: QueueState, _ body: (FreshEvent) -> Bool) {
         guard next(after: cursor, in: queue) == .event else { return }
         if let events = cursor.fetched?.events {
             for event in events {
@@ -109,7 +108,7 @@ extension EventDispatcher {
                 }
                 let fresh = FreshEvent(
                     sequence: event.sequence, type: type, timeMs: event.timeMs,
-                    text: textless.has(type) ? nil : event)
+                    source: .store(event))
                 guard body(fresh) else { return }
             }
             return
@@ -120,12 +119,14 @@ extension EventDispatcher {
             return body(
                 FreshEvent(
                     sequence: event.sequence, type: event.type, timeMs: event.timeMs,
-                    text: textless.has(event.type) ? nil : event.queued(on: cursor.shard, maker)))
+                    source: .ring(event)))
         }
     }
 
     func ringText(of event: OpenEvent, at sequence: UInt64, on shard: ShardID) -> QueuedEvent? {
-        ring[shard].event(at: sequence, of: event.type)?.queued(on: shard, maker)
+        guard let recent = ring[shard].event(at: sequence, of: event.type), !recent.isOnlyStored
+        else { return nil }
+        return QueuedEvent(recent.row(on: shard, maker))
     }
 
     /// An open event's text. If it is not at hand, the store is asked for it.

@@ -31,9 +31,11 @@ extension EventDispatcher {
             let cursor = queue.cursor(shard)
             page.starts[Track(shard, isOfWins: queue.terms.isOfWins)] = cursor.passed
             visitFresh(cursor, in: queue) { fresh in
-                guard let text = fresh.text else {
-                    preconditionFailure("an event without its text")
-                }
+                let text =
+                    switch fresh.source {
+                    case .store(let event): event
+                    case .ring(let event): QueuedEvent(event.row(on: shard, maker))
+                    }
                 page.fresh.append(text)
                 (room, bytes) = (room - 1, bytes + text.json.utf8.count)
                 return room > 0 && bytes < QueueLimits.sinkPageBytes

@@ -5,7 +5,7 @@ import EdgeWire
 import Pools
 import Wallets
 
-/// Makes the captured events of one step's entries, after the core has applied them all.
+/// Finds the captured events of one step's entries, after the core has applied them all.
 struct StepEvents {
     private static let winType = EventTypes.number(of: .rainClaimed)
     private static let reservations = EventTypes([.orderReserved])
@@ -64,9 +64,9 @@ struct StepEvents {
         let header = frame.header
         if case .record(let record) = entry { return event(of: record, header) }
         let later = takeLaterRefunds(of: entry, in: step)
-        guard let (type, subject) = EventMaker.outline(of: entry),
-            types.has(EventTypes.number(of: type))
-        else { return nil }
+        guard let (type, subject) = EventMaker.outline(of: entry) else { return nil }
+        let number = EventTypes.number(of: type)
+        guard types.has(number) else { return nil }
         let row: EventRow?
         switch subject {
         case .order(let order):
@@ -74,10 +74,13 @@ struct StepEvents {
             guard let found = log.subject(order),
                 order.number >= unerasedFrom || !(found.isSealed && Self.mayFollowSeal(entry))
             else { return Self.recent(type, header, nil) }
+            if LoadTestID.matches(found.sku) { return nil }
             let facts = OrderFacts(
                 sku: found.sku, user: found.user, quantity: found.quantity,
                 refundedFen: found.refundedFen - later, cart: found.cart)
-            row = maker.event(of: entry, header, order: facts)
+            return RecentEvent(
+                sequence: header.sequence, timeMs: header.timeMs, type: number,
+                content: .order(frame: [UInt8](frame.bytes), facts))
         case .pool(let key):
             guard let pool = log.subject(key) else { return Self.recent(type, header, nil) }
             row = maker.event(of: entry, header, pool: pool.name, pool.family)

@@ -13,6 +13,8 @@ public enum EventDefect: String, Sendable, CaseIterable {
     case deliversUncommitted
     /// The ring takes an order's quantity from elsewhere than the store does.
     case otherFacts
+    /// The entry that the ring keeps for a reservation's text is not the one in the journal.
+    case otherEntry
     /// A sink's sender passes the types that its own settings lack.
     case senderFilters
 }

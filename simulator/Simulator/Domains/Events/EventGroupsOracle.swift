@@ -37,10 +37,11 @@ final class EventGroupsOracle {
         for event in events {
             let (id, shard) = (EventRow.name(of: event.entry), EntryID.shard(of: event.entry))
             let sequence = EntryID.sequence(of: event.entry)
-            if let before = texts[event.entry], before != event.json {
-                fail("event \(id) was \(before), and is now \(event.json)")
+            let json = event.json
+            if let before = texts[event.entry], before != json {
+                fail("event \(id) was \(before), and is now \(json)")
             }
-            texts[event.entry] = event.json
+            texts[event.entry] = json
             if let node, sequence > world.histories[node.index].sequence(shard) {
                 fail("group \(queue.text) gets event \(id), which is not committed")
             }
@@ -54,7 +55,7 @@ final class EventGroupsOracle {
                 continue
             }
             world.progressed(1)
-            let track = Track(shard, isOfWins: event.json.contains(EventType.rainClaimed.rawValue))
+            let track = Track(shard, isOfWins: json.contains(EventType.rainClaimed.rawValue))
             let last = groups[queue.text]?.lastFirst.updateValue(event.entry, forKey: track) ?? 0
             if last > event.entry, !queue.isSink, queue.text != EventGroupsWorkload.sharedGroup {
                 fail("group \(queue.text) first gets event \(id) after \(EventRow.name(of: last))")

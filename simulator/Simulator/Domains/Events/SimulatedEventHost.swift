@@ -4,6 +4,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
+import EdgeWire
 import EventDelivery
 import Pools
 
@@ -73,10 +74,31 @@ final class SimulatedEventHost: EventHost {
     func tapStep(_ core: Int) {
         guard core < taps.count else { return }
         let (shell, tap) = (node.cores[core], taps[core].tap)
-        tap.read(shell.effects.journal.bytes, position: shell.submitted)
+        if world.eventDefect == .otherEntry {
+            let step = Self.withLongerHolds(shell.effects.journal.bytes)
+            step.withUnsafeBytes { tap.read($0, position: shell.submitted) }
+        } else {
+            tap.read(shell.effects.journal.bytes, position: shell.submitted)
+        }
         for shard in shell.effects.replicas.compactMap(\.shardWithNewRole) {
             tap.check(shard, position: shell.submitted)
         }
+    }
+
+    private static func withLongerHolds(_ step: UnsafeRawBufferPointer) -> [UInt8] {
+        var changed = ByteSink()
+        var offset = 0
+        while let frame = try? JournalFrame.parse(step, at: offset) {
+            offset += frame.length
+            guard case .orderReserved(var reserved, let note)? = try? frame.entry() else {
+                changed.append(frame.bytes)
+                continue
+            }
+            reserved.expiresMs += 1
+            JournalCodec.encode(
+                .orderReserved(reserved, note: note), header: frame.header, into: &changed)
+        }
+        return Array(changed.bytes)
     }
 
     func release(_ core: Int) {
