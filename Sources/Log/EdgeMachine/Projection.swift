@@ -147,6 +147,19 @@ public struct Projection: Sendable {
     /// The record as the store's copy of the log keeps it. That copy never expires, so users'
     /// messages are left out of it. Nil if records are kept as they are.
     public let abridge: (@Sendable (DomainRecord) -> DomainRecord)?
+    /// False if no record of a type has this event, so that a search for events need not read it.
+    public private(set) var mayMake: @Sendable (EventType, _ recordType: UInt8) -> Bool = { _, _ in
+        true
+    }
+
+    /// Sets `mayMake`. It is worth naming only the types of records that are frequent.
+    public func limitingEvents(
+        _ mayMake: @escaping @Sendable (EventType, _ recordType: UInt8) -> Bool
+    ) -> Projection {
+        var projection = self
+        projection.mayMake = mayMake
+        return projection
+    }
 
     public init(
         domain: DomainID, tables: [Table],

@@ -332,9 +332,11 @@ public final class BatchBooks {
             throw HistoryFault(header, .unreadableRecord(record.domain))
         }
         for row in output.rows { rows.add(row) }
-        guard let type = output.event?.type, !rows.skippedEvents.contains(type),
-            let event = maker.event(of: output, header)
-        else { return }
+        guard let type = output.event?.type else { return }
+        assert(Projection.all[index].mayMake(type, record.type), "the ring would miss \(type)")
+        guard !rows.skippedEvents.contains(type), let event = maker.event(of: output, header) else {
+            return
+        }
         events.append(event)
     }
 

@@ -24,7 +24,8 @@ extension Projection {
         ], project: projectRoom,
         abridge: {
             $0.type == RoomRecordType.chat.rawValue ? RoomRecordType.chat.make { _ in } : $0
-        })
+        }
+    ).limitingEvents { event, type in type != RoomRecordType.chat.rawValue || event == .chatSent }
 
     static let roomMessages = Table(
         "room_messages", schema: 11, keyColumns: 2,

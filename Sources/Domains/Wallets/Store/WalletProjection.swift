@@ -31,7 +31,16 @@ extension Projection {
         write: { record, header, flat in
             var rows = WalletRows(header, flat)
             return rows.add(record) ? rows.finish() : nil
-        })
+        }
+    ).limitingEvents { event, type in
+        switch WalletRecordType(rawValue: type) {
+        case .transferred, .transferredWithReceipt, .transferredWithID, .parcels, .flushed, .held,
+            .holdEnded, .winsBooked, .requestsRetired:
+            false
+        case .giftPaid, .backEndGiftPaid: event == .giftSent
+        default: true
+        }
+    }
 
     static let postings = Table(
         "postings", schema: 12, keyColumns: 2,

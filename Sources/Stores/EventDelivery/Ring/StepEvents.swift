@@ -15,6 +15,8 @@ struct StepEvents {
     private let maker: EventMaker
     /// Nil unless a captured type comes from the records of domains.
     private let rows: FlatRows?
+    /// By domain and type of record: true if it may have a captured event. Empty for no such domain.
+    private var readRecords = [[Bool]](repeating: [], count: 256)
     private var lastRain: (key: PoolKey, name: String, isLoadTest: Bool)?
     /// By order: the step's refunds that have not been read yet. Nil until one is met.
     private var laterRefunds: [OrderID: Fen]?
@@ -23,9 +25,23 @@ struct StepEvents {
         types = capture.types
         maker = EventMaker(capture.installation)
         let skipped = EventType.extras.filter { !capture.types.contains(EventTypes([$0])) }
+        let ofRecords = types.subtracting(Self.poolTypes).names.compactMap(
+            EventType.init(rawValue:))
         rows =
-            types.isSubset(of: Self.poolTypes)
+            ofRecords.isEmpty
             ? nil : FlatRows(Projection.all.flatMap(\.tables), skippedEvents: skipped)
+        for projection in ofRecords.isEmpty ? [] : Projection.all {
+            readRecords[Int(projection.domain.rawValue)] = (0...UInt8.max).map { type in
+                ofRecords.contains { projection.mayMake($0, type) }
+            }
+        }
+    }
+
+    /// False if a record can have no captured event. It reads two bytes, and decodes nothing.
+    func mayHaveEvent(record frame: JournalFrame) -> Bool {
+        let start = JournalFrame.headerBytes
+        let byType = readRecords[Int(frame.bytes[start])]
+        return !byType.isEmpty && byType[Int(frame.bytes[start + 1])]
     }
 
     mutating func beginStep() { laterRefunds = nil }
@@ -57,7 +73,7 @@ struct StepEvents {
             )
         case .orderReserved, .tracedReserved, .textReserved, .notedReserved, .lineReserved:
             guard types.contains(Self.reservations) else { return nil }
-        case .record: guard rows != nil else { return nil }
+        case .record: guard mayHaveEvent(record: frame) else { return nil }
         default: break
         }
         guard let entry = try? frame.entry() else { return nil }
