@@ -20,6 +20,8 @@ package final class EventHub {
         package var ringBytes = 64 << 20
         /// The most dead letters of one queue.
         package var deadLimit = 100_000
+        /// The events a second from which on those of one queue gather. So it also limits the pages.
+        package var busyRate = 2_000
 
         package init(shards: Int, cores: Int) {
             self.shards = shards

@@ -12,9 +12,11 @@ enum EventPace {
     static let peerPatienceMs: Int64 = 1_000
     /// How long a short page waits for the events of other nodes.
     static let fillingMs: Int64 = 200
-    /// How long new events gather after a page that took all there were. A page costs as much as
-    /// dozens of its events.
+    /// How long a busy queue's new events gather after a page that took all there were. A page costs
+    /// as much as dozens of its events.
     static let gatherMs: Int64 = 3
+    /// The least time over which a queue's deliveries are counted, to tell whether it is busy.
+    static let rateMs: Int64 = 20
     /// How long a node holds back the first pages of a queue, until it has loaded all its shards.
     static let openingMs: Int64 = 1_000
     /// How long a page that is late can still be used.

@@ -115,7 +115,7 @@ extension EventDispatcher {
         of queue: QueueState, for interest: ReaderInterest, into page: inout Page
     ) {
         guard page.hasRoom, !queue.available.isEmpty, queue.gathersUntilMs == nil else { return }
-        let (others, nowMs) = (queue.otherTypes(interest), nowMs)
+        let (others, nowMs, before) = (queue.otherTypes(interest), nowMs, page.events.count)
         var room = min(queue.room(for: interest, deadLimit: settings.deadLimit), Self.asideCount)
         for shard in queue.available.all(from: queue.nextShard) where page.hasRoom && room > 0 {
             let cursor = queue.cursor(shard)
@@ -139,7 +139,10 @@ extension EventDispatcher {
             queue.nextShard = shard + 1
             didChange(cursor, in: queue, saveWithinMs: EventPace.saveMs)
         }
-        if queue.terms.isEarly, queue.available.isEmpty, queue.behind.isEmpty {
+        queue.rate.note(page.events.count - before, nowMs: nowMs)
+        if queue.terms.isEarly, queue.rate.perSecond >= settings.busyRate, queue.available.isEmpty,
+            queue.behind.isEmpty
+        {
             queue.gathersUntilMs = nowMs + EventPace.gatherMs
         }
     }

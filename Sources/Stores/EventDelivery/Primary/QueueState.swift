@@ -31,6 +31,19 @@ final class QueueState {
         }
     }
 
+    /// Measures how many new events a second the queue's readers get.
+    struct Rate {
+        private(set) var perSecond = 0
+        private var count = 0
+        private var sinceMs = Int64.min / 2
+
+        mutating func note(_ events: Int, nowMs: Int64) {
+            count += events
+            guard nowMs - sinceMs >= EventPace.rateMs else { return }
+            (perSecond, count, sinceMs) = (1_000 * count / Int(nowMs - sinceMs), 0, nowMs)
+        }
+    }
+
     var terms: QueueTerms
     var wins: QueueState?
     private weak var first: QueueState?
@@ -68,6 +81,7 @@ final class QueueState {
     var saveAtMs: Int64?
     /// Set while new events gather for the next page.
     var gathersUntilMs: Int64?
+    var rate = Rate()
     var passedOverMs = Int64.min / 2
     /// Shards take turns, and so do failed events and new ones, and the two queues.
     var nextShard: ShardID = 0

@@ -35,6 +35,8 @@ final class SimulatedEventHost: EventHost {
         var settings = EventHub.Settings(shards: world.scenario.shards, cores: node.cores.count)
         (settings.node, settings.ringBytes) = (node.index, ringBytes)
         settings.isReplicated = world.scenario.replicas > 1
+        // A world has few events, so some nodes must call a queue busy much sooner, or always.
+        settings.busyRate = [0, 20, settings.busyRate][(node.index + Int(node.boot)) % 3]
         return settings
     }
 
