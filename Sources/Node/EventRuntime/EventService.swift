@@ -11,7 +11,7 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Runs a node's `EventHub` on a thread of its own, and gives it the clock, the store and the bus.
+/// Runs a node's `EventHub` on one thread, and gives it the clock, the store and the bus.
 ///
 /// Any thread may call it. The members of `EventHost` are for the hub alone.
 package final class EventService: EventHost, @unchecked Sendable {
@@ -39,7 +39,8 @@ package final class EventService: EventHost, @unchecked Sendable {
     private let settings: EventHub.Settings
     private let time: NodeTime
     private let log: Logger
-    private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    /// Nil if the hub has no thread of its own.
+    private let group: MultiThreadedEventLoopGroup?
     private let eventLoop: any EventLoop
     private let connections: EventConnections
     private let isOpen = Mutex(true)
@@ -60,13 +61,20 @@ package final class EventService: EventHost, @unchecked Sendable {
     private var upkeepAtMs: Int64 = 0
     private var warnedMs = Int64.min / 2
 
-    package init(_ settings: EventHub.Settings, store: StoreURL, time: NodeTime, log: Logger) {
+    /// - Parameter loops: the node's event loops, which must outlive `stop`. A lone one also runs the
+    ///   hub, because a second thread on the same core would only add a wake-up to each hop. Several
+    ///   get a thread for the hub, so that none of them has to do the work of all.
+    package init(
+        _ settings: EventHub.Settings, loops: any EventLoopGroup, store: StoreURL, time: NodeTime,
+        log: Logger
+    ) {
         self.settings = settings
         self.time = time
         self.log = log
-        eventLoop = group.next()
+        group = settings.cores == 1 ? nil : MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        eventLoop = group?.next() ?? loops.next()
         connections = EventConnections(store, threads: 3)
-        eventLoop.execute { ThreadName.set("event-hub") }
+        if group != nil { eventLoop.execute { ThreadName.set("event-hub") } }
     }
 
     /// True if each node of the cluster has a store of its own, so that they share no queue.
@@ -82,7 +90,7 @@ package final class EventService: EventHost, @unchecked Sendable {
     /// Lets the hub look for queues in the store.
     package func start() { post { [self] _ in isStarted = true } }
 
-    /// Saves the queues' progress, if the store takes it soon, and ends the thread.
+    /// Saves the queues' progress, if the store takes it soon, and ends the hub.
     package func stop() async {
         _ = await call { [self] hub, done in
             var once: (() -> Void)? = { done(()) }
@@ -95,7 +103,7 @@ package final class EventService: EventHost, @unchecked Sendable {
             done(())
         }
         connections.stopSoon()
-        try? await group.shutdownGracefully()
+        try? await group?.shutdownGracefully()
     }
 
     // MARK: Calls of the hub
@@ -131,37 +139,23 @@ package final class EventService: EventHost, @unchecked Sendable {
         return found == true
     }
 
-    /// As `EventHub.read`. Cancelling the task ends its wait, and loses no event.
+    /// As `EventHub.read`. `then` may be called on any thread.
     package func read(
-        _ group: String, takes: EventTypes?, count: Int, leaseMs: Int64, waitMs: Int64
-    )
-        async -> EventRead.Outcome
-    {
-        // SAFETY: it is used only on the hub's thread.
-        nonisolated(unsafe) let pending = PendingRead()
-        return await withTaskCancellationHandler {
-            await withUnsafeContinuation {
-                (continuation: UnsafeContinuation<EventRead.Outcome, Never>) in
-                let isPosted = post { hub in
-                    let read = hub.read(
-                        group, takes: takes, count: count, leaseMs: leaseMs,
-                        waitMs: pending.isCancelled ? 0 : waitMs
-                    ) { continuation.resume(returning: $0) }
-                    pending.read = read
-                }
-                if !isPosted { continuation.resume(returning: .events([])) }
-            }
-        } onCancel: {
-            post { hub in
-                pending.isCancelled = true
-                pending.read.map(hub.cancel)
-            }
+        _ group: String, takes: EventTypes?, count: Int, leaseMs: Int64, waitMs: Int64,
+        _ wait: EventWait, then: @escaping @Sendable (EventRead.Outcome) -> Void
+    ) {
+        let isPosted = post { hub in
+            wait.read = hub.read(
+                group, takes: takes, count: count, leaseMs: leaseMs,
+                waitMs: wait.isEnded ? 0 : waitMs, then: then)
         }
+        if !isPosted { then(.events([])) }
     }
 
-    private final class PendingRead {
-        var read: EventRead?
-        var isCancelled = false
+    /// Ends a read's wait, also one that has yet to begin. No event is lost.
+    package func end(_ wait: EventWait) {
+        wait.hasEnded.store(true, ordering: .relaxed)
+        post { wait.read.map($0.cancel) }
     }
 
     package func take(_ news: LogNews) {
@@ -277,4 +271,15 @@ package final class EventService: EventHost, @unchecked Sendable {
             }
         }
     }
+}
+
+/// Names one read to `EventService.end`.
+package final class EventWait: @unchecked Sendable {
+    // SAFETY: `read` is used only on the hub's thread.
+    fileprivate var read: EventRead?
+    fileprivate let hasEnded = Atomic(false)
+
+    package init() {}
+
+    package var isEnded: Bool { hasEnded.load(ordering: .relaxed) }
 }

@@ -6,14 +6,15 @@ import EventDelivery
 import EventQueues
 import EventRuntime
 import Logging
+import NIOCore
 import Sinks
 
 /// Connects the delivery of events to the rest of the node.
 extension NodeRunner {
     /// Nil without a store.
-    static func eventFeed(_ options: NodeOptions, _ time: NodeTime, _ log: Logger) throws
-        -> EventFeed?
-    {
+    static func eventFeed(
+        _ options: NodeOptions, loops: any EventLoopGroup, _ time: NodeTime, _ log: Logger
+    ) throws -> EventFeed? {
         guard let store = try storeURL(options) else { return nil }
         var settings = EventHub.Settings(shards: options.shards, cores: options.cores)
         settings.node = options.cluster?.own ?? 0
@@ -25,9 +26,8 @@ extension NodeRunner {
         settings.written = options.extraEvents
         settings.ringBytes = options.eventMemoryBytes
         settings.deadLimit = options.sinks.deadLimit
-        return EventFeed(
-            store, service: EventService(settings, store: store, time: time, log: log),
-            time: time, written: options.extraEvents)
+        let service = EventService(settings, loops: loops, store: store, time: time, log: log)
+        return EventFeed(store, service: service, time: time, written: options.extraEvents)
     }
 
     package var eventService: EventService? { eventFeed?.service }

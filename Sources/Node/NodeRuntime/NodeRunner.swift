@@ -139,7 +139,8 @@ public final class NodeRunner: Sendable {
             }
         }
         archive = history.map { ArchiveReader($0) }
-        let eventFeed = try Self.eventFeed(options, time, log)
+        group = MultiThreadedEventLoopGroup(numberOfThreads: options.cores)
+        let eventFeed = try Self.eventFeed(options, loops: group, time, log)
         self.eventFeed = eventFeed
         var settings = try Self.settings(options)
         settings.time = time
@@ -176,7 +177,6 @@ public final class NodeRunner: Sendable {
         clusterTLS = try options.clusterCertificate.map {
             try TLSHolder(certificatePath: $0, keyPath: $0)
         }
-        group = MultiThreadedEventLoopGroup(numberOfThreads: options.cores)
         let relays = (0..<options.cores).map { _ in CommitRelay() }
         let writers = try (0..<options.cores).map { core in
             LoopWriter(

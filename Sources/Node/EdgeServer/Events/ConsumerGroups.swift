@@ -9,9 +9,17 @@ import EventRuntime
 import Synchronization
 
 /// Gets events from the shards' primaries. Only creating, changing and dropping a group need the store.
+///
+/// A read or a verdict goes straight to the hub. It takes a task only if it needs the store first. Its
+/// closure is called once, on any thread.
 final class ConsumerGroups: Sendable {
     /// Some events' shard has had no primary for a few seconds.
     struct ShardUnserved: Error {}
+
+    typealias Then<Value> = @Sendable (Result<Value, any Error>) -> Void
+
+    /// How often a read begins again, because its group was narrowed while it waited.
+    private static let retryLimit = 8
 
     let connections: EventConnections
     /// Changes fail at once while its breaker is open.
@@ -33,48 +41,71 @@ final class ConsumerGroups: Sendable {
         service.post { $0.endWaits() }
     }
 
-    /// Cancelling the task ends the wait.
-    func read(_ read: GroupRead) async throws -> [DeliveredEvent] {
-        var terms = try await terms(of: read.group)
-        // The group can be narrowed while the read waits.
-        for _ in 0..<8 {
-            try await prepare(for: read, terms)
-            let left = isStopping.load(ordering: .relaxed) ? .zero : read.deadline - .now
-            let outcome = await service.read(
-                read.group, takes: read.reader.filter?.types, count: read.count,
-                leaseMs: read.leaseMs,
-                waitMs: Int64((max(left, .zero) / .milliseconds(1)).rounded(.up)))
+    func read(_ read: GroupRead, then: @escaping Then<[DeliveredEvent]>) throws {
+        try check(read.reader.filter, of: read.group)
+        if read.fits(service.terms(of: .group(read.group))) {
+            askHub(read, retries: 0, then: then)
+        } else {
+            prepare(for: read, retries: 0, then: then)
+        }
+    }
+
+    private func askHub(_ read: GroupRead, retries: Int, then: @escaping Then<[DeliveredEvent]>) {
+        let left = isStopping.load(ordering: .relaxed) ? .zero : read.deadline - .now
+        service.read(
+            read.group, takes: read.reader.filter?.types, count: read.count, leaseMs: read.leaseMs,
+            waitMs: Int64((max(left, .zero) / .milliseconds(1)).rounded(.up)), read.wait
+        ) { [self] outcome in
             switch outcome {
-            case .events(let events): return events
-            case .blocked: throw StoreError.locked("the group's next events are in the store")
-            case .needsGroup where Task.isCancelled: return []
-            case .needsGroup:
-                terms = try await self.terms(of: read.group)
-                guard terms != nil else {
-                    throw ArgumentError("group \(read.group) was dropped while this read waited")
-                }
+            case .events(let events): then(.success(events))
+            case .blocked:
+                then(.failure(StoreError.locked("the group's next events are in the store")))
+            case .needsGroup where read.wait.isEnded: then(.success([]))
+            case .needsGroup where retries == Self.retryLimit:
+                then(.failure(StoreError.locked("the group keeps changing")))
+            case .needsGroup: prepare(for: read, retries: retries + 1, then: then)
             }
         }
-        throw StoreError.locked("the group keeps changing")
     }
 
-    /// Creates the group, or gives it the reader's types, if it needs that.
-    private func prepare(for read: GroupRead, _ terms: QueueTerms?) async throws {
-        let reader = read.reader
-        try check(reader.filter, of: read.group)
-        if let terms, reader.filter.map(terms.lacks) != true { return }
-        try await change(read.group) {
-            try $0.prepare(read.group, for: reader, skipsHistory: read.skipsHistory, nowMs: $1)
+    /// Creates the group, or gives it the reader's types, if it needs that. Then it asks the hub.
+    private func prepare(for read: GroupRead, retries: Int, then: @escaping Then<[DeliveredEvent]>)
+    {
+        Task {
+            do {
+                let terms = try await terms(of: read.group)
+                guard terms != nil || retries == 0 else {
+                    throw ArgumentError("group \(read.group) was dropped while this read waited")
+                }
+                if !read.fits(terms) {
+                    try await change(read.group) {
+                        try $0.prepare(
+                            read.group, for: read.reader, skipsHistory: read.skipsHistory, nowMs: $1
+                        )
+                    }
+                }
+                askHub(read, retries: retries, then: then)
+            } catch { then(.failure(error)) }
         }
     }
 
-    /// - Returns: the number of events to which the verdict applied.
-    func settle(_ verdict: ReaderVerdict, _ entries: [Int64], of group: String) async throws -> Int
-    {
-        guard let terms = try await terms(of: group) else { return 0 }
-        let result = await service.call { $0.settle(verdict, entries, of: terms, then: $1) }
-        guard let settled = result ?? nil else { throw ShardUnserved() }
-        return settled.count
+    /// - Parameter then: is given the number of events to which the verdict applied.
+    func settle(
+        _ verdict: ReaderVerdict, _ entries: [Int64], of group: String, then: @escaping Then<Int>
+    ) {
+        @Sendable func askHub(_ terms: QueueTerms?) {
+            guard let terms else { return then(.success(0)) }
+            let isPosted = service.post { hub in
+                hub.settle(verdict, entries, of: terms) { settled in
+                    then(settled.map { .success($0.count) } ?? .failure(ShardUnserved()))
+                }
+            }
+            if !isPosted { then(.failure(ShardUnserved())) }
+        }
+        if let terms = service.terms(of: .group(group)) { return askHub(terms) }
+        Task {
+            do { askHub(try await terms(of: group)) } catch { then(.failure(error)) }
+        }
     }
 
     /// - Returns: true if the group is new.

@@ -7,6 +7,7 @@ import EdgeWire
 import EventDelivery
 import EventQueues
 import EventRuntime
+import NIOCore
 import Synchronization
 
 /// Runs the `EVENTS` commands.
@@ -34,57 +35,58 @@ public final class EventFeed: Sendable {
     package func stop() async { await groups.connections.stop() }
 
     /// `EVENTS.READ`. Cancelling the task ends its wait.
-    package func read(_ given: CommandArguments) async -> CoreAnswer { await run(.read, given) }
+    package func read(_ given: CommandArguments) async -> CoreAnswer {
+        let wait = EventWait()
+        let reply: EventReply = await withTaskCancellationHandler {
+            await withUnsafeContinuation { continuation in
+                run(.read, given, wait) { continuation.resume(returning: $0) }
+            }
+        } onCancel: {
+            service.end(wait)
+        }
+        return reply.answer
+    }
 
-    func run(_ command: EventCommand, _ given: CommandArguments) async -> CoreAnswer {
+    /// Call it on an event loop. `then` is called in a later turn of that loop.
+    func run(
+        _ command: EventCommand, _ given: CommandArguments, _ wait: EventWait = EventWait(),
+        on eventLoop: any EventLoop, then: @escaping (EventReply) -> Void
+    ) {
+        // SAFETY: it was made for this loop, and runs only there.
+        nonisolated(unsafe) let then = then
+        run(command, given, wait) { reply in eventLoop.execute { then(reply) } }
+    }
+
+    /// Gives back the events in the reply to a read, whose client has gone without getting it.
+    func giveBack(_ reply: EventReply, of group: String) {
+        guard case .page(let events, _) = reply, !events.isEmpty else { return }
+        // If this fails, the events come again when their lease ends.
+        groups.settle(.giveBack(delayMs: 0, failure: nil), events.map(\.entry), of: group) { _ in }
+    }
+
+    /// - Parameter then: is called once, on any thread.
+    private func run(
+        _ command: EventCommand, _ given: CommandArguments, _ wait: EventWait,
+        then: @escaping @Sendable (EventReply) -> Void
+    ) {
         let kind = command == .read ? 0 : 1
         let running = counts.withLock {
             $0[kind] += 1
             return $0[kind]
         }
-        defer { counts.withLock { $0[kind] -= 1 } }
-        guard running <= Self.commandLimit else {
-            let what = command == .read ? "reads of events" : "EVENTS commands"
-            return .error(.tryAgain, "this node is running \(Self.commandLimit) \(what)")
+        @Sendable func end(_ reply: EventReply) {
+            counts.withLock { $0[kind] -= 1 }
+            then(reply)
         }
-        do {
-            return .body(try await reply(to: command, given))
-        } catch let error as EventGroups.WouldNarrow {
-            // The clients' consumers recognise this error by the word NARROW.
-            return .error(
-                .badArgument,
-                "the group gets \(error.type), which these TYPES leave out; use another group, "
-                    + "or send EVENTS.SET with NARROW yes")
-        } catch let error as EventFilter.UnknownType {
-            return .error(.badArgument, error.description)
-        } catch let error as ArgumentError {
-            return .error(.badArgument, error.description)
-        } catch is EventGroups.TooManyGroups {
-            let limit = EventGroups.groupLimit
-            return .error(.full, "the store has \(limit) groups; remove one with EVENTS.DROP")
-        } catch is ConsumerGroups.ShardUnserved {
-            return .error(.tryAgain, "the shard of some of these events has no primary; try again")
-        } catch StoreError.unknownOutcome {
-            return .error(.unknown, "the connection to the store broke while it was committing")
-        } catch {
-            return .error(.tryAgain, "the store is down or busy; try again")
-        }
+        guard running <= Self.commandLimit else { return end(.busy(command)) }
+        do { try start(command, given, wait, then: end) } catch { end(.failure(error)) }
     }
 
-    /// Gives back the events in the reply to a read, whose client has gone without getting it.
-    func giveBack(_ reply: CoreAnswer, of group: String) async {
-        guard case .body(.array(let events)) = reply, !events.isEmpty else { return }
-        let entries = events.compactMap { event -> Int64? in
-            guard case .array(let fields) = event, case .text(let id)? = fields.first else {
-                return nil
-            }
-            return EventGroups.entry(of: id[...])
-        }
-        // If this fails, the events come again when their lease ends.
-        _ = try? await groups.settle(.giveBack(delayMs: 0, failure: nil), entries, of: group)
-    }
-
-    private func reply(to command: EventCommand, _ given: CommandArguments) async throws -> Value {
+    /// - Throws: before anything has begun, so that `then` is not called.
+    private func start(
+        _ command: EventCommand, _ given: CommandArguments, _ wait: EventWait,
+        then: @escaping @Sendable (EventReply) -> Void
+    ) throws {
         let group = given.text("group") ?? ""
         let leaseMs = Int64(given.number("lease") ?? 30_000)
         let filter = try given.text("types").map { try EventFilter($0) }
@@ -95,44 +97,41 @@ public final class EventFeed: Sendable {
                 "AFTER commit needs one store for all nodes; set DOWNPOUR_STORE_URL")
         }
         let skipsHistory = given.text("start").map { $0 == "next" }
-        func settle(_ verdict: ReaderVerdict, _ ids: String) async throws -> Value {
+        func settle(_ verdict: ReaderVerdict, _ ids: String) throws {
             let entries = try Self.entries(given.text(ids) ?? "")
-            return .integer(Int64(try await groups.settle(verdict, entries, of: group)))
+            groups.settle(verdict, entries, of: group) { then(EventReply($0, EventReply.number)) }
+        }
+        func changeStore(_ change: @escaping @Sendable () async throws -> Bool) {
+            Task {
+                do { then(.number(try await change() ? 1 : 0)) } catch { then(.failure(error)) }
+            }
         }
         switch command {
         case .read:
             var read = GroupRead(
                 group: group, count: Int(given.number("count") ?? 100), leaseMs: leaseMs,
                 skipsHistory: skipsHistory == true,
-                deadline: .now + .milliseconds(given.number("wait") ?? 0))
+                deadline: .now + .milliseconds(given.number("wait") ?? 0), wait: wait)
             (read.reader.filter, read.reader.attemptLimit) = (filter, attempts)
             read.reader.isEarly = isEarly
             read.reader.sinceMs = given.number("since").map { UnixMs($0) }
-            return Self.reply(
-                try await groups.read(read), isCounted: given.text("counted") == "yes")
-        case .ack: return try await settle(.acknowledge, "id")
-        case .extend: return try await settle(.extend(leaseMs: leaseMs), "ids")
+            let isCounted = given.text("counted") == "yes"
+            try groups.read(read) { then(EventReply($0) { .page($0, isCounted: isCounted) }) }
+        case .ack: try settle(.acknowledge, "id")
+        case .extend: try settle(.extend(leaseMs: leaseMs), "ids")
         case .nack:
             let reason = (given.text("reason") ?? "").utf8.prefix(200).map { max($0, 0x20) }
             let failure =
                 given.text("untried") == "yes" ? nil : String(decoding: reason, as: UTF8.self)
-            return try await settle(
+            try settle(
                 .giveBack(delayMs: Int64(given.number("delay") ?? 0), failure: failure), "ids")
         case .set:
             let change = GroupChange(
                 group: group, filter: filter, attempts: attempts, isEarly: isEarly,
                 mayNarrow: given.text("narrow") == "yes", skipsHistory: skipsHistory)
-            return .integer(try await groups.set(change) ? 1 : 0)
-        case .drop: return .integer(try await groups.drop(group) ? 1 : 0)
+            changeStore { [groups] in try await groups.set(change) }
+        case .drop: changeStore { [groups] in try await groups.drop(group) }
         }
-    }
-
-    private static func reply(_ events: [DeliveredEvent], isCounted: Bool) -> Value {
-        .array(
-            events.map {
-                let json = isCounted ? CloudEvent.json($0.json, deliveries: $0.number) : $0.json
-                return .array([.text(EventRow.name(of: $0.entry)), .text(json)])
-            })
     }
 
     private static func entries(_ list: String) throws -> [Int64] {

@@ -1,6 +1,7 @@
 import EdgeTypes
 import EventDelivery
 import EventQueues
+import EventRuntime
 
 /// An `EVENTS.READ`, with its arguments checked.
 struct GroupRead: Sendable {
@@ -10,6 +11,12 @@ struct GroupRead: Sendable {
     var leaseMs: Int64
     var skipsHistory: Bool
     var deadline: ContinuousClock.Instant
+    var wait: EventWait
+
+    /// False if the group is missing, or lacks a type of the reader.
+    func fits(_ terms: QueueTerms?) -> Bool {
+        terms.map { reader.filter.map($0.lacks) != true } ?? false
+    }
 }
 
 /// An `EVENTS.SET`. The options that are nil stay as they are.

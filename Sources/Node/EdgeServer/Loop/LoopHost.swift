@@ -132,8 +132,7 @@ final class LoopHost: CoordinatorHost {
         guard let feed = loop.shared.settings.events else {
             throw ArgumentError("this node has no store, and so no events")
         }
-        loop.eventLoop.makeFutureWithTask { await feed.run(command, given) }
-            .assumeIsolated().whenSuccess(then)
+        feed.run(command, given, on: loop.eventLoop) { then($0.answer) }
     }
 
     func decide(_ check: EligibilityCheck, for ticket: Ticket) {

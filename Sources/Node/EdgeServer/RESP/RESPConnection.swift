@@ -5,6 +5,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import EventRuntime
 import Locks
 import NIOCore
 import Pools
@@ -36,7 +37,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     private(set) lazy var actor = userName.bytes
     /// The requests that may still wait for a lock, oldest first.
     var lockWaits: [(position: UInt32, wait: LockWait)] = []
-    var eventReads: [(position: UInt32, task: Task<Void, Never>)] = []
+    var eventReads: [(position: UInt32, wait: EventWait)] = []
     var clientName = Text64()
     var library = (name: "", version: "")
     let openedMs: Int64
