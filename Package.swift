@@ -531,7 +531,8 @@ targets += layer(
             "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools", "Procedures"),
         test(
             "CoreStockTests", uses: "CoreTestSupport", "EdgeCluster", "EdgeCore",
-            "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Pools"),
+            "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeReconciler", "EdgeTypes", "EdgeWire",
+            "EventDelivery", "Pools"),
         test(
             "CoreWalletsTests", uses: "Cashier", "CoreTestSupport", "EdgeCluster",
             "EdgeCore", "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire",
