@@ -76,7 +76,7 @@ struct WatermarkTests {
         let record = DomainRecord(domain: DomainID(rawValue: 5), type: 1, bytes: [1])
         let entries: [Entry] = [
             .record(record), .poolClosed(PoolKey(rawValue: 1)), .record(TimeSetBack.record),
-            .record(record),
+            .record(record), .orderExpired(OrderID(rawValue: 1)),
         ]
         var whole = EntryBatch()
         for (index, entry) in entries.enumerated() {
@@ -84,7 +84,7 @@ struct WatermarkTests {
         }
         for batch in [whole] + whole.parts(2, isShared: { _ in false }) {
             #expect(batch.others.map(\.entry) == entries)
-            #expect(batch.rare.map(\.header.sequence) == [2, 3] && batch.poolPlaces == [1])
+            #expect(batch.rare.map(\.header.sequence) == [2, 3] && batch.poolPlaces == [1, 4])
             #expect(batch.earliestMs(of: record.domain) == 500)
             #expect(batch.earliestMs(of: DomainID(rawValue: 4)) == nil)
         }

@@ -137,7 +137,7 @@ public struct EntryBatch: Sendable {
     public private(set) var others = Others()
     /// The places in `others` of the entries that are not domains' records.
     public private(set) var poolPlaces: [Int32] = []
-    /// The places in `others` of all but the usual records and reservations.
+    /// The places in `others` of all but the usual records and steps of orders.
     private var rarePlaces: [Int32] = []
     /// By the number of a domain: the earliest time of its records.
     private var earliestTimes: [UnixMs] = []
@@ -186,8 +186,9 @@ public struct EntryBatch: Sendable {
     /// About how many more claims it takes.
     public var room: Int { max(0, capacity - weight - recordWeight / recordFactor) }
 
-    /// `others` without reservations, and without records unless they set the time back. An entry
-    /// that follows a loss is always among them. A pass over all of `others` would copy each entry.
+    /// `others` without the usual steps of orders and carts, and without records unless they set the
+    /// time back. An entry that follows a loss is always among them. A pass over all of `others` would
+    /// copy each entry.
     public var rare: [Other] { rarePlaces.map { others[Int($0)] } }
 
     /// The earliest time of a domain's records; nil if the batch has none.
@@ -294,7 +295,10 @@ public struct EntryBatch: Sendable {
             if entry.setsTimeBack { isRare = true }
         } else {
             poolPlaces.append(place)
-            if case .orderReserved = entry {} else { isRare = true }
+            switch entry {
+            case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .unit: break
+            default: isRare = true
+            }
         }
         if isRare { rarePlaces.append(place) }
         others.append(header, entry, claimsBefore: claims.count)
