@@ -5,7 +5,7 @@ import EdgeWire
 import Pools
 import Wallets
 
-/// Makes the captured events of one step's entries, after the core has applied them all.
+/// Finds the captured events of one step's entries, after the core has applied them all.
 struct StepEvents {
     private static let winType = EventTypes.number(of: .rainClaimed)
     private static let reservations = EventTypes([.orderReserved])
@@ -15,6 +15,8 @@ struct StepEvents {
     private let maker: EventMaker
     /// Nil unless a captured type comes from the records of domains.
     private let rows: FlatRows?
+    /// By domain and type of record: true if it may have a captured event. Empty for no such domain.
+    private var readRecords = [[Bool]](repeating: [], count: 256)
     private var lastRain: (key: PoolKey, name: String, isLoadTest: Bool)?
     /// By order: the step's refunds that have not been read yet. Nil until one is met.
     private var laterRefunds: [OrderID: Fen]?
@@ -23,9 +25,23 @@ struct StepEvents {
         types = capture.types
         maker = EventMaker(capture.installation)
         let skipped = EventType.extras.filter { !capture.types.contains(EventTypes([$0])) }
+        let ofRecords = types.subtracting(Self.poolTypes).names.compactMap(
+            EventType.init(rawValue:))
         rows =
-            types.isSubset(of: Self.poolTypes)
+            ofRecords.isEmpty
             ? nil : FlatRows(Projection.all.flatMap(\.tables), skippedEvents: skipped)
+        for projection in ofRecords.isEmpty ? [] : Projection.all {
+            readRecords[Int(projection.domain.rawValue)] = (0...UInt8.max).map { type in
+                ofRecords.contains { projection.mayMake($0, type) }
+            }
+        }
+    }
+
+    /// False if a record can have no captured event. It reads two bytes, and decodes nothing.
+    func mayHaveEvent(record frame: JournalFrame) -> Bool {
+        let start = JournalFrame.headerBytes
+        let byType = readRecords[Int(frame.bytes[start])]
+        return !byType.isEmpty && byType[Int(frame.bytes[start + 1])]
     }
 
     mutating func beginStep() { laterRefunds = nil }
@@ -57,32 +73,45 @@ struct StepEvents {
             )
         case .orderReserved, .tracedReserved, .textReserved, .notedReserved, .lineReserved:
             guard types.contains(Self.reservations) else { return nil }
-        case .record: guard rows != nil else { return nil }
+        case .record: guard mayHaveEvent(record: frame) else { return nil }
         default: break
         }
         guard let entry = try? frame.entry() else { return nil }
         let header = frame.header
         if case .record(let record) = entry { return event(of: record, header) }
         let later = takeLaterRefunds(of: entry, in: step)
-        guard let (type, subject) = EventMaker.outline(of: entry),
-            types.has(EventTypes.number(of: type))
-        else { return nil }
+        guard let (type, subject) = EventMaker.outline(of: entry) else { return nil }
+        let number = EventTypes.number(of: type)
+        guard types.has(number) else { return nil }
         let row: EventRow?
         switch subject {
         case .order(let order):
             // An erasure renames the user in the rows of a closed sale, but not in memory.
-            guard let found = log.subject(order), !found.isClosing || order.number >= unerasedFrom
+            guard let found = log.subject(order),
+                order.number >= unerasedFrom || !(found.isSealed && Self.mayFollowSeal(entry))
             else { return Self.recent(type, header, nil) }
+            if LoadTestID.matches(found.sku) { return nil }
             let facts = OrderFacts(
                 sku: found.sku, user: found.user, quantity: found.quantity,
                 refundedFen: found.refundedFen - later, cart: found.cart)
-            row = maker.event(of: entry, header, order: facts)
+            return RecentEvent(
+                sequence: header.sequence, timeMs: header.timeMs, type: number,
+                content: .order(frame: [UInt8](frame.bytes), facts))
         case .pool(let key):
             guard let pool = log.subject(key) else { return Self.recent(type, header, nil) }
             row = maker.event(of: entry, header, pool: pool.name, pool.family)
         case .inEntry: row = maker.event(of: entry, header)
         }
         return row.map { Self.recent(type, header, $0) }
+    }
+
+    /// A sealed slice has no open order, and sells nothing. Any other entry of its orders came before
+    /// the seal, even if that is in the same step.
+    private static func mayFollowSeal(_ entry: Entry) -> Bool {
+        switch entry {
+        case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderWithdrawn: false
+        default: true
+        }
     }
 
     /// Nil in a load test.
