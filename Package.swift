@@ -116,6 +116,7 @@ var targets = layer(
     "Sources/Base/C",
     core: [
         .target(name: "CChecksum"),
+        .target(name: "CFileLinks"),
         .target(name: "CPrefetch"),
         systemLibrary("CZstd", pkgConfig: "libzstd", apt: "libzstd-dev"),
     ],
@@ -169,7 +170,7 @@ targets += layer(
                 $0 + "/README.md"
             }),
         module("EdgeMachine", uses: "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes"),
-        module("EdgeJournal", uses: "EdgeWire", "EdgeMemory", "EdgeTypes", "CZstd"),
+        module("EdgeJournal", uses: "EdgeWire", "EdgeMemory", "EdgeTypes", "CFileLinks", "CZstd"),
     ],
     others: [
         module("TopologyFiles", uses: "StrictYAML", "EdgeCluster", "EdgeTypes")

@@ -1,3 +1,4 @@
+import CFileLinks
 public import Glibc
 
 /// What the journal asks of an operating system: files, names, the lock, and the time of day.
@@ -13,6 +14,8 @@ public protocol FileSystem: AnyObject, Sendable {
     func close(_ descriptor: Int32)
     /// As fstat(2). Returns the size in bytes.
     func size(_ descriptor: Int32) -> Int
+    /// How many names the file has, by statx(2); 0 if that is unknown.
+    func links(_ descriptor: Int32) -> Int
     /// As pread(2).
     func read(_ descriptor: Int32, into buffer: UnsafeMutableRawBufferPointer, at offset: Int)
         -> Int
@@ -89,6 +92,8 @@ public class LiveFileSystem: FileSystem, @unchecked Sendable {
         var status = stat()
         return fstat(descriptor, &status) == 0 ? Int(status.st_size) : -Int(errno)
     }
+
+    public func links(_ descriptor: Int32) -> Int { Int(downpour_file_links(descriptor)) }
 
     public func read(
         _ descriptor: Int32, into buffer: UnsafeMutableRawBufferPointer, at offset: Int

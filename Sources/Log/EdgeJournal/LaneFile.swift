@@ -24,6 +24,10 @@ final class LaneFile {
     var unfilledOffset: Int?
     /// Gets the time of each sync, in nanoseconds.
     var onSync: ((UInt64) -> Void)?
+    /// When the segment was last found at its path, and how many names it had.
+    private var found: (links: Int, atNs: UInt64)?
+
+    static let pathCheckNs: UInt64 = 10_000_000
 
     /// Part of what was submitted: buffers of whole entries, in order.
     struct Source {
@@ -161,8 +165,19 @@ final class LaneFile {
         durableOffset = offset
     }
 
-    /// Throws if the present segment was removed, moved or replaced.
-    func checkInPlace() throws(JournalError) { try segment.file.checkInPlace() }
+    /// Throws if the present segment was removed or replaced, or was moved over `pathCheckNs` ago.
+    ///
+    /// Following the path costs a good part of a sync. A file that has kept all its names has at
+    /// most been moved, together with every entry that is committed meanwhile.
+    func checkInPlace() throws(JournalError) {
+        let system = segment.file.system
+        let (links, nowNs) = (system.links(segment.file.descriptor), system.monotonicNs())
+        if let found, links > 0, links == found.links, nowNs - found.atNs < Self.pathCheckNs {
+            return
+        }
+        try segment.file.checkInPlace()
+        found = (links, nowNs)
+    }
 
     /// Notes on disk that all before is durable.
     ///
@@ -194,6 +209,7 @@ final class LaneFile {
         let name = segment.name
         let size = try seal(.rotated)
         segment = next
+        found = nil
         unfilledOffset = nil
         offset = SegmentHeader.bytes
         durableOffset = offset

@@ -100,6 +100,8 @@ public final class VirtualDisk: FileSystem, @unchecked Sendable {
         return file.image.size
     }
 
+    public func links(_ descriptor: Int32) -> Int { file(descriptor)?.links ?? 0 }
+
     public func read(
         _ descriptor: Int32, into buffer: UnsafeMutableRawBufferPointer, at offset: Int
     ) -> Int {
