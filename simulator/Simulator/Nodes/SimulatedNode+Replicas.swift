@@ -151,6 +151,7 @@ extension SimulatedNode {
             let epoch = shell.node.epoch(of: shard)
             let lead = history.leads[Int(shard)]
             guard replica.mayCommit || (lead.node == index && lead.epoch == epoch) else { continue }
+            AcknowledgementOracle.committed(world, by: replica)
             world.committed(self, shard, epoch, upTo: replica.committed)
         }
     }
