@@ -550,7 +550,8 @@ targets += layer(
         test("EdgeRecoveryTests", uses: "EdgeRecovery", "EdgeLedger", "EdgeCluster", "EdgeTypes"),
         test(
             "EdgeReplicaTests", uses: "EdgeReplica", "EdgeRecovery", "Pools", "EdgeMachine",
-            "EdgeLedger", "EdgeCluster", "EdgeJournal", "EdgeReconciler", "EdgeTypes"),
+            "EdgeLedger", "EdgeCluster", "EdgeCore", "EdgeJournal", "EdgeMemory", "EdgeReconciler",
+            "EdgeTypes"),
         test("AdmissionTests", uses: "Admission", "EdgeMachine"),
         test(
             "SimulatorTests", uses: "Simulator", "EdgeMachine", "EdgeReconciler",

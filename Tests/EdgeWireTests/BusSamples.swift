@@ -49,7 +49,12 @@ struct BusSamples {
                 isSteady: random.flag(), isSidelined: random.flag())
             let all: [BusMessage] = [.ping, .probe(padding: 8 * below(20)), .links(report)]
             return Sample(message: all[below(3)])
-        case 12: return Sample(message: .pong)
+        case 12:
+            let positions = (0..<below(9)).map { _ in
+                ShardPosition(
+                    shard: shard(), epoch: random.any(), last: random.any(), greeting: random.any())
+            }
+            return Sample(message: random.flag() ? .pong : .positions(positions))
         case 13: return Sample(message: .closing)
         case 14..<(14 + Self.payloads):
             let payload = payload(kind - 14)

@@ -17,6 +17,8 @@ public enum BusMessage: Sendable {
     /// the destination.
     indirect case frame(ShardID, ShardMessage)
     case replica(ShardID, ReplicaMessage)
+    /// A follower's acknowledgement of any number of shards, in order. Since protocol 27.
+    case positions([ShardPosition])
     /// A shard's journal entries from the sequence `first` on. Their bytes are attached.
     case entries(ShardID, epoch: UInt32, first: UInt64)
     /// A piece of a shard's copy. Its bytes are attached.
@@ -68,6 +70,8 @@ public enum BusLimits {
     public static let valueDepth = 16
     /// Most values in one reply, including nested ones.
     public static let values = 65_536
+    /// Most positions in one acknowledgement.
+    public static let positions = 1_024
     /// Longest run of entries, or piece of a copy, in one message.
     public static let attachedBytes = messageBytes - 64
 }

@@ -186,6 +186,7 @@ public enum BusCodec {
             return encode(reply, value, id: id, into: &sink)
         case .frame(let shard, let frame): encode(frame, for: shard, into: &sink)
         case .replica(let shard, let message): encode(message, for: shard, into: &sink)
+        case .positions(let positions): encode(positions, into: &sink)
         case .entries(let shard, let epoch, let first):
             encode(entries: attached, of: shard, epoch: epoch, first: first, into: &sink)
         case .copy(let shard, let copy): encode(piece: attached, of: shard, copy, into: &sink)

@@ -31,6 +31,7 @@ enum BusKind: UInt8 {
     case rooms
     case probe
     case links
+    case positions
 }
 
 /// The limits and constants of the bus's wire format.
@@ -57,6 +58,7 @@ enum BusKind: UInt8 {
 ///     beacon, beaconAnswer   1 … 3 zero   8 number
 ///     ping, pong, closing    1 … 3 zero
 ///     probe, links           see `BusCodec+Links.swift` (protocol 17)
+///     positions              see `BusCodec+Positions.swift` (protocol 27)
 public enum BusFrame {
     public static let requestBytes = 48
     public static let longRequestBytes = 72

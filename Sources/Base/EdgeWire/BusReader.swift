@@ -102,6 +102,7 @@ public struct BusReader {
         case .command: message = try command(head, range)
         case .replyWithValue: message = try replyWithValue(head, range)
         case .frame, .replica: message = fields(kind, head, range)
+        case .positions: message = BusCodec.readPositions(part(range))
         case .entries: message = try entries(head, range)
         case .copy: message = try copy(head, range)
         case .rooms: message = rooms(head, range)

@@ -32,6 +32,7 @@ package protocol CoreHost: AnyObject {
     /// The bytes that wait to leave on that link.
     func backlogBytes(to peer: ReplicaID) -> Int
     func send(_ message: ReplicaMessage, _ shard: ShardID, to peer: ReplicaID)
+    func send(positions: [ShardPosition], to peer: ReplicaID)
     /// - Parameter epoch: 0 for the entries of a step, which may be of any shards.
     func send(entries: [UInt8], of shard: ShardID, epoch: UInt32, to peer: ReplicaID)
     func send(

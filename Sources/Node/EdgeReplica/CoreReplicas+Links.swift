@@ -25,6 +25,7 @@ extension CoreReplicas {
     ) -> Bool {
         switch message {
         case .replica(let shard, let message): receive(message, shard, peer, link)
+        case .positions(let positions): receive(positions, from: peer)
         case .entries(_, 0, _): return receive(live: attached, peer, link)
         case .entries(let shard, let epoch, let first):
             tell(.tail(shard, epoch: epoch, first: first, Array(attached), from: peer), shard)

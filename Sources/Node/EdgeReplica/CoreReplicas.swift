@@ -18,6 +18,7 @@ package final class CoreReplicas {
     var outgoing: OutgoingCopies
     /// The copies that are arriving.
     var incoming: [LinkID: [ShardID: IncomingCopy]] = [:]
+    var acknowledgement = Acknowledgement()
     var isPumping = false
     private var publishedNs: UInt64 = 0
     private var publishedInputs: [UInt32] = []
@@ -42,6 +43,14 @@ package final class CoreReplicas {
     package func execute(_ outputs: [ReplicaOutput]) {
         var forNode: [ReplicaOutput] = []
         for output in outputs {
+            if case .send(let shard, .position(let epoch, let last, let greeting), let to) = output
+            {
+                acknowledge(
+                    ShardPosition(shard: shard, epoch: epoch, last: last, greeting: greeting),
+                    to: to)
+                continue
+            }
+            sendAcknowledgement()
             switch output {
             case .send(let shard, let message, let peer):
                 if case .begin = message { outgoing.cancel(shard, to: peer) }
@@ -76,6 +85,7 @@ package final class CoreReplicas {
             case .stops(let shard, _): publish(shard)
             }
         }
+        sendAcknowledgement()
         if !forNode.isEmpty { host.report(.outputs(forNode)) }
         if host.stepNs >= publishedNs + Self.publishNs { publishAll() }
         // A record may have waited for this step.

@@ -75,6 +75,7 @@ enum Seeds {
             .request(id: 1, hops: 0, grab), .request(id: 2, hops: 1, reserve),
             .reply(id: 1, reply, nil), .reply(id: 2, reply, value),
             .entries(9, epoch: 1, first: 2),
+            .positions([ShardPosition(shard: 9, epoch: 1, last: 2, greeting: 3)]),
             .copy(9, BusCopy(epoch: 1, last: 2, offset: 8, totalBytes: 64)), .beacon(number: 1),
             .beaconAnswer(number: 1), .ping, .pong, .probe(padding: 16),
             .links(LinkReport(nodes: 5, unreached: [1, 3], isSteady: true, isSidelined: false)),

@@ -1,5 +1,7 @@
 /// Bugs that show only when a cluster's nodes change or fail, or when its database goes back in time.
 public enum ClusterDefect: Sendable, CaseIterable {
+    /// An acknowledgement gives all its shards the highest of their sequences.
+    case positionsMerged
     /// A node that has said goodbye counts as leaving after its restart too.
     case returnIgnored
     /// Nodes give a restored arbiter the shards' configurations, but neither nodes nor topology.

@@ -74,6 +74,18 @@ final class SimulatedCoreHost: CoreHost {
         send(.replica(shard, message), to: peer)
     }
 
+    func send(positions: [ShardPosition], to peer: ReplicaID) {
+        guard link(to: peer) != nil else { return }
+        if world.nodes[Int(peer.node)].newestVersion < 27 {
+            world.fail("upgrade", "node \(peer.node) cannot read a list of positions")
+        }
+        var positions = positions
+        if world.clusterDefect == .positionsMerged, let most = positions.map(\.last).max() {
+            for place in positions.indices { positions[place].last = most }
+        }
+        send(.positions(positions), to: peer)
+    }
+
     func send(entries: [UInt8], of shard: ShardID, epoch: UInt32, to peer: ReplicaID) {
         let first = epoch == 0 ? 0 : SimulatedNode.firstSequence(of: entries)
         send(.entries(shard, epoch: epoch, first: first), entries, to: peer)

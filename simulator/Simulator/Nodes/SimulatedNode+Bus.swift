@@ -133,7 +133,7 @@ extension SimulatedNode {
             }
             reply.ticket = request.ticket
             back(reply, body, core)
-        case .replica, .entries, .copy, .beacon, .beaconAnswer:
+        case .replica, .positions, .entries, .copy, .beacon, .beaconAnswer:
             about(message, attached, peer, core)
         case .rooms:
             world.rooms?.receive(attached, at: self, core: core)

@@ -26,6 +26,12 @@ extension LoopBus {
         mark(connection)
     }
 
+    func send(positions: [ShardPosition], _ to: ReplicaID) {
+        guard let connection = connection(to: to) else { return }
+        connection.append { BusCodec.encode(positions, into: &$0) }
+        mark(connection)
+    }
+
     /// A new partner gets its heartbeats over the data link until their own link is up.
     private func heartbeatConnection(to other: ReplicaID) -> BusConnection? {
         let own = Self.connection(to: other, of: beaconLinks)

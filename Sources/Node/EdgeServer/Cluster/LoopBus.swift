@@ -468,7 +468,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
             } else {
                 statistics.stale &+= 1
             }
-        case .replica, .entries, .copy, .beacon, .beaconAnswer:
+        case .replica, .positions, .entries, .copy, .beacon, .beaconAnswer:
             guard let replicas else {
                 statistics.unknown &+= 1
                 break
@@ -604,7 +604,7 @@ extension BusMessage {
         switch self {
         case .request, .command: true
         case .reply, .frame, .replica, .entries, .copy, .beacon, .beaconAnswer, .ping, .pong,
-            .closing, .rooms, .probe, .links:
+            .closing, .rooms, .probe, .links, .positions:
             false
         }
     }

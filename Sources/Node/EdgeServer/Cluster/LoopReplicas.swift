@@ -82,6 +82,10 @@ package final class LoopReplicas: CoreHost, @unchecked Sendable {
         bus.send(message, shard, peer)
     }
 
+    package func send(positions: [ShardPosition], to peer: ReplicaID) {
+        bus.send(positions: positions, peer)
+    }
+
     package func send(entries: [UInt8], of shard: ShardID, epoch: UInt32, to peer: ReplicaID) {
         bus.send(entries: entries, of: shard, epoch: epoch, peer)
     }
