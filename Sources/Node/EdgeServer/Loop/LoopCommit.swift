@@ -30,12 +30,13 @@ struct LoopCommit {
         batch.storageIsFull = isDiskFull || isMemoryFull
         batch.isCaughtUp = disk.journal == nil || gate.isCaughtUp
         (batch.laneEnd, batch.laneSynced) = (gate.submitted, gate.committed)
+        batch.laneWanted = gate.wanted
     }
 
     /// Gives a step's entries to the journal.
     mutating func submit(_ effects: inout EffectBuffer, nowNs: UInt64) {
         guard let journal = disk.journal else { return effects.journal.removeAll() }
-        let syncs = CommitGate.needsSync(effects)
+        let syncs = gate.decideSync(effects)
         var position = gate.submitted
         // A reply may have read entries that were left to the periodic flush.
         if effects.journal.count > 0 || (syncs && gate.hasLazyEntries) {
@@ -44,6 +45,7 @@ struct LoopCommit {
         }
         gate.didSubmit(upTo: position, syncs: syncs, isWatched: effects.asksForDurability)
         if syncs { watchDisk(nowNs: nowNs) }
+        if effects.awaitsSync { awaited = max(awaited ?? 0, gate.wanted) }
     }
 
     mutating func demandSync(_ entries: inout ByteSink, nowNs: UInt64) {
