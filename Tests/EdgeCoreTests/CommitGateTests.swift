@@ -20,6 +20,19 @@ struct CommitGateTests {
         #expect(syncs == isSynced)
     }
 
+    @Test("held replies are looked at only after a step in which the replicas have come further")
+    func advances() {
+        var gate = CommitGate(isReplicated: true)
+        var effects = EffectBuffer(capacity: 1)
+        effects.streams = Int(Self.partner) + 1
+        var advances: [Bool] = []
+        for released in [63, 63, 127, .max, .max, 191] as [UInt64] {
+            effects.released[Int(Self.partner)] = released
+            advances.append(gate.noteReplicas(effects))
+        }
+        #expect(advances == [false, false, true, true, false, false])
+    }
+
     @Test("a reply waits for the replicas and for the disk, each if its stream says so")
     func leaves() {
         var gate = CommitGate(isReplicated: true)

@@ -30,6 +30,8 @@ public final class JournalWriter: @unchecked Sendable {
 
     private let monitor = Monitor()
     private var pending: [SinkBox] = []
+    /// The buffers of the last write. This array and `pending` take turns, so neither is copied.
+    private var taken: [SinkBox] = []
     private var free: [SinkBox] = []
     private var pendingBytes = 0
     private var firstPendingNs: UInt64 = 0
@@ -75,6 +77,7 @@ public final class JournalWriter: @unchecked Sendable {
         self.onCommit = onCommit
         self.onFatal = onFatal
         pending.reserveCapacity(JournalWriter.mostBuffers)
+        taken.reserveCapacity(JournalWriter.mostBuffers)
         free.reserveCapacity(2 * JournalWriter.mostBuffers)
         if preparer.startsUnfilled { file.unfilledOffset = SegmentHeader.bytes }
         file.onSync = { [unowned self] ns in times.withLock { $0.record(ns: ns) } }
@@ -273,10 +276,10 @@ public final class JournalWriter: @unchecked Sendable {
     }
 
     private func takePending() -> LaneFile.Source {
-        let source = LaneFile.Source(pending)
+        swap(&pending, &taken)
         pending.removeAll(keepingCapacity: true)
         pendingBytes = 0
-        return source
+        return LaneFile.Source(taken)
     }
 
     /// Writes all of `source`, through as many segments as it takes, and syncs where somebody

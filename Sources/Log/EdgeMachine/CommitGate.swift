@@ -84,9 +84,17 @@ public struct CommitGate: Sendable {
     public mutating func didDemandSync() { (wanted, deferred) = (submitted, 0) }
 
     /// Takes from a step how far the replicas have come.
-    public mutating func noteReplicas(_ effects: borrowing EffectBuffer) {
+    ///
+    /// - Returns: false if they have come no further, so that all that was held still is.
+    @discardableResult
+    public mutating func noteReplicas(_ effects: borrowing EffectBuffer) -> Bool {
         streams = effects.streams
-        for stream in 1..<streams { released[stream] = effects.released[stream] }
+        var hasAdvanced = false
+        for stream in 1..<streams {
+            if effects.released[stream] > released[stream] { hasAdvanced = true }
+            released[stream] = effects.released[stream]
+        }
+        return hasAdvanced
     }
 
     /// True if something that waits on `stream` for `position` may leave.

@@ -254,7 +254,7 @@ extension EdgeNode {
     private mutating func takeLive(
         _ bytes: [UInt8], _ sender: ReplicaID, now: Instant, into effects: inout EffectBuffer
     ) {
-        var runs: [EntryRun] = []
+        var runs = replicas?.spareRuns.take() ?? []
         bytes.withUnsafeBytes { bytes in
             var offset = 0
             while offset < bytes.count {
@@ -279,6 +279,8 @@ extension EdgeNode {
             replicas?.runs[run.local] = -1
             finish(run, sender, now: now, into: &effects)
         }
+        runs.removeAll(keepingCapacity: true)
+        replicas?.spareRuns = runs
     }
 
     private mutating func takeTail(
@@ -307,7 +309,7 @@ extension EdgeNode {
     }
 
     /// Entries of one shard in one message.
-    private struct EntryRun {
+    struct EntryRun {
         let local: Int
         var epoch: UInt32
         let first: UInt64
@@ -464,6 +466,7 @@ extension EdgeNode {
         replicas = consume known
         for local in dirty {
             log.untouch(local, effects)
+            guard replicas?.shards[local].isPrimary == true else { continue }
             // `run` tells the replica how far its log reaches now.
             run(local, now: now, into: &effects) { _, _ in }
             queue(local, position)
@@ -477,10 +480,11 @@ extension EdgeNode {
 
     /// Answers that have read what a shard holds now wait for it.
     private mutating func queue(_ local: Int, _ position: UInt64) {
-        guard let replica = replicas?.shards[local], replica.isPrimary else { return }
         let sequence = log.shards[local].sequence
         let stream = log.shards[local].stream
-        guard replica.committed < sequence else { return }
+        guard replicas?.shards[local].isPrimary == true,
+            let committed = replicas?.shards[local].committed, committed < sequence
+        else { return }
         replicas?.streams.wait(stream, local: local, sequence: sequence, position: position)
     }
 

@@ -34,6 +34,8 @@ struct Replicas: Sendable {
     /// Scratch space: for each local shard, the index of its run of entries in the message being
     /// received; −1 if it has none yet.
     var runs: [Int]
+    /// Storage for those runs, kept to avoid allocations.
+    var spareRuns: [EdgeNode.EntryRun]?
 
     /// By local shard.
     var marks: [Marks]

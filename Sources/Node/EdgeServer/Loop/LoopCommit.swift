@@ -59,9 +59,10 @@ struct LoopCommit {
         if gate.isReplicated, gate.awaitsSync { disk.beginSilence(nowNs: nowNs) }
     }
 
-    mutating func noteReplicas(_ effects: borrowing EffectBuffer) {
-        gate.noteReplicas(effects)
+    /// - Returns: as `CommitGate.noteReplicas`.
+    mutating func noteReplicas(_ effects: borrowing EffectBuffer) -> Bool {
         if effects.wantsDisk { awaited = gate.submitted }
+        return gate.noteReplicas(effects)
     }
 
     /// Takes the position that the journal has reported last.

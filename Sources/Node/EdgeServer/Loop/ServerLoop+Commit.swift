@@ -18,10 +18,12 @@ extension ServerLoop {
     }
 
     /// Takes what a step says about replicas, before its replies are delivered.
-    final func executeReplicas() {
+    ///
+    /// - Returns: true if something that was held may leave now.
+    final func executeReplicas() -> Bool {
         // Before the gate moves, since it also lets the replies of a lost shard pass.
         closeRun()
-        commit.noteReplicas(effects)
+        let hasAdvanced = commit.noteReplicas(effects)
         telemetry.acknowledgements.observe(commit.gate, nowNs: now.monotonicNs)
         if effects.wantsDisk { tellDisk() }
         var lost: UInt64 = 0
@@ -38,6 +40,7 @@ extension ServerLoop {
             failHeld(on: lost, Self.movedText)
         }
         bus?.replicas?.core.execute(effects.replicas)
+        return hasAdvanced || lost != 0
     }
 
     /// Tells the core how far the journal has come, if its replicas wait for that.

@@ -267,8 +267,7 @@ public class ServerLoop: @unchecked Sendable {
     final func execute() {
         if let eventTap { tapStep(eventTap) }
         commit.submit(&effects, nowNs: now.monotonicNs)
-        let isReplicated = commit.gate.isReplicated
-        if isReplicated { executeReplicas() }
+        let releases = commit.gate.isReplicated && executeReplicas()
         let end = commit.gate.stepEnd
         tracer?.didSubmit(upTo: end)
         deliverReplies(end)
@@ -283,7 +282,7 @@ public class ServerLoop: @unchecked Sendable {
             telemetry.statistics.holds &+= 1
             if commit.holdsClients { for connection in connections.slots { connection?.hold() } }
         }
-        if isReplicated { releaseHeld() } else { releaseSignals() }
+        if releases { releaseHeld() } else { releaseSignals() }
         if eventTap != nil { releaseEvents() }
     }
 
