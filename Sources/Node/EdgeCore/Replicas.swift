@@ -21,6 +21,8 @@ struct Replicas: Sendable {
     var leases: [Lease] = []
     var streams = CommitStreams()
     var recent: RecentEntries
+    /// The lane's position that the latest call on the disk waits for.
+    var lastCallEnd: UInt64 = 0
     /// Entries of shards without other replicas that are not on disk yet, oldest first.
     var unflushed: [Unflushed] = []
     /// Shards that must wait for the disk to hold their entries up to the end of this step.
@@ -32,6 +34,8 @@ struct Replicas: Sendable {
     /// Scratch space: for each local shard, the index of its run of entries in the message being
     /// received; −1 if it has none yet.
     var runs: [Int]
+    /// Storage for those runs, kept to avoid allocations.
+    var spareRuns: [EdgeNode.EntryRun]?
 
     /// By local shard.
     var marks: [Marks]
@@ -48,7 +52,7 @@ struct Replicas: Sendable {
 
     struct Partner: Sendable {
         var id: ReplicaID
-        var bytes: [UInt8] = []
+        var groups = EntryGroups()
     }
 
     struct Lease: Sendable {

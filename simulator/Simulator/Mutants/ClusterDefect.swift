@@ -1,5 +1,7 @@
 /// Bugs that show only when a cluster's nodes change or fail, or when its database goes back in time.
 public enum ClusterDefect: Sendable, CaseIterable {
+    /// An acknowledgement gives all its shards the highest of their sequences.
+    case positionsMerged
     /// A node that has said goodbye counts as leaving after its restart too.
     case returnIgnored
     /// Nodes give a restored arbiter the shards' configurations, but neither nodes nor topology.
@@ -46,4 +48,6 @@ public enum ClusterDefect: Sendable, CaseIterable {
     case oldOffersTrusted
     /// A node that can still use its server does not vote with those that have renounced it.
     case ballotIgnored
+    /// The acknowledgement of a group also counts for the entries that have gathered behind it.
+    case gatheredEntriesAcknowledged
 }
