@@ -1,5 +1,6 @@
-"""bench/fleet, consumed, show and headline run with tiny loads. No speed is asserted."""
+"""bench/fleet, consumed, sustained, show and headline run with tiny loads. No speed is asserted."""
 
+import json
 import os
 import re
 import subprocess
@@ -49,13 +50,23 @@ def test_a_return_has_a_cost(directory):
 
 @pytest.mark.long
 @pytest.mark.load
-def test_single_transfers_and_gifts_have_a_cost_beside_redis(directory):
+def test_single_calls_have_their_counts_beside_every_peer(directory):
+    words = "--only single --only order --calls 100 --orders 30 --nodes 3 --runs 1".split()
     result = subprocess.run(
-        [ROOT / "bench/sustained", BINARY, "--only=single", "--calls=100", "--runs=1", "--scratch",
-         directory], capture_output=True, text=True, timeout=300)
+        [ROOT / "bench/sustained", BINARY, *words, "--scratch", directory, "--json",
+         directory / "figures.json"], capture_output=True, text=True, timeout=300)
     assert result.returncode == 0, result.stdout + result.stderr
-    assert [line.split()[0] for line in result.stdout.splitlines()[1:]] == (
-        2 * ["transfer"] + 2 * ["gift"])
+    figures = json.loads((directory / "figures.json").read_text())
+    redis = ["Redis without rows", "Redis with rows"]
+    assert {job: list(sides)[1:] for job, sides in figures.items()} == {
+        "transfer 3": redis, "gift 3": redis, "reserve 3": redis,
+        "order 3": ["stored procedures", "stored procedures with a replica"]}
+    for job, (ours, *_, stored_peer) in ((job, sides.values()) for job, sides in figures.items()):
+        for count in ("entries", "syncs", "bus_writes", "allocations"):
+            assert ours[count] > 0, (job, count)
+        assert min(ours["rows"], stored_peer["rows"]) >= 1, job
+    # A provider's callback goes to any node.
+    assert figures["order 3"][os.path.abspath(BINARY)]["forwards"] > 0
 
 
 @pytest.mark.long
@@ -71,4 +82,5 @@ def test_the_headline_has_the_rows_of_the_manual(directory):
     assert f"Downpour {downpour('--version').stdout.strip()}," in result.stdout
     page = (ROOT / "Sources/Manual/reference/Measurements.md").read_text()
     section = page.partition("## Against Redis")[2].partition("\n## ")[0]
-    assert without_figures(result.stdout) == without_figures(section)
+    single = "| single calls |" + page.partition("| single calls |")[2].partition("\n\n")[0]
+    assert without_figures(result.stdout) == without_figures(section) + without_figures(single)

@@ -7,20 +7,20 @@ import signal
 import statistics
 import sys
 import tempfile
-import time
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
 
-from .calls import fields, wait_for_store
+from .calls import fields
 from .database import program
 from .downpour import find_binary
-from .fleet.cluster import StoredCluster, empty_store
+from .fleet.cluster import empty_store
 from .fleet.model import BASELINE, OURS, PEER, Shape
 from .fleet.peer import RedisFleet
-from .fleet.rounds import cpu_seconds
-from .generators import Sample, compiled, generator
+from .generators import Sample, consumer, generator
+from .meter import COUNTS, CPU, Meter, MeteredCluster, cells, heading
 from .peers import MEAN_FEN
-from .process import BenchError, Server
+from .process import BenchError
 from .rows import Context
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -36,8 +36,8 @@ PRICE_FEN, HOLD_S = 19900, 1800
 UNITS = 20_000_000
 # As in consumed.c, which also has the names of the group and the stream.
 SPREAD, GROUP, STREAM = 2654435761, "books", "events"
-COLUMNS = {"servers_us": "servers µs", "database_us": "MariaDB µs", "total_us": "total µs",
-           "rate": "a second", "paced_rate": "paced at", "p50_ms": "p50 ms", "p99_ms": "p99 ms"}
+COLUMNS = CPU | COUNTS | {
+    "rate": "a second", "paced_rate": "paced at", "p50_ms": "p50 ms", "p99_ms": "p99 ms"}
 
 
 def template(*words: object) -> list[str]:
@@ -52,15 +52,13 @@ def require(what: str, found: object, expected: object) -> None:
         raise BenchError(f"{what}: {found} instead of {expected}")
 
 
-class Nodes(StoredCluster):
+class Nodes(MeteredCluster):
     """Downpour's side."""
 
-    def __init__(self, context: Context, options: argparse.Namespace, shape: Shape, work: str,
-                 stack: ExitStack) -> None:
-        super().__init__(context, options, shape, stack)
+    def __init__(self, context: Context, shape: Shape, work: str, stack: ExitStack) -> None:
+        super().__init__(context, shape.nodes, shape.shards, stack)
         self.work, self.dialect = work, ("downpour", "alone")
         self.lines = len(SKUS[work]) or 1
-        self.resp_ports = [ports["resp"] for ports in self.ports]
         self.call("EVENTS.SET", GROUP, "TYPES", ",".join(EVENTS[work]), "AFTER", "commit")
         if work == "wins":
             self.call("RAIN.CREATE", "rain", "AMOUNT", UNITS * MEAN_FEN, "COUNT", UNITS,
@@ -83,11 +81,7 @@ class Nodes(StoredCluster):
         """The pool has enough from the start."""
 
     def finish(self) -> None:
-        """Waits for the rows, which are part of the round's cost."""
-        # A node reports an entry as lag only once it is 200 ms old.
-        time.sleep(0.2)
-        for node in self.nodes:
-            wait_for_store(node)
+        self.wait_for_rows()
 
     def check(self, users: int) -> None:
         info, total = (("RAIN.INFO", "rain"), "granted") if self.work == "wins" else (
@@ -131,14 +125,15 @@ class Streams(RedisFleet):
             for sku in SKUS[work]:
                 one.connection.call("HSET", sku, "available", UNITS, "sold", 0,
                                     "price", PRICE_FEN, "limit", 1, "hold", HOLD_S)
+        self.meter = Meter(self.servers)
         if work == "carts":
             store, port, self.sql = empty_store(context, shape, stack)
             self.databases = [store]
             self.sql(f"USE edge; {schema}")
             for one in self.primaries:
-                words = [compiled("consumer", context.scratch), "cart", one.port, port]
                 self.servers.append(stack.enter_context(
-                    Server("consumer", words, context.server_core, one.directory)))
+                    consumer(context, "cart", port, [one.port])))
+            self.meter = Meter(self.servers, self.databases, self.sql)
 
     def supply(self, places: list[int]) -> None:
         """Draws the packets of the next round."""
@@ -190,14 +185,11 @@ class Side:
         # ext4 writes a truncated file out at once, which would delay the servers' syncs.
         self.plan.unlink(missing_ok=True)
         self.plan.write_bytes(b"%d\n" % rate + bytes(places))
-        groups = {"servers_us": self.fleet.servers, "database_us": self.fleet.databases}
-        before = {name: cpu_seconds(servers) for name, servers in groups.items()}
+        self.fleet.meter.start()
         sample = self.generator.round(count)
         self.fleet.finish()
-        cpu = {name: (cpu_seconds(servers) - before[name]) / count * 1e6
-               for name, servers in groups.items()}
-        total_us = sum(cpu.values())
-        return sample | cpu | {"total_us": total_us, "rate": min(sample["rate"], 1e6 / total_us)}
+        costs = self.fleet.meter.per_call(count)
+        return sample | costs | {"rate": min(sample["rate"], 1e6 / costs["total_us"])}
 
     def figures(self) -> Sample:
         self.fleet.check(self.users)
@@ -221,32 +213,39 @@ def measure(context: Context, options: argparse.Namespace, work: str,
             nodes: int) -> dict[str, Sample]:
     """The figures of each side. They start on fresh servers, and take turns."""
     with ExitStack() as stack:
-        sides, schema = {}, ""
-        for name in [OURS] + [BASELINE] * bool(options.baseline) + [PEER] * (not options.no_peer):
-            shape = Shape(name, nodes, options.shards)
-            fleet = (Streams(context, shape, work, stack, schema) if name == PEER
-                     else Nodes(context, options, shape, work, stack))
-            if isinstance(fleet, Nodes) and work == "carts":
-                schema = fleet.schema(*CART_ROWS)
-            sides[name] = Side(context, fleet, stack)
+        sides, shape = {}, Shape(OURS, nodes, options.shards)
+        binaries = {OURS: context.binary} | {
+            BASELINE + str(place + 1) * (place > 0): binary
+            for place, binary in enumerate(options.baseline)}
+        for name, binary in binaries.items():
+            cluster = Nodes(replace(context, binary=binary), shape, work, stack)
+            sides[name] = Side(context, cluster, stack)
+        if not options.no_peer:
+            schema = cluster.schema(*CART_ROWS) if work == "carts" else ""
+            sides[PEER] = Side(context, Streams(context, shape, work, stack, schema), stack)
         count = warm_up(list(sides.values()), options.seconds)
-        for name, side in sides.items() if options.pids else []:
-            print("pids", ",".join(str(one.pid) for one in side.fleet.servers), "of", name)
+        for side in sides.values():
+            side.fleet.meter.times_s.clear()
         for _ in range(options.rounds):
             full = [side.round(count) for side in sides.values()]
-            rate = max(1, int(min(sample["rate"] for sample in full) / 2))
+            rate = options.rate or max(1, int(min(sample["rate"] for sample in full) / 2))
+            users = max(1, int(rate * options.seconds / 2)) if options.rate else count // 4
             for side, sample in zip(sides.values(), full):
-                paced = side.round(count // 4, rate)
+                paced = side.round(users, rate)
+                # A profile is of the rounds at full load.
+                side.fleet.meter.times_s.pop()
                 side.samples.append(sample | {
                     "paced_rate": rate, "p50_ms": paced["p50_ms"], "p99_ms": paced["p99_ms"]})
+        for name, side in sides.items() if options.pids else []:
+            print(f"{side.fleet.meter.for_profiler()} of {name}")
         return {name: side.figures() for name, side in sides.items()}
 
 
 def show(title: str, sides: dict[str, Sample]) -> None:
     for name, figures in sides.items():
-        cells = "".join(f"{figures[key]:12,.{0 if 'rate' in key else 1}f}" for key in COLUMNS)
         ratio = sides[OURS]["total_us"] / figures["total_us"]
-        print(f"{title:10}{name:9}{cells}   {figures['min_us']:.1f} to {figures['max_us']:.1f} µs"
+        print(f"{title:10}{name:9}{cells(figures, COLUMNS)}   "
+              f"{figures['min_us']:.1f} to {figures['max_us']:.1f} µs"
               + ("" if name == OURS else f"; Downpour takes {ratio:.2f}x"))
 
 
@@ -259,21 +258,24 @@ def parse() -> argparse.Namespace:
                         help="about how long the slower side takes at full load (default 5)")
     parser.add_argument("--shards", type=int, choices=(64, 256, 1024), default=64,
                         help="(default 64, as a node has)")
-    parser.add_argument("--baseline", type=os.path.abspath, metavar="BINARY",
-                        help="another executable to compare with")
+    parser.add_argument("--rate", type=int, default=0, metavar="N",
+                        help="users a second in the paced round (default half of the lowest rate)")
+    parser.add_argument("--baseline", nargs="+", action="extend", type=os.path.abspath, default=[],
+                        metavar="BINARY", help="other executables to compare with")
     parser.add_argument("--no-peer", action="store_true", help="leave out Redis")
     parser.add_argument("--pids", action="store_true",
-                        help="for a profiler: print the servers' process ids after the warm-up")
+                        help="for `perf report`: print the servers' pids and the rounds' times")
     parser.add_argument("--json", type=Path, metavar="FILE", help="also write the figures")
     parser.add_argument("--scratch", type=os.path.abspath, default="/var/tmp", metavar="DIRECTORY",
                         help="where the servers' data goes; choose a real disk (default /var/tmp)")
-    # `StoredCluster` asks for it.
-    parser.set_defaults(no_tokens=True)
     options = parser.parse_args()
     if not 1 <= options.rounds <= 10 or not 0.1 <= options.seconds <= 30:
         parser.error("--rounds must be from 1 to 10, and --seconds from 0.1 to 30")
-    if options.baseline and not program(options.baseline):
-        parser.error(f"--baseline: {options.baseline} is not an executable")
+    if not 0 <= options.rate <= 100_000:
+        parser.error("--rate must be from 0 to 100000")
+    for binary in options.baseline:
+        if not program(binary):
+            parser.error(f"--baseline: {binary} is not an executable")
     for directory in (options.scratch, *([options.json.parent] if options.json else [])):
         if not os.path.isdir(directory):
             parser.error(f"{directory} is not a directory")
@@ -293,7 +295,7 @@ def main() -> None:
         del os.environ[name]
     os.sched_setaffinity(0, {cores[1]})
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    print(f"{'':19}" + "".join(f"{title:>12}" for title in COLUMNS.values()))
+    print(f"{'':19}{heading(COLUMNS)}")
     rows, failures = {}, []
     with tempfile.TemporaryDirectory(prefix="consumed-", dir=options.scratch) as scratch:
         context = Context(binary, Path(scratch), cores[0], cores[1], quick=False)

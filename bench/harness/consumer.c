@@ -1,12 +1,12 @@
-// Copies a Redis stream of transfers, reservations, carts or grabs into Downpour's tables in MariaDB.
+// Copies the streams of Redis servers into Downpour's tables in MariaDB.
 //
-//     consumer transfer|reserve|cart|grab REDIS_PORT MARIADB_PORT
+//     consumer transfer|gift|reserve|cart|grab GATHER_MS MARIADB_PORT REDIS_PORT...
 //
 // It is the store's half of the peers in bench/sustained, fleet and consumed, and is meant to be hard
 // to beat: a batch is one transaction, its rows go in binary bulk statements and in key order, and a
-// wallet is written once for all its transfers. The transaction also records the stream's position,
-// and the stream is trimmed afterwards. Unlike Downpour, it writes no copy of the log. It runs until
-// it is killed.
+// wallet is written once for all its transfers. The transaction also records the streams' positions,
+// and the streams are trimmed afterwards. Unless it is behind, it then waits GATHER_MS. Unlike
+// Downpour, it writes no copy of the log. It runs until it is killed. Carts take only one Redis.
 
 #include <hiredis/hiredis.h>
 #include <mariadb/mysql.h>
@@ -16,7 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { BATCH = 65536, STATEMENT_ROWS = 4000, MAX_COLUMNS = 16, GATHER_US = 250000 };
+enum { BATCH = 65536, STATEMENT_ROWS = 4000, MAX_COLUMNS = 16, MAX_SOURCES = 16 };
 
 // A prepared INSERT and the rows that wait for it. `types` has an `s` or an `i` for each column.
 struct table {
@@ -42,8 +42,16 @@ struct posting {
     long long fen;
 };
 
+struct source {
+    redisContext *redis;
+    long long port;
+    // The id of the last entry that was read, and the reply that holds the batch's entries.
+    unsigned long long last_ms, last_number;
+    redisReply *reply;
+};
+
 static MYSQL *database;
-// Tells the ids and positions of several consumers apart.
+// Tells the ids of several consumers apart.
 static long long redis_port;
 static struct event events[BATCH];
 static struct posting legs[2 * BATCH];
@@ -119,14 +127,15 @@ static int by_key(const void *left, const void *right) {
     return order ? order : (a->event > b->event) - (a->event < b->event);
 }
 
-// Writes the postings of `count` movements from `legs`, and adds them to the wallets.
-static void write_legs(size_t count, const char *kind) {
+// Writes the postings of `count` movements from `legs`, and adds them to the wallets. With
+// `has_memo`, an event's data is the memo of its postings.
+static void write_legs(size_t count, const char *kind, bool has_memo) {
     static struct table *postings, *wallets;
     if (!postings) {
         char sql[160];
         snprintf(sql, sizeof sql, "INSERT INTO postings (wallet, transfer, peer, fen, kind, "
-                 "posted_at) VALUES (?, ?, ?, ?, '%s', ?)", kind);
-        postings = prepare(sql, "sssii");
+                 "posted_at, memo) VALUES (?, ?, ?, ?, '%s', ?, %s)", kind, has_memo ? "?" : "NULL");
+        postings = prepare(sql, has_memo ? "sssiis" : "sssii");
         wallets = prepare("INSERT INTO wallets (wallet, balance, held) VALUES (?, ?, 0) "
                           "ON DUPLICATE KEY UPDATE balance = balance + VALUES(balance)", "si");
     }
@@ -138,6 +147,7 @@ static void write_legs(size_t count, const char *kind) {
         put_text(postings, leg->peer);
         put_number(postings, leg->fen);
         put_number(postings, leg->event->time_ms);
+        if (has_memo) put_text(postings, leg->event->data);
         sum += leg->fen;
         if (leg + 1 < end && strcmp(leg->wallet, leg[1].wallet) == 0) continue;
         put_text(wallets, leg->wallet);
@@ -148,8 +158,8 @@ static void write_legs(size_t count, const char *kind) {
     flush(wallets);
 }
 
-// The fields are the payer, the payee, the fen and the request id.
-static void write_transfers(size_t count) {
+// Writes the rows of `transfers`, and fills `legs`.
+static void write_requests(size_t count) {
     static struct table *transfers;
     if (!transfers) {
         transfers = prepare("INSERT INTO transfers (transfer, payer, request, request_key, "
@@ -169,7 +179,37 @@ static void write_transfers(size_t count) {
         legs[2 * index + 1] = (struct posting){payee, payer, event, fen};
     }
     flush(transfers);
-    write_legs(count, "transfer");
+}
+
+// The fields are the payer, the payee, the fen and the request id.
+static void write_transfers(size_t count) {
+    write_requests(count);
+    write_legs(count, "transfer", false);
+}
+
+// The fields are those of a transfer, and then the room, the gift and the count.
+static void write_gifts(size_t count) {
+    static struct table *gifts;
+    if (!gifts) {
+        gifts = prepare("INSERT INTO gifts (id, room, sender, host, gift, count, fen, host_fen, "
+                        "sent_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)", "sssssiiii");
+    }
+    write_requests(count);
+    for (struct event *event = events; event < events + count; event++) {
+        snprintf(event->data, sizeof event->data, "%.20s × %.64s in %.64s", field(event, 6),
+                 field(event, 5), field(event, 4));
+        put_text(gifts, event->id);
+        put_text(gifts, field(event, 4));
+        put_text(gifts, field(event, 0) + strlen("user:"));
+        put_text(gifts, field(event, 1) + strlen("user:"));
+        put_text(gifts, field(event, 5));
+        put_number(gifts, atoll(field(event, 6)));
+        put_number(gifts, atoll(field(event, 2)));
+        put_number(gifts, atoll(field(event, 2)));
+        put_number(gifts, event->time_ms);
+    }
+    flush(gifts);
+    write_legs(count, "gift", true);
 }
 
 // The fields are the rain, the user, the packet and the fen.
@@ -196,7 +236,7 @@ static void write_grabs(size_t count) {
         legs[2 * index + 1] = (struct posting){winner, escrow, event, fen};
     }
     flush(claims);
-    write_legs(count, "rain_payout");
+    write_legs(count, "rain_payout", false);
 }
 
 // The fields are the SKU, the user, the quantity, the price, the expiry and the request id.
@@ -351,47 +391,76 @@ static redisReply *checked(redisContext *redis, redisReply *reply) {
     return reply;
 }
 
+// Reads up to `most` entries into `events` from `first` on, and returns their number.
+static size_t read_stream(struct source *one, const char *stream, bool blocks, size_t first, int most) {
+    static long long total;
+    one->reply = checked(one->redis, redisCommand(
+        one->redis, blocks ? "XREAD COUNT %d BLOCK 0 STREAMS %s %llu-%llu"
+                           : "XREAD COUNT %d STREAMS %s %llu-%llu",
+        most, stream, one->last_ms, one->last_number));
+    if (one->reply->type == REDIS_REPLY_NIL) return 0;
+    redisReply *entries = one->reply->element[0]->element[1];
+    for (size_t index = 0; index < entries->elements; index++) {
+        redisReply **entry = entries->element[index]->element;
+        char *dash;
+        one->last_ms = strtoull(entry[0]->str, &dash, 10);
+        one->last_number = strtoull(dash + 1, NULL, 10);
+        struct event *event = &events[first + index];
+        event->fields = entry[1]->element;
+        event->time_ms = (long long)one->last_ms;
+        event->number = ++total;
+    }
+    return entries->elements;
+}
+
+static void record_position(const struct source *one) {
+    char sql[160];
+    snprintf(sql, sizeof sql, "REPLACE INTO cursors VALUES ('log-%lld', %llu, %llu)", one->port,
+             one->last_ms, one->last_number);
+    query(sql);
+}
+
 int main(int count, char **arguments) {
-    if (count != 4) fail("use: consumer transfer|reserve|cart|grab REDIS_PORT MARIADB_PORT");
+    int source_count = count - 4;
+    if (source_count < 1 || source_count > MAX_SOURCES)
+        fail("use: consumer transfer|gift|reserve|cart|grab GATHER_MS MARIADB_PORT REDIS_PORT...");
     void (*write_batch)(size_t) = write_reservations;
     if (strcmp(arguments[1], "transfer") == 0) write_batch = write_transfers;
+    if (strcmp(arguments[1], "gift") == 0) write_batch = write_gifts;
     if (strcmp(arguments[1], "grab") == 0) write_batch = write_grabs;
     // A group reads the stream of carts too, so that one is not trimmed.
     bool has_carts = strcmp(arguments[1], "cart") == 0;
     if (has_carts) write_batch = write_carts;
-    redis_port = atoi(arguments[2]);
-    redisContext *redis = redisConnect("127.0.0.1", (int)redis_port);
-    if (!redis || redis->err) fail("Redis cannot be reached");
+    struct source sources[MAX_SOURCES] = {0}, *end = sources + source_count;
+    for (struct source *one = sources; one < end; one++) {
+        one->port = atoi(arguments[4 + (one - sources)]);
+        one->redis = redisConnect("127.0.0.1", (int)one->port);
+        if (!one->redis || one->redis->err) fail("Redis cannot be reached");
+    }
+    redis_port = sources[0].port;
     if (!(database = mysql_init(NULL))) fail("out of memory");
     if (!mysql_real_connect(database, "127.0.0.1", "edge", "", "edge", atoi(arguments[3]), 0, 0)) {
         fail(mysql_error(database));
     }
-    unsigned long long last_ms = 0, last_number = 0;
-    for (long long total = 0;;) {
-        redisReply *reply = checked(redis, redisCommand(
-            redis, "XREAD COUNT %d BLOCK 0 STREAMS %s %llu-%llu", BATCH,
-            has_carts ? "events" : "log", last_ms, last_number));
-        redisReply *entries = reply->element[0]->element[1];
-        size_t size = entries->elements;
-        for (size_t index = 0; index < size; index++) {
-            redisReply **entry = entries->element[index]->element;
-            char *dash;
-            last_ms = strtoull(entry[0]->str, &dash, 10);
-            last_number = strtoull(dash + 1, NULL, 10);
-            events[index].fields = entry[1]->element;
-            events[index].time_ms = (long long)last_ms;
-            events[index].number = ++total;
+    for (int most = BATCH / source_count;;) {
+        size_t size = 0;
+        bool is_behind = false;
+        for (struct source *one = sources; one < end; one++) {
+            size_t some = read_stream(one, has_carts ? "events" : "log", source_count == 1, size, most);
+            is_behind |= some == (size_t)most;
+            size += some;
         }
-        char position[160];
-        snprintf(position, sizeof position, "REPLACE INTO cursors VALUES ('log-%lld', %llu, %llu)",
-                 redis_port, last_ms, last_number);
-        query("START TRANSACTION");
-        write_batch(size);
-        query(position);
-        query("COMMIT");
-        freeReplyObject(reply);
-        if (!has_carts) freeReplyObject(checked(
-            redis, redisCommand(redis, "XTRIM log MINID %llu-%llu", last_ms, last_number + 1)));
-        if (size < BATCH) usleep(GATHER_US);
+        if (size) {
+            query("START TRANSACTION");
+            write_batch(size);
+            for (struct source *one = sources; one < end; one++) record_position(one);
+            query("COMMIT");
+        }
+        for (struct source *one = sources; one < end; one++) {
+            freeReplyObject(one->reply);
+            if (size && !has_carts) freeReplyObject(checked(one->redis, redisCommand(
+                one->redis, "XTRIM log MINID %llu-%llu", one->last_ms, one->last_number + 1)));
+        }
+        if (!is_behind) usleep(1000 * (useconds_t)atoi(arguments[2]));
     }
 }

@@ -2,7 +2,7 @@
 
 import shutil
 import subprocess
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -25,10 +25,12 @@ def run(name: str, *words: str, text: str = "") -> str:
 
 @contextmanager
 def database(
-    context: Context, connections: int, host: str = "127.0.0.1", cores: str | None = None
+    context: Context, connections: int, host: str = "127.0.0.1", cores: str | None = None,
+    settings: Sequence[str] = (),
 ) -> Iterator[tuple[Server, int, Callable[[str], str]]]:
     """Its process, its port, and a way to run SQL. It has the empty database `edge` and an account
-    of that name. It runs on the servers' core, unless `cores` names others.
+    of that name. It runs on the servers' core, unless `cores` names others. `settings` are
+    further options of mariadbd.
     """
     with context.directory() as directory:
         socket, port = Path(directory, "socket"), free_port()
@@ -43,7 +45,7 @@ def database(
                  f"--bind-address={host}", f"--port={port}", f"--socket={socket}",
                  f"--max-connections={connections + 10}", "--skip-name-resolve",
                  "--innodb-flush-log-at-trx-commit=1", "--innodb-buffer-pool-size=1G",
-                 "--innodb-log-file-size=512M"]
+                 "--innodb-log-file-size=512M", *settings]
         with Server("mariadbd", words, cores or context.server_core, directory) as server:
             server.wait_until(lambda: "ready for connections" in server.log_path.read_text())
             sql("CREATE DATABASE edge; CREATE USER edge; GRANT ALL ON edge.* TO edge")

@@ -5,15 +5,15 @@ import json
 import os
 import shutil
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from .process import BenchError, die_with_parent
+from .process import BenchError, Server, die_with_parent
 from .rows import Context
 
 Sample = dict[str, float]
-LIBRARIES = {"consumer": ["-lhiredis", "-lmariadb"]}
+FLAGS = {"consumer": ["-lhiredis", "-lmariadb"], "counter": ["-shared", "-fPIC"]}
 
 
 @functools.cache
@@ -25,11 +25,21 @@ def compiled(name: str, directory: Path) -> Path:
     program, source = directory / name, Path(__file__).with_name(f"{name}.c")
     result = subprocess.run(
         [compiler, "-std=gnu11", "-O2", "-Wall", "-Wextra", "-Werror", "-o", program, source,
-         *LIBRARIES.get(name, [])],
+         *FLAGS.get(name, [])],
         stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60, check=False)
     if result.returncode != 0:
         raise BenchError(f"{compiler} failed: {result.stderr[-1000:]}")
     return program
+
+
+@contextmanager
+def consumer(context: Context, kind: str, store_port: int, redis_ports: Sequence[int],
+             gather_ms: int = 250) -> Iterator[Server]:
+    """Runs consumer.c on the servers' core."""
+    words = [compiled("consumer", context.scratch), kind, gather_ms, store_port, *redis_ports]
+    with (context.directory() as directory,
+          Server("consumer", words, context.server_core, directory) as server):
+        yield server
 
 
 class Generator:

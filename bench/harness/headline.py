@@ -1,4 +1,4 @@
-"""Prints the first table of Measurements.md. Progress and all other figures go to stderr."""
+"""Prints two tables of Measurements.md. Progress and all other figures go to stderr."""
 
 import argparse
 import json
@@ -12,7 +12,10 @@ from typing import Any
 
 from .downpour import find_binary
 from .generators import Sample
+from .paid_orders import ALONE, WITH_REPLICA
 from .results import Document
+from .single_calls import NO_ROWS, WITH_ROWS
+from .turns import Figures
 
 ROOT = Path(__file__).resolve().parents[2]
 STORED = ("**A show's grab**, on three nodes: over plain HTTP with an HS256 token, routed, "
@@ -30,11 +33,22 @@ BARE = {
     "journal1": "The same without a pipeline",
     "http": "A bare grab on one node over HTTP, in memory. Redis is behind nginx.",
 }
+# The rows of `bench/sustained`: the title, the job, the peer and its description.
+SINGLE = (
+    ("a transfer", "transfer 3", NO_ROWS, "Redis with replicas and no rows"),
+    ("the same", "transfer 3", WITH_ROWS, "with a consumer that writes the rows"),
+    ("a gift", "gift 3", NO_ROWS, "Redis with replicas and no rows"),
+    ("the same", "gift 3", WITH_ROWS, "with a consumer that writes the rows"),
+    ("an order that is priced, paid at a provider and completed", "order 1", ALONE,
+     "stored procedures on one MariaDB"),
+    ("the same", "order 3", ALONE, "the same"),
+    ("the same", "order 3", WITH_REPLICA, "with a semi-synchronous replica"),
+)
 
 
-def measure(module: str, *words: object) -> None:
+def measure(*words: object) -> None:
     """Runs another benchmark. If we are stopped, it gets time to end its servers."""
-    command = [sys.executable, "-u", "-m", module, *map(str, words)]
+    command = [sys.executable, "-u", *map(str, words)]
     with subprocess.Popen(command, stdout=sys.stderr) as process:
         try:
             if process.wait():
@@ -81,6 +95,16 @@ def table(stored: dict[str, Sample], consumed: dict[str, Sample], bare: Document
         *(line(title, medians(rows[key]), "cpu_us") for key, title in BARE.items())])
 
 
+def single_table(figures: Figures, binary: str) -> str:
+    lines = ["| single calls | nodes | Downpour with MariaDB | the peer | ratio |",
+             "|---|---|---|---|---|"]
+    for title, job, peer, description in SINGLE:
+        ours, theirs = (figures[job][side]["total_us"] for side in (binary, peer))
+        lines.append(f"| {title} | {job.split()[1]} | {rounded(ours)} | {rounded(theirs)}, "
+                     f"{description} | {ours / theirs:.2f} |")
+    return "\n".join(lines)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="bench/headline", description=__doc__)
     parser.add_argument("--quick", action="store_true",
@@ -90,26 +114,32 @@ def main() -> None:
     options = parser.parse_args()
     if not os.path.isdir(options.scratch):
         parser.error(f"{options.scratch} is not a directory")
-    if find_binary(ROOT) is None:
+    if (binary := find_binary(ROOT)) is None:
         sys.exit("headline: DOWNPOUR_BINARY does not name an executable")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     with tempfile.TemporaryDirectory(prefix="headline-") as folder:
         stored, bare = Path(folder, "stored.json"), ROOT / "bench/results/latest.json"
         fleet_size, run_size = "--rounds 5", "--repeat 5"
         consumed, consumed_size = Path(folder, "consumed.json"), "--rounds 5"
+        single, single_size = Path(folder, "single.json"), "--runs 5 --calls 20000"
         if options.quick:
+            single_size = "--runs 1 --calls 100 --orders 30"
             bare = Path(folder, "bare.json")
             fleet_size, run_size = "--rounds 1 --grabs 1000 --idle-seconds 1", "--repeat 1 --quick"
             consumed_size = "--rounds 1 --seconds 0.2"
         # This one comes first, because it warns of a busy machine by the load of the last minute.
-        measure("harness", *(f"--only={key}" for key in BARE), *run_size.split(),
+        measure("-mharness", *(f"--only={key}" for key in BARE), *run_size.split(),
                 "--scratch", options.scratch, "--output", bare)
-        measure("harness.fleet", "--only=stored", "--transports=http", *fleet_size.split(),
+        measure("-mharness.fleet", "--only=stored", "--transports=http", *fleet_size.split(),
                 "--scratch", options.scratch, "--json", stored)
-        measure("harness.consumed", "--only=wins", "--nodes=3", *consumed_size.split(),
+        measure("-mharness.consumed", "--only=wins", "--nodes=3", *consumed_size.split(),
                 "--scratch", options.scratch, "--json", consumed)
+        measure(ROOT / "bench/sustained", binary, "--only=single", "--only=order", "--jobs",
+                "transfer", "gift", *single_size.split(), "--scratch", options.scratch,
+                "--json", single)
         print(table(json.loads(stored.read_text()), json.loads(consumed.read_text())["wins 3"],
                     json.loads(bare.read_text())))
+        print(f"\n{single_table(json.loads(single.read_text()), str(binary))}")
 
 
 if __name__ == "__main__":

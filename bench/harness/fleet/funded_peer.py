@@ -4,7 +4,7 @@ import os
 from collections.abc import Sequence
 from contextlib import ExitStack
 
-from ..generators import Sample, compiled
+from ..generators import Sample, consumer
 from ..peers import MEAN_FEN, PEERS, Redis, http_request, module_directory, nginx_program
 from ..process import BenchError, Server, free_port
 from ..rows import Context
@@ -30,9 +30,7 @@ class FundedPeer(RedisFleet):
         self.sql(f"USE edge; {schema}")
         for redis in self.primaries:
             self._start_nginx(context, redis, stack)
-            words = [compiled("consumer", context.scratch), "grab", redis.port, port]
-            self.servers.append(stack.enter_context(
-                Server("consumer", words, context.server_core, redis.directory)))
+            self.servers.append(stack.enter_context(consumer(context, "grab", port, [redis.port])))
 
     def _start_nginx(self, context: Context, redis: Redis, stack: ExitStack) -> None:
         directory, port = stack.enter_context(context.directory()), free_port()

@@ -1,6 +1,6 @@
 // Single calls over RESP2 in a closed loop, whose replies are flat arrays.
 //
-//     money alone|wait PLAN CONNECTIONS PORT...
+//     single_calls alone|wait PLAN CONNECTIONS PORT...
 //
 // The connections are dealt to the ports. Before a round (see client.h), the harness writes the
 // files PLAN0, PLAN1 and so on, one for each port, with an inline command on each line. With
@@ -64,7 +64,8 @@ static void run_round(uint64_t size) {
 }
 
 int main(int argc, char **argv) {
-    if (argc < 5 || argc > 4 + MAX_PORTS) fail("usage: money alone|wait PLAN CONNECTIONS PORT...");
+    if (argc < 5 || argc > 4 + MAX_PORTS)
+        fail("usage: single_calls alone|wait PLAN CONNECTIONS PORT...");
     waits = !strcmp(argv[1], "wait");
     plan_path = argv[2];
     caller_count = number(argv[3], MAX_CALLERS);
