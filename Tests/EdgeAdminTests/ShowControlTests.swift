@@ -61,6 +61,40 @@ struct ShowControlTests {
         }
     }
 
+    @Test("a pool that two shows share runs again only with the last of them")
+    func shared() async throws {
+        try await withAdmin { admin in
+            try await rain("both", "", admin)
+            try await admin.call("POST /v1/rooms/side/attach", #"{"kind":"rain","id":"both"}"#)
+            for room in ["gala", "side"] { try await admin.call("POST /v1/shows/\(room)/pause") }
+            let first = try await admin.call("POST /v1/shows/gala/resume")
+            #expect(column("effect", of: first) == [.text("not-yours")])
+            #expect(try await admin.send("POST /v1/rains/both/resume").status == 400)
+            #expect(try await admin.call("GET /v1/rains/both")["state"] == .text("paused"))
+            try await admin.call("POST /v1/shows/side/resume")
+            #expect(try await admin.call("GET /v1/rains/both")["state"] == .text("open"))
+        }
+    }
+
+    @Test("a pause also holds a successor and a paused pool that joins, until the broadcast ends")
+    func held() async throws {
+        try await withAdmin { admin in
+            try await admin.call("POST /v1/rooms/gala/open", #"{"host":"7"}"#)
+            try await rain("old", #","opens":"+1h""#, admin)
+            try await admin.call("POST /v1/rains", #"{"id":"late","amount":500,"count":5}"#)
+            try await admin.call("POST /v1/rains/late/pause")
+            try await admin.call("POST /v1/shows/gala/pause")
+            try await admin.call("POST /v1/rains/old/replace", #"{"count":4}"#)
+            try await admin.call("POST /v1/rooms/gala/attach", #"{"kind":"rain","id":"late"}"#)
+            for status in [400, 200] {
+                for id in ["old.fix", "late"] {
+                    #expect(try await admin.send("POST /v1/rains/\(id)/resume").status == status)
+                }
+                _ = try await admin.send("POST /v1/rooms/gala/close")
+            }
+        }
+    }
+
     @Test("a mistyped room is not found, but an empty show is", arguments: ["pause", "resume"])
     func mistyped(action: String) async throws {
         try await withAdmin { admin in

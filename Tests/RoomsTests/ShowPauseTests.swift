@@ -92,8 +92,12 @@ struct ShowPauseTests {
     func exempt() throws {
         let paused = try pause(after: [])
         #expect(attach(.new, in: paused) { $0.terms.fen = 1 } == ["announce", "ok"])
-        #expect(attach(.new, in: paused) { $0.run.isPaused = true } == ["announce paused", "ok"])
-        #expect(attach(.closed, in: paused) == ["announce", "ok"])
+        #expect(attach(.new, in: paused) { $0.run.isPaused = true } == ["pausing"])
+        for pause in [paused, nil] {
+            let steps = attach(.pausing, in: pause) { $0.run.isPaused = true }
+            #expect(steps == ["announce paused", "ok"])
+        }
+        #expect(attach(.rejected, in: paused) == ["announce", "ok"])
     }
 
     @Test("a snapshot and a reply keep it, and it ends with the broadcast")

@@ -18,7 +18,7 @@ extension EdgeNode {
             pools.applySetBack(local, log)
         } else if case .record(let record) = entry {
             try domains.replay(record, header, &log)
-            if domains.hasPoolWork { try pools.replay(domains.takePoolWork(), header) }
+            if domains.hasPoolWork { try pools.replay(domains.takePoolWork(), header, log) }
         } else {
             try pools.replay(entry, header, &log)
             if !log.notices.isEmpty { domains.takeNotices(&log) }

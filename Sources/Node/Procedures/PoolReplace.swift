@@ -208,7 +208,8 @@ public struct PoolReplace: Procedure {
         guard plan.old.isPaused, plan.found?.wasEverPaused != true, plan.found?.isClosing != true
         else { return done(plan) }
         state = .pausing(plan)
-        return ask(.poolPause, plan.new.name, .actor(actor))
+        let stop = ShowStop.request(family, plan.new.name, for: plan.old.pausedIn, actor: actor)
+        return .pools(stop.request, stop.payload)
     }
 
     // MARK: Rules

@@ -86,7 +86,7 @@ public enum PoolReplies {
         .integer("paused").orAbsent,
         .text("pauses").orAbsent, .text("replaced_by").orAbsent,
         .integer("planned_closes").orAbsent, .text("maker").orAbsent,
-        .text("proof").orAbsent, .integer("doubtful").orAbsent,
+        .text("proof").orAbsent, .integer("doubtful").orAbsent, .text("paused_in").orAbsent,
     ]
     private static let ofRain: [ReplyField] = [
         .integer("amount"), .integer("count"), .integer("granted"), .integer("granted_fen"),
@@ -101,10 +101,11 @@ public enum PoolReplies {
     public static let stock = ReplyType.map("Stock", completed(ofPool + ofStock, .stock))
 
     /// False for the fields of INFO that users must not learn: the wallet that pays, the tag that
-    /// keeps them out, and the room, whose name may be all that keeps it private.
+    /// keeps them out, and rooms, whose names may be all that keeps them private.
     public static func isForUsers(_ key: String) -> Bool { !privateKeys.contains(key) }
 
-    private static let privateKeys = [PoolOption.from, .exclude, .room].map(\.rawValue)
+    private static let privateKeys =
+        [PoolOption.from, .exclude, .room].map(\.rawValue) + [PoolStatus.pausedIn.rawValue]
 
     /// Adds the options that have no fixed place in INFO.
     private static func completed(_ fields: [ReplyField], _ family: PoolFamily) -> [ReplyField] {

@@ -59,7 +59,7 @@ extension Draws {
             remove(index)
         case .roomBan(let ban): apply(ban, local, pools)
         case .treasuryAdvanced, .shared, .offerSeen, .prize, .groupSet, .groupDropped, .periodSet,
-            .released, .created, .totalsOwed, .settled, .doubted:
+            .released, .created, .totalsOwed, .settled, .doubted, .pausedByShow:
             preconditionFailure("not a record of a slice's draw")
         }
         return true

@@ -22,6 +22,10 @@ extension PoolMachine {
                 closeForSuccessor(call.command, &log, into: &effects)
                 return nil
             }
+            if call.command.verb == ShowStop.verb {
+                stopForShows(call.command, &log, into: &effects)
+                return nil
+            }
             if call.command.verb == GroupListing.verb {
                 let names = groupNames(on: work.shard, call.command.page)
                 let stream = log.shards[local].stream | CommitStream.andDisk
@@ -46,8 +50,11 @@ extension PoolMachine {
     }
 
     /// Takes the records that `PoolRelay` has passed on while an entry was replayed.
-    package mutating func replay(_ works: [PoolWork], _ header: EntryHeader) throws(ReplayError) {
+    package mutating func replay(
+        _ works: [PoolWork], _ header: EntryHeader, _ log: borrowing ShardLog
+    ) throws(ReplayError) {
         for work in works {
+            if case .pausedByShow(let pool, _)? = work.body as? PoolRecord { unpack(pool, log) }
             guard let record = work.body as? PoolRecord,
                 apply(
                     record, placement.localIndex(of: work.shard), sequence: work.sequence,
@@ -81,6 +88,8 @@ extension PoolMachine {
         case .settled(let totals): return applyTotals(of: totals.pool, areOwed: false)
         case .doubted(let pool, let seat, let units):
             return applyDoubt(of: pool, seat: seat, units: units)
+        case .pausedByShow(let pool, let room):
+            return applyPause(of: pool, byShow: room, sequence: sequence)
         case .offerSeen(let order): groups[local].offers.remove(order)
         case .prize(let grant): unclaimedPrizes[local] = grant
         case .groupSet(let group):

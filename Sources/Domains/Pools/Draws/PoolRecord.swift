@@ -48,6 +48,8 @@ public enum PoolRecord: Sendable {
     /// A treasury's log has lost its end, and may have allotted these units there. The record of a
     /// branch is on that branch's shard.
     case doubted(PoolKey, seat: UInt32, units: Int64)
+    /// See `PausingShows`.
+    case pausedByShow(PoolKey, room: Text64)
 
     public static let domain = RoomBan.domain
 
@@ -58,7 +60,7 @@ public enum PoolRecord: Sendable {
         /// It is `RoomBan.recordType`.
         case roomBan = 10
         case entries, shortlisted, treasuryAdvanced, sliceAdvanced, shared, offerSeen
-        case sharedByLot, settled, totalsOwed, created, doubted, branchDoubted
+        case sharedByLot, settled, totalsOwed, created, doubted, branchDoubted, pausedByShow
     }
 
     public var record: DomainRecord {
@@ -148,6 +150,10 @@ public enum PoolRecord: Sendable {
             if seat != 0 { fields.put(Int64(seat)) }
             fields.put(units)
             return seat == 0 ? .doubted : .branchDoubted
+        case .pausedByShow(let pool, let room):
+            fields.put(bits: pool.rawValue)
+            fields.put(room)
+            return .pausedByShow
         }
     }
 
@@ -211,6 +217,8 @@ public enum PoolRecord: Sendable {
             self = .doubted(
                 PoolKey(rawValue: reader.bits()), seat: kind == .doubted ? 0 : reader.holder(),
                 units: reader.integer(in: 0...Limits.unitsPerPool))
+        case .pausedByShow:
+            self = .pausedByShow(PoolKey(rawValue: reader.bits()), room: reader.text())
         }
         guard reader.isComplete else { return nil }
     }

@@ -48,7 +48,7 @@ public struct PoolRelay: ShardStateMachine, ~Copyable {
             for shard in shards.sorted() where shard != step.shard { step.send(record, to: shard) }
         case .entered, .drawn, .roundEnded, .drawClosed, .prize, .periodSet, .released, .roomBan,
             .entries, .shortlisted, .treasuryAdvanced, .sliceAdvanced, .shared, .offerSeen,
-            .created, .totalsOwed, .settled, .doubted:
+            .created, .totalsOwed, .settled, .doubted, .pausedByShow:
             break
         }
         step.passToPools(parsed)
@@ -66,7 +66,7 @@ extension Domain {
         id: PoolRecord.domain, name: "draws", help: "Share limits among rains and SKUs.",
         commands: GroupCommand.allCases.map(\.spec) + EntriesQuery.specs
             + DrawCommand.all.map(\.spec) + SharesQuery.specs + [ReplaceCommand.spec]
-            + [GroupListing.spec, EarlyArchiving.spec],
+            + [GroupListing.spec, EarlyArchiving.spec, ShowStop.spec],
         itemLimit: .max
     ) { PoolRelay() }
 }

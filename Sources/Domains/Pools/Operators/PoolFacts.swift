@@ -14,6 +14,8 @@ public struct PoolFacts: Sendable {
     public let isPaused: Bool
     /// The latest pauses, oldest first.
     public let pauses: [PoolPause]
+    /// The rooms whose shows have paused it since it last ran. Their pauses may have ended.
+    public let pausedIn: [Text64]
     public let successor: Text64?
     /// True if users hold some units, or may hold them after a loss.
     public let hasGiven: Bool
@@ -39,6 +41,7 @@ public struct PoolFacts: Sendable {
         openedMs = number(.openedAt)
         isPaused = number(.paused) != nil || state == .paused
         pauses = PoolPause.list(info.text(PoolStatus.pauses))
+        pausedIn = PausingShows.rooms(in: info.text(PoolStatus.pausedIn))
         let named = info.text(PoolStatus.successor)
         successor = named.isEmpty ? nil : Text64(named.utf8)
         let taken: [PoolStatus] = [.granted, .sold, .pending, .quarantined, .lost]

@@ -124,6 +124,7 @@ enum PoolInfo {
         let returned: Int64
         let timeline: PoolTimeline
         var isPaused = false
+        var shows = PausingShows()
         /// True if the rain has closed by itself.
         var isSoldOut = false
         var offer: Offer?
@@ -247,6 +248,10 @@ enum PoolInfo {
             fields += [shown(.draw), shown(.rounds)] + drawFields(rule, treasury)
         }
         if treasury.isSoldOut { fields.append(.init("sold_out", .integer(1))) }
+        if !treasury.shows.rooms.isEmpty {
+            let rooms = PausingShows.text(of: treasury.shows.rooms)
+            fields.append(PoolStatus.pausedIn.field(.text(rooms)))
+        }
         if let layout = definition.layout { fields.append(.init("layout", .text(layout.name))) }
         if definition.needsRegionRules {
             fields.append(.init("region_rule", .text("\(definition.regionRule)")))
@@ -309,6 +314,7 @@ extension PoolInfo.Home {
             terms: treasury.control.terms, createdMs: treasury.createdMs, funded: treasury.funded,
             unallotted: treasury.unallotted, returned: treasury.returned,
             timeline: PoolTimeline(treasury), isPaused: treasury.control.paused,
+            shows: treasury.shows,
             isSoldOut: treasury.control.isSoldOut, offer: treasury.control.offer,
             pendingUnits: treasury.pendingUnits, nowMs: nowMs,
             draw: draw)

@@ -13,16 +13,18 @@ extension PoolMachine {
     package func noteLimits(page: Int, in use: inout LimitUse) -> Bool {
         if page == 0 { noteCoreLimits(in: &use) }
         let part = (page * Self.limitsPage)..<((page + 1) * Self.limitsPage)
-        var (claims, changes, corrections) = (0, 0, 0)
+        var (claims, changes, corrections, shows) = (0, 0, 0, 0)
         for slot in part.clamped(to: 0..<slices.count) {
             claims = max(claims, slices[slot].users.count)
         }
         for index in part.clamped(to: treasuries.indices) where !treasuries[index].isClosed {
             changes = max(changes, treasuries[index].operatorRequests.count)
             corrections = max(corrections, treasuries[index].corrections.recentCount)
+            shows = max(shows, treasuries[index].shows.rooms.count)
         }
         use.note("slice_claims", claims, of: Limits.claimsPerSlice)
         use.note("pool_changes", changes, of: Limits.operatorRequestsPerPool)
+        use.note("pool_shows", shows, of: PausingShows.limit)
         use.note("sku_corrections", corrections, of: Limits.correctionsPerDay)
         return part.upperBound < max(slices.count, treasuries.indices.count)
     }

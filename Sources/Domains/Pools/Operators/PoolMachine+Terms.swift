@@ -15,23 +15,28 @@ extension PoolMachine {
             if let next = try TermsRules.change(
                 for: request, payload, treasuries[treasury], nowMs: log.now.wallMs)
             {
-                apply(next, requestHash: request.requestHash, treasury, &log, into: &effects)
+                if request.operation == .poolResume,
+                    let check = ShowCheck(request, actor: next.actor, treasuries[treasury])
+                {
+                    return effects.passToShell(request.ticket, check.value)
+                }
+                apply(next, treasury, &log, into: &effects)
             }
         } catch { return error.reply(to: request.ticket, &log, into: &effects) }
         commands.awaitSettled(request.ticket, treasury, &messenger, log)
     }
 
     /// An entry holds a request id or an event, so a command that has both takes two entries.
-    private mutating func apply(
-        _ next: TermsRules.Change, requestHash: UInt64, _ treasury: Int, _ log: inout ShardLog,
+    mutating func apply(
+        _ next: TermsRules.Change, _ treasury: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
         let event = PoolTimeline.event(
             of: next.control, treasuries[treasury], nowMs: log.now.wallMs)
         var control = next.control
-        if requestHash != 0 || event == nil {
+        if next.requestHash != 0 || event == nil {
             change(
-                treasury, to: control, requestHash: requestHash, value: next.fingerprint,
+                treasury, to: control, requestHash: next.requestHash, value: next.fingerprint,
                 actor: next.actor, &log, into: &effects)
             control = treasuries[treasury].control
         }

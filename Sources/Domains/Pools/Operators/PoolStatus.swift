@@ -7,6 +7,7 @@ enum PoolStatus: String {
     case quarantinedFen = "quarantined_fen"
     case drawsAt = "draws_at"
     case openedAt = "opened_at"
+    case pausedIn = "paused_in"
     case successor = "replaced_by"
     case plannedCloses = "planned_closes"
 

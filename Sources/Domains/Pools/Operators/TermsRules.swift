@@ -8,6 +8,7 @@ import EdgeWire
 enum TermsRules {
     struct Change {
         var control: PoolControl
+        var requestHash: UInt64 = 0
         /// The value that the pool stores under the request id, to recognise a retry.
         var fingerprint: Int64 = 0
         var actor = Text64()
@@ -37,6 +38,7 @@ enum TermsRules {
         }
         // A command without a request id stores nothing, so a pool can always be closed.
         if request.requestHash != 0 { try checkRoomForRequest(home) }
+        next.requestHash = request.requestHash
         return next.control != home.control || request.operation == .poolAlter ? next : nil
     }
 

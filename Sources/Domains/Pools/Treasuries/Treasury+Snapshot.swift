@@ -8,6 +8,8 @@ extension Treasury {
     private static let eventsFlag: UInt8 = 4
     /// In the byte of flags: the doubtful units follow the events.
     private static let doubtFlag: UInt8 = 8
+    /// In the byte of flags: the shows that have paused the pool follow the doubtful units.
+    private static let showsFlag: UInt8 = 16
     private var hasCorrectionLog: Bool { !corrections.isEmpty || pendingUnits > 0 }
     /// In the count of operators' requests: the corrections and the pending units follow them.
     private static let correctionLogFlag: UInt32 = 1 << 31
@@ -18,13 +20,15 @@ extension Treasury {
         sink.append(integer: returned)
         let flags = UInt8((isClosed ? 1 : 0) | (owesTotals ? 2 : 0))
         let doubt = doubtfulUnits > 0 ? Self.doubtFlag : 0
-        sink.append(integer: flags | doubt | (events.isEmpty ? 0 : Self.eventsFlag))
+        let paused = shows.rooms.isEmpty ? 0 : Self.showsFlag
+        sink.append(integer: flags | doubt | paused | (events.isEmpty ? 0 : Self.eventsFlag))
         if !events.isEmpty { sink.append(integer: UInt32(events.count)) }
         for event in events {
             sink.append(integer: event.head)
             sink.append(integer: event.timeMs)
         }
         if doubtfulUnits > 0 { sink.append(integer: doubtfulUnits) }
+        if paused != 0 { shows.write(into: &sink) }
         for part in parts {
             sink.append(integer: part.soldOut.epoch)
             sink.append(integer: part.soldOut.generation)
@@ -78,6 +82,7 @@ extension Treasury {
         owesTotals = closed & 2 != 0
         if closed & Self.eventsFlag != 0 { try restoreEvents(&reader) }
         if closed & Self.doubtFlag != 0 { doubtfulUnits = try reader.integer() }
+        if closed & Self.showsFlag != 0 { shows = try PausingShows(reading: &reader) }
         guard (0...Limits.unitsPerPool).contains(doubtfulUnits) else {
             throw SnapshotReader.Truncated()
         }

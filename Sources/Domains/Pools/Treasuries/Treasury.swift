@@ -30,6 +30,7 @@ public struct Treasury: Sendable {
     public private(set) var operatorRequests: [OperatorRequest] = []
     /// Oldest first. `PoolTimeline` adds those that an earlier release has stored.
     public internal(set) var events: [PoolEvent] = []
+    var shows = PausingShows()
     /// The request ids of the refills and withdrawals that have a `CorrectionStamp`.
     var corrections = CorrectionLog()
     /// The units that withdrawals have left pending. They are taken before any unit is allotted.
@@ -210,6 +211,7 @@ public struct Treasury: Sendable {
     ) {
         precondition(control.version == self.control.version + 1)
         if let event { events.append(event) }
+        if !control.paused { shows = PausingShows() }
         remember(requestHash, value)
         follow(control)
     }

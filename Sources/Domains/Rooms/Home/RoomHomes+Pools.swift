@@ -183,12 +183,11 @@ extension RoomHomes {
     ) {
         var next = attachment
         if case .error(let code, let text) = answer {
-            // Only a closed pool rejects these commands for good.
             guard code == .badArgument else {
                 let text = "the pool has not followed the show's pause (\(text)); attach it again"
                 return context.reply(.failure(.unknown, text), to: attachment.caller)
             }
-            next.stage = .closed
+            next.stage = .rejected
         }
         request(.attach(next), attachment.room, &context)
     }

@@ -110,8 +110,13 @@ struct Decision {
     private mutating func attach(_ given: PoolAttachment, _ room: RoomState, _ step: ShardStep) {
         var (next, told) = (given, given.told)
         let isStopped = given.stage == .pausing
-        guard let pause = room.pause, pause.ending == nil, given.needsStop else {
-            guard isStopped else { return reply(add(told, room, step), given.caller, room, step) }
+        // The end of this pause does not resume a pool that was paused before.
+        let wasRunning = !given.told.run.isPaused
+        let isHeld = !wasRunning && room.pools.contains { $0.pool == told.pool }
+        guard let pause = room.pause, pause.holdsPools, given.followsPause, !isHeld else {
+            guard isStopped, wasRunning else {
+                return reply(add(told, room, step), given.caller, room, step)
+            }
             next.stage = .resuming
             signal = (.attaching(next), .committed)
             return
@@ -122,7 +127,7 @@ struct Decision {
         // So far, `add` has only shown that the room has a place for the pool.
         if !isStopped { changes = [] }
         // The show may be in a later pause than the one that has recorded the stop.
-        if !isStopped || !pause.stops.contains(where: { $0.pool == told.pool }) {
+        if wasRunning, !isStopped || !pause.stops.contains(where: { $0.pool == told.pool }) {
             let stop = ShowPause.Stop(told.pool, resumedMs: max(step.timeMs, told.run.resumedMs))
             let stopped = ShowPause.after(.stop([stop]), pause, nowMs: step.timeMs)
             changes.insert((.showPaused(stopped), []), at: 0)

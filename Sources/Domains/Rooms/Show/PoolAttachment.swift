@@ -11,8 +11,8 @@ public struct PoolAttachment: Sendable {
         case new
         /// The room has asked for this. When the attachment comes back, the pool has done it.
         case pausing, resuming
-        /// The pool has closed, so there is nothing to stop.
-        case closed
+        /// The pool has rejected that, because it has closed or another show keeps it paused.
+        case rejected
     }
 
     let room: RoomID
@@ -22,18 +22,22 @@ public struct PoolAttachment: Sendable {
     /// Who has paused the show.
     var actor = Text64()
 
-    /// The command for the pool, still without its ticket.
-    public var command: (request: Request, payload: Payload) {
-        precondition(stage == .pausing || stage == .resuming)
-        let request = Request(
-            ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0),
-            operation: stage == .pausing ? .poolPause : .poolResume, family: told.pool.family,
-            pool: .of(told.pool.family, Text64(told.pool.id)))
-        return (request, .actor(actor))
+    /// What the pool is asked to do.
+    public struct Command: Sendable {
+        public let family: PoolFamily
+        public let pool: Text64
+        /// The room whose show pauses the pool; nil if the pool is to resume.
+        public let show: Text64?
+        public let actor: Text64
     }
 
-    /// True if a pause of the show must stop the pool.
-    var needsStop: Bool {
-        stage != .closed && told.state != .closed && !told.run.isPaused && !told.isViewers
+    public var command: Command {
+        precondition(stage == .pausing || stage == .resuming)
+        return Command(
+            family: told.pool.family, pool: Text64(told.pool.id),
+            show: stage == .pausing ? Text64(room.name) : nil, actor: actor)
     }
+
+    /// True if a pause of the show must hold the pool.
+    var followsPause: Bool { stage != .rejected && told.state != .closed && !told.isViewers }
 }

@@ -45,6 +45,9 @@ public struct ShowPause: Hashable, Sendable {
     public private(set) var stops: [Stop] = []
     public private(set) var ending: Ending?
 
+    /// True until someone begins to resume the show. So long, none of its pools may run.
+    public var holdsPools: Bool { ending == nil }
+
     /// The pause after a step; nil if there is none.
     public static func after(_ step: Step, _ known: ShowPause?, nowMs: UnixMs) -> ShowPause? {
         var next = known

@@ -21,6 +21,8 @@ public struct ShowPlan: Sendable {
         public var resumedMs: UnixMs = 0
         /// When it left the room; nil while it is there.
         public var leftMs: UnixMs?
+        /// The rooms whose shows have paused it since it last ran.
+        public var pausedIn: [Text64] = []
         /// The pools that it has replaced, if they were read.
         public var predecessors: [PoolName] = []
         /// False if the person who resumes the show may not resume or shift it.
@@ -45,7 +47,7 @@ public struct ShowPlan: Sendable {
         case ended
         /// It was taken out of the room while it was paused, so it is no longer wanted.
         case staysPaused = "stays-paused"
-        /// It was paused by someone whose pause this person cannot end.
+        /// Another paused show shares it, or it was paused by someone whose pause this person cannot end.
         case notYours = "not-yours"
         case unchanged
     }

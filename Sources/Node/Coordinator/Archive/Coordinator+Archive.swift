@@ -2,6 +2,7 @@ import EdgeLedger
 import EdgeTypes
 import EdgeWire
 import Pools
+import Procedures
 
 /// Completes the replies that a core cannot give alone.
 extension Coordinator {
@@ -14,6 +15,7 @@ extension Coordinator {
             return submitAgain(creation.request, creation.payload)
         }
         if let check = EligibilityCheck(body, ticket) { return host.decide(check, for: ticket) }
+        if let check = ShowCheck(body) { return resume(check, for: ticket) }
         guard let terms = host.admitLookup(for: ticket) else {
             shedReads &+= 1
             return reject(ticket, "too many requests are for archived pools; try again")
@@ -24,6 +26,14 @@ extension Coordinator {
             return reject(ticket, RESPEncoder.archivedDetail)
         }
         lookUp(question, for: reply, terms.having([question.last]))
+    }
+
+    private func resume(_ check: ShowCheck, for ticket: Ticket) {
+        run(PausedShowFind(check.pool, in: check.rooms)) { [self] answer in
+            guard answer == .ok else { return replyNow(answer, to: ticket) }
+            let (request, payload) = check.passed(ticket)
+            submitAgain(request, payload)
+        }
     }
 
     /// Reads the claims or orders of an archived slice. They are committed, so the reply leaves at once.

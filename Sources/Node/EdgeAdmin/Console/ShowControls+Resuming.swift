@@ -1,6 +1,8 @@
 import EdgeServer
 import EdgeTypes
 import HTTPTypes
+import NodeRuntime
+import Procedures
 import Rooms
 
 /// Ends a show's pause. The room records the first request, and every request then carries that one
@@ -32,15 +34,22 @@ extension ShowControls {
     }
 
     /// Finds the pools that the caller may resume and shift.
-    func reaching(_ pools: [ShowPlan.Pool], in pause: ShowPause?) async -> [Reach] {
-        let tasks = pools.map { pool in Task { await reaching(pool, in: pause) } }
+    func reaching(_ pools: [ShowPlan.Pool], of room: String, in pause: ShowPause?) async -> [Reach] {
+        let tasks = pools.map { pool in Task { await reaching(pool, of: room, in: pause) } }
         var reaches: [Reach] = []
         for task in tasks { reaches.append(await task.value) }
         return reaches
     }
 
-    private func reaching(_ given: ShowPlan.Pool, in pause: ShowPause?) async -> Reach {
+    private func reaching(_ given: ShowPlan.Pool, of room: String, in pause: ShowPause?) async -> Reach {
         var pool = given
+        // The last of the shows that share a pool shifts and resumes it.
+        let others = PausedShowFind(
+            Text64(pool.name.id), in: pool.pausedIn.filter { $0.description != room })
+        if !pool.isClosed, case .error(.badArgument, _) = await runner.loops[0].reply(to: others) {
+            pool.isInReach = false
+            return (pool, false)
+        }
         if let pause, !pause.isOperators, pause.hasStopped(pool) { return (pool, true) }
         guard !pool.isClosed else { return (pool, false) }
         if pool.pausedMs == nil {
@@ -75,7 +84,7 @@ extension ShowControls {
         let order = first
         // Until the room recorded the end, it paused each pool that was attached.
         let (pools, unread) = try await show.read(show.members(of: order.room))
-        let reaches = await reaching(pools, in: pause)
+        let reaches = await reaching(pools, of: order.room, in: pause)
         let mayShift = isCovered(shiftMs: order.shiftMs, by: pause)
         let entitled = Set(reaches.filter { $0.isEntitled && mayShift }.map(\.pool.name))
         let plan = ShowPlan(.resume, reaches.map(\.pool), shiftMs: order.shiftMs, nowMs: nowMs)

@@ -1,4 +1,5 @@
 import Authentication
+import Coordinator
 import EdgeBus
 import EdgeServer
 import EdgeTypes
@@ -57,7 +58,7 @@ struct ShowControls: Sendable {
         var (pools, unread) = try await show.read(show.members(of: order.room))
         let pause = try await show.pause(of: order.room)
         if action == .resume {
-            pools = await reaching(pools, in: pause).map(\.pool)
+            pools = await reaching(pools, of: order.room, in: pause).map(\.pool)
             for index in pools.indices {
                 if await isTooLate(pools[index], order) { pools[index].isInReach = false }
             }
@@ -115,12 +116,12 @@ struct ShowControls: Sendable {
                 of: order.room,
                 .pause(actor: order.actor, isOperator: AdminCaller.current.isOperator))
         }
-        var tasks = members.map { member in Task { await pause(member, order) } }
+        var tasks = members.map { member in Task { await pause(member, order, begun) } }
         // The room itself stops only the pools that are attached after it has recorded the pause.
         _ = await begun.result
         for (pool, isViewers) in (try? await show.attached(to: order.room)) ?? []
         where !isViewers && !members.contains(where: { $0.pool == pool }) {
-            tasks.append(Task { await pause(Member(pool: pool), order) })
+            tasks.append(Task { await pause(Member(pool: pool), order, begun) })
         }
         var (results, stops) = ([ShowChange.Pool](), [ShowPause.Stop]())
         for task in tasks {
@@ -153,14 +154,18 @@ struct ShowControls: Sendable {
         return nil
     }
 
+    /// - Parameter begun: the room's record of the pause.
     /// - Returns: no result for a pool that has closed outside the room, and a stop only for one that
-    ///   was not paused before.
-    private func pause(_ member: Member, _ order: Order) async -> (
-        ShowChange.Pool?, ShowPause.Stop?
-    ) {
+    ///   was running before, or that only other shows had stopped.
+    private func pause(_ member: Member, _ order: Order, _ begun: Task<ShowPause?, any Error>) async
+        -> (ShowChange.Pool?, ShowPause.Stop?)
+    {
         let before = await glance(at: member)
+        let held: Task<CoreAnswer, Never>
         do {
-            try await send(.pause, to: member.pool, order)
+            try await authorize(.pause, member.pool)
+            held = Task { await hold(member.pool, order, after: begun) }
+            try await ask(.pause, member.pool, PoolArguments(), order).check()
         } catch {
             // The room learns a moment later that a pool has closed, or has been replaced.
             let (pools, unread) = await show.read([member])
@@ -170,12 +175,17 @@ struct ShowControls: Sendable {
             guard let successor = pools.first?.name, successor != member.pool else {
                 return (Self.failure(member.pool, AdminProblem.detail(of: error)), nil)
             }
-            return await pause(Member(pool: successor, departure: member.departure), order)
+            return await pause(Member(pool: successor, departure: member.departure), order, begun)
         }
-        let stop = before.flatMap {
-            $0.pausedMs == nil ? ShowPause.Stop(member.pool, resumedMs: $0.resumedMs) : nil
+        var stop: ShowPause.Stop?
+        if let before, await runsWithoutShows(before) {
+            stop = ShowPause.Stop(member.pool, resumedMs: before.resumedMs)
         }
         var result = Self.result(member.pool, "paused")
+        // The pool may have closed since.
+        if case .error(let code, let text) = await held.value, code != .badArgument {
+            result.problem = "paused, but a RESUME could run it: " + text
+        }
         do {
             guard order.shiftMs > 0, let pool = try await show.read(member) else {
                 return (result, stop)
@@ -184,6 +194,30 @@ struct ShowControls: Sendable {
             for step in plan.steps { try await shift(step, order) }
         } catch { result.problem = "paused, but not shifted: " + AdminProblem.detail(of: error) }
         return (result, stop)
+    }
+
+    /// Ties a pool to the show's pause once the room has it. A RESUME before that is undone.
+    private func hold(_ pool: PoolName, _ order: Order, after begun: Task<ShowPause?, any Error>)
+        async -> CoreAnswer
+    {
+        // The caller reports a room that has not recorded the pause.
+        guard (try? await begun.value) != nil else { return .ok }
+        let loop = runner.loops[0]
+        return await loop.coordinate { coordinator, done in
+            let (request, payload) = ShowStop.request(
+                pool.family, Text64(pool.id), for: [Text64(order.room)], actor: order.actor,
+                spoken: loop.spoken)
+            coordinator.ask(request, payload, then: done)
+        }
+    }
+
+    /// False if a person has paused the pool by itself.
+    private func runsWithoutShows(_ pool: ShowPlan.Pool) async -> Bool {
+        guard pool.pausedMs != nil else { return true }
+        for room in pool.pausedIn {
+            if (try? await show.pause(of: room.description))?.hasStopped(pool) == true { return true }
+        }
+        return false
     }
 
     // MARK: Commands

@@ -127,7 +127,7 @@ struct ShowPools: Sendable {
             let last = facts.pauses.last.flatMap { $0.untilMs == nil ? $0.fromMs : nil }
             pool.pausedMs = last ?? runner.shared.time.now().wallMs
         }
-        pool.leftMs = member.departure?.atMs
+        (pool.leftMs, pool.pausedIn) = (member.departure?.atMs, facts.pausedIn)
         return pool
     }
 }

@@ -8,6 +8,7 @@ import EdgeTypes
 import EdgeWebSocket
 import NIOCore
 import Pools
+import Procedures
 import RoomTypes
 import Rooms
 import Synchronization
@@ -198,7 +199,7 @@ package final class RoomLoop {
     }
 
     private func command(for attachment: PoolAttachment) {
-        let (request, payload) = attachment.command
+        let (request, payload) = attachment.command.request(spoken: loop.spoken)
         loop.coordinator.ask(request, payload) { [self] answer in
             core.poolAnswered(attachment, answer, now: now)
             wake()

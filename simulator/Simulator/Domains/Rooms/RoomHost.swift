@@ -181,7 +181,7 @@ final class RoomHost {
     }
 
     private func command(for attachment: PoolAttachment) {
-        let (request, payload) = attachment.command
+        let (request, payload) = attachment.command.request(spoken: node.spoken)
         rooms.pools.ask(request, payload, at: node, core: core) { [self] answer in
             post("a pool replies to rooms", atNs: world.nowNs) { [self] in
                 machine.core.poolAnswered(attachment, answer, now: node.now)

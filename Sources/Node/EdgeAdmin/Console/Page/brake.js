@@ -26,7 +26,7 @@ const EFFECTS = {
   lapsed: ({ closesAt }) => ["bad", t("It lapsed at {0} with nothing given.", when(closesAt)), t("To run it after all, copy it on its page.")],
   ended: ({ closesAt }) => ["warn", t("It closed at {0}, during the pause.", when(closesAt))],
   "stays-paused": () => ["idle", t("It stays paused, because it was paused when it was taken out.")],
-  "not-yours": () => ["warn", t("It stays paused."), t("Someone else has paused it, or its campaign is not yours. It can be resumed by itself.")],
+  "not-yours": () => ["warn", t("It stays paused."), t("Someone else has paused it, or its campaign is not yours. It can be resumed by itself once none of its shows is paused.")],
   unchanged: () => ["idle", t("It is not paused.")],
 };
 

@@ -12,7 +12,7 @@ export const PHRASES = {
   "This is what you had typed before.": "已恢复你之前填写的内容。",
   "Start over": "重新填写",
   "It stays paused.": "保持暂停。",
-  "Someone else has paused it, or its campaign is not yours. It can be resumed by itself.": "它是别人暂停的，或不归你管理，需要单独恢复。",
+  "Someone else has paused it, or its campaign is not yours. It can be resumed by itself once none of its shows is paused.": "它是别人暂停的，或不归你管理，需要等它所在的直播间都恢复后单独恢复。",
   "{0} paused this show at {1}.": "{0} 于 {1} 暂停了整场活动。",
   "It is an operator's pause.": "这是管理员发起的暂停。",
   "It still opens at {0}, and gives to anyone who knows its id.": "移除后它仍会在 {0} 开始，知道编号的人照样能抢到。",
