@@ -4,6 +4,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Pools
+import Procedures
 import Quantities
 import Testing
 
@@ -231,6 +232,26 @@ struct PoolFactsTests {
             PoolProblem.past(opensMs: $0, nowMs: nowMs, isStaff: true)?.cause?.reason
         }
         #expect(reasons == [nil, nil, nil, .past])
+    }
+
+    @Test("staff may alter an opening to a minute ago", arguments: ["", " MAKER shop"])
+    func openingOfStaff(maker: String) throws {
+        try core.pool("STOCK.CREATE p UNITS 5 OPENS +1h" + maker)
+        func alter(_ id: UInt64, opensMs: UnixMs) -> Value? {
+            var request = Request(
+                ticket: .unassigned, operation: .poolAlter, family: .stock, pool: .of(.stock, "p"),
+                requestHash: id)
+            request.isFromStaff = true
+            let number = core.send(
+                request, .alteration(opensMs: opensMs, closesMs: nil, limit: nil, actor: "ann"))
+            return core.replies[number]
+        }
+        let oldestMs = core.now.wallMs - 60_000
+        #expect(alter(1, opensMs: oldestMs - 1) == .text("badArgument"))
+        #expect(alter(2, opensMs: oldestMs) == .text("ok"))
+        core.pass(ms: 1_000)
+        // A retry, and a request that keeps the time.
+        #expect([2, 3].map { alter($0, opensMs: oldestMs) } == [.text("ok"), .text("ok")])
     }
 
     @Test("a back end's opening may be 30 days ago, and its retry passes later")

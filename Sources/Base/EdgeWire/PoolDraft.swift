@@ -102,7 +102,7 @@ public struct PoolDraft: Hashable, Sendable {
                 .slices, .outOfRange, least: 1, most: mostSlices,
                 "SLICES \(slices) must not exceed \(countKeyword) \(units) or \(Limits.slices)")
         }
-        if let problem = timesProblem ?? eligibilityProblem { return problem }
+        if let problem = staffProblem ?? timesProblem ?? eligibilityProblem { return problem }
         if let problem = regionsProblem ?? groupProblem { return problem }
         if let problem = draw?.problem(units: units, durability: durability) { return problem }
         return kind == .stock ? stockProblem : rainProblem
@@ -124,6 +124,18 @@ public struct PoolDraft: Hashable, Sendable {
     /// The message for a region's name that breaks the rule for names.
     public static func badRegion(_ name: String) -> String {
         "the region name \(QuantityError.quoted(name)) must be \(nameRule)"
+    }
+
+    /// A seed tells where the prizes are, and a load test's pool has no events.
+    private var staffProblem: PoolProblem? {
+        guard maker == .staff else { return nil }
+        guard seed == nil else {
+            return PoolProblem(.seed, .notAllowed, "staff cannot choose a rain's seed; leave it out")
+        }
+        guard LoadTestID.matches(name) else { return nil }
+        return PoolProblem(
+            .id, .notAllowed,
+            "ids that begin with \(LoadTestID.prefix) are for load tests; choose another")
     }
 
     /// The pool's home checks relative times, once it has resolved them.

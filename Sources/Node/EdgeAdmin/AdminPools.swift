@@ -65,10 +65,7 @@ struct AdminPools: Sendable {
         if !command.spec.isReadOnly { await describe(command, input, arguments) }
         try await AdminSpending(runner).check(command, arguments)
         var asked = command.request(arguments, ticket: .unassigned, actor: input.actor)
-        if input.isFromStaff {
-            asked = try Self.madeByStaff(asked)
-            try await checkOpening(command, arguments)
-        }
+        if input.isFromStaff { asked = try Self.fromStaff(asked) }
         let built = asked
         var draft: PoolDraft?
         if case .create(_, let new) = built {
@@ -102,8 +99,8 @@ struct AdminPools: Sendable {
             }
             try reply.check()
         } catch let problem as AdminProblem {
-            guard case .create(_, let new) = built else { throw problem }
-            throw await explained(problem, creating: new)
+            if case .create(_, let new) = built { throw await explained(problem, creating: new) }
+            throw explained(problem, opensMs: arguments[.opensMs], isStaff: input.isFromStaff)
         }
         AdminAction.describe(reply: reply)
         if command == .rainClose { await AdminLimits(runner).release(closed: arguments.pool) }
@@ -111,39 +108,30 @@ struct AdminPools: Sendable {
         return try AdminJSON.response(reply)
     }
 
-    /// Staff cannot pass a pool off as a viewer's, which pausing a show would leave running. Nor can
-    /// they choose its seed, which tells where the prizes are, or an id that has no events.
-    private static func madeByStaff(_ asked: RESPRequest) throws -> RESPRequest {
-        guard case .create(let request, var draft) = asked else { return asked }
-        guard draft.maker == nil else {
-            throw AdminProblem.badRequest("maker is only for back ends; leave it out")
-                .at(.maker, .notAllowed)
+    /// Says who calls. Staff cannot pass a pool off as a viewer's, which pausing a show would leave
+    /// running.
+    private static func fromStaff(_ asked: RESPRequest) throws -> RESPRequest {
+        switch asked {
+        case .create(let request, var draft):
+            guard draft.maker == nil else {
+                throw AdminProblem.badRequest("maker is only for back ends; leave it out")
+                    .at(.maker, .notAllowed)
+            }
+            draft.maker = .staff
+            return .create(request, draft)
+        case .payload(var request, let payload) where request.operation == .poolAlter:
+            request.isFromStaff = true
+            return .payload(request, payload)
+        case .request, .payload, .refused: return asked
         }
-        guard draft.seed == nil else {
-            throw AdminProblem.badRequest("staff cannot choose a rain's seed; leave it out")
-                .at(.seed, .notAllowed)
-        }
-        guard !LoadTestID.matches(draft.name) else {
-            throw AdminProblem.badRequest(
-                "ids that begin with \(LoadTestID.prefix) are for load tests; choose another"
-            ).at(.id, .notAllowed)
-        }
-        draft.maker = .staff
-        return .create(request, draft)
     }
 
-    /// A late repeat of a request that has taken effect passes, since it opens nothing.
-    private func checkOpening(_ command: PoolCommand, _ given: PoolArguments) async throws {
-        guard let opensMs = given[.opensMs], let family = command.poolFamily,
-            let past = AdminPrechecks(runner).problem(opensMs: opensMs)
-        else { return }
-        do {
-            let known = try await Self.facts(family, given.pool, runner)
-            if command.createsPool || known.draft.terms.opensMs == opensMs { return }
-        } catch let problem as AdminProblem where problem.status == .notFound {
-            guard command.createsPool else { throw problem }
-        }
-        throw AdminProblem(past)
+    /// Adds the field to a shard's error, if an ALTER's opening is past.
+    private func explained(_ problem: AdminProblem, opensMs: UnixMs?, isStaff: Bool) -> AdminProblem {
+        guard problem.status == .badRequest, problem.fault == nil, let opensMs else { return problem }
+        let nowMs = runner.shared.time.now().wallMs
+        return problem.because(
+            of: PoolProblem.past(opensMs: opensMs, nowMs: nowMs, isStaff: isStaff)?.cause)
     }
 
     /// A shard's error has no field, so the prechecks look for it. The error's text stays.
@@ -247,10 +235,12 @@ struct AdminPools: Sendable {
         if isDryRun { AdminAction.describe { $0.action += ".dry-run" } }
         let definition = try definition(of: draft)
         if isDryRun, try await !exists(request) {
+            let nowMs = runner.shared.time.now().wallMs
             var resolved = draft
-            resolved.terms = draft.terms.resolved(
-                from: runner.shared.time.now().wallMs)
-            if let problem = resolved.problem { throw AdminProblem(problem) }
+            resolved.terms = draft.terms.resolved(from: nowMs)
+            if let problem = resolved.problem ?? definition.openingProblem(nowMs: nowMs) {
+                throw AdminProblem(problem)
+            }
             if let earlier = try input.earlierInFile() {
                 try await AdminPrechecks(runner).check(
                     new: definition, in: input.fields.text("attach"), after: earlier)

@@ -25,6 +25,23 @@ extension PoolProblem {
             "opens \(Timestamps.text(opensMs)) is over \(late) ago; give a later time, or now")
     }
 
+    /// The same for an ALTER. The shop repeats a sale's start until it has succeeded, however late.
+    public static func past(
+        alteringOpening opensMs: UnixMs?, from currentMs: UnixMs, of maker: PoolMaker,
+        isStaff: Bool, nowMs: UnixMs
+    ) -> Self? {
+        guard let opensMs, opensMs != currentMs, isStaff || maker != .shop else { return nil }
+        return past(opensMs: opensMs, nowMs: nowMs, isStaff: isStaff)
+    }
+
     /// The code of its error reply.
     public var code: ErrorCode { cause?.reason == .insufficient ? .insufficient : .badArgument }
+}
+
+extension PoolDefinition {
+    /// Nil unless the opening of this new pool is too far past for its maker.
+    public func openingProblem(nowMs: UnixMs) -> PoolProblem? {
+        guard recordedMaker != .shop else { return nil }
+        return .past(opensMs: initial.opensMs, nowMs: nowMs, isStaff: recordedMaker == .staff)
+    }
 }

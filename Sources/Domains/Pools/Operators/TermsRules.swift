@@ -47,11 +47,7 @@ enum TermsRules {
         -> PoolProblem?
     {
         // A successor was checked before its pool was closed, and must not fail after that.
-        guard request.requestHash != RepeatedCreation.knownRetry, new.recordedMaker != .shop else {
-            return nil
-        }
-        return .past(
-            opensMs: new.initial.opensMs, nowMs: nowMs, isStaff: new.recordedMaker == .staff)
+        request.requestHash == RepeatedCreation.knownRetry ? nil : new.openingProblem(nowMs: nowMs)
     }
 
     /// - Returns: nil if the ALTER is a retry.
@@ -67,8 +63,9 @@ enum TermsRules {
             guard seen.value == value else { throw .mismatch }
             return nil
         }
-        if let opens, opens != home.control.terms.opensMs, home.definition.recordedMaker != .shop,
-            let problem = PoolProblem.past(opensMs: opens, nowMs: nowMs, isStaff: false)
+        if let problem = PoolProblem.past(
+            alteringOpening: opens, from: home.control.terms.opensMs, of: home.definition.maker,
+            isStaff: request.isFromStaff, nowMs: nowMs)
         {
             throw CommandError(text: problem.text)
         }
@@ -227,4 +224,10 @@ enum TermsRules {
 extension Request {
     /// True if an ALTER names a price or a hold.
     var altersOffer: Bool { amountFen != -1 || quantity != 0 }
+
+    /// For an ALTER: true if a person asks, and not a back end. It is stored in `user`.
+    public var isFromStaff: Bool {
+        get { user == 1 }
+        set { user = newValue ? 1 : 0 }
+    }
 }

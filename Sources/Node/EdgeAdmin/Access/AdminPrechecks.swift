@@ -21,13 +21,15 @@ struct AdminPrechecks {
 
     let runner: NodeRunner
 
+    private var nowMs: UnixMs { runner.shared.time.now().wallMs }
+
     init(_ runner: NodeRunner) { self.runner = runner }
 
     /// For a pool whose id is free.
     ///
     /// - Parameter earlierFen: what its wallet has to pay first.
     func check(new pool: PoolDefinition, earlierFen: Fen = 0) async throws {
-        if let problem = pool.problem(ifCreatedAtMs: runner.shared.time.now().wallMs) {
+        if let problem = pool.openingProblem(nowMs: nowMs) ?? pool.problem(ifCreatedAtMs: nowMs) {
             throw AdminProblem(problem)
         }
         if let group = pool.group?.name {
@@ -46,7 +48,9 @@ struct AdminPrechecks {
     func check(new pool: PoolDefinition, in room: String?, after earlier: (fen: Fen, pools: Int64))
         async throws
     {
-        if let problem = problem(opensMs: pool.initial.opensMs) { throw AdminProblem(problem) }
+        if let past = PoolProblem.past(opensMs: pool.initial.opensMs, nowMs: nowMs, isStaff: true) {
+            throw AdminProblem(past)
+        }
         try await check(new: pool, earlierFen: earlier.fen)
         guard let room else { return }
         let count =
@@ -57,11 +61,6 @@ struct AdminPrechecks {
             detail:
                 "room \(room) would have more than \(ShowPlan.mostPools) pools; use another room, "
                 + "or apply this one once others have closed")
-    }
-
-    /// Why staff may not give this opening time; otherwise nil.
-    func problem(opensMs: UnixMs) -> PoolProblem? {
-        PoolProblem.past(opensMs: opensMs, nowMs: runner.shared.time.now().wallMs, isStaff: true)
     }
 
     /// For `ORDER.REFUND`.

@@ -38,6 +38,14 @@ struct BoundApprovals {
         _ command: (_ round: Int64?) async throws -> CoreAnswer
     ) async throws -> CoreAnswer {
         let (verdict, facts) = try await judge(change, of: rain)
+        // A change stays counted even if it fails, so a slip of the date is found first.
+        if case .alter(let given) = change, verdict.fen != nil, let facts,
+            let past = PoolProblem.past(
+                alteringOpening: given[.opensMs], from: facts.draft.terms.opensMs, of: facts.maker,
+                isStaff: true, nowMs: nowMs)
+        {
+            throw AdminProblem(past)
+        }
         // Several requests that were judged in one round must not end the next ones.
         let round = (facts?.draft.draw?.rounds ?? 1) > 1 ? facts?.round?.number : nil
         let answer = try await limits.run(
