@@ -249,7 +249,7 @@ struct WalletFinanceTests {
         #expect(try core.money("user:1") == [1_000, 0])
     }
 
-    @Test("without a list, a new external wallet cannot pay, and neither can a provider's")
+    @Test("without a list, no unknown external wallet pays, even if it has a balance")
     func mistypedPayer() throws {
         let provider = try #require(WalletName("external:wx"))
         let core = try funded { $0.providerWallets = [provider] }
@@ -258,10 +258,9 @@ struct WalletFinanceTests {
         }
         #expect(
             try core.create(.luck, "a", fen: 70, funder: "external:bnak") == .text("badArgument"))
-        for (wallet, outcome) in [("external:own", "transferred"), ("external:wx", "-badArgument")]
-        {
+        for wallet in ["external:bnak", "external:wx"] {
             _ = try core.settled("wallet.transfer external:bank \(wallet) 5 \(wallet)")
-            #expect(try core.run("wallet.transfer \(wallet) user:1 1 b")[0] == outcome)
+            #expect(try core.run("wallet.transfer \(wallet) user:1 1 b") == ["-badArgument"])
         }
     }
 

@@ -51,8 +51,7 @@ extension WalletMachine {
         }
         if wanted.kind == .rain {
             try settings.check(wanted.hold.from)
-            // Only the funder's own shard knows its balance.
-            try settings.check(payer: wanted.hold.from, balanceFen: 0)
+            try settings.check(payer: wanted.hold.from)
         }
         let payee = wanted.hold.to
         if parts.allSatisfy({ $0.hold.from.region == wanted.hold.from.region }) {

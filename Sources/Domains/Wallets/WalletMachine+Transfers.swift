@@ -56,7 +56,7 @@ extension WalletMachine {
         _ fen: Fen, from: WalletName, to: WalletName, balance: Fen, _ step: borrowing ShardStep
     ) throws(WalletError) -> Bool {
         try settings.check(from: from, to: to)
-        try settings.check(payer: from, balanceFen: balance)
+        try settings.check(payer: from)
         try settings.check(fen: fen)
         if finance.debts.count > 0, to != from.debtWallet { try checkDebt(of: from) }
         return try mayDebit(fen, from, balance: balance, step)

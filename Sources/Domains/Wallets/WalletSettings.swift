@@ -11,8 +11,8 @@ public struct WalletSettings: Sendable {
     public var isStoreShared = true
     /// The external wallets that commands may name; nil allows any.
     public var externalWallets: Set<WalletName>?
-    /// Without that list, the external wallets that may pay before they have a balance; nil allows any.
-    public var firstPayers: Set<WalletName>? = [
+    /// Without that list, the external wallets that may pay; nil allows any.
+    public var defaultPayers: Set<WalletName>? = [
         .named("external:bank"), .named("external:ad-budgets"),
     ]
     /// The wallets of the cashier's providers, which report what they send back.
@@ -32,11 +32,9 @@ public struct WalletSettings: Sendable {
 
     /// Request ids are the payer's, so a retry that mistypes an external payer would pay again.
     @inline(__always)
-    func check(payer: WalletName, balanceFen: Fen) throws(WalletError) {
-        guard payer.kind == .external, externalWallets == nil,
-            balanceFen == 0 || providerWallets.contains(payer)
-        else { return }
-        try require(payer.at(nil) ?? payer, in: firstPayers)
+    func check(payer: WalletName) throws(WalletError) {
+        guard payer.kind == .external, externalWallets == nil else { return }
+        try require(payer.at(nil) ?? payer, in: defaultPayers)
     }
 
     private func require(_ wallet: WalletName, in list: Set<WalletName>?) throws(WalletError) {

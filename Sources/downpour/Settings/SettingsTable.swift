@@ -553,7 +553,7 @@ package enum JournalSection: SettingSection {
         ) { $0.wallets.requestLimit = try Parse.integer($1, 1...1_000_000_000) },
         .value(
             "external-wallets", "list", default: "any",
-            "The only `external` wallets that transfers, holds, orders and rains may name, with commas. With `any`, only `external:bank` and `external:ad-budgets` may pay, and in transfers and holds also those that have a balance."
+            "The only `external` wallets that transfers, holds, orders and rains may name, with commas. With `any`, only `external:bank` and `external:ad-budgets` may pay."
         ) { if $1 != "any" { $0.wallets.externalWallets = try Parse.externalWallets($1) } }.shared,
         .value(
             "largest-transfer", "fen", default: "none",

@@ -316,7 +316,7 @@ extension WalletSettings {
     /// The clients make up a new external wallet wherever they need one without a history.
     fileprivate static var simulated: Self {
         var settings = Self()
-        settings.firstPayers = nil
+        settings.defaultPayers = nil
         return settings
     }
 }
