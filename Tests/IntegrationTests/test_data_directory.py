@@ -7,6 +7,7 @@ import signal
 import pytest
 
 import wallets
+from cluster import Cluster
 from node import Node, downpour, eventually
 from recovery import losses, recover, recovered
 from resp import Closed
@@ -50,7 +51,7 @@ def stopped_with_pools(start_node):
     node = start_node()
     with node.resp() as connection:
         connection.call("STOCK.CREATE sku UNITS 1 PRICE 5")
-        for rain in "open", "held":
+        for rain in "open", "held", "later":
             connection.call(f"RAIN.CREATE {rain} AMOUNT 100 COUNT 10")
         connection.call("RAIN.PAUSE held")
     assert node.stop() == 0
@@ -84,9 +85,11 @@ def test_a_moved_directory_resumes_the_pools_that_its_start_has_paused(start_nod
     node = stopped_with_pools(start_node)
     shutil.copytree(node.data.rename(directory / "old"), node.data)
     assert node.start().resp().call("RAIN.GRAB open ann")[0] == "paused"
+    node.resp().call("RAIN.PAUSE later")
     node.kill()
     found = losses(node.start())
-    assert (found["isCopy"], found["pausedRains"], found["pausedSkus"]) == (True, ["open"], ["sku"])
+    assert found["isCopy"]
+    assert (found["pausedRains"], found["pausedSkus"]) == (["later", "open"], ["sku"])
     assert problems(node) == ["directory_copied"]
     assert recover(node, "--dry-run").returncode == 1
     recovered(node, "--copy", "moved")
@@ -94,9 +97,38 @@ def test_a_moved_directory_resumes_the_pools_that_its_start_has_paused(start_nod
     connection = node.resp()
     eventually(lambda: connection.call("RAIN.GRAB open ann")[0] == "granted")
     assert connection.call("STOCK.RESERVE sku ann 1 a")[0] == "reserved"
-    assert connection.call("RAIN.GRAB held ann")[0] == "paused"
+    for rain in "held", "later":
+        assert connection.call(f"RAIN.GRAB {rain} ann")[0] == "paused"
     node.kill()
     assert not losses(node.start())["isCopy"]
+
+
+def test_a_start_on_the_original_of_a_moved_directory_is_noticed(start_node, directory):
+    node = stopped_with_pools(start_node)
+    place = node.options.index(node.data)
+    node.options[place] = shutil.copytree(node.data, directory / "new")
+    recovered(node.start(), "--copy", "moved")
+    node.kill()
+    node.options[place] = node.data
+    assert node.start().resp().call("STOCK.RESERVE sku bob 1 b")[0] == "paused"
+
+
+@pytest.mark.long
+def test_a_copy_has_other_nodes_pause_the_pools_of_its_slices(directory, make_node):
+    first, second, _ = Cluster(directory, make_node, cores=1).start().nodes.values()
+    skus = [f"s{number}" for number in range(9)]
+    for sku in skus:
+        first.resp().call(f"STOCK.CREATE {sku} UNITS 640 SLICES 64")
+    assert second.stop() == 0
+    shutil.copytree(second.data.rename(directory / "old"), second.data)
+    second.start()
+
+    def states():
+        return {first.resp().call(f"STOCK.INFO {sku}")["state"] for sku in skus}
+
+    eventually(lambda: states() == {"paused"})
+    recovered(second, "--copy", "moved")
+    assert states() == {"open"}
 
 
 def test_new_permissions_and_a_missing_mark_show_no_copy(start_node):

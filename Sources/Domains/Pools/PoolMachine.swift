@@ -28,8 +28,8 @@ public struct PoolMachine: ~Copyable {
     var holdsChanged = false
     /// Set after a restore from a backup: see `skipOrdersAfterRestore`.
     package var orderSkip: ClosedRange<UInt64> = 0...0
-    /// The names of the pools that this process has paused for that reason.
-    package var pausedAfterRestore: [PoolFamily: [String]] = [:]
+    /// What this process has found on the shards that have skipped numbers for that reason.
+    package var restoredPools: [RestoredPool] = []
     let configuration: PoolSettings
 
     /// The SKU slices and orders of each local shard.

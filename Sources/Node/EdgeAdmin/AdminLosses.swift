@@ -38,7 +38,11 @@ enum AdminLosses {
                 guard let answer = CopyAnswer(rawValue: String(text)) else {
                     throw AdminProblem.badRequest("copy must be moved or older")
                 }
-                try await BackgroundThread.run { try runner.settleCopy(isOlder: answer == .older) }
+                AdminDeadline.allow(waitMs: 20_000)
+                if let pool = try await runner.settleCopy(isOlder: answer == .older) {
+                    throw AdminJSON.problem(
+                        .tryAgain, "a node with a part of '\(pool)' does not reply; start all nodes")
+                }
                 return Dismissal()
             }
             let shown = request.uri.queryParameters["report"].map(String.init)
@@ -73,7 +77,8 @@ enum AdminLosses {
         report.debitsWaiting = try await BooksRepair(runner).suspendedShards().map { Int($0) }
         if let copy = try await BackgroundThread.run({ FoundCopy.read(in: runner.directory) }) {
             report.isCopy = true
-            (report.pausedRains, report.pausedSkus) = (copy.rains.sorted(), copy.skus.sorted())
+            report.pausedRains = copy.pools.filter(\.isRain).map(\.name).sorted()
+            report.pausedSkus = copy.pools.filter { !$0.isRain }.map(\.name).sorted()
         }
         var logs: [EntryHeader] = []
         if let replicas = runner.cluster?.replicas {

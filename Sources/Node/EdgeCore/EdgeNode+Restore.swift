@@ -1,4 +1,3 @@
-public import EdgeTypes
 import Pools
 
 extension EdgeNode {
@@ -9,6 +8,6 @@ extension EdgeNode {
     /// which must be below 2^40. Call it before `finishRecovery`.
     public mutating func skipOrderNumbers(_ range: ClosedRange<UInt64>) { pools.orderSkip = range }
 
-    /// The names of the open pools that such shards have paused.
-    public var pausedAfterRestore: [PoolFamily: [String]] { pools.pausedAfterRestore }
+    /// The open pools that such shards have a part of.
+    public var restoredPools: [RestoredPool] { pools.restoredPools }
 }

@@ -81,6 +81,8 @@ public enum NodeService {
             ])
         let secrets = SecretReloader(runner)
         await secrets.resumeKeyOverlap(options)
+        let slices = Task { await runner.pauseCopiedSlices() }
+        defer { slices.cancel() }
         let limits = Task { await runner.limits.run(runner) }
         let cashier = Task { await runner.tendCashier() }
         let schema = Task { await runner.publishSchema() }

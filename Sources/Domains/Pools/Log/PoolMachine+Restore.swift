@@ -45,16 +45,45 @@ extension PoolMachine {
         unpackOpen(local, Durability.allCases, log)
         let (shard, nowMs) = (log.shards[local].id, log.now.wallMs)
         for treasury in treasuries.indices where treasuries.lies(treasury, on: shard, pools) {
-            let control = treasuries[treasury].control
-            guard !treasuries[treasury].isBranch, !treasuries[treasury].isClosed, !control.closing,
-                !control.paused, control.terms.opensMs <= nowMs
+            let (key, definition) = (treasuries[treasury].pool, treasuries[treasury].definition)
+            let (request, payload) = RestorePause.request(.poolPause, key, definition.kind.family)
+            guard !treasuries[treasury].isBranch, !treasuries[treasury].isClosed,
+                treasuries[treasury].control.terms.opensMs <= nowMs,
+                let next = try? TermsRules.change(
+                    for: request, payload, treasuries[treasury], nowMs: nowMs)
             else { continue }
-            let definition = treasuries[treasury].definition
-            pausedAfterRestore[definition.kind.family, default: []].append("\(definition.name)")
-            change(
-                treasury, to: treasuries[treasury].pausing(true, nowMs: nowMs), requestHash: 0,
-                value: 0, event: PoolEvent(.paused, timeMs: nowMs), actor: Text64("restore"), &log,
-                into: &effects)
+            restoredPools.append(RestoredPool(definition, isAtHome: true))
+            apply(next, treasury, &log, into: &effects)
         }
+        listSlicesAwayFromHome(local, log)
+    }
+
+    /// Only its home can pause a pool, so the node has to ask those of other nodes.
+    private mutating func listSlicesAwayFromHome(_ local: Int, _ log: borrowing ShardLog) {
+        var held: [(pool: Int, control: PoolControl)] = []
+        for slot in 0..<slices.count where slices[slot].localShard == local {
+            held.append((slices[slot].poolIndex, slices[slot].control))
+        }
+        for slot in 0..<books[local].sliceCount {
+            guard let pool = pools.find(stock: slot, local, books) else { continue }
+            held.append((pool, books[local].control(slot: slot)))
+        }
+        let nowMs = log.now.wallMs
+        for (pool, control) in held where !control.closing && control.terms.opensMs <= nowMs {
+            guard !log.isLocal(placement.home(of: pools[pool].key)) else { continue }
+            restoredPools.append(RestoredPool(pools[pool].definition, isAtHome: false))
+        }
+    }
+}
+
+/// An open pool that a restored or copied shard has a part of.
+public struct RestoredPool: Sendable {
+    public let family: PoolFamily
+    public let name: Text64
+    /// True if the shard is its home, and has paused it. Otherwise its home is on another core.
+    public let isAtHome: Bool
+
+    fileprivate init(_ definition: PoolDefinition, isAtHome: Bool) {
+        (family, name, self.isAtHome) = (definition.kind.family, definition.name, isAtHome)
     }
 }

@@ -28,7 +28,14 @@ enum TermsRules {
                 return nil
             }
             next = altered
+            next.requestHash = request.requestHash
         case .poolPause, .poolResume:
+            switch RestorePause.effect(of: request, home) {
+            case .ignored: return nil
+            case .plain: break
+            case .marked(let value):
+                (next.requestHash, next.fingerprint) = (RestorePause.requestHash, value)
+            }
             next.control = home.pausing(request.operation == .poolPause, nowMs: nowMs)
         default: next.control = closing(home, nowMs: nowMs)
         }
@@ -37,9 +44,9 @@ enum TermsRules {
             throw CommandError(text: PoolTexts.closed(home.definition.name))
         }
         // A command without a request id stores nothing, so a pool can always be closed.
-        if request.requestHash != 0 { try checkRoomForRequest(home) }
-        next.requestHash = request.requestHash
-        return next.control != home.control || request.operation == .poolAlter ? next : nil
+        if next.requestHash != 0 { try checkRoomForRequest(home) }
+        let isStored = next.requestHash != 0 || request.operation == .poolAlter
+        return next.control != home.control || isStored ? next : nil
     }
 
     /// Rejects a new pool whose opening is long past.

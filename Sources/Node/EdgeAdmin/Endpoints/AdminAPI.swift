@@ -85,7 +85,7 @@ package enum AdminAPI {
         query: [
             .optional("report"),
             .optional(
-                "copy", .text, "moved or older: removes only the report of a copied directory."),
+                "copy", .text, "moved or older: settles only a copied directory."),
         ])
     /// A plan reads every posting if the books have no closing.
     package static let repairPlan = Endpoint<Never, RepairReply>(

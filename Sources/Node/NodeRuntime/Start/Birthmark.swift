@@ -10,7 +10,8 @@ import Logging
 ///
 /// Each start and each stop makes a new file, so that a copy is also noticed if it is written over the
 /// original's files.
-struct Birthmark: Codable {
+struct Birthmark: Codable, Sendable {
+    private let path: String
     private let inode: UInt64
     /// 0 if the file system does not say.
     private let bornNs: UInt64
@@ -21,6 +22,8 @@ struct Birthmark: Codable {
         let attributes = try? FileManager.default.attributesOfItem(atPath: path)
         guard let number = attributes?[.systemFileNumber] as? NSNumber else { return nil }
         (inode, bornNs) = (number.uint64Value, downpour_file_birth_ns(path))
+        let folder = URL(fileURLWithPath: path).deletingLastPathComponent()
+        self.path = folder.resolvingSymlinksInPath().path + "/" + Self.name
     }
 
     /// The time decides, because a copy may get the number of a deleted inode, and some file systems
@@ -43,9 +46,23 @@ struct Birthmark: Codable {
     static func showsCopy(_ directory: JournalDirectory) -> Bool {
         let path = directory.path + "/" + name
         guard let actual = Self(of: path) else { return false }
-        let recorded = FileManager.default.contents(atPath: path)
+        return recorded(in: directory)?.isSameFile(as: actual) != true
+    }
+
+    /// In a copy, this is the mark of the original.
+    static func recorded(in directory: JournalDirectory) -> Self? {
+        FileManager.default.contents(atPath: directory.path + "/" + name)
             .flatMap { try? JSONDecoder().decode(Self.self, from: $0) }
-        return recorded?.isSameFile(as: actual) != true
+    }
+
+    /// Empties the file, so that a start on its directory finds a copy. It does nothing unless this
+    /// very file is still at its place, and may be written.
+    func invalidate() {
+        guard let actual = Self(of: path), isSameFile(as: actual) else { return }
+        let descriptor = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC)
+        guard descriptor >= 0 else { return }
+        fsync(descriptor)
+        close(descriptor)
     }
 
     /// A node starts on a full disk, so a failure only leaves the earlier file.

@@ -4,9 +4,17 @@ import Foundation
 /// `copy-found.json`, which a directory keeps from the start that has found it to be a copy, until
 /// `downpour recover` has learned whether it was moved or is older.
 package struct FoundCopy: Codable, Sendable {
-    /// The pools that the node has paused for that reason.
-    package var rains: Set<String> = []
-    package var skus: Set<String> = []
+    package struct Pool: Codable, Hashable, Sendable {
+        package let isRain: Bool
+        package let name: String
+    }
+
+    /// The pools that are paused for that reason, or are about to be.
+    package var pools: Set<Pool> = []
+    /// Those of them whose homes are on other nodes, and have not paused them yet.
+    var running: Set<Pool> = []
+    /// The mark of the directory that was copied.
+    var original: Birthmark?
 
     private static let name = "copy-found.json"
 

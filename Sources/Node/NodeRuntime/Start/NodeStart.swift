@@ -65,7 +65,9 @@ final class NodeStart: RecoveryHost {
         if Birthmark.isNeeded(options) {
             if Birthmark.showsCopy(directory) {
                 try OrderFloor(above: highest).write(to: directory)
-                try (FoundCopy.read(in: directory) ?? FoundCopy()).write(to: directory)
+                var copy = FoundCopy.read(in: directory) ?? FoundCopy()
+                copy.original = Birthmark.recorded(in: directory)
+                try copy.write(to: directory)
             }
             Birthmark.renew(directory, log)
         }
