@@ -98,6 +98,13 @@ import Testing
                 }
                 try await admin.call("POST /v1/shows/\(stage.room)/resume")
             }
+            for path in paths {
+                let pool = try await admin.call(path)
+                let from = try #require(pool["pauses"]?.text?.prefix { $0 != "-" })
+                let pausedMs = try #require(Int64(from))
+                let openedMs = try #require(pool["openedAt"]?.integer)
+                #expect(pausedMs <= openedMs, "\(path) has run")
+            }
         }
     }
 

@@ -2,9 +2,6 @@ import DownpourClient
 
 /// Carries out on the edge what a sale's row says. Any number of copies may repeat each step.
 struct SaleFlow: Sendable {
-    /// The opening time of a SKU whose sale has not been started: the year 2200.
-    private static let neverMs: Int64 = 7_258_118_400_000
-
     let platform: Platform
 
     func register(in registry: inout Registry) {
@@ -40,7 +37,7 @@ struct SaleFlow: Sendable {
 
     private func create(_ sale: Sale, in group: String?) async throws {
         let hold = Duration.seconds(try OrderRules(platform).holdSeconds)
-        var options = PoolOptions(opensMs: Self.neverMs, limit: Int(sale.limit), room: sale.room)
+        var options = PoolOptions(opensMs: ShowPools.neverMs, limit: Int(sale.limit), room: sale.room)
         (options.group, options.maker) = (group, .shop)
         if sale.room != nil { options.requiredTag = platform.showTag }
         if let seconds = sale.draw { options.draw = Draw(round: .seconds(seconds)) }
@@ -57,9 +54,9 @@ struct SaleFlow: Sendable {
 
     private func announce(_ sale: Sale) async throws {
         try await platform.edge.call(.warm(.stock(sale.sku)))
-        try await platform.edge.call(.stockAlter(sale.sku, opensMs: sale.opensAt, request: "start"))
-        if let room = sale.room {
-            try await platform.edge.call(.roomAttach(room, .stock(sale.sku)))
+        try await ShowPools.open(.stock(sale.sku), in: sale.room, platform) {
+            try await platform.edge.call(
+                .stockAlter(sale.sku, opensMs: sale.opensAt, request: "start"))
         }
         try await platform.database.write {
             try $0.execute("UPDATE market_sales SET is_announced = 1 WHERE id = \(sale.id)")

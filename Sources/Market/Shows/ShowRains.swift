@@ -39,7 +39,8 @@ struct ShowRains: Sendable {
     private func close(_ id: String) async throws {
         let round: DrawRound?
         do {
-            round = try await platform.edge.call(.rainInfo(id)).round
+            let rain = try await platform.edge.call(.rainInfo(id))
+            round = rain.opensMs == ShowPools.neverMs ? nil : rain.round
         } catch {
             // There is no rain if the wallet did not cover it.
             guard error.code == .noRain else { throw error }
@@ -91,16 +92,11 @@ struct ShowRains: Sendable {
         let lengthMs = (terms.countdownSeconds + terms.seconds) * 1_000
         // The job comes first, so that the money returns even if this copy dies.
         try await scheduleClose(of: id, endingInMs: lengthMs)
-        let nowMs = MarketClock.systemMs
-        var options = PoolOptions(
-            opensMs: nowMs + terms.countdownSeconds * 1_000, closesMs: nowMs + lengthMs,
-            limit: Int(terms.limit))
+        var options = PoolOptions(opensMs: ShowPools.neverMs, limit: Int(terms.limit))
         (options.room, options.requiredTag) = (show.room, platform.showTag)
         options.maker = .shop
         if let rounds = terms.rounds {
             options.draw = Draw(round: .seconds(terms.seconds / rounds), rounds: Int(rounds))
-            // The rounds begin when the edge has the rain, which may be later. The job closes it.
-            options.closesMs = nil
         }
         do {
             _ = try await platform.edge.call(
@@ -112,10 +108,27 @@ struct ShowRains: Sendable {
                 let detail = "your wallet has less than \(terms.fen) fen; top it up"
                 throw Problem(.init(code: 402), "insufficient", detail)
             }
-            // The times of a retry differ from those of the first attempt.
+            // A retry may find the rain closed.
             guard error.code == .exists || error.code == .mismatch else { throw error }
         }
-        try await platform.edge.call(.roomAttach(show.room, .rain(id)))
+        try await ShowPools.open(.rain(id), in: show.room, platform) {
+            try await setTimes(of: id, terms)
+        }
         return id
+    }
+
+    private func setTimes(of id: String, _ terms: Terms) async throws {
+        let opensMs = MarketClock.systemMs + terms.countdownSeconds * 1_000
+        // A draw's rounds begin when the edge has the time, which may be later. The job closes it.
+        let closesMs = terms.rounds == nil ? opensMs + terms.seconds * 1_000 : nil
+        do {
+            try await platform.edge.call(
+                .rainAlter(id, opensMs: opensMs, closesMs: closesMs, request: "start"))
+        } catch {
+            // The times of a retry differ from those of the first attempt.
+            if error.code == .mismatch { return }
+            guard error.code == .badArgument else { throw error }
+            throw Problem.conflict("ended", "this rain has ended; start another with a new key")
+        }
     }
 }
