@@ -52,8 +52,11 @@ def test_commands_call_nodes_without_the_proxy(site):
     for command, host in [("health", Network.middle), ("rain list", "localhost"),
                           ("rain list", Network.middle), ("audit", Network.middle)]:
         result = downpour(*command.split(), "--admin", f"{host}:{port}",
-                          env=env | {"DOWNPOUR_ADMIN_TOKEN": TOKEN})
+                          env=env | {"DOWNPOUR_ADMIN_TOKEN": TOKEN, "DOWNPOUR_CLUSTER_TLS": "off"})
         assert result.returncode == 0, result.stderr
+    for name in "DOWNPOUR_ADMIN_TOKEN", "DOWNPOUR_ADMIN_READ_TOKEN":
+        result = downpour("rain", "list", "--admin", f"{Network.middle}:{port}", env={name: TOKEN})
+        assert result.returncode == 78 and "DOWNPOUR_CLUSTER_TLS=off" in result.stderr
     assert seen == []
 
 

@@ -61,6 +61,12 @@ def test_a_listener_for_other_machines_needs_a_certificate(directory, listener):
     assert phones.returncode == {"--resp": 0, "--admin": 78}[listener]
 
 
+def test_the_check_says_that_a_standard_endpoint_in_clear_gets_no_traces():
+    for end in "", "?tls=off":
+        result = check({"OTEL_EXPORTER_OTLP_ENDPOINT": "http://traces.invalid:4318" + end})
+        assert result.returncode == 0 and ("traces are off" in result.stderr) == (end == "")
+
+
 @pytest.mark.parametrize("variable", ["WEBHOOKS", "CHAT_REVIEW_URL", "OTLP_ENDPOINT"])
 def test_a_url_of_another_machine_needs_tls(variable):
     secret = "whsec_" + base64.b64encode(secrets.token_bytes(32)).decode()

@@ -118,6 +118,8 @@ actor ClusterAuditor {
         variables["DOWNPOUR_STORE_URL"] = options.storeURL
         if options.clusterCertificate != nil {
             variables["DOWNPOUR_CLUSTER_CA"] = options.clusterAuthority
+        } else {
+            variables["DOWNPOUR_CLUSTER_TLS"] = "off"
         }
         // A full audit keeps its position there, and goes on from it.
         variables["XDG_STATE_HOME"] = options.dataDirectory

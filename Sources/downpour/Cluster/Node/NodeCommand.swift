@@ -2,6 +2,7 @@ import ArgumentParser
 import CLISettings
 import CLIShared
 import EdgeAdmin
+import EdgeServer
 import Foundation
 import Logging
 import NodeRuntime
@@ -61,7 +62,7 @@ package struct NodeCommand: AsyncParsableCommand {
         options.unknownVariables = unknown
         if isCheck {
             for note in options.tokenNotes() { Console.note("downpour node: \(note)") }
-            warn(unknown + options.secretWarnings())
+            warn(unknown + options.secretWarnings() + options.telemetry.warnings)
             Console.say("the configuration is good")
             return
         }

@@ -145,8 +145,12 @@ package struct AdminClient: Sendable {
     /// Why other nodes may not have replied to `ask`; nil if the tokens do not explain it.
     package var readTokenHint: String? {
         func has(_ name: String) -> Bool { (try? Secret.read(name)) ?? nil != nil }
-        guard !base.hasPrefix("https:"), has("ADMIN_TOKEN"), !has("ADMIN_READ_TOKEN") else {
+        guard !base.hasPrefix("https:"), has("ADMIN_TOKEN") || has("ADMIN_READ_TOKEN") else {
             return nil
+        }
+        if has("ADMIN_READ_TOKEN") {
+            return Self.allowsClearText
+                ? nil : "without TLS, other machines get a token only with DOWNPOUR_CLUSTER_TLS=off"
         }
         return
             "DOWNPOUR_ADMIN_TOKEN is not sent to other nodes without TLS: set DOWNPOUR_ADMIN_READ_TOKEN, too"
@@ -179,8 +183,25 @@ package struct AdminClient: Sendable {
         (request.replyLimitBytes, request.followsRedirects) = (.max, true)
         let full = mayOnlyRead ? nil : try Secret.read("ADMIN_TOKEN")
         let token = try full ?? Secret.read("ADMIN_READ_TOKEN")
-        if let token { request.headers.append(("Authorization", "Bearer \(token)")) }
+        guard let token else { return request }
+        if let problem = clearTextProblem(url) {
+            if mayOnlyRead { return request }
+            Console.note("downpour: a call of \(url.host ?? text) \(problem)")
+            throw Exit.configuration
+        }
+        request.headers.append(("Authorization", "Bearer \(token)"))
         return request
+    }
+
+    /// True if the operator has said that the cluster has no TLS, with the nodes' own variable.
+    private static let allowsClearText = ["off", "false", "no", "0"].contains(
+        ProcessInfo.processInfo.environment["DOWNPOUR_CLUSTER_TLS"]?.lowercased() ?? "")
+
+    private static func clearTextProblem(_ url: URL) -> String? {
+        guard url.scheme?.lowercased() != "https", !allowsClearText else { return nil }
+        return ClearText.problem(
+            [url.host ?? ""], secure: "set DOWNPOUR_CLUSTER_CA",
+            plain: "set DOWNPOUR_CLUSTER_TLS=off")
     }
 
     /// Ends the command with the right exit code where the node refused.
