@@ -48,11 +48,11 @@ struct TokenTests {
     }
 
     @Test(
-        "an iat that is over a minute ahead counts as absent",
-        arguments: [(1_060, 1_060_000), (1_061, 0), (1_000 + 8 * 3_600, 0)] as [(Int64, Int64)])
-    func issuedAhead(seconds: Int64, ms: Int64) throws {
+        "an iat that is over a minute ahead is rejected",
+        arguments: [1_060, 1_061, 1_000 + 8 * 3_600])
+    func issuedAhead(seconds: Int) {
         let token = sign(#"{"sub":"1","exp":90000,"iat":\#(seconds)}"#)
-        #expect(try verify(verifier, token).get().issuedMs == ms)
+        #expect((verify(verifier, token) == .failure(.issuedAhead)) == (seconds > 1_060))
     }
 
     @Test("the example of RFC 7515 has a right signature, and no user")

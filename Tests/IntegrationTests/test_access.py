@@ -91,8 +91,8 @@ def test_a_revocation_ends_old_tokens_but_not_one_of_the_same_second(trio, join,
     revoked_ms = command(trio[0], "USER.REVOKE", user)
     fresh = join(trio[1], user, room, claims={"iat": revoked_ms / 1000})
     assert [viewer.close_code() for viewer in viewers] == [3005] * 3
-    ahead = {"iat": issued + 8 * 3600}
-    for claims in ({}, {"iat": issued}, {"iat": (revoked_ms - 1) / 1000}, ahead):
+    assert "ahead" in verdict(trio[2], rooms.token(user, iat=issued + 8 * 3600))
+    for claims in ({}, {"iat": issued}, {"iat": (revoked_ms - 1) / 1000}):
         await_verdict(trio, rooms.token(user, **claims), "401 the token was revoked")
     assert "109" in socket_verdict(trio[2], rooms.token(user))
     assert verdict(trio[2], rooms.token(user, iat=revoked_ms / 1000)) == "ok"

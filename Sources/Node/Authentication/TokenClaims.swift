@@ -15,7 +15,7 @@ public struct TokenClaims: Hashable, Sendable {
     public var text: String?
     /// The claim `wallet_region`.
     public var walletRegion: HomeRegion?
-    /// The claim `iat`; 0 if the token has none, or if it is over a minute ahead.
+    /// The claim `iat`; 0 if the token has none.
     public var issuedMs: UnixMs = 0
     /// True if the token has `tags` or `info`, which `TokenPayload` reads.
     package var hasProfile = false
@@ -56,6 +56,7 @@ public enum TokenFailure: String, Error, Hashable, Sendable {
     case signature = "the token's signature is wrong"
     case expired = "the token has expired (exp)"
     case tooEarly = "the token is not valid yet (nbf)"
+    case issuedAhead = "the token's iat is over a minute ahead; correct its issuer's clock or zone"
     case subject = "the token needs a sub claim: text of 1-128 bytes, or an integer of 64 bits"
     case paddedSubject =
         "the token's sub begins with a zero; drop the zeros: the money and bans of 00123 are under 123"

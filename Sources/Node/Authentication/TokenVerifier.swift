@@ -269,7 +269,7 @@ public final class TokenVerifier: Sendable {
         guard notBefore <= latestSeconds else { throw .tooEarly }
         guard nowSeconds < expires else { throw .expired }
         // A time of issue that is further ahead is wrong, and would outlast a revocation.
-        if (issuedMs ?? 0) / 1_000 > latestSeconds { issuedMs = nil }
+        guard (issuedMs ?? 0) / 1_000 <= latestSeconds else { throw .issuedAhead }
         (caller.issuedMs, caller.hasProfile) = (issuedMs ?? 0, hasProfile)
         caller.region = region
         caller.walletRegion = walletRegion
