@@ -231,7 +231,9 @@ def test_a_backup_has_the_exports_and_names_those_that_no_node_has(directory, st
                 ("whole", len(large), digest), ("growing", 9, ""), ("damaged", 5, digest),
                 ("moved", 9, digest))])
     backup = directory / "second"
-    made = back_up(node, backup)
+    fails(1, "--moved-exports", "backup", directory / "lacking", "--admin", admin_url(node))
+    assert (directory / "lacking/manifest.json").exists()
+    made = back_up(node, backup, "--moved-exports")
     verified = json.loads(succeeds("backup", "verify", backup, "--json").stdout)
     assert sorted(made["missingExports"]) == sorted(verified["missingExports"]) == [
         f"{folder.name}/damaged.csv.gz", f"{folder.name}/moved.csv.gz"]

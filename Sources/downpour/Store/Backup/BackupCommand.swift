@@ -24,7 +24,7 @@ package struct BackupCommand: AsyncParsableCommand {
             discussion: """
                 The backup is consistent as of one moment. To choose that moment, all nodes pause \
                 together for at most 500 ms. The command needs DOWNPOUR_ADMIN_TOKEN if the nodes \
-                have one.
+                have one. It exits with 1, and keeps the backup, if export files are missing.
                 """)
 
         @Argument(help: "A new or empty directory.", completion: .directory) var directory: String
@@ -36,6 +36,8 @@ package struct BackupCommand: AsyncParsableCommand {
         @Flag(
             help: "Leave the store's rows to the database's own backup, which must be made first.")
         var withoutStore = false
+        @Flag(help: "You have moved export files out of --ledger-exports, and keep them yourself.")
+        var movedExports = false
         @Flag(help: "Write the store's rows as plain text.") var uncompressed = false
         @OptionGroup var options: AdminOptions
 
@@ -49,17 +51,22 @@ package struct BackupCommand: AsyncParsableCommand {
                 overrides[parts[0]] = parts[1]
             }
             var version: Int64?
+            var missing: [String] = []
             try await BackupFailure.reporting("backup") {
                 let folder = try TargetFolder(directory)
                 do {
                     if !withoutStore { version = try await versionAwaitingDump() }
-                    try await fill(folder, overrides)
+                    missing = try await fill(folder, overrides)
                 } catch {
                     folder.discard()
                     throw error
                 }
             }
-            guard let version else { return }
+            if let version { await noteDump(version) }
+            guard missing.isEmpty || movedExports else { throw Exit.failed }
+        }
+
+        private func noteDump(_ version: Int64) async {
             if (try? await options.client.send(AdminAPI.noteDump.with("version", version)))?
                 .status != 200
             {
@@ -79,7 +86,8 @@ package struct BackupCommand: AsyncParsableCommand {
             return topology.integer("version")
         }
 
-        private func fill(_ folder: TargetFolder, _ overrides: [String: String]) async throws {
+        /// - Returns: the export files that the backup lacks.
+        private func fill(_ folder: TargetFolder, _ overrides: [String: String]) async throws -> [String] {
             var attempt = 0
             while true {
                 attempt += 1
@@ -105,7 +113,7 @@ package struct BackupCommand: AsyncParsableCommand {
 
         private func finish(
             _ manifest: BackupManifest, _ pause: Duration, _ folder: TargetFolder
-        ) throws {
+        ) throws -> [String] {
             let missing = try CheckedBackup.checkContent(of: manifest, in: folder.path)
             try manifest.write(to: folder)
             CheckedBackup.note(missingExports: missing, "backup")
@@ -122,6 +130,7 @@ package struct BackupCommand: AsyncParsableCommand {
                 json: options.json,
                 ["written to \(directory); the pause took at most \(pauseMs) ms"],
                 ["pauseMs": pauseMs, "missingExports": missing])
+            return missing
         }
     }
 

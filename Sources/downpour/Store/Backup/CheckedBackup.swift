@@ -132,7 +132,7 @@ package struct CheckedBackup {
         guard let first = names.first else { return }
         Console.note(
             "downpour \(command): not included: \(names.count) of the ledger's export files, such as "
-                + "\(first). No node had them intact in --ledger-exports; keep your own copy of those"
+                + "\(first). No node had them intact in --ledger-exports; if you keep them elsewhere, back up with --moved-exports"
         )
     }
 }
