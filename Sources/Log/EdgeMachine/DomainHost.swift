@@ -344,6 +344,7 @@ public struct DomainHost: ~Copyable {
             step.maySend
             || outboxes[local].count(to: ShardGroup(of: step.shard)) < ShardOutbox.limit
         step.staysInGroup = false
+        step.spoken = log.spoken
     }
 
     /// Appends the call's records, and passes on its replies and messages.

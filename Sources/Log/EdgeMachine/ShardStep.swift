@@ -42,6 +42,9 @@ public struct ShardStep: Sendable {
     /// The same for the records that go to the shard's own `ShardGroup`.
     var maySendInGroup = true
     var staysInGroup = false
+    /// The newest cluster protocol that every node speaks. A record that no command asks for must not
+    /// be committed before the protocol that introduced it.
+    public internal(set) var spoken = ProtocolVersion.oldestPeer
     /// The records that the call has committed, in order.
     public var records: [DomainRecord] = []
     /// Set by `execute` alone.
