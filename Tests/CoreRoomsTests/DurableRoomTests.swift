@@ -124,11 +124,28 @@ struct DurableRoomTests {
         #expect(replies(early).isEmpty)
         node.commits = isCommitted ? .committed : .lost
         #expect(replies(node.read(afterMs: 500)) == [isCommitted, isCommitted])
-        // A retry writes a message again only if the log may have lost it.
+        // The log has kept the message although its commit was in doubt, so a retry writes nothing.
         node.commits = .committed
         let records = node.log.records.count
         #expect(replies(node.send(keyed)) == [true])
-        #expect(node.log.records.count == records + (isCommitted ? 0 : 1))
+        #expect(node.log.records.count == records)
+    }
+
+    @Test("a message that is resent to a new home is in the log once, until its key is forgotten")
+    func resentAfterRestart() throws {
+        let keyed = chat.replacing(#""text""#, with: #""key":"k","text""#)
+        var copies: Int {
+            node.log.records.count {
+                String(decoding: $0.bytes, as: UTF8.self).contains("hello")
+            }
+        }
+        for (waitMs, expected) in [(0, 1), (0, 1), (31_000, 2)] as [(Int64, Int)] {
+            node.pass(ms: waitMs, strideMs: 1_000)
+            try node.restart(fromSnapshots: false)
+            _ = node.visit(as: "fan", subscribe)
+            #expect(node.send(keyed).contains(#"{"id":3,"publish":{}}"#))
+            #expect(copies == expected)
+        }
     }
 
     @Test("with a full disk chat is shown, and is acknowledged when it has been written")

@@ -3,7 +3,7 @@ import RoomTypes
 
 /// The keys of the chat that one event loop's homes have lately accepted, or hold for review.
 ///
-/// They are not in the log, so a new home does not know them. Clients make up for that: they show
+/// A new home does not know them, and so delivers a repeat. Clients make up for that: they show
 /// each `keyHash` of a user once.
 struct ChatKeys {
     enum State {

@@ -22,7 +22,7 @@ struct ChatRecord: Sendable {
     var atMs: UnixMs
     var details = MessageDetails()
     var role: RoomRole?
-    /// A hash of the sender's `key`, or 0. The log does not keep it.
+    /// A hash of the sender's `key`, or 0. The store does not keep it.
     var request: UInt64 = 0
 
     var hasDetails: Bool { !details.isEmpty || role != nil }
@@ -33,7 +33,7 @@ struct ChatRecord: Sendable {
 
     /// At least the size of the record.
     var encodedBytes: Int {
-        room.encodedBytes + Self.idDigits + user.encodedBytes + text.count + 12
+        room.encodedBytes + Self.idDigits + user.encodedBytes + text.count + 20
             + (hasDetails ? details.encodedBytes + 6 : 0)
     }
 
@@ -82,6 +82,7 @@ struct ChatRecord: Sendable {
 extension ChatRecord {
     init?(_ record: DomainRecord) {
         var reader = FieldReader(record.bytes)
+        if record.type == RoomRecordType.keyedChat.rawValue { _ = reader.bits() }
         let (room, id, user) = (reader.room(), reader.string(), reader.user())
         guard let room, let user else { return nil }
         self.init(room: room, id: id, user: user, text: reader.blob(), atMs: reader.integer())

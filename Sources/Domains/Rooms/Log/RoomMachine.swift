@@ -12,6 +12,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 
     var rooms = NamedTable<RoomState>()
     private var requests = RecentRequests()
+    private var chatKeys = WrittenChatKeys()
     private var list = LiveList()
     var gifts = GiftBook()
     // Only on the primary.
@@ -32,7 +33,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 
     public var status: MachineStatus {
         var status = MachineStatus(
-            items: rooms.count, timeMs: gifts.due.nextDeadlineMs,
+            items: rooms.count, timeMs: min(gifts.due.nextDeadlineMs, chatKeys.dueMs),
             monotonicMs: shortening.isEmpty
                 ? min(
                     min(idleness.nextDeadlineMs, profiles.shrinkMs), chatRetryMs,
@@ -152,9 +153,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     /// Each message stays a record of its own, because its place is the id of its `chat.sent` event.
     private mutating func write(_ batch: RoomRequest.Batch, _ step: inout ShardStep) {
         guard step.isDiskFull || !unwrittenChat.isEmpty else {
-            for chat in batch.chat {
-                commit(RoomRecordType.chat.rawValue, &step, write: chat.write)
-            }
+            for chat in batch.chat { write(chat, &step) }
             return step.signal(RoomSignal.chatWritten(batch.receipts))
         }
         var lost: [ChatReceipt] = []
@@ -173,10 +172,23 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         writeChat(&step)
     }
 
+    /// A repeat is not written. Its reply still waits for the commit of the first copy.
+    private mutating func write(_ chat: ChatRecord, _ step: inout ShardStep) {
+        guard chat.request != 0, step.spoken >= 27 else {
+            return commit(RoomRecordType.chat.rawValue, &step, write: chat.write)
+        }
+        let name = WrittenChatKeys.name(of: chat)
+        guard !chatKeys.contains(name) else { return }
+        commit(RoomRecordType.keyedChat.rawValue, &step) {
+            $0.put(bits: name)
+            chat.write(to: &$0)
+        }
+    }
+
     private mutating func writeChat(_ step: inout ShardStep) {
         chatRetryMs = step.isDiskFull ? step.monotonicMs + 1_000 : .max
         guard !step.isDiskFull else { return }
-        for chat in unwrittenChat { commit(RoomRecordType.chat.rawValue, &step, write: chat.write) }
+        for chat in unwrittenChat { write(chat, &step) }
         unwrittenChat.removeAll(keepingCapacity: unwrittenChat.count <= 64)
         if !unwrittenReceipts.isEmpty { step.signal(RoomSignal.chatWritten(unwrittenReceipts)) }
         (unwrittenReceipts, unwrittenBytes) = ([], 0)
@@ -228,6 +240,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 
     public mutating func timeWasSetBack(_ step: inout ShardStep) {
         gifts.roleChanged(isPrimary: true, step)
+        chatKeys = WrittenChatKeys()
         scan.start()
         step.signal(RoomSignal.timeWasSetBack(step.setBack), when: .now)
     }
@@ -257,6 +270,9 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     public mutating func tick(_ step: inout ShardStep) {
         shortenSanctions(&step)
         forgetRequests(&step)
+        if step.timeMs >= chatKeys.dueMs {
+            commit(RoomRecordType.chatKeysTurned.rawValue, &step) { _ in }
+        }
         showGifts(&step)
         trimLeaderboard(&step)
         profiles.shrinkIfDue(nowMs: step.monotonicMs)
@@ -315,6 +331,8 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         switch RoomRecordType(rawValue: record.type) {
         case .changed: return RoomRecord(record).map { apply($0, &step) } ?? false
         case .chat: break
+        case .keyedChat: chatKeys.insert(reader.bits(), timeMs: step.timeMs)
+        case .chatKeysTurned: chatKeys.turn(timeMs: step.timeMs)
         case .requestsForgotten: requests.forgetOld(step)
         case .leaderboardTrimmed:
             guard let room = reader.room(), reader.isComplete else { return false }

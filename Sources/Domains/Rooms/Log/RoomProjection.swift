@@ -23,7 +23,8 @@ extension Projection {
             roomMessages, roomMessageDetails,
         ], project: projectRoom,
         abridge: {
-            $0.type == RoomRecordType.chat.rawValue ? RoomRecordType.chat.make { _ in } : $0
+            let type = RoomRecordType(rawValue: $0.type)
+            return type == .chat || type == .keyedChat ? RoomRecordType.chat.make { _ in } : $0
         })
 
     static let roomMessages = Table(
@@ -43,11 +44,11 @@ extension Projection {
     private static func projectRoom(_ record: DomainRecord, _ header: EntryHeader) -> Output? {
         switch RoomRecordType(rawValue: record.type) {
         case .changed: return RoomRecord(record).map { output(of: $0, timeMs: header.timeMs) }
-        case .chat:
+        case .chat, .keyedChat:
             guard !record.bytes.isEmpty else { return Output(isAbridged: true) }
             return ChatRecord(record).map { output(of: $0) }
         case .renewed, .listed, .unlisted, .gifts, .requestsForgotten, .leaderboardTrimmed,
-            .userErased:
+            .userErased, .chatKeysTurned:
             return Output()
         case nil: return nil
         }

@@ -22,6 +22,10 @@ enum RoomRecordType: UInt8 {
     case leaderboardTrimmed = 20
     /// An `Erasure`.
     case userErased
+    /// From protocol 27 on: a `ChatRecord` after the name of its key. See `WrittenChatKeys`.
+    case keyedChat
+    /// Empty: the older generation of those keys is forgotten.
+    case chatKeysTurned
 
     static let domain = GiftNote.domain
 
