@@ -26,7 +26,9 @@ struct PausedShowTests {
         _ = core.send(request, payload)
     }
 
-    @Test("it resumes only after its rooms were asked, also after a restart", arguments: [true, false])
+    @Test(
+        "it resumes only after its rooms were asked, also after a restart",
+        arguments: [true, false])
     func asks(fromSnapshots: Bool) throws {
         let core = DomainCore(shards: 4)
         try core.pool("RAIN.CREATE p AMOUNT 90 COUNT 9")

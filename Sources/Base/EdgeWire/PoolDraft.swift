@@ -130,7 +130,8 @@ public struct PoolDraft: Hashable, Sendable {
     private var staffProblem: PoolProblem? {
         guard maker == .staff else { return nil }
         guard seed == nil else {
-            return PoolProblem(.seed, .notAllowed, "staff cannot choose a rain's seed; leave it out")
+            return PoolProblem(
+                .seed, .notAllowed, "staff cannot choose a rain's seed; leave it out")
         }
         guard LoadTestID.matches(name) else { return nil }
         return PoolProblem(

@@ -37,7 +37,8 @@ struct SaleFlow: Sendable {
 
     private func create(_ sale: Sale, in group: String?) async throws {
         let hold = Duration.seconds(try OrderRules(platform).holdSeconds)
-        var options = PoolOptions(opensMs: ShowPools.neverMs, limit: Int(sale.limit), room: sale.room)
+        var options = PoolOptions(
+            opensMs: ShowPools.neverMs, limit: Int(sale.limit), room: sale.room)
         (options.group, options.maker) = (group, .shop)
         if sale.room != nil { options.requiredTag = platform.showTag }
         if let seconds = sale.draw { options.draw = Draw(round: .seconds(seconds)) }

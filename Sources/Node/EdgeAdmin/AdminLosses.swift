@@ -41,7 +41,8 @@ enum AdminLosses {
                 AdminDeadline.allow(waitMs: 20_000)
                 if let pool = try await runner.settleCopy(isOlder: answer == .older) {
                     throw AdminJSON.problem(
-                        .tryAgain, "a node with a part of '\(pool)' does not reply; start all nodes")
+                        .tryAgain, "a node with a part of '\(pool)' does not reply; start all nodes"
+                    )
                 }
                 return Dismissal()
             }

@@ -127,8 +127,11 @@ struct AdminPools: Sendable {
     }
 
     /// Adds the field to a shard's error, if an ALTER's opening is past.
-    private func explained(_ problem: AdminProblem, opensMs: UnixMs?, isStaff: Bool) -> AdminProblem {
-        guard problem.status == .badRequest, problem.fault == nil, let opensMs else { return problem }
+    private func explained(_ problem: AdminProblem, opensMs: UnixMs?, isStaff: Bool) -> AdminProblem
+    {
+        guard problem.status == .badRequest, problem.fault == nil, let opensMs else {
+            return problem
+        }
         let nowMs = runner.shared.time.now().wallMs
         return problem.because(
             of: PoolProblem.past(opensMs: opensMs, nowMs: nowMs, isStaff: isStaff)?.cause)

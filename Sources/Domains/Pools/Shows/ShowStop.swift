@@ -79,7 +79,9 @@ extension PoolMachine {
                 apply(next, treasury, &log, into: &effects)
             }
             let local = placement.localIndex(of: placement.home(of: key))
-            for room in rooms { commit(.pausedByShow(key, room: room), local, &log, into: &effects) }
+            for room in rooms {
+                commit(.pausedByShow(key, room: room), local, &log, into: &effects)
+            }
             commands.awaitSettled(command.ticket, treasury, &messenger, log)
             settle(&log, into: &effects)
         } catch { effects.fail(command.ticket, error.code, error.text, waits: false) }

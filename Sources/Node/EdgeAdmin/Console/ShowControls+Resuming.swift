@@ -34,14 +34,17 @@ extension ShowControls {
     }
 
     /// Finds the pools that the caller may resume and shift.
-    func reaching(_ pools: [ShowPlan.Pool], of room: String, in pause: ShowPause?) async -> [Reach] {
+    func reaching(_ pools: [ShowPlan.Pool], of room: String, in pause: ShowPause?) async -> [Reach]
+    {
         let tasks = pools.map { pool in Task { await reaching(pool, of: room, in: pause) } }
         var reaches: [Reach] = []
         for task in tasks { reaches.append(await task.value) }
         return reaches
     }
 
-    private func reaching(_ given: ShowPlan.Pool, of room: String, in pause: ShowPause?) async -> Reach {
+    private func reaching(_ given: ShowPlan.Pool, of room: String, in pause: ShowPause?) async
+        -> Reach
+    {
         var pool = given
         // The last of the shows that share a pool shifts and resumes it.
         let others = PausedShowFind(

@@ -215,7 +215,9 @@ struct ShowControls: Sendable {
     private func runsWithoutShows(_ pool: ShowPlan.Pool) async -> Bool {
         guard pool.pausedMs != nil else { return true }
         for room in pool.pausedIn {
-            if (try? await show.pause(of: room.description))?.hasStopped(pool) == true { return true }
+            if (try? await show.pause(of: room.description))?.hasStopped(pool) == true {
+                return true
+            }
         }
         return false
     }

@@ -87,7 +87,9 @@ package struct BackupCommand: AsyncParsableCommand {
         }
 
         /// - Returns: the export files that the backup lacks.
-        private func fill(_ folder: TargetFolder, _ overrides: [String: String]) async throws -> [String] {
+        private func fill(_ folder: TargetFolder, _ overrides: [String: String]) async throws
+            -> [String]
+        {
             var attempt = 0
             while true {
                 attempt += 1
