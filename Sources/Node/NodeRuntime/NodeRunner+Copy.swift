@@ -4,6 +4,7 @@ import EdgeCluster
 import EdgeCore
 import EdgeMemory
 import EdgeServer
+import EdgeStores
 import EdgeTypes
 import Logging
 import NIOCore

@@ -1,3 +1,4 @@
+import EdgeMemory
 import EdgeTypes
 import Pools
 import Rooms

@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes

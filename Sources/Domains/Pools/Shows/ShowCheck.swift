@@ -1,3 +1,4 @@
+import EdgeMemory
 public import EdgeTypes
 
 /// A `RESUME` on its way back to the listener, with the shows that have paused its pool.
