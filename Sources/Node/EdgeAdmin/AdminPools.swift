@@ -159,7 +159,7 @@ struct AdminPools: Sendable {
             query.order = given.order
             let order = try await Self.read(.orderInfo, query, runner).fields()
             guard command == .orderRefund else { return }
-            return try AdminPrechecks.check(refund: given, of: order)
+            return try await AdminPrechecks(runner).check(refund: given, of: order)
         }
         let pool = try definition(of: draft)
         guard try await exists(request) else {

@@ -243,6 +243,10 @@ struct Decision {
             guard room.isLive, let broadcast = room.broadcast else { break }
             pin([], id: "", room)
             changes.append((.closed(broadcast), []))
+            // The closing ends the show's pause, but a host cannot end an operator's.
+            if !isByOperator, let pause = room.pause, pause.isOperators {
+                changes.append((.showPaused(pause), []))
+            }
         case .set(let slowMs, let rate, let entries):
             configure(
                 slowMs: slowMs.map(Int64.init) ?? room.slowMs,

@@ -64,17 +64,15 @@ struct AdminPrechecks {
     }
 
     /// For `ORDER.REFUND`.
-    static func check(refund given: PoolArguments, of order: [String: Value]) throws {
+    func check(refund given: PoolArguments, of order: [String: Value]) async throws {
         // A payment that is due has an amount of its own.
         guard order["due"] == .array([]) else { return }
-        var paidFen = order["payment"] == .null ? 0 : order.number("price") * order.number("qty")
-        if order["charged"] != nil { paidFen = order.number("charged") }
-        try check(
-            refund: given[.fen] ?? 0, leftFen: paidFen - order.number("refunded"),
-            on: given.order.text)
+        try await check(refund: given[.fen] ?? 0, on: given.order.text)
     }
 
-    private static func check(refund fen: Fen, leftFen: Fen, on order: String) throws {
+    private func check(refund fen: Fen, on order: String) async throws {
+        let leftFen = try await AdminCommands.read(OrderCommand.details.declared, order, runner)
+            .fields().number("refundable")
         guard fen > leftFen else { return }
         throw AdminProblem.badRequest(
             "refund of \(fen) fen exceeds the \(leftFen) fen still refundable on order \(order)")
@@ -112,10 +110,7 @@ struct AdminPrechecks {
         case .orderRefund:
             // A payment that is due has an amount of its own.
             guard given["payment"] == nil else { return }
-            let order = given.text("order") ?? ""
-            let leftFen = try await AdminCommands.read(OrderCommand.details.declared, order, runner)
-                .fields().number("refundable")
-            try Self.check(refund: fen, leftFen: leftFen, on: order)
+            try await check(refund: fen, on: given.text("order") ?? "")
         // `AdminAmounts` has looked up the subjects of these.
         case .nothing, .transfer, .gift, .trade, .receipt, .orderCharge, .orderRelease:
             break
