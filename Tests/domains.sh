@@ -73,7 +73,7 @@ select_domain() {
         admin)
             domain_units=(EdgeAdminTests)
             domain_files=('console*' 'observability*' operators command_line admin_replies
-                replies_by_node)
+                replies_by_node doors)
             ;;
         client)
             domain_units=(DownpourClientTests)
