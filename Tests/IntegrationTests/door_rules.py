@@ -165,10 +165,10 @@ def state(site: Site, name: str) -> str:
     return " is paused" if any("'state': 'paused'" in one for one in replies) else " is not"
 
 
-def openings(ago_seconds: int) -> dict[str, Case]:
-    """The ways to give a pool an opening."""
+def openings(ago: int) -> dict[str, Case]:
+    """The ways to give a pool an opening that is so many seconds past."""
     def case(make: Case) -> Case:
-        return lambda site, name: make(site, name) | {"opens": int(time.time() - ago_seconds) * 1000}
+        return lambda site, name: make(site, name) | {"opens": int(time.time() - ago) * 1000}
 
     return {
         "RAIN.CREATE": case(new_rain()), "STOCK.CREATE": case(new_sku()),
@@ -288,7 +288,8 @@ RULES = {
                  for door in ("resp", "cli") for family in ("RAIN", "STOCK")}
         | {"shop ROOM.ATTACH": "it attaches only the pools that it creates"},
         scenes={
-            "shop RAIN.CREATE": shop_in_pause(lambda site, name: shop_rain(site, name).split('"')[3]),
+            "shop RAIN.CREATE": shop_in_pause(
+                lambda site, name: shop_rain(site, name).split('"')[3]),
             "shop STOCK.CREATE": shop_in_pause(lambda site, name: shop_sale(site)["sku"])},
         after=state),
     "no pool of a paused show resumes": Rule(
@@ -299,7 +300,8 @@ RULES = {
         after=state),
     "only an operator ends an operator's pause": Rule(
         '"byOperator":true', {
-            "postShowsIdResume": lambda site, name: {"id": paused_room(site, name), "person": "fay"},
+            "postShowsIdResume": lambda site, name: {
+                "id": paused_room(site, name), "person": "fay"},
             "ROOM.CLOSE": lambda site, name: {"room": paused_room(site, name), "user": name}},
         reasons={
             **dict.fromkeys(["resp", "admin", "cli"], "a back end has an operator's rights"),
@@ -392,13 +394,15 @@ RULES = {
         OWN_WALLETS),
     "an external wallet is not known by its balance": Rule(
         "not in --external-wallets", {
-            command: lambda site, name, case=case: site.fund(f"external:{name}") or case(site, name)
+            command: lambda site, name, case=case: (
+                site.fund(f"external:{name}") or case(site, name))
             for command, case in debits("external:~").items()}, OWN_WALLETS),
     "no payment exceeds the largest transfer": Rule(
         "exceed --largest-transfer", debits("external:bank", LARGEST_TRANSFER + 1)
         | {"PAYOUT.CREATE": payout(LARGEST_TRANSFER + 1)}, OWN_AMOUNTS),
     "a frozen wallet pays nothing": Rule(
-        "frozen|insufficient|does not cover", {command: frozen(case) for command, case in (debits("user:~") | {
+        "frozen|insufficient|does not cover",
+        {command: frozen(case) for command, case in (debits("user:~") | {
             "PAYOUT.CREATE": payout(100), "GIFT.SEND": gift, "rain.send": red_packet,
             "RAIN.CREATE": lambda site, name: new_rain(**{"from": f"user:{name}"})(site, name),
             "ORDER.PAY": lambda site, name: {
@@ -411,7 +415,8 @@ RULES = {
 
     "a payment of another sum buys nothing": Rule(
         "MISMATCH|mismatch|100 fen", {
-            "ORDER.PAY": lambda site, name: {"order": order(site, name), "payment": name, "fen": 99},
+            "ORDER.PAY": lambda site, name: {
+                "order": order(site, name), "payment": name, "fen": 99},
             "CART.PAY": lambda site, name: {
                 "cart": cart(site, name, "DUE 60,40"), "payment": name, "charged": 99},
             "PAYMENT.CREATE": lambda site, name: {
@@ -429,15 +434,16 @@ RULES = {
         {"shop": "it cancels only the orders that its rows have as unpaid"}),
 
     "whatever takes an order takes a cart": Rule(
-        "extended|refunded", {
+        "extended|'refunded', 1", {
             "ORDER.EXTEND": lambda site, name: {
                 "order": cart(site, name), "seconds": 60, "request": "r"},
             "REFUND.CREATE": lambda site, name: {
                 "order": cart(site, name, is_paid=True), "request": "r"}},
-        NO_CARTS),
+        NO_CARTS, after=lambda site, name: str(site(f"STOCK.ORDERS {name}-b {name}"))),
     "a signed callback pays a cart": Rule(
         '^200 .*"paid"', {
-            "ORDER.PAY": lambda site, name: {"order": cart(site, name), "payment": name, "fen": 200}},
+            "ORDER.PAY": lambda site, name: {
+                "order": cart(site, name), "payment": name, "fen": 200}},
         dict.fromkeys(["resp", "admin", "console", "cli"], "CART.PAY pays a cart") | NO_CARTS),
     "finance pays a cart, as it pays an order": Rule(
         '"paid"', {
@@ -450,7 +456,8 @@ RULES = {
 
 # The commands with an order that have no cell in the rule about carts, and why.
 WITHOUT_CARTS = {
-    "neither a wallet nor the cashier takes a cart's payment": "PAYMENT.CREATE ORDER.PRICE ORDER.CHARGE ORDER.COMPLETE",
+    "neither a wallet nor the cashier takes a cart's payment": """PAYMENT.CREATE ORDER.PRICE
+        ORDER.CHARGE ORDER.COMPLETE""",
     "a cart has commands of its own, and phones reserve no carts": """ORDER.INFO ORDER.PAY
         ORDER.CANCEL""",
     "it is about the books of one line": "ORDER.DETAILS",

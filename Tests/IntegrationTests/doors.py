@@ -27,6 +27,7 @@ Given = dict[str, Any]
 SOURCES = Path(__file__).parents[2] / "Sources"
 ADMIN_TOKEN, PASSWORD = "the-admin-token-of-the-table-of-doors", "a long password of staff"
 STAFF = {"op": "operator", "fay": "finance,campaigns"}
+PROVIDERS = '{"demo": {"format": "demo", "url": "http://127.0.0.1"}}'
 LARGEST_TRANSFER = 1_000_000
 
 
@@ -64,9 +65,11 @@ class Site:
                 "DOWNPOUR_TOKEN_KEY": TOKEN_KEY, "DOWNPOUR_ADMIN_TOKEN": ADMIN_TOKEN,
                 "DOWNPOUR_ADMIN_ACCOUNTS": accounts,
                 "DOWNPOUR_PAYMENT_SECRETS": f"acme:{wallets.SECRET}",
-                "DOWNPOUR_PAYMENT_PROVIDERS": '{"demo": {"format": "demo", "url": "http://127.0.0.1"}}',
+                "DOWNPOUR_PAYMENT_PROVIDERS": PROVIDERS,
             }).start()
         self.shop = Market(directory, self.node, edge_admin_token=ADMIN_TOKEN).start()
+        self.operations = functools.cache(self.read_operations)
+        self.session = functools.cache(self.sign_in)
         self.connection = self.node.resp()
         self.connection.call("HELLO", 3)
         self.doors = {
@@ -82,16 +85,15 @@ class Site:
         self(f"WALLET.TRANSFER external:bank {wallet} {fen} fund-{wallet}")
         eventually(lambda: self(f"WALLET.INFO {wallet}")["balance"])
 
-    @functools.cache
-    def operations(self, document: str) -> dict[str, tuple[str, str, str]]:
+    def read_operations(self, document: str) -> dict[str, tuple[str, str, str]]:
         """By command: the method, the path and the text of an operation in OpenAPI."""
         reply = self.node.request("GET", document, listener="admin")
         paths = yaml.load(reply.body, getattr(yaml, "CSafeLoader", yaml.SafeLoader))["paths"]
-        return {names().get(one["operationId"], one["operationId"]): (method.upper(), path, str(one))
-                for path, methods in paths.items() for method, one in methods.items()}
+        return {
+            names().get(one["operationId"], one["operationId"]): (method.upper(), path, str(one))
+            for path, methods in paths.items() for method, one in methods.items()}
 
-    @functools.cache
-    def session(self, person: str) -> str:
+    def sign_in(self, person: str) -> str:
         basic = base64.b64encode(f"{person}:{PASSWORD}".encode()).decode()
         headers = {"Authorization": "Basic " + basic}
         return self.node.request("POST", "/v1/session", headers, listener="admin").json()["token"]
@@ -160,9 +162,9 @@ class Admin(Door):
         method, path, text = self.site.operations(self.document)[command]
         headers = self.credentials(given)
         # A path calls its first argument `id`, whatever RESP calls it.
-        path = re.sub(
-            r"\{(\w+)}",
-            lambda key: quote(str(given.pop(key[1] if key[1] in given else next(iter(given))))), path)
+        for key in re.findall(r"\{(\w+)}", path):
+            value = given.pop(key if key in given else next(iter(given)))
+            path = path.replace(f"{{{key}}}", quote(str(value)))
         if re.search("parameters/key|Idempotency-Key", text) and "request" in given:
             headers["Idempotency-Key"] = given.pop("request")
         if "n" in given:
