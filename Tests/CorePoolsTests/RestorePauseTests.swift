@@ -1,4 +1,5 @@
 import EdgeCore
+import EdgeMemory
 import EdgeTypes
 import Pools
 import Testing

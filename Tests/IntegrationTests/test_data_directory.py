@@ -11,6 +11,7 @@ from cluster import Cluster
 from node import Node, downpour, eventually
 from recovery import losses, recover, recovered
 from resp import Closed
+from rooms import command
 
 
 def problems(node):
@@ -118,13 +119,13 @@ def test_a_copy_has_other_nodes_pause_the_pools_of_its_slices(directory, make_no
     first, second, _ = Cluster(directory, make_node, cores=1).start().nodes.values()
     skus = [f"s{number}" for number in range(9)]
     for sku in skus:
-        first.resp().call(f"STOCK.CREATE {sku} UNITS 640 SLICES 64")
+        command(first, f"STOCK.CREATE {sku} UNITS 640 SLICES 64")
     assert second.stop() == 0
     shutil.copytree(second.data.rename(directory / "old"), second.data)
     second.start()
 
     def states():
-        return {first.resp().call(f"STOCK.INFO {sku}")["state"] for sku in skus}
+        return {command(first, f"STOCK.INFO {sku}")["state"] for sku in skus}
 
     eventually(lambda: states() == {"paused"})
     recovered(second, "--copy", "moved")

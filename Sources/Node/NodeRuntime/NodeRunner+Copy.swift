@@ -70,7 +70,7 @@ extension NodeRunner {
                 try restore.write(to: directory)
                 shared.historyGaps.withLock { $0[restore.gap] = [] }
             } else {
-                copy.original?.invalidate()
+                copy.original?.invalidate(for: directory)
             }
             try FoundCopy.remove(in: directory)
         }

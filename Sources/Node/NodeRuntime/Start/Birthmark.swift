@@ -57,8 +57,10 @@ struct Birthmark: Codable, Sendable {
 
     /// Empties the file, so that a start on its directory finds a copy. It does nothing unless this
     /// very file is still at its place, and may be written.
-    func invalidate() {
-        guard let actual = Self(of: path), isSameFile(as: actual) else { return }
+    func invalidate(for copy: JournalDirectory) {
+        guard path != Self.recorded(in: copy)?.path, let actual = Self(of: path),
+            isSameFile(as: actual)
+        else { return }
         let descriptor = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC)
         guard descriptor >= 0 else { return }
         fsync(descriptor)

@@ -24,7 +24,9 @@ struct CopyRecovery {
         let reply = try await session.persist(node.name) { try await node.client.send(settling) }
         _ = try node.client.checked(reply)
         session.document["copy"] = answer.rawValue
-        guard answer == .older else { return Console.say("next: delete the original directory") }
+        guard answer == .older else {
+            return Console.say("next: delete the directory that this one was copied from")
+        }
         Console.say(
             "next: close each paused pool that has granted anything since the copy, and resume the "
                 + "others; `downpour rain list --state paused` and `stock list` show them. Payouts "
