@@ -8,6 +8,7 @@ import EdgeWire
 enum TermsRules {
     struct Change {
         var control: PoolControl
+        var requestHash: UInt64 = 0
         /// The value that the pool stores under the request id, to recognise a retry.
         var fingerprint: Int64 = 0
         var actor = Text64()
@@ -27,7 +28,14 @@ enum TermsRules {
                 return nil
             }
             next = altered
+            next.requestHash = request.requestHash
         case .poolPause, .poolResume:
+            switch RestorePause.effect(of: request, home) {
+            case .ignored: return nil
+            case .plain: break
+            case .marked(let value):
+                (next.requestHash, next.fingerprint) = (RestorePause.requestHash, value)
+            }
             next.control = home.pausing(request.operation == .poolPause, nowMs: nowMs)
         default: next.control = closing(home, nowMs: nowMs)
         }
@@ -36,8 +44,9 @@ enum TermsRules {
             throw CommandError(text: PoolTexts.closed(home.definition.name))
         }
         // A command without a request id stores nothing, so a pool can always be closed.
-        if request.requestHash != 0 { try checkRoomForRequest(home) }
-        return next.control != home.control || request.operation == .poolAlter ? next : nil
+        if next.requestHash != 0 { try checkRoomForRequest(home) }
+        let isStored = next.requestHash != 0 || request.operation == .poolAlter
+        return next.control != home.control || isStored ? next : nil
     }
 
     /// Rejects a new pool whose opening is long past.
@@ -45,11 +54,7 @@ enum TermsRules {
         -> PoolProblem?
     {
         // A successor was checked before its pool was closed, and must not fail after that.
-        guard request.requestHash != RepeatedCreation.knownRetry, new.recordedMaker != .shop else {
-            return nil
-        }
-        return .past(
-            opensMs: new.initial.opensMs, nowMs: nowMs, isStaff: new.recordedMaker == .staff)
+        request.requestHash == RepeatedCreation.knownRetry ? nil : new.openingProblem(nowMs: nowMs)
     }
 
     /// - Returns: nil if the ALTER is a retry.
@@ -65,8 +70,9 @@ enum TermsRules {
             guard seen.value == value else { throw .mismatch }
             return nil
         }
-        if let opens, opens != home.control.terms.opensMs, home.definition.recordedMaker != .shop,
-            let problem = PoolProblem.past(opensMs: opens, nowMs: nowMs, isStaff: false)
+        if let problem = PoolProblem.past(
+            alteringOpening: opens, from: home.control.terms.opensMs, of: home.definition.maker,
+            isStaff: request.isFromStaff, nowMs: nowMs)
         {
             throw CommandError(text: problem.text)
         }
@@ -225,4 +231,10 @@ enum TermsRules {
 extension Request {
     /// True if an ALTER names a price or a hold.
     var altersOffer: Bool { amountFen != -1 || quantity != 0 }
+
+    /// For an ALTER: true if a person asks, and not a back end. It is stored in `user`.
+    public var isFromStaff: Bool {
+        get { user == 1 }
+        set { user = newValue ? 1 : 0 }
+    }
 }

@@ -21,13 +21,15 @@ struct AdminPrechecks {
 
     let runner: NodeRunner
 
+    private var nowMs: UnixMs { runner.shared.time.now().wallMs }
+
     init(_ runner: NodeRunner) { self.runner = runner }
 
     /// For a pool whose id is free.
     ///
     /// - Parameter earlierFen: what its wallet has to pay first.
     func check(new pool: PoolDefinition, earlierFen: Fen = 0) async throws {
-        if let problem = pool.problem(ifCreatedAtMs: runner.shared.time.now().wallMs) {
+        if let problem = pool.openingProblem(nowMs: nowMs) ?? pool.problem(ifCreatedAtMs: nowMs) {
             throw AdminProblem(problem)
         }
         if let group = pool.group?.name {
@@ -46,7 +48,9 @@ struct AdminPrechecks {
     func check(new pool: PoolDefinition, in room: String?, after earlier: (fen: Fen, pools: Int64))
         async throws
     {
-        if let problem = problem(opensMs: pool.initial.opensMs) { throw AdminProblem(problem) }
+        if let past = PoolProblem.past(opensMs: pool.initial.opensMs, nowMs: nowMs, isStaff: true) {
+            throw AdminProblem(past)
+        }
         try await check(new: pool, earlierFen: earlier.fen)
         guard let room else { return }
         let count =
@@ -59,23 +63,16 @@ struct AdminPrechecks {
                 + "or apply this one once others have closed")
     }
 
-    /// Why staff may not give this opening time; otherwise nil.
-    func problem(opensMs: UnixMs) -> PoolProblem? {
-        PoolProblem.past(opensMs: opensMs, nowMs: runner.shared.time.now().wallMs, isStaff: true)
-    }
-
     /// For `ORDER.REFUND`.
-    static func check(refund given: PoolArguments, of order: [String: Value]) throws {
+    func check(refund given: PoolArguments, of order: [String: Value]) async throws {
         // A payment that is due has an amount of its own.
         guard order["due"] == .array([]) else { return }
-        var paidFen = order["payment"] == .null ? 0 : order.number("price") * order.number("qty")
-        if order["charged"] != nil { paidFen = order.number("charged") }
-        try check(
-            refund: given[.fen] ?? 0, leftFen: paidFen - order.number("refunded"),
-            on: given.order.text)
+        try await check(refund: given[.fen] ?? 0, on: given.order.text)
     }
 
-    private static func check(refund fen: Fen, leftFen: Fen, on order: String) throws {
+    private func check(refund fen: Fen, on order: String) async throws {
+        let leftFen = try await AdminCommands.read(OrderCommand.details.declared, order, runner)
+            .fields().number("refundable")
         guard fen > leftFen else { return }
         throw AdminProblem.badRequest(
             "refund of \(fen) fen exceeds the \(leftFen) fen still refundable on order \(order)")
@@ -113,10 +110,7 @@ struct AdminPrechecks {
         case .orderRefund:
             // A payment that is due has an amount of its own.
             guard given["payment"] == nil else { return }
-            let order = given.text("order") ?? ""
-            let leftFen = try await AdminCommands.read(OrderCommand.details.declared, order, runner)
-                .fields().number("refundable")
-            try Self.check(refund: fen, leftFen: leftFen, on: order)
+            try await check(refund: fen, on: given.text("order") ?? "")
         // `AdminAmounts` has looked up the subjects of these.
         case .nothing, .transfer, .gift, .trade, .receipt, .orderCharge, .orderRelease:
             break
