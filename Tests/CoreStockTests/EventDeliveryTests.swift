@@ -30,7 +30,7 @@ struct EventDeliveryTests {
         }
         // The texts are made only now, and still show the order as each entry left it.
         #expect(events[2].json.contains(#""refundedFen":30"#))
-        #expect(events[3].json.contains(#""refundedFen":50"#))
+        #expect(events[3].json.contains(#""refundedFen":50,"owedFen":20}"#))
     }
 
     @Test("the last payments of a closed sale need no store, also for orders older than the ring")

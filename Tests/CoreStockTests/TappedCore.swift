@@ -107,7 +107,7 @@ final class TappedCore: TappedLog, EventHost {
 
     func subject(_ order: OrderID) -> PoolMachine.OrderSubject? { core.node.pools.subject(order) }
 
-    func subject(_ pool: PoolKey) -> (name: Text64, family: PoolFamily)? {
+    func subject(_ pool: PoolKey) -> PoolMachine.PoolSubject? {
         core.node.pools.subject(pool)
     }
 

@@ -45,6 +45,17 @@ extension Till {
         }
     }
 
+    /// For each refund and each payment that bought nothing: whether the team owes its money.
+    fileprivate var owed: [Bool?] {
+        core.journal.flatMap { item -> [Bool?] in
+            switch item.entry {
+            case .paymentRefused(let refused): [refused.isOwed]
+            case .orderRefunded(let refund) where refund.settles == nil: [refund.isOwed]
+            default: []
+            }
+        }
+    }
+
     /// The outcomes of refunds that reach their shard in one batch, in the order of their ids.
     fileprivate func refundAtOnce(_ id: String, _ amounts: [String: Fen]) throws -> [String] {
         var request = DomainCore.request(.orderPay, .stock, "")
@@ -99,6 +110,7 @@ struct WalletOwnBooksTests {
         try till.order(.refund, "\(id) first 333")
         try till.order(.refund, "\(id) rest restock 1")
         #expect(till.entries == ["paid 1100", "first 333 0", "rest 767 1"])
+        #expect(till.owed == [false, false])
         let events = till.core.records.filter { $0.type == WalletRecordType.tradeChanged.rawValue }
             .compactMap { TradeChange($0)?.event }.filter { $0.type == .orderRepaid }
         #expect(events.map { $0.data.contains(#""request":"first""#) } == [true, false])
@@ -121,7 +133,28 @@ struct WalletOwnBooksTests {
         let payment = try till.paid("wx r 1100 order \(id)")
         _ = try till.pools(.orderCancel, id)
         try till.run(.check, payment)
-        #expect(till.entries == ["due 1100", "settled 1100"])
+        #expect(till.entries == ["due 1100", "settled 1100"] && till.owed == [false])
+    }
+
+    @Test("the team owes nothing of a purchase's refunds", arguments: [false, true])
+    func purchaseOwesNothing(isEarlier: Bool) throws {
+        let id = try till.purchase(points: nil, isEarlier: isEarlier)
+        try till.order(.refund, "\(id) a 100")
+        try till.plainRefund(id, "b", 100)
+        #expect(till.owed == [false, false])
+    }
+
+    @Test("the team owes what its own provider has taken, but not the cashier's second payment")
+    func owedOutside() throws {
+        let id = try till.order()
+        let payment = try till.paid("wx r 1000 order \(id)")
+        for name: Text64 in ["first", "second"] {
+            _ = try till.pools(.orderPay, id, .text(name), fen: 1_000)
+        }
+        try till.run(.check, payment)
+        #expect(try till.order(.refund, "\(id) a 100")["state"] == "recorded")
+        try till.plainRefund(id, "b", 100)
+        #expect(till.owed == [true, false, true, true])
     }
 
     @Test("an earlier priced order goes on to its end", arguments: [true, false])
@@ -140,7 +173,7 @@ struct WalletOwnBooksTests {
         let id = try till.order()
         try till.run(.check, till.paid("wx r 1000 order \(id)"))
         #expect(try till.order(.refund, "\(id) back 400 restock 1")["state"] == "succeeded")
-        #expect(till.entries == ["paid 1000", "back 400 1"])
+        #expect(till.entries == ["paid 1000", "back 400 1"] && till.owed == [false])
     }
 
     @Test(

@@ -107,7 +107,18 @@ struct SampleRandom: RandomNumberGenerator {
         return order
     }
 
-    static let kinds = 56
+    static let kinds = 58
+
+    /// A refund or a refused payment that says who moves the money.
+    private mutating func stated(isRefund: Bool) -> Entry {
+        let place = flag() ? ArchivedSlice(pool: pool(), slice: any()) : nil
+        var refund = OrderRefunded(
+            order: order(), request: text(), amountFen: any(), restock: any(), archived: place)
+        var refused = PaymentRefused(
+            order: order(), payment: text(), amountFen: any(), archived: place)
+        (refund.isOwed, refused.isOwed) = (flag(), flag())
+        return isRefund ? .orderRefunded(refund) : .paymentRefused(refused)
+    }
 
     /// One entry of each kind for `kind` in `0 ..< kinds`.
     mutating func entry(_ kind: Int) -> Entry {
@@ -160,6 +171,7 @@ struct SampleRandom: RandomNumberGenerator {
                 PaymentRefused(
                     order: order(), payment: text(), amountFen: any(),
                     archived: ArchivedSlice(pool: pool(), slice: any())))
+        case 56, 57: stated(isRefund: kind == 56)
         case 25: .orderNumbersSkipped(next: any())
         case 53:
             .orderNumbersSkipped(next: any(), follows: LogPosition(epoch: any(), sequence: any()))

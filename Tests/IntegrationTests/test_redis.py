@@ -220,7 +220,7 @@ def test_limits_and_events_are_settings(server, start_node, consume):
     claimed = events()["rain.claimed"]
     assert claimed["subject"] == "r"
     assert claimed["data"] == {"rain": "r", "user": "9", "packet": packet, "fen": fen,
-                               "grantKey": claimed["data"]["grantKey"]}
+                               "grantKey": claimed["data"]["grantKey"], "owedFen": fen}
     refunded = events()["order.refunded"]
     assert refunded["subject"] == order and refunded["data"]["sku"] == "s"
     assert {name: refunded["data"][name] for name in (

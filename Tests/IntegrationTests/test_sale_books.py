@@ -69,7 +69,7 @@ def test_events_views_and_refunds_follow_what_was_charged(start_node):
     wait_for(lambda: store_rows(node, orders), [(990, 1590, 1590), (990, 0, 0), (990, 1690, 1690)],
              "the orders")
     assert events(node, "order.paid", "fen") == [[1590], [1690]]
-    assert events(node, "refund.due", "fen") == [[1490]]
+    assert events(node, "refund.due", "fen", "owedFen") == [[1490, 1490]]
     run(node, "audit")
 
 

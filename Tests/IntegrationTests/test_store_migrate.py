@@ -81,7 +81,8 @@ def test_the_printed_grants_are_enough_and_reach_no_secret(maria, directory):
     migrate(maria.url)
     secrets = {"pool_secrets", "log_entries", "log_batches", "checkpoint_pieces"}
     views = [row[0] for row in maria.sql("SHOW TABLES LIKE 'v1\\_%'", "dp")]
-    assert grant(maria, "winners", "v1_claims") == {"v1_claims", "claims"}
+    assert grant(maria, "winners", "v1_claims") == {
+        "v1_claims", "claims", "owed_rains", "postings", "ledger_period"}
     assert grant(maria, "everything", *views) & {*views, *secrets} == set(views)
     usual = grant(maria, "finance")
     assert usual >= {"v1_priced_orders", "v1_postings", "v1_timers", "v1_rain_prizes"}

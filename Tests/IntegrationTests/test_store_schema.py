@@ -118,6 +118,8 @@ def test_sqlite_store_has_the_released_schema(directory, make_node, version):
     assert new["version"][1:] == released.pop("version")[1:]
     assert set(new) >= ADDED_INDEXES
     assert new["migrations"][:14] == released.pop("migrations")
+    for name in "v1_claims", "v1_payments", "v1_refunds":
+        assert new[name][0].pop()[1] == "owed_fen"
     for name, added in ADDED_COLUMNS.items():
         assert new[name][0].pop()[1] == added
     for name in CHANGED_VIEWS:
@@ -154,7 +156,7 @@ def test_mariadb_store_has_the_released_schema(directory, make_node):
                     else [*row[:2], query(row[0], row[2])]
                     if row[0] in CHANGED_VIEWS and row[1] == "INVOKER" else row
                     for row in rows if row[0] in names and row[1] not in ADDED_INDEXES
-                    and ADDED_COLUMNS.get(row[0]) not in row[2:3]]
+                    and ADDED_COLUMNS.get(row[0]) not in row[2:3] and "owed_fen" not in row[2:3]]
 
         assert kept(new, without_change) == kept(released, lambda _, sql: tokens(sql))
     finally:

@@ -1,6 +1,8 @@
 """An order's books have the money that moved, whichever command has moved it."""
 
+import sqlite3
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import pytest
 
@@ -30,8 +32,8 @@ def nodes(_shop, request):
 @pytest.fixture
 def buy(nodes, _shop, name):
     """Takes the first steps of a purchase. A plain one costs ¥199, and a priced one ¥105."""
-    def run(steps):
-        purchase = Purchase(name, "reserved").attach(nodes, _shop[1])
+    def run(steps, suffix=""):
+        purchase = Purchase(name + suffix, "reserved").attach(nodes, _shop[1])
         purchase.begin()
         purchase.run(steps)
         return purchase
@@ -55,9 +57,40 @@ def test_a_priced_order_reports_what_was_paid_and_refunded(nodes, buy, paying):
     [refunded] = await_events(nodes[0], "order.refunded", order, 1)
     assert [event["fen"] for event in events(nodes[0], order, "order.paid")] == [10500]
     assert (refunded["request"], refunded["fen"], refunded["refundedFen"]) == ("back", 5000, 5000)
+    assert refunded["owedFen"] == 0
     assert (repaid["request"], repaid["fen"]) == ("back", 5000)
     info = command(nodes[1], "ORDER.INFO", order)
     assert (info["charged"], info["refunded"]) == (10500, 5000)
+
+
+def test_the_team_owes_only_what_downpour_does_not_move(nodes, buy, name):
+    node = nodes[0]
+    own = buy("").order
+    assert [command(node, "ORDER.PAY", own, one)[0] for one in "ab"] == ["paid", "refund"]
+    command(node, "REFUND.CREATE", own, "back", 50)
+    orders = [own] + [buy(f"{paying}; refund back 50", way).order
+                      for paying, way in [(order_lives.WALLET, "w"), (order_lives.PLAIN, "c")]]
+    refunds = [await_events(node, "order.refunded", order, 1)[0]["owedFen"] for order in orders]
+    assert refunds == [50, 0, 0]
+    assert await_events(node, "refund.due", own, 1)[0]["owedFen"] == 19900
+    for rain, funder in ("own", ""), ("funded", "FROM external:bank"):
+        command(node, f"RAIN.CREATE {name}-{rain} AMOUNT 7 COUNT 1 {funder}")
+        command(node, "RAIN.GRAB", f"{name}-{rain}", "ann")
+
+    def owed(has_owed_rows):
+        with (closing(sqlite3.connect(node.data / "store.sqlite")) as store,
+              closing(sqlite3.connect(":memory:")) as copy):
+            store.backup(copy)
+            if not has_owed_rows:
+                copy.executescript("DELETE FROM owed_rains; DELETE FROM owed_refunds")
+            keys = [("claims", "pool", f"{name}-{rain}") for rain in ("own", "funded")]
+            keys += [("payments", "order_id", own)] + [("refunds", "order_id", o) for o in orders]
+            return [copy.execute(f"SELECT sum(owed_fen) FROM v1_{view} WHERE {column} = ?",
+                                 [key]).fetchone()[0] for view, column, key in keys]
+
+    # Without those rows, the store is as release 0.9.0 leaves it.
+    for has_owed_rows in True, False:
+        wait_for(lambda has=has_owed_rows: owed(has), [7, 0, 19900, 50, 0, 0], "the views")
 
 
 @pytest.mark.parametrize("first", ["refund", "record"])

@@ -217,6 +217,8 @@ public struct PaymentRefused: Hashable, Sendable {
     /// The slice of an order that has left memory. The entry carries it because replicas and replay
     /// can no longer look the order up.
     public var archived: ArchivedSlice?
+    /// True if the team must give the money back, and false if Downpour does. Nil before protocol 27.
+    public var isOwed: Bool?
 
     public init(
         order: OrderID, payment: Text64, amountFen: Fen, archived: ArchivedSlice? = nil
@@ -239,6 +241,8 @@ public struct OrderRefunded: Hashable, Sendable {
     /// The payment that bought nothing, with what is still due after this refund; the order is
     /// unchanged. nil: the refund is of the payment that bought the order.
     public var settles: DuePayment?
+    /// As in `PaymentRefused`. Always nil with `settles`.
+    public var isOwed: Bool?
 
     public init(
         order: OrderID, request: Text64, amountFen: Fen, restock: UInt32,

@@ -54,13 +54,14 @@ public enum EventType: String, CaseIterable, Sendable {
         case .orderRefunded:
             .init(
                 .order, texts: "order sku? user? request cart?",
-                integers: "qty? fen restocked refundedFen? lines?",
+                integers: "qty? fen restocked refundedFen? lines? owedFen?",
                 "A refund of the payment that bought the order is recorded. `refundedFen` is the total so far."
             )
         case .refundDue:
             .init(
-                .order, texts: "order sku? user? payment cart?", integers: "qty? fen lines?",
-                "A payment bought nothing. Give it back if you have taken it; the cashier and wallets return their own."
+                .order, texts: "order sku? user? payment cart?",
+                integers: "qty? fen lines? owedFen?",
+                "A payment bought nothing. Give `owedFen` of it back."
             )
         case .refundSettled:
             .init(
@@ -120,7 +121,8 @@ public enum EventType: String, CaseIterable, Sendable {
                 "A packet with a [named prize](../guides/Rain.md#prizes) was won.")
         case .rainClaimed:
             .init(
-                .rain, texts: "rain user grantKey?", integers: "packet fen", isExtra: true,
+                .rain, texts: "rain user grantKey?", integers: "packet fen owedFen?",
+                isExtra: true,
                 "A packet is granted. Groups and sinks always get it; `outbox` and Redis only with `--extra-events rain.claimed`."
             )
         case .timerFired:

@@ -32,6 +32,13 @@ extension Request {
         set { region = newValue ? 1 : 0 }
     }
 
+    /// For a payment or a refund: true if the cashier sees to the money that must go back. It is
+    /// stored in `region`.
+    @inlinable public var isCashiers: Bool {
+        get { region == 2 }
+        set { region = newValue ? 2 : 0 }
+    }
+
     /// For a cancellation: true if it does not count as `UNPAID`. It is stored in `quantity`.
     @inlinable public var isExcused: Bool {
         get { quantity == 1 }

@@ -31,7 +31,8 @@ extension JournalCodec {
             sink.integer(refund.amountFen)
             sink.integer(refund.restock)
             sink.text(refund.request)
-            if let place = refund.archived { write(place, to: &sink) }
+            precondition(refund.isOwed == nil || refund.settles == nil)
+            write(isOwed: refund.isOwed, refund.archived, to: &sink)
             if let due = refund.settles {
                 sink.text(due.payment)
                 sink.integer(due.dueFen)
@@ -40,7 +41,7 @@ extension JournalCodec {
             sink.integer(refused.order.rawValue)
             sink.integer(refused.amountFen)
             sink.text(refused.payment)
-            if let place = refused.archived { write(place, to: &sink) }
+            write(isOwed: refused.isOwed, refused.archived, to: &sink)
         case .orderNumbersSkipped(let next, let follows):
             sink.integer(next)
             if let follows {
@@ -136,6 +137,8 @@ extension JournalCodec {
         case .orderWithdrawn: .orderWithdrawn(readOrder(&reader))
         case .orderRefunded: .orderRefunded(readRefunded(&reader))
         case .paymentRefused: .paymentRefused(readRefused(&reader))
+        case .statedRefunded: .orderRefunded(readStatedRefunded(&reader))
+        case .statedRefused: .paymentRefused(readStatedRefused(&reader))
         case .archivedRefunded:
             .orderRefunded(readArchivedRefunded(&reader))
         case .refundSettled, .archivedSettled:
@@ -314,6 +317,31 @@ extension JournalCodec {
         var refused = readRefused(&reader)
         refused.archived = readArchived(&reader)
         return refused
+    }
+
+    private static func readStatedRefunded(_ reader: inout JournalFieldReader) -> OrderRefunded {
+        var refund = readRefunded(&reader)
+        refund.isOwed = reader.flag()
+        if reader.flag() { refund.archived = readArchived(&reader) }
+        return refund
+    }
+
+    private static func readStatedRefused(_ reader: inout JournalFieldReader) -> PaymentRefused {
+        var refused = readRefused(&reader)
+        refused.isOwed = reader.flag()
+        if reader.flag() { refused.archived = readArchived(&reader) }
+        return refused
+    }
+
+    /// Without `isOwed`, the entry's kind says whether a place follows.
+    private static func write(
+        isOwed: Bool?, _ place: ArchivedSlice?, to sink: inout some JournalFieldSink
+    ) {
+        if let isOwed {
+            sink.integer(UInt8(isOwed ? 1 : 0))
+            sink.integer(UInt8(place == nil ? 0 : 1))
+        }
+        if let place { write(place, to: &sink) }
     }
 
     static func write(_ place: ArchivedSlice, to sink: inout some JournalFieldSink) {

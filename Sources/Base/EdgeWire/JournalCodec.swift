@@ -93,6 +93,8 @@ public enum JournalCodec {
         case .orderExpired: .orderExpired
         case .orderRefunded(let refund) where refund.settles != nil:
             refund.archived == nil ? .refundSettled : .archivedSettled
+        case .orderRefunded(let refund) where refund.isOwed != nil: .statedRefunded
+        case .paymentRefused(let refused) where refused.isOwed != nil: .statedRefused
         case .orderRefunded(let refund):
             refund.archived == nil ? .orderRefunded : .archivedRefunded
         case .paymentRefused(let refused):

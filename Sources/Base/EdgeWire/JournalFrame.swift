@@ -67,6 +67,10 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
     case lineReserved = 50
     case unit = 51
 
+    // Since protocol 27: a refund and a refused payment that say who moves the money.
+    case statedRefunded = 120
+    case statedRefused = 121
+
     /// `orderNumbersSkipped` with the entry that it follows, since protocol 26.
     case logContinued = 122
 

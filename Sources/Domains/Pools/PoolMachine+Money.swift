@@ -167,7 +167,7 @@ extension PoolMachine {
             payload: .orderStep(.refund(fixed)))
         guard verdict != .stale else { return log.clearances.append(clearance) }
         guard isCleared(clearance, &log, into: &effects) else { return }
-        commit(entry, local, &log, into: &effects)
+        commit(stated(entry, request, log), local, &log, into: &effects)
         answer(request, .refunded, &log, into: &effects)
         freed(request.order, local, &log, into: &effects)
     }

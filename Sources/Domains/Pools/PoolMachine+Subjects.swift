@@ -27,13 +27,15 @@ extension PoolMachine {
             isSealed: books[local].isSealed(slot: slot))
     }
 
+    /// `isOwed` is true if the team pays the pool's wins.
+    package typealias PoolSubject = (name: Text64, family: PoolFamily, isOwed: Bool)
+
     /// Nil if this core does not know the pool.
-    package func subject(_ key: PoolKey) -> (name: Text64, family: PoolFamily)? {
-        if let pool = pools.find(key) {
-            return (pools[pool].definition.name, pools[pool].definition.kind.family)
-        }
-        return small.packed.find(key).flatMap { Text64(small.packed.items[$0].name) }
-            .map { ($0, .rain) }
+    package func subject(_ key: PoolKey) -> PoolSubject? {
+        let definition =
+            pools.find(key).map { pools[$0].definition }
+            ?? small.packed.find(key).map { small.packed.items[$0].treasury().definition }
+        return definition.map { ($0.name, $0.kind.family, $0.funder == nil) }
     }
 
     /// The number that a local shard's next order gets.

@@ -26,11 +26,14 @@ public struct PaymentTake: Procedure {
     private let orderPayment: Text64
     private let fen: Fen
     private let purpose: Purpose
+    /// As in `Request`.
+    private let isCashiers: Bool
 
     public init(
         provider: Text64, payment: Text64, fen: Fen, for purpose: Purpose,
-        orderPayment: Text64? = nil
+        orderPayment: Text64? = nil, isCashiers: Bool = false
     ) {
+        self.isCashiers = isCashiers
         self.orderPayment = orderPayment ?? payment
         self.provider = provider
         self.payment = payment
@@ -90,6 +93,7 @@ public struct PaymentTake: Procedure {
             var request = Request(
                 ticket: .unassigned, operation: .orderPay, family: .stock, order: order)
             (request.amountFen, request.requestHash) = (fen, Hash64.text(orderPayment))
+            request.isCashiers = isCashiers
             return .pools(request, .text(orderPayment))
         }
     }

@@ -45,6 +45,8 @@ public final class BatchBooks {
     public private(set) var orders: [OrderWork] = []
     public private(set) var payments: [PaymentRow] = []
     public private(set) var refunds: [RefundRow] = []
+    /// Who moves the money of the refunds and refused payments whose entries say so.
+    public private(set) var owed: [(order: OrderID, id: Int64, isOwed: Bool)] = []
     public private(set) var movements: [StockMovement] = []
     public private(set) var events: [EventRow] = []
     /// The changes of the projections' tables, in the order in which the tables are declared.
@@ -66,7 +68,10 @@ public final class BatchBooks {
     private var lastName: PoolName?
     private static let mostNames = 8_192
 
-    private let makesClaimEvents: Bool
+    /// By rain: true if the team pays its wins. It is forgotten with the names.
+    private var owedRains: [PoolKey: Bool] = [:]
+
+    public let makesClaimEvents: Bool
     /// Gives wins their keys and events their source; nil where rows must stay as in schema 18.
     public var installation: Installation? { didSet { maker = EventMaker(installation) } }
     private var maker = EventMaker(nil)
@@ -88,6 +93,7 @@ public final class BatchBooks {
         orders.removeAll(keepingCapacity: true)
         payments.removeAll(keepingCapacity: true)
         refunds.removeAll(keepingCapacity: true)
+        owed.removeAll(keepingCapacity: true)
         movements.removeAll(keepingCapacity: true)
         events.removeAll(keepingCapacity: true)
         for index in projected.indices { projected[index].removeAll() }
@@ -95,13 +101,16 @@ public final class BatchBooks {
         poolIndex.removeAll(keepingCapacity: true)
         sliceIndex.removeAll(keepingCapacity: true)
         orderIndex.removeAll(keepingCapacity: true)
-        if names.count > Self.mostNames { (names, lastName) = ([:], nil) }
+        if names.count > Self.mostNames { (names, owedRains, lastName) = ([:], [:], nil) }
         return batch.neededOrders()
     }
 
     /// Which other rows the batch needs, once its orders have been taken.
     public func needs(of batch: EntryBatch) -> RowNeeds {
-        var needs = batch.neededRows { names[$0] == nil }
+        var needs = batch.neededRows { key in
+            guard let name = names[key] else { return true }
+            return makesClaimEvents && name.family == .rain && owedRains[key] == nil
+        }
         for work in orders { needs.add(SliceKey(pool: work.record.pool, slice: work.record.slice)) }
         return needs
     }
@@ -117,6 +126,9 @@ public final class BatchBooks {
     public func take(name key: PoolKey, _ family: PoolFamily, _ name: Text64) {
         if names[key] == nil { names[key] = PoolName(key: key, family: family, name: name) }
     }
+
+    /// With `makesClaimEvents`, each rain of `RowNeeds.names` needs this too.
+    public func take(rain key: PoolKey, isOwed: Bool) { owedRains[key] = isOwed }
 
     public func take(_ row: PoolRow) {
         take(name: row.key, row.family, row.name)
@@ -212,16 +224,24 @@ public final class BatchBooks {
     private func claimed(_ record: ClaimRecord, _ batch: EntryBatch) throws(HistoryFault) {
         let rain = try named(record.header, record.pool).text
         if LoadTestID.matches(rain) { return }
+        guard let isOwed = owedRains[record.pool] else {
+            throw HistoryFault(record.header, .unknownPool(record.pool))
+        }
         events.append(
             maker.win(
                 record.grantID, at: record.timeMs, rain: rain,
                 user: batch.userText(of: record) ?? String(record.user),
-                packet: Int64(record.packet), fen: record.amountFen, installation: installation?.id)
-        )
+                packet: Int64(record.packet), fen: record.amountFen, isOwed: isOwed,
+                installation: installation?.id))
     }
 
     private func apply(_ header: EntryHeader, _ entry: Entry) throws(HistoryFault) {
         try changeRows(header, entry)
+        if case .orderRefunded(let refund) = entry, let isOwed = refund.isOwed {
+            owed.append((refund.order, header.id, isOwed))
+        } else if case .paymentRefused(let refused) = entry, let isOwed = refused.isOwed {
+            owed.append((refused.order, header.id, isOwed))
+        }
         let event: EventRow?
         switch EventMaker.outline(of: entry)?.subject {
         case .order(let order):
@@ -378,6 +398,7 @@ public final class BatchBooks {
             poolIndex[key] = index
             take(name: key, family, definition.name)
         }
+        if family == .rain { take(rain: key, isOwed: definition.funder == nil) }
         if let control { pools[index].row.standing.take(control) }
         return index
     }

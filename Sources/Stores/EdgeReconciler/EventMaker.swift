@@ -122,6 +122,7 @@ package struct EventMaker: Sendable {
         case .paymentRefused(let refused):
             json.add("payment", refused.payment)
             json.add("fen", refused.amountFen)
+            json.addOwed(refused.amountFen, if: refused.isOwed)
         case .orderRefunded(let refund):
             json.add("request", refund.request)
             if let due = refund.settles, facts != nil {
@@ -132,6 +133,8 @@ package struct EventMaker: Sendable {
                 json.add("fen", refund.amountFen)
                 json.add("restocked", refund.restock)
                 if let facts { json.add("refundedFen", facts.refundedFen) }
+                // A settlement reports money that has gone back already.
+                json.addOwed(refund.amountFen, if: refund.settles == nil ? refund.isOwed : false)
             }
         default: break
         }
@@ -172,7 +175,7 @@ package struct EventMaker: Sendable {
     /// - Parameter installation: the id in the win's key; nil for a claim that was stored without one.
     package func win(
         _ grantID: Int64, at timeMs: UnixMs, rain: Text64, user: String, packet: Int64, fen: Fen,
-        installation: Int64?
+        isOwed: Bool, installation: Int64?
     ) -> EventRow {
         let header = EntryHeader(
             shard: EntryID.shard(of: grantID), epoch: 0, sequence: EntryID.sequence(of: grantID),
@@ -183,6 +186,7 @@ package struct EventMaker: Sendable {
             json.add("packet", packet)
             json.add("fen", fen)
             if let installation { Self.addKey(installation, grantID, timeMs, to: &json) }
+            json.addOwed(fen, if: isOwed)
         }
     }
 
@@ -206,6 +210,10 @@ package struct EventMaker: Sendable {
 }
 
 extension JSONObject {
+    fileprivate mutating func addOwed(_ fen: Fen, if isOwed: Bool?) {
+        if let isOwed { add("owedFen", isOwed ? fen : 0) }
+    }
+
     fileprivate mutating func add(_ key: StaticString, _ text: Text64) {
         text.withBytes { add(key, text: $0) }
     }

@@ -1,3 +1,4 @@
+import EdgeLedger
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
@@ -38,7 +39,9 @@ enum EventTable {
     /// The beginning of a query whose rows `event` reads.
     func select(_ engine: any SQLEngine) -> String {
         let claims =
-            "SELECT grant_id, granted_at, pool, user, user_text, packet, amount, installation FROM claims"
+            "SELECT grant_id, granted_at, pool, user, user_text, packet, amount, installation, "
+            + OwedMoney.ofRain("claims.pool", at: "claims.granted_at", engine.dialect)
+            + " FROM claims"
         return
             "\(self == .outbox ? LedgerTables.selectEvents : claims)\(engine.byKey)\(whereEvents)"
     }
@@ -51,7 +54,8 @@ enum EventTable {
         return QueuedEvent(
             maker.win(
                 row.integer(0), at: row.integer(1), rain: rain, user: user, packet: row.integer(5),
-                fen: row.integer(6), installation: row.integerOrNil(7)))
+                fen: row.integer(6), isOwed: row.integer(8) == 1, installation: row.integerOrNil(7))
+        )
     }
 }
 

@@ -193,6 +193,7 @@ package final class SQLQueueStore: QueueStore {
             return range.last > range.after ? range : nil
         }
         found.parts = try events.scan(ranges, for: terms.ownTypes)
+        try found.addOwedFen(connection)
         return found
     }
 

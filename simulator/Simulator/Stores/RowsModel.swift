@@ -27,6 +27,7 @@ struct RowsModel: Sendable {
     private(set) var events = SortedTable<Int64, EventRow>()
     /// Groups that read them.
     var groups: [String] = []
+    private var owedRains: [PoolKey: Bool] = [:]
     var queues = QueueRows()
     /// Ids of all events that it has had.
     private(set) var made: [Int64] = []
@@ -46,6 +47,7 @@ struct RowsModel: Sendable {
         let needs = books.needs(of: batch).sorted()
         for key in needs.names {
             if let row = pool(key)?.row { books.take(name: key, row.family, row.name) }
+            if let isOwed = owedRains[key] { books.take(rain: key, isOwed: isOwed) }
         }
         for key in needs.pools { if let pool = pool(key) { books.take(pool.row) } }
         for key in needs.slices { if let row = slices[SliceID(key)] { books.take(row) } }
@@ -63,6 +65,7 @@ struct RowsModel: Sendable {
     private mutating func keep(_ work: BatchBooks.PoolWork) {
         let key = work.row.key.rawValue
         if let definition = work.definition {
+            if work.row.family == .rain { owedRains[work.row.key] = definition.funder == nil }
             pools[key] = MirroredPool(
                 row: work.row, units: definition.units, amountFen: definition.amountFen,
                 slices: definition.slices)

@@ -66,6 +66,7 @@ extension PoolMachine {
                 shard: log.shards[local].id,
                 sequence: books[local].touchedAt(order: request.order)))
         question.isCommand = request.operation == .orderPay && request.isCommand
+        if request.isCashiers { question.isCashiers = true }
         question.wantsSKU = request.operation == .orderRefund && request.quantity > 0
         ask(question, request.ticket, &log, into: &effects)
     }
@@ -91,7 +92,7 @@ extension PoolMachine {
                 chargedFen: request.chargedFen)
             switch decision {
             case .refuse(let entry):
-                apply(.paymentRefused(entry), local, &log, into: &effects)
+                apply(stated(entry, request, log), local, &log, into: &effects)
                 answer(request, .refund, &log, into: &effects)
             case .answer(.repeat):
                 guard isRepeat(request, text, .recalled(text, recalled), &log, into: &effects)
@@ -120,7 +121,8 @@ extension PoolMachine {
         case .refund(let entry):
             let payload = named.map(Payload.namedRefund) ?? .recalled(text, recalled)
             guard isCleared(entry, request, payload, &log, into: &effects) else { return }
-            commit(entry, retiredSKU: recalled.sku, local, &log, into: &effects)
+            commit(
+                stated(entry, request, log), retiredSKU: recalled.sku, local, &log, into: &effects)
             answer(request, .refunded, &log, into: &effects)
         case .answer(let outcome): answer(request, outcome, &log, into: &effects)
         case .error(let code):

@@ -74,7 +74,7 @@ extension PoolMachine {
             answer(request, entries[0].late ? .late : .paid, &log, into: &effects)
             for order in cart { sealIfDone(local, order, &log, into: &effects) }
         case .refuse(let entry):
-            apply(.paymentRefused(entry), local, &log, into: &effects)
+            apply(stated(entry, request, log), local, &log, into: &effects)
             answer(request, .refund, &log, into: &effects)
         case .answer(let outcome): answer(request, outcome, &log, into: &effects)
         case .short: preconditionFailure("a payment that cannot be late needs no units")

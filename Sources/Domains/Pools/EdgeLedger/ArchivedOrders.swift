@@ -83,6 +83,12 @@ public struct ArchivedOrders: Hashable, Sendable {
         set { slice = newValue ? 1 : 0 }
     }
 
+    /// `Request.isCashiers`. It is stored in `slice` too.
+    public var isCashiers: Bool {
+        get { slice == 2 }
+        set { slice = newValue ? 2 : 0 }
+    }
+
     // MARK: Between cores and nodes
 
     /// As it travels with a reply.
@@ -250,7 +256,7 @@ public struct ArchivedOrders: Hashable, Sendable {
                 ticket: reply.ticket, operation: operation, family: .stock, pool: record.pool,
                 user: user, quantity: quantity, amountFen: isReported(order) ? 0 : amountFen,
                 order: self.order, requestHash: requestHash)
-            request.ownOnly = ownOnly
+            (request.ownOnly, request.isCashiers) = (ownOnly, isCashiers)
             // A payment's amount never changes, so the shard need not check that it is current.
             if operation == .orderPay, let chargedFen = request.chargedFen,
                 let refusedFen = order.refusedFen, chargedFen != refusedFen

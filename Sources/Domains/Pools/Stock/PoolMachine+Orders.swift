@@ -225,7 +225,7 @@ extension PoolMachine {
                 returnWithheld(local, slot, &log, into: &effects)
             }
         case .refuse(let entry):
-            apply(.paymentRefused(entry), local, &log, into: &effects)
+            apply(stated(entry, request, log), local, &log, into: &effects)
             answer(request, .refund, &log, into: &effects)
         case .answer(.repeat):
             guard isRepeat(request, payment, .text(payment), &log, into: &effects) else { return }
@@ -298,7 +298,7 @@ extension PoolMachine {
         case .refund(let entry):
             guard isCleared(entry, request, .refund(id, payment: payment), &log, into: &effects)
             else { return }
-            commit(entry, local, &log, into: &effects)
+            commit(stated(entry, request, log), local, &log, into: &effects)
             answer(request, .refunded, &log, into: &effects)
             freed(request.order, local, &log, into: &effects)
         case .answer(let outcome): answer(request, outcome, &log, into: &effects)

@@ -158,8 +158,11 @@ public struct Repayment: TradeRecord {
 
     /// True if it has ended, and its caller must send the money.
     public var isRecorded: Bool {
-        state == .succeeded && [.booked, .outside].contains(plan.way) && fen > 0 && rejections == 0
+        state == .succeeded && sendsNothing && fen > 0
     }
+
+    /// True if it leaves the money for the team to send. One that staff have paid by hand does not.
+    public var sendsNothing: Bool { [.booked, .outside].contains(plan.way) && rejections == 0 }
 
     public var shownState: String {
         isRecorded ? "recorded" : state == .closed ? "waived" : state.rawValue

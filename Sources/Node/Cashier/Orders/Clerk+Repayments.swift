@@ -380,7 +380,8 @@ extension Clerk {
         do {
             try record(
                 refund: repayment.entryName,
-                on: repayment.order, fen: fen, restock: restock, payment: payment)
+                on: repayment.order, fen: fen, restock: restock, payment: payment,
+                isOwed: repayment.sendsNothing)
             return nil
         } catch let rejection as Rejection where rejection.isFinal { return rejection }
     }

@@ -229,9 +229,13 @@ extension Clerk {
         throws -> Received
     {
         let payment = cashier.short(receipt.transaction)
+        // What becomes of the money if it buys nothing. Only the team can return unapplied money.
+        let isBooked = name != payment || !receipt.wallet.isEmpty
+        let unbought: Trade.State =
+            cashier.providers.contains(receipt.provider) ? .due : isBooked ? .suspense : .unapplied
         let take = PaymentTake(
             provider: Text64(receipt.provider), payment: payment, fen: receipt.fen, for: purpose,
-            orderPayment: name)
+            orderPayment: name, isCashiers: unbought != .unapplied)
         var answer = try attempt { try run(take) }.answer
         // The receipt, and not the order, says whether the provider has sent the money back.
         if answer == .outcome(.refunded) { answer = .outcome(.refund) }
@@ -243,10 +247,7 @@ extension Clerk {
                 try code == .mismatch && isCounted(receipt.transaction, under: [receipt.provider])
             (state, reason) = (isTaken ? .failed : .suspense, text)
         } else if answer == .outcome(.refund) {
-            let isBooked = name != payment || !receipt.wallet.isEmpty
-            state =
-                cashier.providers.contains(receipt.provider)
-                ? .due : isBooked ? .suspense : .unapplied
+            state = unbought
             reason = "order \(receipt.orders[0]) was paid already, or can no longer be paid"
         }
         // The outcome stands even if the receipt has to be ended later.

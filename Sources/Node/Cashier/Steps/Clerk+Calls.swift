@@ -119,18 +119,21 @@ extension Clerk {
     /// `ORDER.PAY` of a priced order. False if the payment has bought nothing.
     func pay(_ order: OrderID, fen: Fen, with payment: String) throws -> Bool {
         var paying = request(.orderPay, order, payment)
-        paying.chargedFen = fen
+        (paying.chargedFen, paying.isCashiers) = (fen, true)
         let answer = try perform(.pools(paying, .text(Text64(payment))))
         return answer != .outcome(.refund) && answer != .outcome(.refunded)
     }
 
     /// `ORDER.REFUND`.
-    func record(refund id: String, on order: String, fen: Fen, restock: Int64 = 0, payment: String?)
-        throws
-    {
+    ///
+    /// - Parameter isOwed: true if Downpour sends no money, so that the team must.
+    func record(
+        refund id: String, on order: String, fen: Fen, restock: Int64 = 0, payment: String?,
+        isOwed: Bool = false
+    ) throws {
         guard let orderID = Cashier.order(order) else { throw Rejection.missing(order: order) }
         var refund = request(.orderRefund, orderID, id)
-        (refund.amountFen, refund.quantity) = (fen, restock)
+        (refund.amountFen, refund.quantity, refund.isCashiers) = (fen, restock, !isOwed)
         let answer = try perform(
             .pools(refund, .refund(Text64(id), payment: payment.map { Text64($0) })))
         guard answer != .outcome(.insufficient) else {

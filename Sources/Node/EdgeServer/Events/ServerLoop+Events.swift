@@ -50,7 +50,7 @@ extension CoreLoop: TappedLog where Core == EdgeNode {
         core.pools.subject(order)
     }
 
-    package func subject(_ pool: PoolKey) -> (name: Text64, family: PoolFamily)? {
+    package func subject(_ pool: PoolKey) -> PoolMachine.PoolSubject? {
         core.pools.subject(pool)
     }
 

@@ -9,6 +9,8 @@ package struct MySQLDialect: Sendable {
     static let ascii = StoreView.asciiCharset
     /// Makes a view run with its reader's rights, because the user who created it may be dropped.
     static let invoker = "{invoker}"
+    /// Without it, MySQL computes all rows of a view whose column has a dependent subquery.
+    static let merged = "{merged}"
     /// The type of a name that is compared byte by byte, trailing spaces included.
     static func name(characters: Int) -> String { "{name \(characters)}" }
 
@@ -20,6 +22,7 @@ package struct MySQLDialect: Sendable {
     func fill(_ sql: String) -> String {
         var sql = sql.replacing(Self.ascii, with: hasASCII ? "ascii" : "utf8mb4")
             .replacing(Self.invoker, with: flavor == .oceanBase ? "" : "SQL SECURITY INVOKER ")
+            .replacing(Self.merged, with: flavor == .oceanBase ? "" : "ALGORITHM = MERGE ")
         while let start = sql.firstRange(of: "{name "),
             let end = sql[start.upperBound...].firstIndex(of: "}"),
             let characters = Int(sql[start.upperBound..<end])

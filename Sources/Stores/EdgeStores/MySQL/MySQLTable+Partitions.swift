@@ -14,6 +14,7 @@ extension MySQLTable {
         "event_users": "entry_id", "draw_entries": "id", "rain_prizes": "packet",
         "draw_packs": "last_id", "request_ids": "request_key", "cart_lines": "order_id",
         "inbox_messages": "recipient", "room_messages": "id", "room_events": "position",
+        "owed_refunds": "order_id",
     ]
 
     /// The clause that partitions a table on a distributed engine; nil for a small table.

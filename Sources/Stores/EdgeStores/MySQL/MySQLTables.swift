@@ -66,8 +66,9 @@ extension StoreTable {
 extension MySQLMigration {
     init(_ version: StoreSchema.Version) {
         let views: [String] = version.views.map {
-            "CREATE OR REPLACE \(MySQLDialect.invoker)VIEW `\($0.name)` AS "
-                + $0.query(.mysql, version.number)
+            let query = $0.query(.mysql, version.number)
+            let merged = query.contains(" AS owed_fen") ? MySQLDialect.merged : ""
+            return "CREATE OR REPLACE \(merged)\(MySQLDialect.invoker)VIEW `\($0.name)` AS " + query
         }
         self.init(
             number: version.number, name: version.name, isAdditive: version.isAdditive,

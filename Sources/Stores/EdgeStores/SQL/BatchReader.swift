@@ -174,14 +174,17 @@ final class BatchReader {
     }
 
     private func readNames(_ keys: [PoolKey]) throws {
+        let isOwed =
+            books.makesClaimEvents
+            ? OwedMoney.ofRain("pools.name", at: nil, engine.dialect) : "NULL"
         try engine.queueRead(
-            "SELECT `key`, family, name FROM pools WHERE \(Self.isRealPool) AND `key`",
+            "SELECT `key`, family, name, \(isOwed) FROM pools WHERE \(Self.isRealPool) AND `key`",
             in: keys.map(SQLValue.key)
         ) { [books] row in
             guard let name = row.text64(2) else { throw StoreError.badRow("pools") }
-            books.take(
-                name: PoolKey(rawValue: UInt64(bitPattern: row.integer(0))),
-                try PoolWords.family(row.text(1)), name)
+            let key = PoolKey(rawValue: UInt64(bitPattern: row.integer(0)))
+            books.take(name: key, try PoolWords.family(row.text(1)), name)
+            if !row.isNull(3) { books.take(rain: key, isOwed: row.integer(3) == 1) }
         }
     }
 

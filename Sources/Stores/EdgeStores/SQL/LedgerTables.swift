@@ -22,6 +22,7 @@ package enum LedgerTables {
     private static let cartLines = SQLTable(.cartLines, .refuse)
     static let payments = SQLTable(.payments, .refuse, omitting: ["settled_fen"])
     static let refunds = SQLTable(.refunds, .refuse)
+    static let owedRefunds = SQLTable(OwedMoney.refunds, .replace)
     static let movements = SQLTable(.stockMovements, .refuse)
     static let outbox = SQLTable(.outbox, .refuse, omitting: ["source"])
     static let outboxWithSource = SQLTable(.outbox, .refuse)

@@ -138,6 +138,12 @@ final class LedgerWriter {
         for refund in refunds {
             if let due = refund.settles { try DuePayments(engine, refund.order).settle(due) }
         }
+        let owed = books.owed
+        try engine.write(LedgerTables.owedRefunds, rows: owed.count) { index, sink in
+            sink.put(OrderIDText.text(owed[index].order))
+            sink.put(owed[index].id)
+            sink.put(owed[index].isOwed ? 1 : 0)
+        }
         let movements = books.movements
         try engine.write(LedgerTables.movements, rows: movements.count) { index, sink in
             sink.put(movements[index].id)

@@ -6,7 +6,8 @@ import EdgeReconciler
 /// The previous release serves with a later schema, but backs up only a store that shows its own
 /// number. So such a store gets the new tables at once, and the migration is recorded only in the name
 /// of an earlier one. It must add no column, which that release would back up and could not restore.
-/// The new tables stay empty until the cluster speaks this release's protocol.
+/// The new tables stay empty until the cluster speaks this release's protocol. Only `owed_rains` does
+/// not, but a restored store does as well without its rows as one of the previous release.
 public enum NextSchema {
     package static let previous = 21
     static let mark = (version: previous + 1, row: 5, name: "+\(previous + 1) is deferred")
@@ -36,6 +37,7 @@ public enum NextSchema {
         else { throw upgrading }
         guard try isDeferred(connection, outsideTransaction: false) else { return }
         for table in StoreSchema.tables where table.schema > previous && table.dialects == .all {
+            if table.name == OwedMoney.rains.name { continue }
             guard try connection.texts("SELECT 1 FROM `\(table.name)` LIMIT 1").isEmpty else {
                 throw upgrading
             }

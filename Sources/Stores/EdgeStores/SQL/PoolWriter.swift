@@ -13,6 +13,8 @@ struct PoolWriter {
     private static let pools = SQLTable(.pools, .replace)
     private static let secrets = SQLTable(.poolSecrets, .refuse)
     private static let newRains = SQLTable(.rains, .refuse)
+    /// The previous release may have left a row behind that it does not know of.
+    private static let owedRains = SQLTable(OwedMoney.rains, .replace)
     private static let newStock = SQLTable(.stock, .refuse)
 
     // A row in `pools` has its row in these tables, so these writers never insert. They put blanks
@@ -40,6 +42,10 @@ struct PoolWriter {
         }
         let newRains = new.filter { $0.row.family == .rain }
         try write(Self.newRains, newRains, putRain)
+        try write(Self.owedRains, newRains) { rain, sink in
+            sink.put(rain.row.name)
+            sink.put(rain.definition?.funder == nil ? 1 : 0)
+        }
         try write(Self.secrets, newRains.filter { !$0.isClosedNow }) { rain, sink in
             sink.put(Int64(bitPattern: rain.row.key.rawValue))
             sink.put(orNull: rain.definition?.seed.hex)

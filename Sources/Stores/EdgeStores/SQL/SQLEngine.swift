@@ -183,3 +183,7 @@ extension SQLRow {
     package func integerOrNil(_ column: Int) -> Int64? { isNull(column) ? nil : integer(column) }
     package func textOrNil(_ column: Int) -> String? { isNull(column) ? nil : text(column) }
 }
+
+extension SQLEngine {
+    package var dialect: Dialects { self is MySQLEngine ? .mysql : .sqlite }
+}

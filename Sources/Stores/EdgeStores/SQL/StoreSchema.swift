@@ -29,6 +29,7 @@ package enum StoreSchema {
 
     package static let tables =
         StoreTable.ledger + ProjectedTables.tables + LogTables.all + FeatureTables.ledgerRetention
+        + [OwedMoney.rains, OwedMoney.refunds]
         + ClaimUserIndex.tables + [FeatureTables.poolTitles, FeatureTables.exportFiles]
         + [FeatureTables.eventUsers.table, FeatureTables.rainFunders.table] + Closing.tables
     static let views = StoreView.ledger + ProjectedTables.views + CashierViews.all

@@ -17,7 +17,7 @@ package struct QueuedEvent: Sendable {
     package let subject: String
     package let timeMs: UnixMs
     /// The CloudEvent.
-    package let json: String
+    package var json: String
     /// True if it comes from the table of retries, and not from the outbox.
     package var isRetry = false
     /// True if it has never failed.

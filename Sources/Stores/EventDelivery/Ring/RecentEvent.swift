@@ -9,7 +9,7 @@ import EdgeWire
 /// only their facts, and a text is made for the reader that gets one.
 struct RecentEvent: Sendable {
     enum Content: Sendable {
-        case win(rain: String, user: String, packet: UInt32, fen: Fen)
+        case win(rain: String, user: String, packet: UInt32, isOwed: Bool, fen: Fen)
         /// A copy of the entry, and the order as that entry left it.
         indirect case order(frame: [UInt8], OrderFacts)
         case row(subject: String, data: String)
@@ -29,7 +29,7 @@ struct RecentEvent: Sendable {
         func heap(_ text: String) -> Int { text.utf8.count > 15 ? text.utf8.count + 48 : 0 }
         let parts =
             switch content {
-            case .win(_, let user, _, _): heap(user)
+            case .win(_, let user, _, _, _): heap(user)
             case .order(let frame, let facts):
                 frame.count + MemoryLayout<OrderFacts>.stride + 72 + heap(facts.user)
             case .row(let subject, let data): heap(subject) + heap(data)
@@ -41,7 +41,7 @@ struct RecentEvent: Sendable {
     /// About the length of its CloudEvent, of which the attributes take 200 bytes and the subject.
     var textBytes: Int {
         switch content {
-        case .win(let rain, let user, _, _): 300 + 2 * rain.utf8.count + user.utf8.count
+        case .win(let rain, let user, _, _, _): 315 + 2 * rain.utf8.count + user.utf8.count
         case .order(let frame, let facts):
             300 + frame.count + Int(facts.sku.count) + facts.user.utf8.count
         case .row(let subject, let data): 200 + subject.utf8.count + data.utf8.count
@@ -55,10 +55,10 @@ struct RecentEvent: Sendable {
     func row(on shard: ShardID, _ maker: EventMaker) -> EventRow {
         let id = EntryID.of(shard: shard, sequence: sequence)
         switch content {
-        case .win(let rain, let user, let packet, let fen):
+        case .win(let rain, let user, let packet, let isOwed, let fen):
             return maker.win(
                 id, at: timeMs, rain: Text64(rain), user: user, packet: Int64(packet), fen: fen,
-                installation: maker.installation?.id)
+                isOwed: isOwed, installation: maker.installation?.id)
         case .order(let bytes, let facts):
             return bytes.withUnsafeBytes {
                 guard let frame = try? JournalFrame.parse($0), let entry = try? frame.entry(),

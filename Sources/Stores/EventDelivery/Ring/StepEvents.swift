@@ -17,7 +17,7 @@ struct StepEvents {
     private let rows: FlatRows?
     /// By domain and type of record: true if it may have a captured event. Empty for no such domain.
     private var readRecords = [[Bool]](repeating: [], count: 256)
-    private var lastRain: (key: PoolKey, name: String, isLoadTest: Bool)?
+    private var lastRain: (key: PoolKey, name: String, isLoadTest: Bool, isOwed: Bool)?
     /// By order: the step's refunds that have not been read yet. Nil until one is met.
     private var laterRefunds: [OrderID: Fen]?
 
@@ -87,7 +87,7 @@ struct StepEvents {
         switch subject {
         case .order(let order):
             // An erasure renames the user in the rows of a closed sale, but not in memory.
-            guard let found = log.subject(order),
+            guard !entry.lacksOwed, let found = log.subject(order),
                 order.number >= unerasedFrom || !(found.isSealed && Self.mayFollowSeal(entry))
             else { return Self.recent(type, header, nil) }
             if LoadTestID.matches(found.sku) { return nil }
@@ -118,14 +118,14 @@ struct StepEvents {
     private mutating func content(of claim: Claim, _ log: any TappedLog) -> RecentEvent.Content? {
         if lastRain?.key != claim.pool {
             lastRain = log.subject(claim.pool).map {
-                (claim.pool, $0.name.description, LoadTestID.matches($0.name))
+                (claim.pool, $0.name.description, LoadTestID.matches($0.name), $0.isOwed)
             }
         }
-        guard let (_, rain, isLoadTest) = lastRain else { return .stored }
+        guard let (_, rain, isLoadTest, isOwed) = lastRain else { return .stored }
         if isLoadTest { return nil }
         return .win(
             rain: rain, user: claim.userText?.description ?? String(claim.user),
-            packet: UInt32(claim.packet), fen: claim.amountFen)
+            packet: UInt32(claim.packet), isOwed: isOwed, fen: claim.amountFen)
     }
 
     private func event(of record: DomainRecord, _ header: EntryHeader) -> RecentEvent? {
@@ -160,8 +160,8 @@ struct StepEvents {
         var (sums, offset) = ([OrderID: Fen](), 0)
         while let frame = try? JournalFrame.parse(step, at: offset) {
             offset += frame.length
-            guard frame.kind == .orderRefunded,
-                case .orderRefunded(let refund)? = try? frame.entry()
+            guard frame.kind == .orderRefunded || frame.kind == .statedRefunded,
+                case .orderRefunded(let refund)? = try? frame.entry(), refund.archived == nil
             else { continue }
             sums[refund.order, default: 0] += refund.amountFen
         }

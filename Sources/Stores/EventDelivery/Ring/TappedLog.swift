@@ -9,7 +9,7 @@ package protocol TappedLog: AnyObject {
 
     func end(of shard: ShardID) -> LogEnd
     func subject(_ order: OrderID) -> PoolMachine.OrderSubject?
-    func subject(_ pool: PoolKey) -> (name: Text64, family: PoolFamily)?
+    func subject(_ pool: PoolKey) -> PoolMachine.PoolSubject?
     func nextOrderNumber(of shard: ShardID) -> UInt64
 }
 

@@ -150,7 +150,11 @@ final class PoolExport {
 
     private func moveOrders() throws {
         try scan("orders", key: "order_id", pool: "sku", time: "reserved_at", of: sales) { keys in
-            try export.move { try finishedOrders(keys) }
+            try export.move {
+                try finishedOrders(keys)
+            } alongside: {
+                try delete(from: OwedMoney.refunds, by: "order_id", with: $0, of: "orders")
+            }
             for name in try remaining("sku", "orders", keys) { sales[name]?.hasRows = true }
         }
     }
@@ -190,8 +194,21 @@ final class PoolExport {
                         "pool_titles", where: "family = ? AND \(names.sql)",
                         [.text(table)] + names.values, engine),
                 ]
+            } alongside: {
+                try delete(from: OwedMoney.rains, by: "pool", with: $0, of: "rains")
             }
         }
+    }
+
+    /// Deletes the rows of a table that only adds a column to the rows of `owner`.
+    private func delete(
+        from table: StoreTable, by key: String, with gone: TableRows, of owner: String
+    )
+        throws
+    {
+        guard gone.table.name == owner else { return }
+        let keys = SQLChoice(key, gone.rows.map { .text($0.text(key)) })
+        try engine.run("DELETE FROM \(table.name) WHERE \(keys.sql)", keys.values)
     }
 
     // MARK: Scanning

@@ -135,7 +135,7 @@ final class SimulatedEventHost: EventHost {
             return subject
         }
 
-        func subject(_ pool: PoolKey) -> (name: Text64, family: PoolFamily)? {
+        func subject(_ pool: PoolKey) -> PoolMachine.PoolSubject? {
             shell.node.pools.subject(pool)
         }
 

@@ -26,21 +26,30 @@ enum ScaledAmounts {
     }
 
     /// The cashier pays a priced order under the id of a receipt or a charge.
-    static let payments = """
+    static func payments(isOwed: String?) -> String {
+        """
         SELECT p.order_id, p.payment, coalesce(t.fen, p.fen) AS fen, p.outcome, p.at,
             CASE WHEN p.outcome = 'refunded' THEN coalesce(t.fen, p.settled_fen)
-                ELSE p.settled_fen END AS settled_fen
+                ELSE p.settled_fen END AS settled_fen\(owed("p", if: isOwed))
         FROM payments p \(join("p", "t.kind = 'order'"))
             AND length(p.payment) = 32 AND substr(p.payment, 1, 1) IN ('m', 'W')
         """
+    }
 
     /// The ways 5 to 7 of a repayment are those of plain orders.
-    static let refunds = """
-        SELECT r.order_id, r.request, coalesce(t.fen, r.fen) AS fen, r.restocked, r.at, r.payment
+    static func refunds(isOwed: String?) -> String {
+        """
+        SELECT r.order_id, r.request, coalesce(t.fen, r.fen) AS fen, r.restocked, r.at, r.payment\(owed("r", if: isOwed))
         FROM refunds r \(join("r", "t.id = r.request"))
             AND (t.kind = 'charge' OR (t.kind = 'repayment' AND t.state IN ('pending', 'succeeded')
                 AND substr(t.`reference`, 1, 1) NOT IN ('5', '6', '7')))
         """
+    }
+
+    /// - Parameter condition: nil for a view without `owed_fen`.
+    private static func owed(_ row: String, if condition: String?) -> String {
+        condition.map { ", " + OwedMoney.column("coalesce(t.fen, \(row).fen)", if: $0) } ?? ""
+    }
 
     /// The sixth digit of an id has `OrderID.ownBooksBit`. A null key spares the lookup.
     private static func join(_ row: String, _ condition: String) -> String {

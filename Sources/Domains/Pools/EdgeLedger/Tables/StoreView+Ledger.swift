@@ -9,9 +9,11 @@ extension StoreView {
         },
         StoreView("v1_claims", schemas: [2, 7, 19, 22]) { dialect, schema in
             guard schema < 22 else {
+                let isOwed = OwedMoney.ofRain("c.pool", at: "c.granted_at", dialect)
                 return """
                     SELECT c.pool, n.`user`, c.packet, c.amount, c.granted_at, c.grant_id, c.shard,
-                        c.sequence, c.user_text, \(asciiText(grantKey(dialect, "c."), dialect)) AS grant_key
+                        c.sequence, c.user_text, \(asciiText(grantKey(dialect, "c."), dialect)) AS grant_key,
+                        \(OwedMoney.column("c.amount", if: isOwed))
                     FROM claims c \(numericClaims)
                     WHERE \(LoadTestID.sqlExcluding("c.pool"))
                     """
@@ -86,13 +88,18 @@ extension StoreView {
                 GROUP BY `user`\(userText(schema))
                 """
         },
-        StoreView("v1_payments", schemas: [2, 8, ScaledAmounts.schema]) { _, schema in
-            if schema >= ScaledAmounts.schema { return ScaledAmounts.payments }
+        StoreView("v1_payments", schemas: [2, 8, ScaledAmounts.schema, 22]) { _, schema in
+            if schema >= ScaledAmounts.schema {
+                return ScaledAmounts.payments(isOwed: schema < 22 ? nil : OwedMoney.ofPayment)
+            }
             let more = schema >= 8 ? ", settled_fen" : ""
             return "SELECT order_id, payment, fen, outcome, at\(more) FROM payments"
         },
-        StoreView("v1_refunds", schemas: [2, 8, ScaledAmounts.schema]) { _, schema in
-            if schema >= ScaledAmounts.schema { return ScaledAmounts.refunds }
+        StoreView("v1_refunds", schemas: [2, 8, ScaledAmounts.schema, 22]) { dialect, schema in
+            if schema >= ScaledAmounts.schema {
+                return ScaledAmounts.refunds(
+                    isOwed: schema < 22 ? nil : OwedMoney.ofRefund(dialect))
+            }
             let more = schema >= 8 ? ", payment" : ""
             return "SELECT order_id, request, fen, restocked, at\(more) FROM refunds"
         },

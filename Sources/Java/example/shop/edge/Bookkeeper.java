@@ -47,7 +47,7 @@ final class Bookkeeper {
     private void bookRain(String rain, Data data) {
         if (data instanceof RainClaimed) {
             RainClaimed win = (RainClaimed) data;
-            books.creditWin(win.grantKey(), win.user(), win.fen(), rain);
+            books.creditWin(win.grantKey(), win.user(), win.owedFen(), rain);
         } else if (data instanceof RainSettled) {
             RainSettled totals = (RainSettled) data;
             loans.ended(rain, totals.returnedFen(), totals.quarantinedFen());
@@ -85,17 +85,17 @@ final class Bookkeeper {
             books.advance(((OrderCancelled) data).cart(), "ended");
         } else if (data instanceof OrderRefunded) {
             OrderRefunded refund = (OrderRefunded) data;
-            books.returned(key, refund.cart(), refund.sku(), refund.fen(), refund.restocked());
+            books.returned(key, refund.cart(), refund.sku(), refund.owedFen(), refund.restocked());
         }
     }
 
     /** Both steps can be repeated. A payment that the shop has not taken is not its to return. */
     private void refund(RefundDue due) {
-        if (!books.refund(due.cart(), due.payment())) {
+        if (due.owedFen() == 0 || !books.refund(due.cart(), due.payment())) {
             return;
         }
         try {
-            client.call(Commands.orderRefund(due.order(), due.fen())
+            client.call(Commands.orderRefund(due.order(), due.owedFen())
                     .request("due").payment(due.payment()));
         } catch (DownpourException error) {
             // An operator has recorded the refund already, or a restore has lost the order.

@@ -7,7 +7,7 @@ import shop.Database.Row;
 
 /** Compares a day in Downpour's views with the shop's tables. Each query uses an index. */
 public final class Reconciliation {
-    private static final String WINS = "SELECT c.grant_key, c.pool, c.amount,"
+    private static final String WINS = "SELECT c.grant_key, c.pool, c.owed_fen,"
             + " coalesce(c.user_text, c.user) AS winner FROM v1_rains r CROSS JOIN v1_claims c"
             + " ON c.pool = r.pool WHERE (r.closed_at >= ? OR r.closed_at IS NULL)"
             + " AND c.granted_at >= ? AND c.granted_at < ?";
@@ -22,7 +22,7 @@ public final class Reconciliation {
             String key = win.text("grant_key"), rain = win.text("pool");
             if (!books.hasFunded(rain)) {
                 found.add("rain " + rain + " is not the shop's, so its wins are not credited");
-            } else if (books.creditWin(key, win.text("winner"), win.number("amount"), rain)) {
+            } else if (books.creditWin(key, win.text("winner"), win.number("owed_fen"), rain)) {
                 found.add("win " + key + " was missing, and is credited now");
             }
         }
