@@ -1,7 +1,7 @@
 public import EdgeTypes
 
-/// The formats of a shard's snapshot. A node reads all of them, and writes the newest. The previous
-/// release must be able to read it until the cluster's upgrade is finished.
+/// The formats of a shard's snapshot. A node reads all of them, and writes the newest that
+/// every node of its cluster can read.
 ///
 /// The formats that are not named here only allowed new content, which carries its own flags.
 /// README.md of this layer lists them.
@@ -16,7 +16,14 @@ public enum SnapshotVersion {
     public static let lifecycle: UInt32 = 12
     /// Adds draws and groups after the pools.
     public static let draws: UInt32 = 14
-    public static let newest: UInt32 = 20
+    /// The format of the previous release.
+    public static let previous: UInt32 = 20
+    public static let newest: UInt32 = 21
+
+    /// The format for a cluster that speaks this protocol.
+    public static func written(spoken: UInt16) -> UInt32 {
+        spoken > ProtocolVersion.oldestPeer ? newest : previous
+    }
 }
 
 /// A snapshot's bytes do not hold a shard.

@@ -42,7 +42,8 @@ extension EdgeNode {
     public mutating func beginSnapshot(of shard: ShardID) -> ShardSnapshot {
         let sections = domains.beginSnapshot(placement.localIndex(of: shard), log)
         return ShardSnapshot(
-            header: standing(of: shard), shards: placement.shards, domains: sections,
+            header: standing(of: shard), spoken: spoken, shards: placement.shards,
+            domains: sections,
             pools: pools.beginSnapshot(of: shard, log))
     }
 

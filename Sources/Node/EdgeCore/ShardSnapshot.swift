@@ -19,10 +19,11 @@ public struct ShardSnapshot: ~Copyable, Sendable {
     public var isBroken: Bool { pools.isBroken }
 
     init(
-        header: EntryHeader, shards: Int, domains: DomainSnapshot, pools: consuming PoolSnapshot
+        header: EntryHeader, spoken: UInt16, shards: Int, domains: DomainSnapshot,
+        pools: consuming PoolSnapshot
     ) {
         var head = ByteSink(capacity: 32)
-        head.append(integer: SnapshotVersion.newest)
+        head.append(integer: SnapshotVersion.written(spoken: spoken))
         head.append(integer: UInt32(shards))
         head.append(integer: header.epoch)
         head.append(integer: header.sequence)
