@@ -46,7 +46,9 @@ public enum OrderCommand: CaseIterable, Sendable {
 
     private static let refundArguments: [Argument] = [
         Argument("order", .id, help: "The order's id."), request,
-        Argument("fen", .text, .optional, help: "The amount; by default all that is refundable."),
+        Argument(
+            "fen", .text, .optional,
+            help: "The amount; by default all that is refundable, also of a whole cart."),
         Argument(
             "restock", .number(0...UInt64(Limits.unitsPerOrder)), .option, value: "n", default: "0",
             help: "The units that go back on sale."),

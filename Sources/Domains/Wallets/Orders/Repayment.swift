@@ -165,6 +165,13 @@ public struct Repayment: TradeRecord {
         isRecorded ? "recorded" : state == .closed ? "waived" : state.rawValue
     }
 
+    /// A line's refund as it stands for those of its whole cart. It must not be stored.
+    public func shown(forCart cart: OrderID, fen sumFen: Fen) -> Repayment {
+        var shown = self
+        (shown.order, shown.fen) = (cart.text, sumFen)
+        return shown
+    }
+
     public static let replyKeys = WalletReplies.refund.fields.map(\.name)
 
     public var reply: Value {

@@ -12,6 +12,7 @@ extension Clerk {
         case repeated(Repayment)
         /// The order's shard gets the request as it came.
         case inPools
+        case ofCart
     }
 
     /// `REFUND.CREATE`.
@@ -20,6 +21,7 @@ extension Clerk {
         case .made(let known?), .repeated(let known):
             let latest = try repay(known)
             return latest.state == .failed ? try shown(failed: latest) : latest
+        case .ofCart: return try refund(cart: id, request)
         case .made(nil), .inPools: preconditionFailure("a refund has no record")
         }
     }
@@ -35,6 +37,7 @@ extension Clerk {
         let (known, outcome): (Repayment, Outcome)
         switch begun {
         case .inPools: return nil
+        case .ofCart: preconditionFailure("ORDER.REFUND has an amount")
         case .made(nil): return .refunded
         case .made(let new?): (known, outcome) = (new, .refunded)
         case .repeated(let earlier): (known, outcome) = (earlier, .repeat)
@@ -85,6 +88,7 @@ extension Clerk {
                 case .known(let known): return .repeated(known)
                 case .recorded(let shown): return .repeated(ended(shown))
                 case .inPools: return .inPools
+                case .ofCart: return .ofCart
                 case .begin(let decided): new = decided
                 }
                 guard new.hasRecord else { return .inPools }

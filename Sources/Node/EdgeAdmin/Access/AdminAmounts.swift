@@ -39,7 +39,7 @@ struct AdminAmounts {
         case .trade, .receipt:
             if try await isUnbounded(given) { return Self.unknownFen }
             return try await read(TradeCommand.info.declared, given.text("id"))
-        case .orderRefund: return try await read(order: given.text("order"), "refundable")
+        case .orderRefund: return try await refundableFen(given)
         case .orderCharge: return try await read(order: given.text("id"), "fen")
         case .orderRelease: return try await read(order: given.text("id"), "waiting")
         case .transfer: return try await postedFen(given)
@@ -57,7 +57,7 @@ struct AdminAmounts {
         }
         if command == .cartPay {
             let cart = try await AdminPools.read(.cartInfo, given, runner).fields()
-            return max(cart.number("fen"), given[.chargedFen] ?? 0)
+            return max(cart.number("fen"), cart.number("payable"), given[.chargedFen] ?? 0)
         }
         guard command == .orderRefund || command == .orderPay else { return nil }
         if command == .orderRefund, given[.count] ?? 0 > 0 {
@@ -69,6 +69,21 @@ struct AdminAmounts {
         query.order = given.order
         let order = try await AdminPools.read(.orderInfo, query, runner).fields()
         return max(order.number("price") * order.number("qty"), chargedFen)
+    }
+
+    /// The most that a `REFUND.CREATE` can take: without an amount, a cart's id means all its lines.
+    func refundableFen(_ given: CommandArguments) async throws -> Fen {
+        if given["fen"] == nil, let id = given.text("order").flatMap({ OrderID(text: $0) }) {
+            var query = PoolArguments()
+            query.order = id
+            let answer = await AdminPools.read(.cartInfo, query, runner)
+            if case .error(.noOrder, _) = answer {
+                return try await read(order: id.text, "refundable")
+            }
+            let cart = try answer.fields()
+            return cart.number(cart["charged"] == nil ? "fen" : "charged") - cart.number("refunded")
+        }
+        return try await read(order: given.text("order"), "refundable")
     }
 
     /// Ending a pause releases all payouts that wait, and booking a bill books all of its lines.

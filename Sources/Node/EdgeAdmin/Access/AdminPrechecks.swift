@@ -114,8 +114,7 @@ struct AdminPrechecks {
             // A payment that is due has an amount of its own.
             guard given["payment"] == nil else { return }
             let order = given.text("order") ?? ""
-            let leftFen = try await AdminCommands.read(OrderCommand.details.declared, order, runner)
-                .fields().number("refundable")
+            let leftFen = try await AdminAmounts(runner).refundableFen(given)
             try Self.check(refund: fen, leftFen: leftFen, on: order)
         // `AdminAmounts` has looked up the subjects of these.
         case .nothing, .transfer, .gift, .trade, .receipt, .orderCharge, .orderRelease:

@@ -108,7 +108,8 @@ public enum OrderRejection: Sendable {
             "this request id has refunded \(fen) fen with RESTOCK \(restock) on \(order); use a new one"
         case .usedRequest: "\(order) has a refund with this request id already; use a new one"
         case .isCart:
-            "\(order) is only the first line of its cart; refund each line, and give this one's amount"
+            "\(order) is a cart's id, so this would refund all its lines; give the first line's "
+                + "amount, or use a new request id without RESTOCK"
         case .exceeds(let fen, let refundableFen, let advice):
             "refund of \(fen) fen exceeds the \(refundableFen) fen still refundable on \(order)\(advice)"
         case .changesNothing(let hasRest, let advice):

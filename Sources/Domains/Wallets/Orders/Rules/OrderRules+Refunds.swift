@@ -11,6 +11,8 @@ extension OrderRules {
         /// No money moves, so the pools decide it alone.
         case inPools
         case begin(NewRefund)
+        /// The request is for all that is left of a cart. See `rest`.
+        case ofCart
     }
 
     public struct NewRefund: Sendable {
@@ -39,7 +41,27 @@ extension OrderRules {
             try checkPaid(view)
             guard case .purchase = view.source, request.fen != 0 else { return .inPools }
         }
+        if request.fen == nil, view.order.cart == view.order.id {
+            guard request.restock == 0, !request.namesRefund else { throw view.rejection(.isCart) }
+            return .ofCart
+        }
         return .begin(try begin(request, view))
+    }
+
+    /// A line's part in its cart's refund, with its amount; nil if the line has nothing left.
+    public static func rest(_ request: RefundRequest, ofLine view: OrderView) throws(OrderHalt)
+        -> RefundRequest?
+    {
+        try view.require([.account, .source, .requested])
+        var part = request
+        if let knownFen = view.requested?.fen ?? view.order.namedRefund?.fen {
+            part.fen = max(0, knownFen)
+            return part
+        }
+        try checkPaid(view)
+        if view.receipt != nil { try view.require(.history) }
+        part.fen = view.refundableFen
+        return view.refundableFen > 0 ? part : nil
     }
 
     /// Checks a refund that has neither a record nor an entry yet, and chooses its way.
@@ -47,7 +69,6 @@ extension OrderRules {
         -> NewRefund
     {
         try view.require([.account, .source])
-        if request.fen == nil, view.order.cart == view.order.id { throw view.rejection(.isCart) }
         try checkPaid(view)
         if view.funded?.isHeld ?? (view.receipt != nil) { try view.require(.history) }
         let fen = request.fen ?? view.refundableFen

@@ -132,7 +132,7 @@ public struct OrderView: Sendable {
     }
 
     /// What a payment of it must be.
-    public var costFen: Fen { account?.fen ?? order.listedFen }
+    public var costFen: Fen { account?.fen ?? order.payableFen ?? order.listedFen }
 
     /// The fee that `books` has, unless the payee has kept it.
     public var bookedFee: (wallet: String, fen: Fen)? {
