@@ -214,7 +214,9 @@ public struct PoolReplace: Procedure {
     // MARK: Rules
 
     private func plan(_ name: Text64, _ old: PoolFacts) throws(PoolProblem) -> Plan {
-        Plan(old: old, new: try listener.define(old.draft(named: name, given)).get())
+        let new = old.draft(named: name, given)
+        if let problem = old.productProblem(of: new) { throw problem }
+        return Plan(old: old, new: try listener.define(new).get())
     }
 
     private func checkTerms(_ plan: Plan) throws(PoolProblem) {
