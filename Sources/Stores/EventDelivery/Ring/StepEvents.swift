@@ -55,7 +55,8 @@ struct StepEvents {
             return RecentEvent(
                 sequence: frame.sequence, timeMs: frame.timeMs, type: Self.winType, content: content
             )
-        case .orderReserved, .tracedReserved, .textReserved, .notedReserved, .lineReserved:
+        case .orderReserved, .tracedReserved, .textReserved, .notedReserved, .lineReserved,
+            .dueReserved:
             guard types.contains(Self.reservations) else { return nil }
         case .record: guard rows != nil else { return nil }
         default: break
