@@ -12,6 +12,8 @@ public struct RequestBatch: ~Copyable {
     public var localCalls: [LocalCall] = []
     /// The ids of text users: see `Request.userText`.
     public var userTexts = PlainList<UserText>(capacity: 8)
+    /// The tags of grabs: see `Request.payload`.
+    public var userTags = PlainList<UserTags>(capacity: 1)
     public var frames: [ShardMessage] = []
     /// Nodes that can be reached since now: they are told what everybody must know.
     public var linked: [UInt16] = []
@@ -61,6 +63,9 @@ public struct RequestBatch: ~Copyable {
             if let trace { payloads.append(.trace(trace)) }
             return append(request, user: text)
         }
+        if request.operation == .grab {
+            return append(grab: request, user: payload.userText, tags: payload.options?.tags)
+        }
         request.payload = Int32(payloads.count)
         payloads.append(payload)
         if case .options(_, let text?, _) = payload { return append(request, user: text) }
@@ -73,6 +78,15 @@ public struct RequestBatch: ~Copyable {
         var request = request
         request.payload = Int32(commands.count)
         commands.append(command)
+        requests.append(request)
+    }
+
+    /// Allocates nothing when warm.
+    public mutating func append(grab: Request, user: UserText?, tags: UserTags?) {
+        var request = grab
+        request.payload = tags == nil ? -1 : Int32(userTags.count)
+        if let tags { userTags.append(tags) }
+        if let user { return append(request, user: user) }
         requests.append(request)
     }
 
@@ -90,15 +104,31 @@ public struct RequestBatch: ~Copyable {
     @inlinable
     public func payload(of request: Request) -> Payload? {
         if request.operation == .domain { return .command(commands[Int(request.payload)]) }
+        if request.operation == .grab, request.payload >= 0 {
+            let user = userPayload(of: request)?.userText
+            return ReserveOptions(tags: tags(of: request)).map { .options($0, user, nil) }
+        }
         let payload = request.payload < 0 ? nil : payloads[Int(request.payload)]
         if request.userText < 0 { return payload }
         if case .options? = payload { return payload }
         return .user(userTexts[Int(request.userText)], payload?.trace)
     }
 
+    /// A grab's payload without its tags. Allocates nothing.
+    @inlinable
+    public func userPayload(of grab: Request) -> Payload? {
+        grab.userText < 0 ? nil : .user(userTexts[Int(grab.userText)], nil)
+    }
+
+    @inlinable
+    public func tags(of grab: Request) -> UserTags? {
+        grab.payload < 0 ? nil : userTags[Int(grab.payload)]
+    }
+
     public mutating func removeAll() {
         requests.removeAll()
         userTexts.removeAll()
+        userTags.removeAll()
         if !payloads.isEmpty { payloads.removeAll(keepingCapacity: true) }
         while let command = commands.popLast() { spareArguments.giveBack(command.arguments) }
         if !frames.isEmpty { frames.removeAll(keepingCapacity: true) }

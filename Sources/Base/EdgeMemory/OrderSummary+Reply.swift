@@ -15,6 +15,7 @@ extension OrderSummary {
             fields.append(.init("charged", .integer(paidFen)))
         }
         if let cart { fields.append(.init("cart", .text(cart.text))) }
+        if let payableFen { fields.append(.init("payable", .integer(payableFen))) }
         if let (fen, restock) = namedRefund {
             fields.append(.init("refund", .array([.integer(fen), .integer(restock)])))
         }
@@ -46,6 +47,7 @@ extension OrderSummary {
         for field in fields.dropFirst(11) {
             switch field.value {
             case .integer(let fen) where field.key == "charged": paidFen = fen
+            case .integer(let fen) where field.key == "payable": payableFen = fen
             case .text(let id) where field.key == "cart": cart = OrderID(text: id)
             case .array(let parts) where field.key == "refund":
                 if case .integer(let fen)? = parts.first, case .integer(let units)? = parts.last {

@@ -37,24 +37,44 @@ public struct CartItem: Hashable, Sendable {
     public let sku: Text64
     public let pool: PoolKey
     public let quantity: UInt32
+    /// What the buyer pays for the line. Either all lines of a cart have it, or none.
+    public var dueFen: Fen?
 
-    public init(sku: Text64, pool: PoolKey, quantity: UInt32) {
-        (self.sku, self.pool, self.quantity) = (sku, pool, quantity)
+    public init(sku: Text64, pool: PoolKey, quantity: UInt32, dueFen: Fen? = nil) {
+        (self.sku, self.pool, self.quantity, self.dueFen) = (sku, pool, quantity, dueFen)
     }
 }
 
-/// What only some reservations have.
+/// A limit on what one user may take. A cart's reply names the one that it would exceed.
+public enum UserLimit: Sendable {
+    /// The `LIMIT` of a SKU, and the one that the SKUs of a `PRODUCT` share.
+    case limit, product
+    /// The limits of a group.
+    case wins, unpaid, fen
+}
+
+/// What only some reservations have. A grab has only `tags`.
 public struct ReserveOptions: Hashable, Sendable {
     public var note: OrderNote?
     /// The price that the user has seen: of one unit, or of a whole cart.
     public var priceFen: Fen?
     /// A cart's lines, each with another SKU; empty for a single order.
     public var items: [CartItem]
+    /// The unpaid cart whose place this cart takes.
+    public var replaces: OrderID?
+    /// Nil if the back end has not said what its user is.
+    public var tags: UserTags?
+
+    public var hasDue: Bool { items.first?.dueFen != nil }
 
     /// - Returns: nil if the reservation has none of them.
     @inlinable
-    public init?(note: OrderNote? = nil, priceFen: Fen? = nil, items: [CartItem] = []) {
-        guard note != nil || priceFen != nil || !items.isEmpty else { return nil }
+    public init?(
+        note: OrderNote? = nil, priceFen: Fen? = nil, items: [CartItem] = [],
+        replaces: OrderID? = nil, tags: UserTags? = nil
+    ) {
+        guard note != nil || priceFen != nil || !items.isEmpty || tags != nil else { return nil }
         (self.note, self.priceFen, self.items) = (note, priceFen, items)
+        (self.replaces, self.tags) = (replaces, tags)
     }
 }

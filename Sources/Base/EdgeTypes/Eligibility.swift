@@ -1,4 +1,5 @@
-/// What a user needs to win from a pool. It does not apply to back ends.
+/// What a user needs to win from a pool. For a back end's request, the tags are those that it gives
+/// (`PoolDefinition.needsTags`), and the room does not apply.
 public struct Eligibility: Hashable, Sendable {
     /// A tag that the user's token must have; empty if none is needed.
     public var tag: String
@@ -12,7 +13,8 @@ public struct Eligibility: Hashable, Sendable {
         self.room = room
     }
 
-    public var isRestricted: Bool { !tag.isEmpty || !room.isEmpty || !excludedTag.isEmpty }
+    public var namesTag: Bool { !tag.isEmpty || !excludedTag.isEmpty }
+    public var isRestricted: Bool { namesTag || !room.isEmpty }
 
     /// True for at most 64 bytes of UTF-8 without spaces, commas or control characters.
     public static func isTag(_ text: String) -> Bool {
@@ -23,7 +25,7 @@ public struct Eligibility: Hashable, Sendable {
 }
 
 extension Request {
-    /// For a grab or a reserve: whether the user may win; nil if no listener has decided that.
+    /// For a grab or a reserve: whether the user may win; nil if that is not decided yet.
     @inlinable public var mayWin: Bool? {
         get { verdictBits == 0 ? nil : verdictBits == 1 }
         set { verdictBits = newValue.map { $0 ? 1 : 2 } ?? 0 }
@@ -33,6 +35,13 @@ extension Request {
     @inlinable public var isExcluded: Bool { verdictBits == 3 }
 
     @inlinable public mutating func exclude() { verdictBits = 3 }
+
+    /// Decides `mayWin` by a pool's `REQUIRE` and `EXCLUDE`.
+    @inlinable
+    public mutating func judge(by needed: Eligibility, hasTag: (String) -> Bool) {
+        mayWin = needed.tag.isEmpty || hasTag(needed.tag)
+        if mayWin == true, !needed.excludedTag.isEmpty, hasTag(needed.excludedTag) { exclude() }
+    }
 
     /// These requests have no amount, so the complement of `amountFen` holds the verdict in its two
     /// lowest bits, and `deadline` in the others.

@@ -163,6 +163,8 @@ public struct OrderReserved: Hashable, Sendable {
     public var quantity: UInt32
     /// Nil unless the order is in a cart.
     public var line: CartLine?
+    /// What the buyer pays for the line; nil unless its cart has `DUE`.
+    public var dueFen: Fen?
     public var priceFen: Fen
     public var expiresMs: UnixMs
     public var requestHash: UInt64

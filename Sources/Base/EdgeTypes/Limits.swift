@@ -65,7 +65,8 @@ public enum Limits {
     /// How long a rain stays open once it is sold out. Only an open rain has the certificates by which
     /// every node rejects its crowd locally, and most of a crowd has left by then.
     public static let soldOutRainMs: Int64 = 30_000
-    /// Most groups with a slice on one shard, and most users that a group counts there.
+    /// Most groups with a slice on one shard, and most users that a group counts there. The
+    /// second also bounds its counts of a user and a product.
     public static let groupsPerShard = 10_000
     public static let groupUsersPerShard = 20_000_000
     /// Most slices that a group can ask for.

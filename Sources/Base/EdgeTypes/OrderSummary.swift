@@ -18,6 +18,8 @@ public struct OrderSummary: Sendable {
     public var due: [DuePayment] = []
     /// Nil unless it is a line of a cart.
     public var cart: OrderID?
+    /// What its cart's `DUE` has given for it.
+    public var payableFen: Fen?
     /// What it has recorded under the request id that the cashier has asked about.
     public var namedRefund: (fen: Fen, restock: Int64)?
 

@@ -6,7 +6,7 @@ public enum PoolOption: String, Sendable, CaseIterable {
     case amount, count, kind, min, max
     case units, price, hold
     case opens, closes, limit, slices, durability, seed, draw, rounds
-    case from, tiers, require, room, exclude, group, regions, maker
+    case from, tiers, require, room, exclude, group, product, regions, maker
 
     /// The name in RESP and in errors.
     public var keyword: String { rawValue.uppercased() }

@@ -154,6 +154,10 @@ public struct PoolDefinition: Hashable, Sendable {
     public var closesWhenSoldOut = false
     /// True for a SKU that was created without `PRICE`, which does not make it free.
     public var isUnpriced = false
+    /// True if back ends must give `TAGS`, to which `REQUIRE` and `EXCLUDE` then apply.
+    public var needsTags = false
+    /// The SKUs of one group and product share their limit. Empty for a pool without a product.
+    public var product = ""
 
     public init(
         name: Text64, kind: PoolKind, units: Int64, amountFen: Fen, minFen: Fen, maxFen: Fen,

@@ -70,7 +70,8 @@ public struct Request: BitwiseCopyable, Sendable {
     public var order: OrderID
     /// Hash of the idempotency key or payment id; 0 where none was given.
     public var requestHash: UInt64
-    /// Index into the batch's payloads, or for `domain` into its commands; −1 where there is none.
+    /// Index into the batch's payloads, for `domain` into its commands, and for `grab` into its
+    /// `userTags`; −1 where there is none.
     public var payload: Int32
     /// The shard to which the request was last forwarded, plus 1; 0 if none is named.
     public var targetPlusOne: UInt16 = 0
@@ -139,7 +140,8 @@ public enum Payload: Sendable {
     case listing(after: Text64, state: PoolState?)
     /// The request of a text user, and the trace of a `reserve` if it has one.
     case user(UserText, TraceContext?)
-    /// `cartReserve`, or `reserve` with options; and its text user and its trace if it has them.
+    /// `cartReserve`, `reserve` with options, or `grab` with tags; and its text user and its trace
+    /// if it has them.
     indirect case options(ReserveOptions, UserText?, TraceContext?)
     /// `domain`.
     case command(DomainCommand)
@@ -178,6 +180,7 @@ extension Operation {
             (.orderPay, .walletPayment), (.orderInfo, .text), (.orderPay, .orderStep):
             true
         case (.reserve, .user), (.reserve, .options), (.grab, .user(_, nil)),
+            (.grab, .options(_, _, nil)),
             (.claims, .user(_, nil)),
             (.orders, .user(_, nil)), (.orderCancel, .user(_, nil)), (.orderInfo, .user(_, nil)):
             true

@@ -122,6 +122,9 @@ public struct UnitsAsked: Hashable, Sendable {
     public var wanted: Int64
     /// The fewest units with which the first waiting request can be served.
     public var least: Int64
+    /// True if the request is a cart that waits for another SKU first. Such an ask yields to all
+    /// others, and ends with the first round that moves units.
+    public var isEarly = false
 
     public init(pool: PoolKey, slice: UInt32, after: UInt32, wanted: Int64, least: Int64) {
         self.pool = pool

@@ -42,9 +42,7 @@ extension BusCodec {
             sink.integer(UInt8(7))
             JournalCodec.write(text, trace, to: &sink)
         case .options(let options, let user, let trace):
-            let hasOnlyNote = options.priceFen == nil && options.items.isEmpty
-            sink.integer(UInt8(hasOnlyNote ? 31 : 50))
-            if !hasOnlyNote { write(priceAndItems: options, to: &sink) }
+            write(options, to: &sink)
             JournalCodec.write(note: options.note, user, trace, to: &sink)
         case .command(let command):
             sink.integer(UInt8(13))
@@ -93,8 +91,9 @@ extension BusCodec {
             return readRecalled(&reader).map { .recalled(text, $0) }
         case 6: return .trace(JournalCodec.readTrace(&reader))
         case 7: return JournalCodec.readUser(&reader).map { .user($0.text, $0.trace) }
-        case 31: return readOptions(hasPriceAndItems: false, &reader)
-        case 50: return readOptions(hasPriceAndItems: true, &reader)
+        case 31: return readOptions(.note, &reader)
+        case 50: return readOptions(.priced, &reader)
+        case 52: return readOptions(.full, &reader)
         case 14:
             let payment = reader.text()
             return reader.wallet().map { .walletPayment(payment, to: $0) }
@@ -278,7 +277,7 @@ extension BusCodec {
             place(asked.pool, asked.slice, to: &sink)
             sink.integer(asked.after)
             sink.integer(asked.wanted)
-            sink.integer(asked.least)
+            sink.integer(asked.isEarly ? ~asked.least : asked.least)
         case .swept(let sweep): write(sweep, to: &sink)
         case .soldOut(let pool, let soldOut):
             sink.integer(pool.rawValue)
@@ -350,11 +349,7 @@ extension BusCodec {
         case 6: .opened(pool, slice: slice)
         case 7: .controlled(pool, slice: slice, version: reader.integer())
         case 8: .allotmentTaken(pool, slice: slice, number: reader.integer())
-        case 10:
-            .ask(
-                UnitsAsked(
-                    pool: pool, slice: slice, after: reader.integer(), wanted: reader.integer(),
-                    least: reader.integer()))
+        case 10: .ask(readAsked(pool, slice: slice, &reader))
         case 12:
             .report(
                 pool, slice: slice, inquiry: reader.integer(), readTotals(&reader),
@@ -380,6 +375,17 @@ extension BusCodec {
         case 20: .resolved(pool, slice: slice, inquiry: reader.integer())
         default: nil
         }
+    }
+
+    /// Since protocol 27, an early ask has the complement of its `least`.
+    private static func readAsked(
+        _ pool: PoolKey, slice: UInt32, _ reader: inout JournalFieldReader
+    ) -> UnitsAsked {
+        var asked = UnitsAsked(
+            pool: pool, slice: slice, after: reader.integer(), wanted: reader.integer(),
+            least: reader.integer())
+        if asked.least < 0 { (asked.least, asked.isEarly) = (~asked.least, true) }
+        return asked
     }
 
     private static func write(_ recall: Recall, to sink: inout some JournalFieldSink) {

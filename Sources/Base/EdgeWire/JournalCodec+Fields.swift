@@ -11,6 +11,7 @@ extension JournalCodec {
             if let line = order.line {
                 sink.integer(line.index)
                 sink.integer(line.count)
+                if let dueFen = order.dueFen { sink.integer(dueFen) }
             }
             if note != nil || order.line != nil {
                 write(note: note, order.userText, order.trace, to: &sink)
@@ -126,8 +127,7 @@ extension JournalCodec {
         case .orderReserved: .orderReserved(readReserved(&reader))
         case .tracedReserved: .orderReserved(readTracedReserved(&reader))
         case .textReserved: readTextReserved(&reader).map { .orderReserved($0) }
-        case .notedReserved: readNotedReserved(&reader, isLine: false)
-        case .lineReserved: readNotedReserved(&reader, isLine: true)
+        case .notedReserved, .lineReserved, .dueReserved: readNotedReserved(kind, &reader)
         case .unit: .unit(entries: reader.integer())
         case .orderPaid: .orderPaid(readPaid(&reader))
         case .orderCancelled: .orderCancelled(readOrder(&reader))
@@ -248,13 +248,15 @@ extension JournalCodec {
         return order
     }
 
-    private static func readNotedReserved(_ reader: inout JournalFieldReader, isLine: Bool)
+    private static func readNotedReserved(_ kind: JournalKind, _ reader: inout JournalFieldReader)
         -> Entry?
     {
         var order = readReserved(&reader)
+        let isLine = kind != .notedReserved
         if isLine {
             order.line = CartLine(reader.integer(UInt8.self), of: reader.integer(UInt8.self))
         }
+        if kind == .dueReserved { order.dueFen = reader.integer(Fen.self) }
         guard let noted = readNoted(&reader), isLine ? order.line != nil : noted.note != nil else {
             return nil
         }

@@ -83,7 +83,8 @@ public enum JournalCodec {
     static func kind(of entry: Entry) -> JournalKind {
         switch entry {
         case .claim(let claim) where claim.userText != nil: .textClaim
-        case .orderReserved(let order, _) where order.line != nil: .lineReserved
+        case .orderReserved(let order, _) where order.line != nil:
+            order.dueFen == nil ? .lineReserved : .dueReserved
         case .orderReserved(_, .some): .notedReserved
         case .orderReserved(let order, _) where order.userText != nil: .textReserved
         case .claim(let claim): claim.requestHash == 0 ? .claimOnce : .claim

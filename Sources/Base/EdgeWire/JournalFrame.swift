@@ -66,6 +66,8 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
     // Since protocol 26: the reservation of a line of a cart, and `Entry.unit`.
     case lineReserved = 50
     case unit = 51
+    /// Since protocol 27: `lineReserved` with what is due for the line.
+    case dueReserved = 52
 
     /// `orderNumbersSkipped` with the entry that it follows, since protocol 26.
     case logContinued = 122

@@ -10,9 +10,11 @@ public enum OptionBlock {
     private enum Tag: UInt8, CaseIterable {
         case regionRule = 1
         case maker = 2
-        // These have no value.
+        // These three have no value.
         case closesWhenSoldOut = 3
         case unpriced = 4
+        case needsTags = 5
+        case product = 6
     }
 
     /// Nil if the pool lacks the option.
@@ -22,6 +24,8 @@ public enum OptionBlock {
         case .maker: pool.recordedMaker.map { [$0.rawValue] }
         case .closesWhenSoldOut: pool.closesWhenSoldOut ? [] : nil
         case .unpriced: pool.isUnpriced ? [] : nil
+        case .needsTags: pool.needsTags ? [] : nil
+        case .product: pool.product.isEmpty ? nil : Array(pool.product.utf8)
         }
     }
 
@@ -33,6 +37,9 @@ public enum OptionBlock {
         case .maker: pool.recordedMaker = PoolMaker(rawValue: value.first ?? 0)
         case .closesWhenSoldOut: pool.closesWhenSoldOut = true
         case .unpriced: pool.isUnpriced = true
+        case .needsTags: pool.needsTags = true
+        case .product:
+            pool.product = String(validating: value.prefix(Text64.capacity), as: UTF8.self) ?? ""
         }
     }
 

@@ -27,6 +27,8 @@ public struct PoolDraft: Hashable, Sendable {
     public var draw: DrawRule?
     /// Empty for a pool without a group.
     public var groupName = ""
+    /// Empty for a pool without a product.
+    public var product = ""
     /// The listener that takes the creation fills it in, unless the caller has named one.
     public var maker: PoolMaker?
     /// True if the creation of a SKU gives no price.
@@ -64,6 +66,7 @@ public struct PoolDraft: Hashable, Sendable {
         (minFen, maxFen, holdMs) = (pool.minFen, pool.maxFen, pool.holdMs)
         (funder, tiers, eligibility) = (pool.funder, pool.tiers, pool.eligibility)
         (durability, maker, groupName) = (pool.durability, pool.maker, pool.group?.name ?? "")
+        product = pool.product
         draw = pool.draw.map { DrawRule(roundMs: $0.roundMs, rounds: $0.rounds) }
         // The regions of a group or of the cluster were not asked for.
         guard pool.group == nil else { return }
@@ -75,6 +78,7 @@ public struct PoolDraft: Hashable, Sendable {
         (definition.funder, definition.tiers) = (funder, tiers)
         (definition.eligibility, definition.draw) = (eligibility, draw)
         definition.group = groupName.isEmpty ? nil : GroupLink(name: groupName)
+        definition.product = product
         (definition.recordedMaker, definition.isUnpriced) = (maker, isUnpriced)
         if hasAllRegions { definition.regionRule = .required }
     }
@@ -89,21 +93,24 @@ public struct PoolDraft: Hashable, Sendable {
                 .id, .malformed,
                 "the id \(QuantityError.quoted(name.description)) must be \(Self.nameRule)")
         }
-        guard units >= 1, units <= Limits.unitsPerPool else {
-            return Self.outOfRange(kind == .stock ? .units : .count, units, 1, Limits.unitsPerPool)
+        // A SKU may get all its units from refills, but a draw needs one for each round.
+        let leastUnits: Int64 = kind == .stock && draw == nil ? 0 : 1
+        guard units >= leastUnits, units <= Limits.unitsPerPool else {
+            return Self.outOfRange(
+                kind == .stock ? .units : .count, units, leastUnits, Limits.unitsPerPool)
         }
         let mostPerUser = kind == .stock ? Limits.perUser : Limits.packetsPerUser
         guard terms.limit >= 1, terms.limit <= mostPerUser else {
             return Self.outOfRange(.limit, Int64(terms.limit), 1, Int64(mostPerUser))
         }
-        let mostSlices = min(units, Int64(Limits.slices))
+        let mostSlices = min(units == 0 ? .max : units, Int64(Limits.slices))
         guard Int64(slices) <= mostSlices else {
             return PoolProblem(
                 .slices, .outOfRange, least: 1, most: mostSlices,
                 "SLICES \(slices) must not exceed \(countKeyword) \(units) or \(Limits.slices)")
         }
         if let problem = timesProblem ?? eligibilityProblem { return problem }
-        if let problem = regionsProblem ?? groupProblem { return problem }
+        if let problem = regionsProblem ?? groupProblem ?? productProblem { return problem }
         if let problem = draw?.problem(units: units, durability: durability) { return problem }
         return kind == .stock ? stockProblem : rainProblem
     }
@@ -179,6 +186,17 @@ public struct PoolDraft: Hashable, Sendable {
         guard durability == .memory else { return nil }
         return PoolProblem(
             .durability, .conflict, "a pool with GROUP needs DURABILITY journal or replicated")
+    }
+
+    private var productProblem: PoolProblem? {
+        guard !product.isEmpty else { return nil }
+        guard Text64(product.utf8).map(Self.isID) == true else {
+            return PoolProblem(
+                .product, .malformed,
+                "PRODUCT \(QuantityError.quoted(product)) must be \(Self.nameRule)")
+        }
+        guard groupName.isEmpty else { return nil }
+        return PoolProblem(.group, .required, "PRODUCT needs a GROUP, which counts its LIMIT")
     }
 
     private var regionsProblem: PoolProblem? {

@@ -16,11 +16,22 @@ extension RESPRequests {
         return key
     }
 
-    /// Reads a grab's `[REGION r] [WALLET_REGION r]`, in either order.
-    static func readRegions(
+    /// True if one of a grab's keywords is `TAGS`.
+    static func namesTags(_ bytes: RawSpan, _ arguments: borrowing RESPArguments) -> Bool {
+        for index in stride(from: arguments.count - 2, through: 3, by: -2)
+        where arguments.length(index) == 4 && NameKey(bytes, arguments.range(index)) == tagsKeyword
+        {
+            return true
+        }
+        return false
+    }
+
+    /// Reads a grab's `[REGION r] [WALLET_REGION r] [TAGS a,b]`, in any order.
+    static func readGrabOptions(
         _ bytes: RawSpan, _ arguments: borrowing RESPArguments, from first: Int,
         into request: inout Request
-    ) throws(RESPRefusal) {
+    ) throws(RESPRefusal) -> UserTags? {
+        var given: UserTags?
         for index in stride(from: first, to: arguments.count, by: 2) {
             guard index + 1 < arguments.count else { throw .syntax }
             let (keyword, value) = (
@@ -30,18 +41,22 @@ extension RESPRequests {
                 request.region = RegionKey.of(try name(bytes, value))
             } else if keyword == walletRegionKeyword, request.walletRegion == 0 {
                 request.walletRegion = RegionKey.of(try name(bytes, value))
+            } else if keyword == tagsKeyword, given == nil {
+                given = try tags(bytes, value)
             } else {
                 throw .syntax
             }
         }
+        return given
     }
 
-    /// Reads a reserve's `[REGION r] [NOTE text] [PRICE fen]`, in any order.
+    /// Reads a reserve's `[REGION r] [NOTE text] [PRICE fen] [TAGS a,b]`, in any order.
     static func readOptions(
         _ bytes: RawSpan, _ arguments: borrowing RESPArguments, from first: Int,
         into request: inout Request
     ) throws(RESPRefusal) -> ReserveOptions? {
         var (noteRange, priceFen): (Range<Int>?, Fen?) = (nil, nil)
+        var given: UserTags?
         for index in stride(from: first, to: arguments.count, by: 2) {
             guard index + 1 < arguments.count else { throw .syntax }
             let keyword = NameKey(bytes, arguments.range(index))
@@ -51,11 +66,20 @@ extension RESPRequests {
                 noteRange = arguments.range(index + 1)
             } else if keyword == priceKeyword, priceFen == nil {
                 priceFen = try fen(bytes, arguments.range(index + 1), least: 0, "PRICE")
+            } else if keyword == tagsKeyword, given == nil {
+                given = try tags(bytes, arguments.range(index + 1))
             } else {
                 throw .syntax
             }
         }
-        return ReserveOptions(note: try note(bytes, noteRange ?? 0..<0), priceFen: priceFen)
+        return ReserveOptions(
+            note: try note(bytes, noteRange ?? 0..<0), priceFen: priceFen, tags: given)
+    }
+
+    public static func tags(_ bytes: RawSpan, _ range: Range<Int>) throws(RESPRefusal) -> UserTags {
+        try bytes.extracting(range).withUnsafeBytes { (text) throws(RESPRefusal) in
+            try UserTags(list: text)
+        }
     }
 
     /// An empty note is none.
@@ -81,6 +105,7 @@ extension RESPRequests {
     }
 
     private static let priceKeyword = NameKey("price")
+    private static let tagsKeyword = NameKey("tags")
     private static let noteKeyword = NameKey("note")
     private static let regionKeyword = NameKey("region")
     private static let walletRegionKeyword = NameKey("wallet_region")

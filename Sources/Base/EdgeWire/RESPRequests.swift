@@ -95,6 +95,20 @@ public enum RESPRequests {
         }
     }
 
+    /// Appends a grab with `TAGS`, in any form, to the batch. Allocates nothing when warm.
+    ///
+    /// - Returns: false if the command is anything else, or is wrong; the batch is then unchanged.
+    public static func taggedGrab(
+        _ bytes: RawSpan, _ arguments: borrowing RESPArguments, ticket: Ticket,
+        into batch: inout RequestBatch
+    ) -> Bool {
+        guard arguments.count >= 5, isGrab(bytes, arguments), namesTags(bytes, arguments),
+            let grab = try? readGrab(bytes, arguments, ticket: ticket)
+        else { return false }
+        batch.append(grab: grab.request, user: grab.user.text, tags: grab.tags)
+        return true
+    }
+
     /// Whose shard is asked for: `SHARDS id user [REGION r]`, a rain's or a SKU's id.
     public static func whose(
         _ bytes: RawSpan, _ arguments: borrowing RESPArguments
@@ -110,17 +124,28 @@ public enum RESPRequests {
     public static func grab(
         _ bytes: RawSpan, _ arguments: borrowing RESPArguments, ticket: Ticket
     ) throws(RESPRefusal) -> RESPRequest {
+        let (request, user, tags) = try readGrab(bytes, arguments, ticket: ticket)
+        guard let options = ReserveOptions(tags: tags) else {
+            return RESPRequest(request, of: user)
+        }
+        return .payload(request, .options(options, user.text, nil))
+    }
+
+    private static func readGrab(
+        _ bytes: RawSpan, _ arguments: borrowing RESPArguments, ticket: Ticket
+    ) throws(RESPRefusal) -> (request: Request, user: UserName, tags: UserTags?) {
         var request = Request(ticket: ticket, operation: .grab)
         request.pool = .of(.rain, try name(bytes, arguments.range(1)))
         let user = try user(bytes, arguments.range(2))
+        if case .number(let number) = user { request.user = number }
         var next = 3
         // An even rest means that all of it is keywords and their values.
         if (arguments.count - next) % 2 == 1 {
             request.requestHash = try requestHash(bytes, arguments.range(next))
             next += 1
         }
-        try readRegions(bytes, arguments, from: next, into: &request)
-        return RESPRequest(request, of: user)
+        let tags = try readGrabOptions(bytes, arguments, from: next, into: &request)
+        return (request, user, tags)
     }
 
     /// `STOCK.RESERVE`. The caller has checked the number of arguments.

@@ -56,7 +56,7 @@ extension PoolMachine {
         guard case .grant = decision, !batch.storageIsFull,
             let escrow = pools[slices[slot].poolIndex].escrow
         else { return true }
-        let user = batch.payload(of: request)?.userText.map(UserName.text) ?? .number(plan.user)
+        let user = batch.userPayload(of: request)?.userText.map(UserName.text) ?? .number(plan.user)
         guard let wallet = wallet(of: user, request, &log, into: &effects) else { return false }
         let shard = slices[slot].shard
         log.append(

@@ -57,6 +57,7 @@ extension PoolMachine {
         {
             return
         }
+        if awaitsUpgrade(request, payload, log, into: &effects) { return }
         let first = effects.replies.count
         defer { if configuration.isReplicated { mark(first, request, payload, &effects, log) } }
         switch request.operation {

@@ -40,6 +40,8 @@ public struct PoolMachine: ~Copyable {
     var outages: Outages
     /// The shards whose holds are being shortened, each with the next order to look at.
     var holdScans: [(local: Int, position: Int)] = []
+    /// Holds one grab that is run again with its verdict, so that this allocates nothing.
+    var judgedGrab: RequestBatch?
     /// Unused places in `slices`.
     var freeSlices: [Int] = []
     /// Set while a request runs that the wallets have passed back. See `PoolMachine+Money.swift`.

@@ -18,6 +18,8 @@ struct KnownPool: ~Copyable {
     let isFunded: Bool
     /// True if the pool has `REQUIRE`, `EXCLUDE` or `ROOM`.
     let isRestricted: Bool
+    /// See `PoolDefinition.needsTags`.
+    let needsTags: Bool
     /// See `PoolDefinition.hasRules`.
     let hasRules: Bool
     var isReplicated: Bool { definition.durability == .replicated }
@@ -32,6 +34,8 @@ struct KnownPool: ~Copyable {
     let draw: DrawRule?
     /// The generation of its group; 0 if it has none.
     let groupGeneration: Int64
+    /// See `PoolDefinition.productID`.
+    let productID: UInt64
     /// Hashes the ids of text users.
     let userKey: UserKey
     fileprivate(set) var control: PoolControl
@@ -110,6 +114,8 @@ struct KnownPool: ~Copyable {
         amounts = PacketAmounts(definition)
         isFunded = definition.funder != nil
         isRestricted = definition.eligibility.isRestricted
+        needsTags = definition.needsTags
+        productID = definition.productID
         isMemory = definition.durability == .memory
         streamFlags = definition.durability == .journal ? CommitStream.andDisk : 0
         slots = PlainList(capacity: max(1, Int(definition.slices)))
@@ -125,6 +131,12 @@ struct KnownPool: ~Copyable {
     }
 
     static let absent: Int32 = -1
+
+    /// True if the pool's `Eligibility` has yet to be applied to a grab or a reservation.
+    @inline(__always)
+    func awaitsVerdict(on request: Request) -> Bool {
+        isRestricted && (request.ownOnly || needsTags) && request.mayWin == nil
+    }
 
     /// Records that this core serves the slice from `slot`.
     mutating func open(_ slice: UInt32, _ slot: Int) {

@@ -53,6 +53,11 @@ extension ShardLog {
         }
         request.hops += 1
         counters.forwards &+= 1
+        guard spoken >= ProtocolVersion.tagsAndCartTerms || route.isCore else {
+            var readable = payload
+            request.dropTags(from: &readable)
+            return effects.forwards.append(Forward(to: route, request: request, payload: readable))
+        }
         effects.forwards.append(Forward(to: route, request: request, payload: payload))
     }
 

@@ -130,7 +130,10 @@ struct AdminPoolRequest {
             case .pool: try fields.text64(key).map { given.pool = $0 }
             case .order: preconditionFailure("an order's id is in the path")
             case .note: try note(key).map { given.note = $0 }
-            case .items: try items(key).map { given.items = $0 }
+            case .items: try list(key, CartItem.list).map { given.items = $0 }
+            case .amounts: try list(key, CartItem.amounts).map { given.amounts = $0 }
+            case .tags: try list(key, UserTags.init(list:)).map { given.tags = $0 }
+            case .otherCart: try cart(key).map { given.otherCart = $0 }
             case .user where declaration.place(of: argument) == .body:
                 try fields.text(key).map { given.user = try AdminUser.named(Array($0.utf8)) }
             case .user: try request.flatMap { try AdminUser.inQuery($0) }.map { given.user = $0 }
@@ -196,13 +199,20 @@ struct AdminPoolRequest {
         return note
     }
 
-    private func items(_ key: String) throws -> [CartItem]? {
+    /// A text of parts with commas between them, as RESP has it.
+    private func list<Parts>(_ key: String, _ read: (UnsafeRawBufferPointer) throws -> Parts) throws
+        -> Parts?
+    {
         guard let text = try fields.text(key) else { return nil }
-        do { return try Array(text.utf8).withUnsafeBytes { try CartItem.list($0) } } catch let
-            refusal as RESPRefusal
-        {
+        do { return try Array(text.utf8).withUnsafeBytes(read) } catch let refusal as RESPRefusal {
             throw AdminProblem.badRequest(refusal.text)
         }
+    }
+
+    private func cart(_ key: String) throws -> OrderID? {
+        guard let text = try fields.text(key) else { return nil }
+        guard let cart = OrderID(text: text) else { throw Self.invalid(key, text, "a cart's id") }
+        return cart
     }
 
     private func slices(_ key: String) throws -> Int64? {

@@ -78,7 +78,7 @@ extension AuditPass {
         try compareLines()
     }
 
-    /// Compares the fold's orders that are in carts with the table `cart_lines`.
+    /// Compares the fold's orders that are in carts with `cart_lines` and `cart_dues`.
     private func compareLines() throws {
         let expected = fold.orders.filter { $0.line != nil }
         var stored: [OrderID: CartLine] = [:]
@@ -94,6 +94,19 @@ extension AuditPass {
                 .orderDiffers, "order \(OrderIDText.text(record.order))", "cart",
                 expected: record.cart.map { OrderIDText.text($0.id) } ?? "",
                 found: stored[record.order] == nil ? "none" : "another")
+        }
+        var dues: [OrderID: Fen] = [:]
+        try engine.read(
+            StoreTable.cartDues.select, where: "order_id",
+            in: expected.map { .text(OrderIDText.text($0.order)) }
+        ) { row in
+            if let order = OrderIDText.parse(row.text(0)) { dues[order] = row.integer(1) }
+        }
+        for record in expected where dues[record.order] != record.dueFen {
+            report.add(
+                .orderDiffers, "order \(OrderIDText.text(record.order))", "due",
+                expected: record.dueFen?.description ?? "none",
+                found: dues[record.order]?.description ?? "none")
         }
     }
 
@@ -132,7 +145,7 @@ extension AuditPass {
         var found: OrderRecord
         do {
             found = try LedgerTables.order(rows, hasCart: false).record
-            found.line = expected.line
+            (found.line, found.dueFen) = (expected.line, expected.dueFen)
         } catch {
             report.add(
                 .orderDiffers, "order \(id)", "row", expected: "an order", found: "\(error)")

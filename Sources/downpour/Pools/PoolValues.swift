@@ -43,7 +43,7 @@ package struct PoolValues {
             add(key, text, prizes?.joined(separator: " and ") ?? text)
         case .pool, .seed: body[key] = text
         case .order, .user, .region, .request, .refundID, .payment, .wallet, .feeWallet, .cursor,
-            .choice, .tag, .name, .note, .items:
+            .choice, .tag, .name, .note, .items, .amounts, .otherCart, .tags:
             add(key, text, text)
         }
     }

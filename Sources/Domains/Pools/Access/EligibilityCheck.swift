@@ -83,12 +83,8 @@ public struct EligibilityCheck: Sendable {
         request: Request, payload: Payload?
     ) {
         var request = request
-        request.mayWin =
-            (needed.tag.isEmpty || hasTag(needed.tag))
-            && (needed.room.isEmpty || isSubscribed(needed.room))
-        if request.mayWin == true, !needed.excludedTag.isEmpty, hasTag(needed.excludedTag) {
-            request.exclude()
-        }
+        request.judge(by: needed, hasTag: hasTag)
+        if !needed.room.isEmpty, !isSubscribed(needed.room) { request.mayWin = false }
         if let options { return (request, .options(options, user, trace)) }
         if let user { return (request, .user(user, trace)) }
         return (request, trace.map(Payload.trace))

@@ -78,6 +78,9 @@ extension PoolMachine {
             answer(request, .refund, &log, into: &effects)
         case .answer(let outcome): answer(request, outcome, &log, into: &effects)
         case .short: preconditionFailure("a payment that cannot be late needs no units")
+        case .otherSum(let dueFen):
+            let text = CartAnswers.otherSum(cart.id, request.chargedFen ?? 0, dueFen: dueFen)
+            fail(request, .mismatch, text, &log, into: &effects)
         case .error(let code):
             let text = request.chargedFen.map { OrderAnswers.otherCharge(cart.id, $0) }
             fail(request, code, code == .mismatch ? text : nil, &log, into: &effects)
@@ -100,13 +103,8 @@ extension PoolMachine {
             }
             return true
         }
-        let lines = orders.compactMap { books[local].info($0) }
-        guard let first = lines.min(by: { $0.pool.rawValue < $1.pool.rawValue }),
-            let slot = books[local].slot(of: first.pool, slice: first.slice)
-        else { preconditionFailure("an order without its slice") }
-        queue(
-            request, .text(payment), units: Int64(first.quantity), stock: slot, local, &log,
-            into: &effects)
+        let lines = books[local].units(of: orders)
+        queue(cart: request, .text(payment), for: lines, local, &log, into: &effects)
         return true
     }
 
@@ -131,8 +129,9 @@ extension PoolMachine {
         answer(request, outcome, &log, into: &effects)
     }
 
-    /// Rejects a request that would pay one line of a cart, or extend or cancel an unpaid one. A payment that
-    /// a provider reports has been taken, so it goes on, and becomes a due refund.
+    /// Rejects a request that would pay one line of a cart, or extend or cancel an unpaid one. The
+    /// first line has the cart's id, so its extension is the cart's. A payment that a provider
+    /// reports has been taken, so it goes on, and becomes a due refund.
     mutating func rejectsLine(
         _ request: Request, _ local: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -145,7 +144,8 @@ extension PoolMachine {
             remedy = "pay the whole cart with CART.PAY"
         case .orderCancel where state == .reserved || state == .expired:
             remedy = "cancel the whole cart with CART.CANCEL"
-        case .orderExtend where state == .reserved: remedy = "a cart's hold cannot be extended"
+        case .orderExtend where state == .reserved && request.order != cart.id:
+            remedy = "give that id to extend the whole cart"
         default: return false
         }
         let text =

@@ -1,32 +1,6 @@
 import EdgeMemory
 import EdgeTypes
 
-/// The decision on a cart's reservation. A line is a place in the cart's items.
-enum CartDecision: Equatable {
-    /// Every slice has the units. The entries lack their orders' numbers.
-    case reserve([OrderReserved])
-    /// The request made this cart before. Its lines may have come in another order then.
-    case `repeat`(Cart, lines: [OrderID])
-    /// `early` carries the opening time.
-    case reject(Outcome, line: Int, timeMs: UnixMs)
-    /// Only units are missing, in these lines.
-    case short([Int])
-    /// The line's slice is archived, so only the store knows whether the request is a retry.
-    case archived(line: Int)
-    case error(ErrorCode)
-}
-
-/// The decision on a cart's payment.
-enum CartPayDecision: Equatable {
-    case pay([OrderPaid])
-    /// The whole amount is due as a refund of the first order.
-    case refuse(PaymentRefused)
-    case answer(Outcome)
-    /// The cart has expired and may be bought, but the slices of these orders lack units.
-    case short([OrderID])
-    case error(ErrorCode)
-}
-
 /// Carts. Each line is an ordinary order that knows its place, and has ordinary entries. So the lines
 /// of a cart are all reserved, all cancelled, all expired or all bought.
 extension StockBook {
@@ -35,71 +9,74 @@ extension StockBook {
         position(order).flatMap { orders[$0].line }?.cart(of: order)
     }
 
-    /// Decides a cart's reservation, with the checks of `decideReserve` for each line.
-    ///
-    /// - Parameter slots: the slice of each item.
-    func decideReserve(
-        _ items: [CartItem], slots: [Int], user: UserID, requestHash: UInt64, nowMs: UnixMs
-    ) -> CartDecision {
-        precondition(items.count == slots.count)
-        if let line = slots.firstIndex(where: { slices[$0].isArchived }) {
-            return .archived(line: line)
+    /// Makes the order that was added last a line of a cart.
+    @usableFromInline
+    mutating func addLine(_ line: CartLine, dueFen: Fen?) {
+        let position = orders.count - 1
+        orders[position].lineIndex = line.index | (dueFen == nil ? 0 : OrderRecord.dueFlag)
+        orders[position].lineCount = line.count
+        let record = orders[position]
+        slices[Int(record.slot)].idBytes += dueFen == nil ? 2 : 10
+        if let dueFen { dues.append(DueRecord(fen: dueFen, order: UInt32(position))) }
+        // The lines before it may have been archived.
+        let groupID = slices[Int(record.slot)].groupID
+        if line.index == 0 || position == 0
+            || !isLine(position - 1, of: groupID, record.user, record.requestHash)
+        {
+            cartIndex.insert(Self.cartKey(groupID, record.user, record.requestHash), position)
         }
-        if let retry = decideRetry(items, slots, user, requestHash) { return retry }
-        var (entries, short) = ([OrderReserved](), [Int]())
-        entries.reserveCapacity(items.count)
-        for (line, slot) in slots.enumerated() {
-            switch decideReserve(
-                slot: slot, user: user, quantity: Int64(items[line].quantity),
-                requestHash: requestHash, nowMs: nowMs)
-            {
-            case .reserve(let entry): entries.append(entry)
-            case .answer(.soldOut, _, _): short.append(line)
-            case .answer(let outcome, _, let timeMs):
-                return .reject(outcome, line: line, timeMs: outcome == .early ? timeMs : 0)
-            case .archived: preconditionFailure("checked above")
-            case .error(let code): return .error(code)
-            }
-        }
-        guard short.isEmpty else { return .short(short) }
-        // Each line is within `amountFen`, so the sum of a cart's lines cannot overflow.
-        guard liveOrders + items.count <= orderLimit,
-            nextNumber + UInt64(items.count) <= Self.numberLimit,
-            entries.reduce(0, { $0 + $1.totalFen }) <= Limits.amountFen
-        else { return .error(.full) }
-        let holdMs = slots.reduce(Limits.holdMs) { min($0, slices[$1].holdMs) }
-        for line in entries.indices {
-            entries[line].line = CartLine(line, of: items.count)
-            entries[line].expiresMs = nowMs + holdMs
-        }
-        return .reserve(entries)
     }
 
-    /// Nil if none of the slices has an order of this request.
-    private func decideRetry(
-        _ items: [CartItem], _ slots: [Int], _ user: UserID, _ requestHash: UInt64
-    ) -> CartDecision? {
-        func earlier(_ slot: Int) -> UInt32 {
-            let newest = newestOrder(slot, user)
-            return newest == OrderRecord.none
-                ? newest : order(ofRequest: requestHash, newest: newest, slot, user)
+    private static func cartKey(_ groupID: UInt64, _ user: UserID, _ requestHash: UInt64) -> UInt64
+    {
+        Hash64.keyed(requestHash, salt: Hash64.keyed(user, salt: groupID))
+    }
+
+    private func isLine(_ position: Int, of groupID: UInt64, _ user: UserID, _ requestHash: UInt64)
+        -> Bool
+    {
+        let record = orders[position]
+        return record.lineCount > 0 && record.user == user && record.requestHash == requestHash
+            && slices[Int(record.slot)].groupID == groupID
+    }
+
+    /// True if the log has a line of a cart that this request of the user has made in the group.
+    func hasCart(_ groupID: UInt64, _ user: UserID, _ requestHash: UInt64) -> Bool {
+        var probe = cartIndex.probe(Self.cartKey(groupID, user, requestHash))
+        while let position = cartIndex.next(&probe) {
+            if isLine(position, of: groupID, user, requestHash) { return true }
         }
-        guard slots.contains(where: { earlier($0) != OrderRecord.none }) else { return nil }
-        let found = slots.map { earlier($0) }
-        guard !found.contains(OrderRecord.none), let cart = self.cart(of: id(found[0])),
-            cart.count == items.count
-        else { return .error(.mismatch) }
-        for (order, item) in zip(found, items)
-        where !cart.contains(id(order)) || orders[Int(order)].quantity != item.quantity {
-            return .error(.mismatch)
+        return false
+    }
+
+    /// What `DUE` has given for the order at a position. O(log lines with `DUE`).
+    func dueFen(ofLine position: Int) -> Fen? {
+        guard orders[position].hasDue else { return nil }
+        var (low, high) = (0, dues.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if Int(dues[middle].order) < position { low = middle + 1 } else { high = middle }
         }
-        return .repeat(cart, lines: found.map { id($0) })
+        precondition(Int(dues[low].order) == position)
+        return dues[low].fen
+    }
+
+    func units(_ units: Int64, slot: Int) -> CartUnits {
+        CartUnits(
+            slot: slot, pool: slices[slot].pool, productID: slices[slot].productID, units: units)
+    }
+
+    /// The units of those orders that are not archived.
+    func units(of lines: some Sequence<OrderID>) -> [CartUnits] {
+        lines.compactMap { position($0) }.map {
+            units(Int64(orders[$0].quantity), slot: Int(orders[$0].slot))
+        }
     }
 
     /// True if none of the cart's lines is archived.
     func isComplete(_ cart: Cart) -> Bool { cart.allSatisfy { position($0) != nil } }
 
-    private func linePosition(_ order: OrderID) -> Int {
+    func linePosition(_ order: OrderID) -> Int {
         guard let position = position(order) else { preconditionFailure("an archived line") }
         return position
     }
@@ -119,7 +96,9 @@ extension StockBook {
         -> CartPayDecision
     {
         let lines = cart.map { linePosition($0) }
-        let paidFen = chargedFen ?? totalFen(of: cart)
+        let amounts = orders[lines[0]].hasDue ? lines.map { dueFen(ofLine: $0) ?? 0 } : nil
+        let sumFen = amounts?.reduce(0, +)
+        let paidFen = chargedFen ?? sumFen ?? totalFen(of: cart)
         guard !payment.isEmpty, (0...Limits.amountFen).contains(paidFen) else {
             return .error(.badArgument)
         }
@@ -132,6 +111,7 @@ extension StockBook {
             let isReturned = knownFen > 0 && known.allSatisfy { dueFen($0) == 0 }
             return .answer(isReturned ? .refunded : .refund)
         }
+        if let sumFen, sumFen != paidFen { return .otherSum(dueFen: sumFen) }
         let state = orders[lines[0]].state
         if state == .reserved
             || (state == .expired && mayBeLate && lines.allSatisfy { permitsLate($0) })
@@ -140,7 +120,7 @@ extension StockBook {
                 state == .expired && slices[Int(orders[$0].slot)].sellable < orders[$0].quantity
             }
             guard short.isEmpty else { return .short(short.map { id(UInt32($0)) }) }
-            let shares = shares(of: paidFen, among: lines)
+            let shares = amounts ?? shares(of: paidFen, among: lines)
             guard cart.indices.allSatisfy({ mayCharge(shares[$0], lines[$0]) }) else {
                 return .error(.badArgument)
             }

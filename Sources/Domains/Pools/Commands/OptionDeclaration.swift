@@ -34,7 +34,7 @@ struct OptionDeclaration: Sendable {
     private static let ofRain: [Self] =
         ownOfRain + terms + [slices, durability, regions] + shared + [maker]
     private static let ofStock: [Self] =
-        ownOfStock + terms + [slices, stockDurability, regions] + shared + [maker]
+        ownOfStock + terms + [slices, stockDurability, regions] + shared + [product, maker]
 
     private static let ownOfRain: [Self] = [
         Self(
@@ -80,12 +80,16 @@ struct OptionDeclaration: Sendable {
 
     private static let ownOfStock: [Self] = [
         Self(
-            .units, PoolArgument.units, .number(\.units), value: "n", help: "The number of units.",
-            manual: nil),
+            .units, .count(.count, 0...Limits.unitsPerPool), .number(\.units), value: "n",
+            help: "The number of units. With 0, it is sold out until a refill.", manual: nil),
         Self(
             .price, .fen(.fen), .number(\.amountFen), value: "fen",
             help: "The price of one unit: whole fen, or yuan such as ¥199.00.",
-            manual: ("0", "The price of a unit. Without it, no wallet can pay; a free SKU says 0.")),
+            manual: (
+                "0",
+                "The price of a unit. Without it, no wallet can pay, and a cart needs `DUE`; "
+                    + "a free SKU says 0."
+            )),
         Self(
             .hold, .seconds(.holdMs), .number(\.holdMs), value: "seconds",
             help: "How long a reservation holds its units: 15m, or seconds.",
@@ -143,6 +147,15 @@ struct OptionDeclaration: Sendable {
             help: "The group whose limits it shares.",
             manual: ("none", "The [group](../guides/Draws.md#groups) whose limits it shares.")),
     ]
+
+    private static let product = Self(
+        .product, .name(.product), .text(\.product), .keeps, value: "name",
+        help: "The product whose SKUs in the group share their limit.",
+        manual: (
+            "none",
+            "The [product](../guides/FlashSale.md#carts) whose SKUs in the `GROUP` share their "
+                + "`LIMIT`."
+        ))
 
     private static let slices = Self(
         .slices, .slices, .numberOrNone(\.slicesNumber), .keeps, value: "n",

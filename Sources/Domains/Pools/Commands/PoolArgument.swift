@@ -38,6 +38,12 @@ public struct PoolArgument: Sendable {
         case note
         /// The SKUs of a cart, with their quantities.
         case items
+        /// An amount for each of those.
+        case amounts
+        /// The id of a cart that is not the command's subject.
+        case otherCart
+        /// What a back end says that its user is.
+        case tags
         case choice(PoolArguments.Choice)
     }
 
@@ -68,7 +74,7 @@ public struct PoolArgument: Sendable {
     private static func kind(of type: ValueType) -> CommandSpec.Argument.Kind {
         switch type {
         case .pool, .region, .name: .id
-        case .tiers, .tag, .note, .items: .text
+        case .tiers, .tag, .note, .items, .amounts, .otherCart, .tags: .text
         case .user: .user
         case .request, .refundID: .request
         case .count(_, let range, _): .number(UInt64(range.lowerBound)...UInt64(range.upperBound))
@@ -102,6 +108,13 @@ extension PoolArgument {
     static let region = Self("region", .region, .option, value: "r")
     static let walletRegion = Self(
         "wallet_region", .region, .option, value: "r", help: "The region of the user's wallet.")
+    static let tags = Self(
+        "tags", .tags, .option, value: "a,b", help: "The user's tags, or - for none.",
+        manual: (
+            "none",
+            "The user's tags, or `-` for none. A pool with "
+                + "[`REQUIRE` or `EXCLUDE`](../guides/Access.md#who-may-win) needs it."
+        ))
     static let idempotencyKey = Self("request", .request(isHeader: true), help: retryHelp)
 
     static func request(_ form: CommandSpec.Argument.Form = .positional) -> Self {
@@ -196,10 +209,23 @@ extension PoolArgument {
     static let seenTotal = Self(
         "total", .fen(.fen), .option, value: "fen", help: "The total that the user has seen.",
         manual: ("any", "The total that the user has seen. Another gives the outcome `price`."))
+    static let dueAmounts = Self(
+        "due", .amounts, .option, value: "fen,…",
+        help: "What the buyer pays for each line, with its coupon and postage: 10000,5000.",
+        manual: (
+            "none",
+            "What the buyer pays for each line, with its coupon and postage. "
+                + "A SKU without `PRICE` needs it."
+        ))
+    static let replacedCart = Self(
+        "replaces", .otherCart, .option, value: "cart",
+        help: "The user's unpaid cart, whose units and expiry this one takes over.",
+        manual: ("none", "The user's unpaid cart, whose units and expiry this one takes over."))
     static let cartCharge = Self(
         "charged", .fen(.chargedFen), .option, value: "fen", help: chargedFen.help,
         manual: (
-            "the total", "What the buyer really paid. It is divided among the lines by their worth."
+            "the sum of `DUE`, or the total",
+            "What the buyer really paid. Without `DUE`, it is divided among the lines by their worth."
         ))
     static let unpaid = Self(
         "unpaid", .choice(.flag), .option, help: "no: do not count it towards the group's UNPAID.",

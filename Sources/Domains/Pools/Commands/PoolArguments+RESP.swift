@@ -55,6 +55,12 @@ extension PoolArguments {
             items = try bytes.extracting(range).withUnsafeBytes { (text) throws(RESPRefusal) in
                 try CartItem.list(text)
             }
+        case .amounts:
+            amounts = try bytes.extracting(range).withUnsafeBytes { (text) throws(RESPRefusal) in
+                try CartItem.amounts(text)
+            }
+        case .otherCart: otherCart = try word.order(bytes)
+        case .tags: tags = try RESPRequests.tags(bytes, range)
         case .cursor:
             guard let text = RESPRequests.text(bytes, range), !text.isEmpty else {
                 throw .argument("\(word.label) must be 0 or the cursor of the previous page")

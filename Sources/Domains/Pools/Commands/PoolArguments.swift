@@ -54,6 +54,9 @@ public struct PoolArguments: Sendable {
     public var tiers: [Tier] = []
     public var note: OrderNote?
     public var items: [CartItem] = []
+    public var amounts: [Fen] = []
+    public var otherCart: OrderID?
+    public var tags: UserTags?
     /// The options that a replacement is to leave out.
     public var cleared: [PoolOption] = []
     /// The values of the options that are tags or names.

@@ -120,13 +120,21 @@ extension PoolArguments {
     }
 
     fileprivate func cartReservation(_ ticket: Ticket) -> RESPRequest {
-        guard let first = items.first,
-            let options = ReserveOptions(note: note, priceFen: self[.fen], items: items)
+        guard amounts.isEmpty || amounts.count == items.count else {
+            return .refused(
+                .argument(
+                    "DUE has \(amounts.count) amounts for \(items.count) lines; give one for each"))
+        }
+        var lines = items
+        for line in amounts.indices { lines[line].dueFen = amounts[line] }
+        guard let first = lines.first,
+            let options = ReserveOptions(
+                note: note, priceFen: self[.fen], items: lines, replaces: otherCart, tags: tags)
         else { preconditionFailure("a cart needs its lines") }
         var request = Request(
             ticket: ticket, operation: .cartReserve, family: .stock, pool: first.pool,
             region: region,
-            quantity: CartAnswers.fingerprint(items.map { ($0.pool, $0.quantity) }),
+            quantity: CartAnswers.fingerprint(lines.map { ($0.pool, $0.quantity, $0.dueFen) }),
             requestHash: requestHash)
         if case .number(let number) = user { request.user = number }
         return .payload(request, .options(options, user.text, nil))

@@ -43,9 +43,9 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
             .stockResolve, .stockRefill, .stockWithdraw, .orderExtend:
             [.campaigns]
         case .orderCancel, .orderRefund, .cartCancel: [.campaigns, .finance]
-        case .orderPay: [.finance]
+        case .orderPay, .cartPay: [.finance]
         case .rainGrab, .rainClaims, .rainInfo, .rainList, .stockReserve, .stockOrders, .stockInfo,
-            .stockList, .orderInfo, .cartReserve, .cartInfo, .cartPay:
+            .stockList, .orderInfo, .cartReserve, .cartInfo:
             []
         }
     }
@@ -55,7 +55,7 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
         case .rainCreate: Family.rain.create(PoolArgument.creation(of: .rain))
         case .rainGrab:
             PoolDeclaration(
-                "rain.grab", [.rain, .user, .request(.optional), .region, .walletRegion],
+                "rain.grab", [.rain, .user, .request(.optional), .region, .walletRegion, .tags],
                 role: .app,
                 reply: .plain(.row("Grab", PoolReplies.grab)), route: .custom, effect: .take,
                 help: "Grabs a packet for a user. Where LIMIT is above 1, it needs a request id.",
@@ -81,7 +81,8 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
         case .stockCreate: Family.stock.create(PoolArgument.creation(of: .stock))
         case .stockReserve:
             PoolDeclaration(
-                "stock.reserve", [.sku, .user, .quantity, .request(), .region, .note, .seenPrice],
+                "stock.reserve",
+                [.sku, .user, .quantity, .request(), .region, .note, .seenPrice, .tags],
                 role: .app,
                 reply: .plain(.row("Reservation", PoolReplies.reservation)), route: .custom,
                 effect: .take,
@@ -134,6 +135,7 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
                 replyHelp: "A map with the order's `state` (`reserved`, `paid`, `cancelled`, "
                     + "`expired` or `refunded`), `sku`, `user`, `qty`, `price`, `expires`, "
                     + "`payment`, `charged` (only if it is not quantity × price), `cart` (only in one), "
+                    + "`payable` (only with `DUE`), "
                     + "`refunded` (fen), `restocked` (units) and `due`: "
                     + "the payments to give back, as maps of `payment` and `fen`.",
                 subcommand: ("show", "Show an order."))
@@ -169,7 +171,7 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
                 "order.extend", [.order, .addedSeconds, .request()], role: .pay,
                 reply: .array([PoolReplies.extended, .integer("expires")]),
                 route: .post("/v1/orders/{id}/extend"),
-                effect: .take, help: "Lengthens the hold of an unpaid order.",
+                effect: .take, help: "Lengthens the hold of an unpaid order or cart.",
                 replyHelp: "`[outcome, expires-ms]`: `extended`, `repeat`, or the order's state if "
                     + "it is not `reserved`.",
                 subcommand: ("extend", "Lengthen the hold of an unpaid order."))
@@ -189,27 +191,34 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
                 ), otherKeys: ["wallet"])
         case .cartReserve:
             PoolDeclaration(
-                "cart.reserve", [.user, .request(), .cartItems, .seenTotal, .note, .region],
+                "cart.reserve",
+                [
+                    .user, .request(), .cartItems, .seenTotal, .note, .region, .dueAmounts,
+                    .replacedCart, .tags,
+                ],
                 role: .app, reply: .array(PoolReplies.cartReservation), route: .post("/v1/carts"),
                 effect: .take,
                 help: "Reserves units of up to \(Limits.cartLines) SKUs of one group: all or none.",
                 replyHelp: "`[outcome, cart, expires-ms, fen, orders, sku]`, with the outcomes of "
                     + "`STOCK.RESERVE`. `fen` is the cart's total, `orders` has an order for each "
-                    + "line, and `sku` names the line that failed.")
+                    + "line, and `sku` names the line that failed. With `limit`, `sku` is the SKU "
+                    + "whose `LIMIT` is reached, or `PRODUCT name`, `WINS n` or `UNPAID n`; and "
+                    + "`orders` has the user's order that is in the way, if any.")
         case .cartInfo:
             PoolDeclaration(
                 "cart.info", [.cart], role: .app, reply: .plain(PoolReplies.cart),
                 route: .get("/v1/carts/{id}"), effect: .read, help: "Shows a cart.",
                 replyHelp: "A map with `cart`, `fen` (its total), `orders` (the `ORDER.INFO` of "
-                    + "each), and the `state`, `user`, `expires`, `payment`, `charged`, `refunded` "
-                    + "and `due` of them all.")
+                    + "each), and the `state`, `user`, `expires`, `payment`, `charged`, `payable`, "
+                    + "`refunded` and `due` of them all.")
         case .cartPay:
             PoolDeclaration(
                 "cart.pay", [.cart, .payment, .cartCharge], role: .pay,
                 reply: .array([.outcome("paid", "repeat", "late", "refund", "refunded")]),
                 route: .post("/v1/carts/{id}/pay"), effect: .take,
                 help: "Reports a captured payment for a whole cart.",
-                replyHelp: "`[outcome]`, as of `ORDER.PAY`.")
+                replyHelp: "`[outcome]`, as of `ORDER.PAY`. "
+                    + "`-MISMATCH` if `CHARGED` is not the sum of `DUE`.")
         case .cartCancel:
             PoolDeclaration(
                 "cart.cancel", [.cart, .unpaid], role: .app,

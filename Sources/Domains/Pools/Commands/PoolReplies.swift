@@ -56,13 +56,14 @@ public enum PoolReplies {
             .text("order"), orderState, .text("sku"), .text("user"), .integer("qty"),
             .integer("price"), .integer("expires"), .text("payment").orNull, .integer("refunded"),
             .integer("restocked"), due, .integer("charged").orAbsent, .text("cart").orAbsent,
+            .integer("payable").orAbsent,
         ])
     static let cart = ReplyType.map(
         "Cart",
         [
             .text("cart"), orderState, .text("user"), .integer("fen"), .integer("expires"),
             .text("payment").orNull, .integer("refunded"), due, .list("orders", of: order),
-            .integer("charged").orAbsent,
+            .integer("charged").orAbsent, .integer("payable").orAbsent,
         ])
     private static let due = ReplyField.list(
         "due", of: .map("DuePayment", [.text("payment"), .integer("fen")]))

@@ -109,7 +109,9 @@ extension PoolMachine {
         guard let pool = pools.find(stock: slot, local, books), pools[pool].hasRules,
             request.mayWin != false || pools[pool].draw != nil
         else { return false }
-        if let options = payload?.options, pools[pool].draw != nil {
+        if pools[pool].draw != nil, let options = payload?.options,
+            options.note != nil || options.priceFen != nil
+        {
             let word = options.note == nil ? "price" : "note"
             let detail = "the SKU has a draw, which keeps no \(word)s; reserve without the \(word)"
             fail(request, .badArgument, detail, &log, into: &effects)
@@ -168,6 +170,13 @@ extension PoolMachine {
                 ticket: request.ticket, shape: .reserve, outcome: outcome, timeMs: timeMs)
             if outcome == .entered {
                 reply.spreadMs = draws.spreadMs(name, place, pools[pool], books)
+            }
+            if outcome == .limit, pools[pool].productID != 0,
+                let order = books[local].obstacle(.product, of: request.user, slot: slot),
+                let info = books[local].info(order), info.state == .reserved
+            {
+                (reply.order, reply.timeMs) = (order, info.expiresMs)
+                noteSeen(order, local, &log, into: &effects)
             }
             effects.replies.append(reply)
         case .fail(let code, let text):

@@ -145,7 +145,8 @@ extension PoolMachine {
         default: change = counts ? .endedUnpaid(units, order) : .restocked(units, order)
         }
         guard let change, pools[pool].groupGeneration != 0 else { return }
-        groups[local].count(change, of: info.user, in: pools[pool].membership)
+        groups[local].count(
+            change, of: info.user, in: pools[pool].membership, product: pools[pool].productID)
     }
 
     /// Call it when a reply shows an order to its user.

@@ -60,7 +60,14 @@ extension ArchivedOrders {
             // It buys nothing, so one order records the refund. `quantity` holds `chargedFen`.
             let line = lines.first { $0.known == .refused } ?? lines[0]
             var payment = question(about: line.record.order)
-            if quantity >= 0, line.known != .refused { payment.quantity = ~totalFen }
+            if line.known != .refused {
+                let dueFen = CartAnswers.sum(records.map(\.dueFen))
+                if let dueFen, quantity < 0, ~quantity != dueFen {
+                    let text = CartAnswers.otherSum(order, ~quantity, dueFen: dueFen)
+                    return error(reply, .mismatch, text)
+                }
+                if quantity >= 0 { payment.quantity = ~(dueFen ?? totalFen) }
+            }
             return payment.answer(reply, [line], asOf: asOf)
         default:
             let line = lines.first { $0.record.state == .paid } ?? lines[0]
@@ -75,7 +82,7 @@ extension ArchivedOrders {
             return body(reply, CartAnswers.reservation("closed", nil, timeMs: 0, fen: 0, sku: sku))
         }
         guard cart != nil,
-            CartAnswers.fingerprint(records.map { ($0.pool, $0.quantity) }) == quantity
+            CartAnswers.fingerprint(records.map { ($0.pool, $0.quantity, $0.dueFen) }) == quantity
         else { return error(reply, .mismatch, "the same request id came with other values before") }
         let outcome = [.cancelled, .expired].contains(first.state) ? "ended" : "repeat"
         let timeMs = records.reduce(first.expiresMs) { min($0, $1.expiresMs) }

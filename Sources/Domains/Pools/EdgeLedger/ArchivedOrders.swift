@@ -328,6 +328,7 @@ public struct StoredOrder: Hashable, Sendable {
         (summary.payment, summary.paidFen) = (record.payment.description, record.paidFen)
         (summary.refundedFen, summary.restocked) = (record.refundedFen, Int64(record.restocked))
         (summary.expiresMs, summary.due, summary.cart) = (record.expiresMs, due, record.cart?.id)
+        summary.payableFen = record.dueFen
         return summary
     }
 }

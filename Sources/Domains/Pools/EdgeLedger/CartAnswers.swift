@@ -15,6 +15,25 @@ public enum CartAnswers {
         ])
     }
 
+    /// The outcome `limit`. Its `orders` has the order in the way, and its `sku` names the limit.
+    public static func limit(_ name: String, obstacle: OrderID?) -> Value {
+        let orders: [Value] = obstacle.map { [.text($0.text)] } ?? []
+        return .array([
+            .text("limit"), .null, .integer(0), .integer(0), .array(orders), .text(name),
+        ])
+    }
+
+    /// What a cart's lines cost together; nil if it has no `DUE`.
+    static func sum(_ dueFen: [Fen?]) -> Fen? {
+        dueFen.contains(nil) ? nil : dueFen.reduce(0) { $0 &+ ($1 ?? 0) }
+    }
+
+    /// Why a new payment of a cart with `DUE` is rejected.
+    public static func otherSum(_ cart: OrderID, _ chargedFen: Fen, dueFen: Fen) -> String {
+        "payment of \(chargedFen) fen does not match the \(dueFen) fen due on cart \(cart.text), "
+            + "which is the sum of its DUE; nothing was recorded"
+    }
+
     public static func info(_ cart: Cart, _ lines: [OrderSummary]) -> Value {
         precondition(lines.count == cart.count)
         func sum(_ amount: (OrderSummary) -> Fen) -> Fen { lines.reduce(0) { $0 &+ amount($1) } }
@@ -22,7 +41,7 @@ public enum CartAnswers {
             sum(\.listedFen), sum { $0.payment.isEmpty ? $0.listedFen : $0.paidFen }
         )
         let state = lines.first { $0.state != .refunded }?.state ?? .refunded
-        let fields: [Value.Field] = [
+        var fields: [Value.Field] = [
             .init("cart", .text(cart.id.text)),
             .init("state", .text(state.word)),
             .init("user", .text(lines[0].user)),
@@ -33,7 +52,11 @@ public enum CartAnswers {
             .init("due", .array(lines.flatMap(\.due).map(\.value))),
             .init("orders", .array(lines.map { .map($0.fields) })),
         ]
-        return .map(chargedFen == fen ? fields : fields + [.init("charged", .integer(chargedFen))])
+        if chargedFen != fen { fields.append(.init("charged", .integer(chargedFen))) }
+        if let payableFen = Self.sum(lines.map(\.payableFen)) {
+            fields.append(.init("payable", .integer(payableFen)))
+        }
+        return .map(fields)
     }
 
     /// The error for an id that is no cart's.
@@ -48,9 +71,13 @@ public enum CartAnswers {
     }
 
     /// Stands for a cart's lines in `Request.quantity`, so that the store can recognise a retry.
-    public static func fingerprint(_ lines: [(pool: PoolKey, quantity: UInt32)]) -> Int64 {
+    public static func fingerprint(_ lines: [(pool: PoolKey, quantity: UInt32, dueFen: Fen?)])
+        -> Int64
+    {
         let hash = lines.reduce(UInt64(0)) { hash, line in
-            Hash64.keyed(UInt64(line.quantity), salt: Hash64.keyed(line.pool.rawValue, salt: hash))
+            let next = Hash64.keyed(
+                UInt64(line.quantity), salt: Hash64.keyed(line.pool.rawValue, salt: hash))
+            return line.dueFen.map { Hash64.keyed(UInt64(bitPattern: $0), salt: next) } ?? next
         }
         return Int64(bitPattern: hash)
     }

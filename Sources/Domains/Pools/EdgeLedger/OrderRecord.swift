@@ -27,6 +27,8 @@ public struct OrderRecord: Hashable, Sendable {
     public var requestHash: UInt64
     /// Nil unless the order is in a cart.
     public var line: CartLine?
+    /// Nil unless that cart has `DUE`.
+    public var dueFen: Fen?
 
     public var cart: Cart? { line?.cart(of: order) }
 
@@ -49,7 +51,7 @@ public struct OrderRecord: Hashable, Sendable {
         refundedFen = 0
         restocked = 0
         requestHash = reserved.requestHash
-        line = reserved.line
+        (line, dueFen) = (reserved.line, reserved.dueFen)
     }
 
     /// Puts together a record that a store holds.
@@ -57,9 +59,9 @@ public struct OrderRecord: Hashable, Sendable {
         order: OrderID, pool: PoolKey, slice: UInt32, user: UserID, quantity: UInt32,
         priceFen: Fen, state: OrderState, reservedMs: UnixMs, expiresMs: UnixMs, paidMs: UnixMs,
         endedMs: UnixMs, payment: Text64, paidFen: Fen, refundedFen: Fen, restocked: UInt32,
-        requestHash: UInt64, userText: String? = nil, line: CartLine? = nil
+        requestHash: UInt64, userText: String? = nil, line: CartLine? = nil, dueFen: Fen? = nil
     ) {
-        (self.userText, self.line) = (userText, line)
+        (self.userText, self.line, self.dueFen) = (userText, line, dueFen)
         self.order = order
         self.pool = pool
         self.slice = slice

@@ -256,6 +256,9 @@ extension PoolMachine {
         (definition.userSecret, definition.layout) = (group.userSecret, group.layout)
         definition.regionRule = group.regionRule
         definition.group?.generation = group.generation
+        if let text = books[placement.localIndex(of: home)].problem(joining: definition) {
+            return effects.fail(request.ticket, .badArgument, text, waits: false)
+        }
         effects.passToShell(
             request.ticket,
             GroupedCreation.value(definition, actor: actor, requestHash: request.requestHash))

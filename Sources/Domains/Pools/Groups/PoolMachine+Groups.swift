@@ -7,15 +7,50 @@ import EdgeTypes
 extension PoolMachine {
     private static let dayMs: Int64 = 86_400_000
 
+    /// The verdict on a grab, or on one order.
     mutating func groupVerdict(
         _ wish: GroupUse.Wish, _ user: UserID, _ pool: Int, _ local: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) -> GroupVerdict {
         guard pools[pool].groupGeneration != 0 else { return .allowed }
+        let verdict = verdictOfTally(wish, after: nil, user, pool, local, &log, into: &effects)
+        guard verdict == .allowed, pools[pool].productID != 0 else { return verdict }
+        return groups[local].verdict(
+            units: wish.units, ofProduct: pools[pool].productID,
+            limit: pools[pool].definition.initial.limit, user, in: pools[pool].membership)
+    }
+
+    /// The verdict on a cart, and the line at fault if the limit is a product's.
+    ///
+    /// - Parameter pool: any of its SKUs.
+    /// - Parameter old: the reserved cart whose units it takes over.
+    mutating func groupVerdict(
+        _ wish: GroupUse.Wish, for lines: [CartUnits], replacing old: Cart?, _ user: UserID,
+        _ pool: Int, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> (verdict: GroupVerdict, line: Int?) {
+        let oldLines = old.map { books[local].units(of: $0) } ?? []
+        let change = old.map { GroupUse.Change.restocked(oldLines.units { _ in true }, $0.id) }
+        let verdict = verdictOfTally(wish, after: change, user, pool, local, &log, into: &effects)
+        guard verdict == .allowed else { return (verdict, nil) }
+        for (index, line) in lines.enumerated() where line.productID != 0 {
+            func isAlike(_ other: CartUnits) -> Bool { other.productID == line.productID }
+            let verdict = groups[local].verdict(
+                units: lines.units(where: isAlike) - oldLines.units(where: isAlike),
+                ofProduct: line.productID, limit: books[local].slices[line.slot].limit, user,
+                in: pools[pool].membership)
+            if verdict != .allowed { return (verdict, index) }
+        }
+        return (.allowed, nil)
+    }
+
+    private mutating func verdictOfTally(
+        _ wish: GroupUse.Wish, after change: GroupUse.Change?, _ user: UserID, _ pool: Int,
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> GroupVerdict {
         let member = pools[pool].membership
         renewPeriod(of: member.key, local, &log, into: &effects)
         return groups[local].verdict(
-            wish, of: user, in: member, home: placement.home(of: member.key))
+            wish, after: change, of: user, in: member, home: placement.home(of: member.key))
     }
 
     /// Why the pool's group rules out a win; nil if it does not.
@@ -27,9 +62,9 @@ extension PoolMachine {
     ) -> Ruling? {
         switch groupVerdict(wish, user, pool, local, &log, into: &effects) {
         case .allowed: nil
-        case .overLimit: .reply(.limit, timeMs: 0)
-        case .notReady: .fail(.tryAgain, "the pool's group is being set up")
-        case .full: .fail(.full, "the pool's group counts too many users; use one with more SLICES")
+        case .over: .reply(.limit, timeMs: 0)
+        case .notReady: .fail(.tryAgain, PoolTexts.groupNotReady)
+        case .full: .fail(.full, PoolTexts.groupFull)
         }
     }
 
@@ -40,12 +75,14 @@ extension PoolMachine {
     ) -> Bool {
         guard pools.hasRules, books[local].state(of: order) == .expired,
             let info = books[local].info(order),
-            let (pool, _) = pools.find(info.pool, slice: info.slice)
+            let (pool, _) = pools.find(info.pool, slice: info.slice),
+            pools[pool].groupGeneration != 0
         else { return true }
-        let orders = info.line?.cart(of: order) ?? Cart(id: order, lines: 1)
-        let wish = GroupUse.Wish.payLate(
-            orders.reduce(0) { $0 + Int64(books[local].info($1)?.quantity ?? 0) })
-        return groupVerdict(wish, info.user, pool, local, &log, into: &effects) == .allowed
+        let lines = books[local].units(of: info.line?.cart(of: order) ?? Cart(id: order, lines: 1))
+        let (verdict, _) = groupVerdict(
+            .payLate(lines.units { _ in true }), for: lines, replacing: nil, info.user, pool, local,
+            &log, into: &effects)
+        return verdict == .allowed
     }
 
     /// Renews the periods that have ended on served shards. O(groups of the core).

@@ -7,6 +7,13 @@ struct GroupUse: NamedRow {
         case grab
         case reserve(Int64)
         case payLate(Int64)
+
+        var units: Int64 {
+            switch self {
+            case .grab: 1
+            case .reserve(let units), .payLate(let units): units
+            }
+        }
     }
 
     enum Change {
@@ -15,6 +22,15 @@ struct GroupUse: NamedRow {
         case endedUnpaid(Int64, OrderID)
         case paidLate(Int64)
         case restocked(Int64, OrderID)
+
+        /// How many more units the user holds after it.
+        var addedUnits: Int64 {
+            switch self {
+            case .granted: 1
+            case .reserved(let units), .paidLate(let units): units
+            case .endedUnpaid(let units, _), .restocked(let units, _): -units
+            }
+        }
     }
 
     /// The bits of the user's number.
@@ -23,13 +39,11 @@ struct GroupUse: NamedRow {
     var fen: Fen = 0
     var unpaid: Int64 = 0
 
-    func allows(_ wish: Wish, in group: GroupDefinition) -> Bool {
-        let room = (group.wins ?? .max) - wins
-        return switch wish {
-        case .grab: room >= 1 && fen < group.fen ?? .max
-        case .reserve(let units): room >= units && unpaid < group.unpaid ?? .max
-        case .payLate(let units): room >= units
-        }
+    /// The limit that rules the wish out; nil if none does.
+    func limit(against wish: Wish, in group: GroupDefinition) -> UserLimit? {
+        if case .reserve = wish, unpaid >= group.unpaid ?? .max { return .unpaid }
+        if case .grab = wish, fen >= group.fen ?? .max { return .fen }
+        return (group.wins ?? .max) - wins >= wish.units ? nil : .wins
     }
 
     /// - Parameter firstOrder: earlier orders were counted in an earlier period, so they give no
@@ -66,8 +80,9 @@ extension KnownPool {
     }
 }
 
-enum GroupVerdict {
-    case allowed, overLimit
+enum GroupVerdict: Equatable {
+    case allowed
+    case over(UserLimit)
     /// The group's definition has not reached the shard yet.
     case notReady
     /// The group cannot count another user.
@@ -82,7 +97,11 @@ struct ShardGroups: Sendable {
         /// The number of the shard's first order in the period.
         var firstOrder: UInt64 = 0
         var users = NamedTable<GroupUse>()
+        var products = NamedTable<ProductUse>()
     }
+
+    /// In a snapshot's `firstOrder`, since format 21: the counts of products follow those of users.
+    private static let productsFlag: UInt64 = 1 << 63
 
     private var tallies: [PoolKey: Tally] = [:]
     /// By home shard: the latest generation that has arrived. Records from one shard arrive in order,
@@ -95,7 +114,7 @@ struct ShardGroups: Sendable {
     init() {}
 
     var count: Int { tallies.count }
-    var mostUsers: Int { tallies.values.map(\.users.count).max() ?? 0 }
+    var mostUsers: Int { tallies.values.map { max($0.users.count, $0.products.count) }.max() ?? 0 }
 
     /// In an order that is the same in every process.
     var keys: [PoolKey] { tallies.keys.sorted { $0.rawValue < $1.rawValue } }
@@ -110,16 +129,34 @@ struct ShardGroups: Sendable {
     }
 
     /// The pools of a dropped group have no shared limits.
-    func verdict(_ wish: GroupUse.Wish, of user: UserID, in member: GroupMembership, home: ShardID)
-        -> GroupVerdict
-    {
+    ///
+    /// - Parameter change: what would happen first, in the same step.
+    func verdict(
+        _ wish: GroupUse.Wish, after change: GroupUse.Change?, of user: UserID,
+        in member: GroupMembership, home: ShardID
+    ) -> GroupVerdict {
         guard let tally = tallies[member.key], tally.group.generation == member.generation else {
             return member.generation <= latestGeneration(of: home) ? .allowed : .notReady
         }
         let slot = tally.users.find(Int64(bitPattern: user))
-        let use = slot.map { tally.users[$0] } ?? GroupUse(name: 0)
-        guard use.allows(wish, in: tally.group) else { return .overLimit }
+        var use = slot.map { tally.users[$0] } ?? GroupUse(name: 0)
+        if let change { use.apply(change, firstOrder: tally.firstOrder) }
+        if let limit = use.limit(against: wish, in: tally.group) { return .over(limit) }
         return slot == nil && tally.users.count >= Limits.groupUsersPerShard ? .full : .allowed
+    }
+
+    /// Whether a user may get so many more units of a product. Ask `verdict` first.
+    func verdict(
+        units: Int64, ofProduct product: UInt64, limit: UInt32, _ user: UserID,
+        in member: GroupMembership
+    ) -> GroupVerdict {
+        guard let tally = tallies[member.key], tally.group.generation == member.generation else {
+            return .allowed
+        }
+        let held = tally.products.find(ProductUse.name(of: user, product: product))
+            .map { tally.products[$0].units }
+        guard (held ?? 0) + units <= Int64(limit) else { return .over(.product) }
+        return held == nil && tally.products.count >= Limits.groupUsersPerShard ? .full : .allowed
     }
 
     // MARK: Changes
@@ -149,7 +186,10 @@ struct ShardGroups: Sendable {
         return true
     }
 
-    mutating func count(_ change: GroupUse.Change, of user: UserID, in member: GroupMembership) {
+    /// - Parameter product: the `productID` of the pool.
+    mutating func count(
+        _ change: GroupUse.Change, of user: UserID, in member: GroupMembership, product: UInt64 = 0
+    ) {
         guard let index = tallies.index(forKey: member.key),
             tallies.values[index].group.generation == member.generation
         else { return }
@@ -158,6 +198,14 @@ struct ShardGroups: Sendable {
             tallies.values[index].users.find(name)
             ?? tallies.values[index].users.put(GroupUse(name: name))
         tallies.values[index].users.update(slot) { $0.apply(change, firstOrder: firstOrder) }
+        guard product != 0 else { return }
+        let key = ProductUse.name(of: user, product: product)
+        let row =
+            tallies.values[index].products.find(key)
+            ?? tallies.values[index].products.put(ProductUse(name: key))
+        tallies.values[index].products.update(row) {
+            $0.units = max(0, $0.units + change.addedUnits)
+        }
     }
 
     // MARK: Snapshots
@@ -176,9 +224,11 @@ struct ShardGroups: Sendable {
             fields.removeAll()
             tally.group.write(to: &fields)
             fields.put(tally.periodEndMs)
-            fields.put(bits: tally.firstOrder)
+            let hasProducts = tally.products.count > 0
+            fields.put(bits: tally.firstOrder | (hasProducts ? Self.productsFlag : 0))
             sections.append(ByteSection(bytes: fields.bytes))
             sections.append(tally.users.beginCountedSnapshot())
+            if hasProducts { sections.append(tally.products.beginCountedSnapshot()) }
         }
         return sections
     }
@@ -199,6 +249,15 @@ struct ShardGroups: Sendable {
                     fen: $0.integer(in: 0...Limits.amountFen), unpaid: $0.integer())
             }
             guard isLoaded else { return }
+            if tally.firstOrder & Self.productsFlag != 0 {
+                tally.firstOrder &= ~Self.productsFlag
+                let areLoaded = tally.products.load(&reader) {
+                    ProductUse(
+                        name: Int64(bitPattern: $0.bits()),
+                        units: $0.integer(in: 0...Limits.unitsPerPool))
+                }
+                guard areLoaded else { return }
+            }
             tallies[tally.group.key] = tally
         }
     }

@@ -100,6 +100,7 @@ extension PoolImage {
                 expiresMs: info.expiresMs, paidMs: 0, endedMs: 0, payment: info.payment ?? Text64(),
                 paidFen: info.paidFen,
                 refundedFen: info.refundedFen, restocked: info.restocked,
-                requestHash: record.requestHash, userText: text?.description, line: info.line))
+                requestHash: record.requestHash, userText: text?.description, line: info.line,
+                dueFen: info.dueFen))
     }
 }

@@ -37,11 +37,16 @@ extension PoolMachine {
             let shard = placement.shard(of: request.pool, slice: slice, pools)
             guard placement.core(of: shard) == configuration.core else { return CommitStream.disk }
             let local = placement.localIndex(of: shard)
-            // A cart is as durable as the strictest of its SKUs.
+            // A cart is as durable as the strictest of its SKUs, and of those that it replaces.
             var flags = pools[pool].streamFlags
-            if request.operation == .cartReserve {
-                for item in payload?.options?.items ?? [] {
+            if request.operation == .cartReserve, let options = payload?.options {
+                for item in options.items {
                     flags |= pools.find(item.pool).map { pools[$0].streamFlags } ?? 0
+                }
+                if let id = options.replaces, let old = books[local].cart(of: id) {
+                    for line in books[local].units(of: old) {
+                        flags |= pools.find(line.pool).map { pools[$0].streamFlags } ?? 0
+                    }
                 }
             }
             return log.shards[local].stream | log.shards[local].givenFlag | flags

@@ -99,6 +99,13 @@ public struct PoolFacts: Sendable {
         return new
     }
 
+    /// A successor that does not fit its product would fail only after this SKU has been closed.
+    public func productProblem(of new: PoolDraft) -> PoolProblem? {
+        guard !draft.product.isEmpty else { return nil }
+        if new.terms.limit != draft.terms.limit { return .shared(.limit, of: draft.product) }
+        return new.groupName == draft.groupName ? nil : .shared(.group, of: draft.product)
+    }
+
     /// What a corrected rain puts at stake beyond this one: the rise of its total, or of what a single
     /// user could win. Otherwise an approved rain of many packets could become one large packet.
     ///

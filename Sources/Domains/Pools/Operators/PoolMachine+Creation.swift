@@ -52,6 +52,12 @@ extension PoolMachine {
         if soldOutRains.takes(definition) {
             (definition.closesWhenSoldOut, definition.hasOptionBlock) = (true, true)
         }
+        // The shop checks its users by itself.
+        if definition.eligibility.namesTag, definition.maker != .shop,
+            log.spoken >= ProtocolVersion.tagsAndCartTerms
+        {
+            (definition.needsTags, definition.hasOptionBlock) = (true, true)
+        }
         guard isFunded(wanted, actor, request, &log, into: &effects) else { return }
         let header = log.append(
             .poolCreated(definition, actor: actor), to: home, into: &effects)
@@ -206,7 +212,7 @@ extension PoolDefinition {
         wanted.recordedMaker = recordedMaker
         wanted.hasOptionBlock = hasOptionBlock
         (wanted.closesWhenSoldOut, wanted.isUnpriced) = (closesWhenSoldOut, isUnpriced)
-        wanted.hasLocalWins = hasLocalWins
+        (wanted.hasLocalWins, wanted.needsTags) = (hasLocalWins, needsTags)
         wanted.draw?.createdMs = draw?.createdMs ?? 0
         wanted.draw?.keepsEveryEntry = keepsEveryEntry
         return wanted == self

@@ -13,6 +13,14 @@ extension PoolProblem {
         Self(.group, .missing, "group '\(group)' does not exist; create it with GROUP.SET")
     }
 
+    /// For a change of an option that a SKU has in common with the rest of its product.
+    public static func shared(_ option: PoolOption, of product: String) -> Self {
+        Self(
+            option, .conflict,
+            "the SKUs of product '\(product)' share their \(option.keyword), so it cannot change; "
+                + "close them, and create others")
+    }
+
     /// Nil unless the time is so far past that it must be a slip, or was approved too late.
     ///
     /// - Parameter opensMs: a Unix time, 0 for "now", or a `RelativeTime`.

@@ -19,6 +19,14 @@ enum PoolTexts {
             + "give it one with STOCK.ALTER and reserve again, or make it free with PRICE 0"
     }
 
+    static func unpriced(inCart name: Text64) -> String {
+        "SKU '\(name)' was created without PRICE, which does not make it free; give each line's "
+            + "amount with DUE, or the SKU a PRICE with STOCK.ALTER"
+    }
+
+    static let groupNotReady = "the pool's group is being set up"
+    static let groupFull = "the pool's group counts too many users; use one with more SLICES"
+
     static let badOffer =
         "a SKU's PRICE must be 0 to \(Offer.prices.upperBound) fen, and its HOLD 1 to "
         + "\(Limits.holdMs / 1_000) seconds"

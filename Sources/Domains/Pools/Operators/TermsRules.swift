@@ -70,6 +70,9 @@ enum TermsRules {
         {
             throw CommandError(text: problem.text)
         }
+        if let limit, limit != home.control.terms.limit, !home.definition.product.isEmpty {
+            throw CommandError(text: PoolProblem.shared(.limit, of: home.definition.product).text)
+        }
         var control = home.control
         control.terms.opensMs = opens ?? control.terms.opensMs
         control.terms.closesMs = closes ?? control.terms.closesMs

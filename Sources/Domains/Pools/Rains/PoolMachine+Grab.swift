@@ -18,7 +18,7 @@ struct GrabPlan {
         static let unknownPool: Int32 = -1
         static let notOpened: Int32 = -2
         static let unknownRegion: Int32 = -3
-        /// The listener has to check the pool's `Eligibility` first.
+        /// The pool's `Eligibility` has to be checked first.
         static let unchecked: Int32 = -4
         /// Another core or node serves the slice.
         static let elsewhere: Int32 = -16
@@ -59,15 +59,14 @@ extension PoolMachine {
     ) -> GrabPlan {
         let pool = batch.requests[index].pool
         var user = PoolUser(numeric: batch.requests[index].user)
+        guard lookUp(pool, log) else { return GrabPlan(slot: GrabPlan.Miss.unknownPool, hash: 0) }
+        if pools[lastPoolIndex].awaitsVerdict(on: batch.requests[index]) {
+            return GrabPlan(slot: GrabPlan.Miss.unchecked, hash: UInt64(lastPoolIndex))
+        }
         let text = batch.requests[index].userText
-        if text >= 0, lookUp(pool, log) {
+        if text >= 0 {
             let number = pools[lastPoolIndex].userKey.number(of: batch.userTexts[Int(text)])
             user = PoolUser(text: batch.userTexts[Int(text)], number: number)
-        }
-        if batch.requests[index].ownOnly, lookUp(pool, log), pools[lastPoolIndex].isRestricted,
-            batch.requests[index].mayWin == nil
-        {
-            return GrabPlan(slot: GrabPlan.Miss.unchecked, hash: UInt64(lastPoolIndex))
         }
         return plan(pool, user, region: batch.requests[index].region, log)
     }
@@ -85,11 +84,11 @@ extension PoolMachine {
         return true
     }
 
+    /// - Precondition: the pool is the `lastPool`.
     @inline(__always)
     private mutating func plan(
         _ pool: PoolKey, _ user: PoolUser, region: UInt32, _ log: borrowing ShardLog
     ) -> GrabPlan {
-        guard lookUp(pool, log) else { return GrabPlan(slot: GrabPlan.Miss.unknownPool, hash: 0) }
         guard let slice = pools[lastPoolIndex].map.slice(of: user, region: region) else {
             return GrabPlan(slot: GrabPlan.Miss.unknownRegion, hash: 0)
         }
@@ -184,7 +183,7 @@ extension PoolMachine {
                     fen: amountFen,
                     packet: packet, timeMs: header.timeMs))
             if pools[poolIndex].isFunded {
-                let text = batch.payload(of: batch.requests[index])?.userText
+                let text = batch.userPayload(of: batch.requests[index])?.userText
                 notifyGranted(slot, user, text, amountFen, &log)
             }
             if hasEnded { ranLow(slot, &log, into: &effects) }
@@ -205,12 +204,13 @@ extension PoolMachine {
                     timeMs: slices[slot].timeMs(of: position)))
         case .refuse(.soldOut, _) where mayGetMore(rain: slot, log):
             let request = batch.requests[index]
-            queue(request, batch.payload(of: request), rain: slot, &log, into: &effects)
+            queue(request, batch.userPayload(of: request), rain: slot, &log, into: &effects)
         case .refuse(let outcome, let timeMs) where slices[slot].isArchived:
             let request = batch.requests[index]
             let (outcome, timeMs) = slices[slot].shown(outcome, timeMs: timeMs)
             askArchive(
-                request, batch.payload(of: request), slot, outcome, timeMs, &log, into: &effects)
+                request, batch.userPayload(of: request), slot, outcome, timeMs, &log, into: &effects
+            )
         case .refuse(let decided, let timeMs):
             let (outcome, timeMs) = slices[slot].shown(decided, timeMs: timeMs)
             log.counters.grabs[Int(outcome.rawValue)] &+= 1
@@ -230,7 +230,7 @@ extension PoolMachine {
         }
     }
 
-    /// Retries a grab from a wait queue.
+    /// Retries a grab from a wait queue, or with its verdict.
     @inline(never)
     mutating func grabAgain(
         _ batch: borrowing RequestBatch, _ index: Int, _ log: inout ShardLog,
@@ -265,11 +265,17 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) {
         var request = batch.requests[index]
-        guard request.userText >= 0 else {
+        if plan.slot == GrabPlan.Miss.unchecked, !request.ownOnly {
+            return judgeGrab(batch, index, pool: Int(plan.hash), &log, into: &effects)
+        }
+        // Only a core that does not know the pool has to pass the tags on.
+        let keepsTags = request.payload >= 0 && plan.slot == GrabPlan.Miss.unknownPool
+        guard request.userText >= 0 || keepsTags else {
             return missed(request, nil, plan, &log, into: &effects)
         }
-        request.user = plan.user
-        missed(request, batch.payload(of: request), plan, &log, into: &effects)
+        if request.userText >= 0 { request.user = plan.user }
+        let payload = keepsTags ? batch.payload(of: request) : batch.userPayload(of: request)
+        missed(request, payload, plan, &log, into: &effects)
     }
 
     @inline(__always)
@@ -328,7 +334,10 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) {
         let user = PoolUser(request.user, text: payload?.userText)
-        let plan = plan(request.pool, user, region: request.region, log)
+        let plan =
+            lookUp(request.pool, log)
+            ? plan(request.pool, user, region: request.region, log)
+            : GrabPlan(slot: GrabPlan.Miss.unknownPool, hash: 0)
         guard plan.slot >= 0 else {
             return missed(request, payload, plan, &log, into: &effects)
         }

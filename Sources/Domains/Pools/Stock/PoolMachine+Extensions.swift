@@ -4,7 +4,7 @@ import EdgeMemory
 import EdgeTypes
 
 extension PoolMachine {
-    /// Executes `ORDER.EXTEND` for an order that is in memory.
+    /// Executes `ORDER.EXTEND` for an order or a cart that is in memory.
     mutating func extend(
         _ request: Request, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -12,9 +12,11 @@ extension PoolMachine {
             order: request.order, addedMs: request.quantity, requestHash: request.requestHash,
             nowMs: max(log.now.wallMs, log.shards[local].timeMs))
         switch decision {
-        case .extend(let entry):
-            apply(.orderExtended(entry), local, &log, into: &effects)
-            effects.answer(request.ticket, OrderAnswers.extension("extended", entry.expiresMs))
+        case .extend(let entries):
+            log.beginUnit(of: entries.count, local, into: &effects)
+            for entry in entries { apply(.orderExtended(entry), local, &log, into: &effects) }
+            let expiresMs = entries.reduce(UnixMs.max) { min($0, $1.expiresMs) }
+            effects.answer(request.ticket, OrderAnswers.extension("extended", expiresMs))
         case .repeat(let expiresMs):
             effects.answer(request.ticket, OrderAnswers.extension("repeat", expiresMs))
         case .ended(let state, let expiresMs):

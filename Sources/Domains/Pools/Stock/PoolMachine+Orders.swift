@@ -122,10 +122,12 @@ extension PoolMachine {
             }
             return nil
         }
-        if request.ownOnly, pools[pool].isRestricted, request.operation == .reserve,
-            request.mayWin == nil
-        {
-            askListener(request, payload, pool: pool, into: &effects)
+        if request.operation == .reserve, pools[pool].awaitsVerdict(on: request) {
+            if request.ownOnly {
+                askListener(request, payload, pool: pool, into: &effects)
+            } else {
+                judgeReservation(request, payload, pool: pool, &log, into: &effects)
+            }
             return nil
         }
         guard let slice = pools[pool].slice(of: request, payload) else {
@@ -337,6 +339,7 @@ extension PoolMachine {
         (summary.due, summary.cart) = (
             books[local].duePayments(of: order), info.line?.cart(of: order).id
         )
+        summary.payableFen = info.dueFen
         return summary
     }
 
@@ -388,6 +391,13 @@ extension PoolMachine {
         let orders = books[local].cart(of: order) ?? Cart(id: order, lines: 1)
         log.beginUnit(of: orders.count, local, into: &effects)
         for order in orders { apply(entry(order), local, &log, into: &effects) }
+        passUnitsOn(of: orders, local, &log, into: &effects)
+    }
+
+    /// Call it once reserved orders have ended.
+    mutating func passUnitsOn(
+        of orders: Cart, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
         for order in orders {
             sealIfDone(local, order, &log, into: &effects)
             freed(order, local, &log, into: &effects)

@@ -62,7 +62,7 @@ final class Compaction {
         precondition(isAdded)
         if let text = book.userText(places.count) { fresh.addUserText(text) }
         fresh.orders[place].userUnits = old.userUnits
-        fresh.orders[place].line = old.line
+        if let line = old.line { fresh.addLine(line, dueFen: book.dueFen(ofLine: places.count)) }
         fresh.holds.makeRoom(for: UInt32(place))
         if old.state == .reserved { fresh.openHold(place) }
         places.append(UInt32(place))
@@ -140,6 +140,8 @@ extension StockBook {
         swap(&ledger, &other.ledger)
         swap(&texts, &other.texts)
         swap(&userTexts, &other.userTexts)
+        swap(&dues, &other.dues)
+        swap(&cartIndex, &other.cartIndex)
         swap(&numbers, &other.numbers)
         swap(&base, &other.base)
         swap(&userIndex, &other.userIndex)
@@ -159,7 +161,8 @@ extension StockBook {
     /// - Returns: true if all memory is freed.
     public mutating func release(bytes: Int) -> Bool {
         orders.release(bytes: bytes) && ledger.release(bytes: bytes) && texts.release(bytes: bytes)
-            && userTexts.release(bytes: bytes)
+            && userTexts.release(bytes: bytes) && dues.release(bytes: bytes)
+            && cartIndex.release(bytes: bytes)
             && numbers.release(bytes: bytes) && userIndex.release(bytes: bytes)
             && requestIndex.release(bytes: bytes) && ledgerIndex.release(bytes: bytes)
             && refusedIndex.release(bytes: bytes)

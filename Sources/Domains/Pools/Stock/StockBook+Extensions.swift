@@ -10,8 +10,8 @@ struct HoldExtension: Sendable {
 
 /// The decision on an extension of a hold.
 public enum ExtendDecision: Sendable, Equatable {
-    /// Journal and apply the entry, then reply `extended`.
-    case extend(OrderExtended)
+    /// Journal and apply the entries as one unit, then reply `extended`.
+    case extend([OrderExtended])
     /// The request was applied before.
     case `repeat`(expiresMs: UnixMs)
     /// The order is not reserved, so it has no hold.
@@ -22,7 +22,7 @@ public enum ExtendDecision: Sendable, Equatable {
 /// Extensions of holds. The book keeps an order's request ids only while its hold is open, because
 /// a retry after that gets the order's state.
 extension StockBook {
-    /// Decides an extension. Changes nothing.
+    /// Decides an extension of an order, and of the rest of its cart. Changes nothing.
     ///
     /// - Returns: the decision. Its errors are `noOrder`, `mismatch`, `badArgument` (the hold would
     ///   end more than `Limits.holdMs` from now) and `full` (see `Limits.extensionsPerOrder` and
@@ -32,15 +32,27 @@ extension StockBook {
     ) -> ExtendDecision {
         guard let position = position(order) else { return .error(.noOrder) }
         guard Offer.holdsMs.contains(addedMs), requestHash != 0 else { return .error(.badArgument) }
-        let (state, expiresMs) = (orders[position].state, orders[position].expiresMs)
-        guard state == .reserved else { return .ended(state, expiresMs: expiresMs) }
-        if let known = extensions[order.number]?.first(where: { $0.requestHash == requestHash }) {
-            return known.addedMs == addedMs ? .repeat(expiresMs: expiresMs) : .error(.mismatch)
+        let state = orders[position].state
+        guard state == .reserved else {
+            return .ended(state, expiresMs: orders[position].expiresMs)
         }
-        guard expiresMs <= nowMs + Limits.holdMs - addedMs else { return .error(.badArgument) }
-        guard hasRoom(toExtend: order.number) else { return .error(.full) }
+        let lines = cart(of: order) ?? Cart(id: order, lines: 1)
+        if let known = extensions[order.number]?.first(where: { $0.requestHash == requestHash }) {
+            guard known.addedMs == addedMs else { return .error(.mismatch) }
+            return .repeat(expiresMs: expiresMs(of: lines))
+        }
+        let endsMs = lines.map { orders[linePosition($0)].expiresMs }
+        guard endsMs.allSatisfy({ $0 <= nowMs + Limits.holdMs - addedMs }) else {
+            return .error(.badArgument)
+        }
+        let added = lines.count { extensions[$0.number] == nil }
+        guard extensions.count + added <= Limits.extendedOrdersPerShard,
+            lines.allSatisfy({ hasRoom(toExtend: $0.number) })
+        else { return .error(.full) }
         return .extend(
-            OrderExtended(order: order, expiresMs: expiresMs + addedMs, requestHash: requestHash))
+            zip(lines, endsMs).map {
+                OrderExtended(order: $0, expiresMs: $1 + addedMs, requestHash: requestHash)
+            })
     }
 
     func hasRoom(toExtend number: UInt64) -> Bool {

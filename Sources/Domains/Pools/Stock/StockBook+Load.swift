@@ -274,7 +274,9 @@ struct StockLoader: ~Copyable {
         let restocked = try integer(UInt16.self)
         let flagged = try integer(UInt8.self)
         let textFlag = hasTextUsers ? flagged & StockSnapshot.userTextFlag : 0
-        guard let state = OrderState(rawValue: (flagged ^ textFlag) & ~StockSnapshot.lineFlag),
+        let isLine = flagged & StockSnapshot.lineFlag != 0
+        let lineFlags = isLine ? StockSnapshot.lineFlag | StockSnapshot.dueFlag : 0
+        guard let state = OrderState(rawValue: (flagged ^ textFlag) & ~lineFlags),
             Int(record.slot) < book.slices.count, !book.slices[Int(record.slot)].isArchived,
             record.quantity >= 1,
             record.quantity <= UInt16(Limits.unitsPerOrder), restocked <= record.quantity
@@ -306,11 +308,13 @@ struct StockLoader: ~Copyable {
         if state == .reserved { book.openHold(book.orders.count - 1) }
         book.slices[slot].orders += 1
         restocks.append(restocked)
-        if flagged & StockSnapshot.lineFlag != 0 {
-            guard let line = CartLine(try integer(UInt8.self), of: try integer(UInt8.self)) else {
+        if isLine {
+            let line = CartLine(try integer(UInt8.self), of: try integer(UInt8.self))
+            let dueFen = flagged & StockSnapshot.dueFlag == 0 ? nil : try integer(Fen.self)
+            guard let line, (0...Limits.amountFen).contains(dueFen ?? 0) else {
                 throw .inconsistent("line of a cart")
             }
-            book.addLine(line)
+            book.addLine(line, dueFen: dueFen)
         }
         if textFlag != 0 {
             let text = try userText()

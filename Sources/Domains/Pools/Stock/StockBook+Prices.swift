@@ -31,6 +31,11 @@ extension StockBook {
         return low < former.count ? former[low].priceFen : slices[slot].priceFen
     }
 
+    /// True if the slice's price is 0 only because its SKU has not been given one.
+    func lacksPrice(slot: Int) -> Bool {
+        slices[slot].priceFen == 0 && !slices[slot].wasMadeFree && definition(slot: slot).isUnpriced
+    }
+
     /// Keeps the slice's current price for its existing orders. Call it before the price changes.
     ///
     /// Each ALTER adds at most one record, so `Limits.operatorRequestsPerPool` bounds their number.

@@ -16,9 +16,11 @@ extension StockBook {
     ///   - slot: from `slot(of:slice:)`.
     ///   - quantity: 1 … `Limits.unitsPerOrder`, else `badArgument`.
     ///   - requestHash: 0 if there is no request id, so that a retry cannot be recognised.
+    ///   - released: the units of the user's reservation on this slice that is cancelled first.
     @inlinable
     public func decideReserve(
-        slot: Int, user: UserID, quantity: Int64, requestHash: UInt64, nowMs: UnixMs
+        slot: Int, user: UserID, quantity: Int64, requestHash: UInt64, nowMs: UnixMs,
+        released: Int64 = 0
     ) -> ReserveDecision {
         guard quantity >= 1, quantity <= Int64(Limits.unitsPerOrder) else {
             return .error(.badArgument)
@@ -40,11 +42,11 @@ extension StockBook {
             open = orders[Int(newest)].userOpen
         }
         if let refusal = refusal(slot, nowMs) { return refusal }
-        if Int64(userUnits) + quantity > Int64(min(slices[slot].limit, Limits.perUser)) {
+        if Int64(userUnits) + quantity - released > Int64(min(slices[slot].limit, Limits.perUser)) {
             let expiresMs = open == OrderRecord.none ? 0 : orders[Int(open)].expiresMs
             return .answer(.limit, order: id(open), timeMs: expiresMs)
         }
-        if slices[slot].sellable < quantity {
+        if slices[slot].sellable + released < quantity {
             return .answer(.soldOut, order: id(OrderRecord.none), timeMs: 0)
         }
         let (fen, overflow) = slices[slot].priceFen.multipliedReportingOverflow(by: quantity)
@@ -85,7 +87,8 @@ extension StockBook {
             entry.order.isWellFormed, entry.order.shard == shard,
             follows(entry.order.number, header), hasRoom, !slices[slot].isArchived,
             entry.quantity >= 1, entry.quantity <= Limits.unitsPerOrder,
-            entry.priceFen == slices[slot].priceFen
+            entry.priceFen == slices[slot].priceFen,
+            (0...Limits.amountFen).contains(entry.dueFen ?? 0)
         else { return false }
         let units = Int64(entry.quantity)
         let (fen, overflow) = entry.priceFen.multipliedReportingOverflow(by: units)
@@ -99,7 +102,7 @@ extension StockBook {
         let next = nextNumber
         guard addOrder(record, units: entry.quantity) else { return false }
         if let text = entry.userText { addUserText(text) }
-        if let line = entry.line { addLine(line) }
+        if let line = entry.line { addLine(line, dueFen: entry.dueFen) }
         if entry.order.number > next {
             leaveGap(before: orders.count - 1, next: entry.order.number)
         }
@@ -227,13 +230,6 @@ extension StockBook {
         }
         orders.append(record)
         return true
-    }
-
-    /// Makes the order that was added last a line of a cart.
-    @usableFromInline
-    mutating func addLine(_ line: CartLine) {
-        orders[orders.count - 1].line = line
-        slices[Int(orders[orders.count - 1].slot)].idBytes += 2
     }
 
     /// Adds a user's newest order to that user's open orders, and schedules its expiry.

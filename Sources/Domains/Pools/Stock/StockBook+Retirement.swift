@@ -45,6 +45,10 @@ extension StockBook {
         slices[slot].poolRaw = 0
         slices[slot].hasOffer = false
         formerPrices[slot] = nil
+        for id in [slices[slot].groupID, slices[slot].productID] {
+            siblings[id]?.removeAll { $0 == slot }
+            if siblings[id]?.isEmpty == true { siblings[id] = nil }
+        }
         retired.hasDropped = true
         if slices[slot].hasStaleOrders { retired.waiting += 1 } else { retired.free.append(slot) }
         retired.staleKeys += 1

@@ -165,8 +165,13 @@ extension StockBook {
             holdMs: definition.holdMs)
         record.ordinal = retired.nextOrdinal
         retired.nextOrdinal += 1
+        (record.groupID, record.productID) = (definition.groupID, definition.productID)
         // A compaction under way may have noted that the orders of a free slot are to be dropped.
-        if compaction == nil, let slot = retired.free.popLast() {
+        let free = compaction == nil ? retired.free.popLast() : nil
+        for id in [record.groupID, record.productID] where id != 0 {
+            siblings[id, default: []].append(free ?? slices.count)
+        }
+        if let slot = free {
             slotIndex.insert(Self.slotHash(pool, slice), slot)
             slices[slot] = record
             definitions[slot / Self.definitionsPerBlock][slot % Self.definitionsPerBlock] =

@@ -27,7 +27,8 @@ public enum StockSnapshotError: Error, Equatable {
 ///     order:   user expires request slot quantity restocked state          (33 bytes)
 ///              version 3: its number                                       (41 bytes)
 ///              version 4: then, if the state has `userTextFlag`, the length and text of its user
-///              with `lineFlag`, the user follows the order's place in its cart and the cart's length
+///              with `lineFlag`, the user follows the order's place in its cart and the cart's length,
+///              and with `dueFlag` what is due for it
 ///     ledger:  kind order fen restocked length id                          (16 bytes and the id)
 ///              version 5: a settlement ends with the length and id of its payment
 ///     hash of all bytes before
@@ -44,6 +45,7 @@ enum StockSnapshot {
     static let correctionsVersion: UInt32 = 6
     static let userTextFlag: UInt8 = 0x80
     static let lineFlag: UInt8 = 0x40
+    static let dueFlag: UInt8 = 0x20
     /// The format without archived slices, last-entry times and order numbers.
     static let plainVersion: UInt32 = 2
     static let salt: UInt64 = 0x7374_6f63_6b73
@@ -217,11 +219,13 @@ extension StockBook {
         region.storeBytes(of: status.restocked.littleEndian, toByteOffset: 30, as: UInt16.self)
         var state = status.state.rawValue | (record.hasUserText ? StockSnapshot.userTextFlag : 0)
         if record.lineCount > 0 { state |= StockSnapshot.lineFlag }
+        if record.hasDue { state |= StockSnapshot.dueFlag }
         region.storeBytes(of: state, toByteOffset: 32, as: UInt8.self)
         region.storeBytes(of: number(position).littleEndian, toByteOffset: 33, as: UInt64.self)
         if let line = record.line {
             sink.append(integer: line.index)
             sink.append(integer: line.count)
+            if let fen = dueFen(ofLine: position) { sink.append(integer: fen) }
         }
         guard let text = userText(position) else { return }
         sink.append(integer: UInt8(text.count))

@@ -29,7 +29,7 @@ extension StockBook {
             slice: slices[slot].slice, user: record.user, quantity: UInt32(record.quantity),
             priceFen: priceFen(number), expiresMs: record.expiresMs, payment: nil,
             refundedFen: 0, restocked: 0)
-        info.line = record.line
+        (info.line, info.dueFen) = (record.line, dueFen(ofLine: number))
         if record.payment != OrderRecord.none {
             let payment = ledger[Int(record.payment)]
             info.payment = text(payment)
@@ -144,6 +144,6 @@ extension StockBook {
                 + numbers.allocatedBytes + texts.allocatedBytes + slotIndex.allocatedBytes
                 + userIndex.allocatedBytes + userTexts.allocatedBytes
                 + requestIndex.allocatedBytes + ledgerIndex.allocatedBytes + holds.allocatedBytes
-                + refusedIndex.allocatedBytes)
+                + refusedIndex.allocatedBytes + dues.allocatedBytes + cartIndex.allocatedBytes)
     }
 }

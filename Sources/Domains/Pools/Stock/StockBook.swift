@@ -34,6 +34,8 @@ public struct StockBook: ~Copyable {
     @usableFromInline var texts = RecordLog<UInt64>(chunkBits: 11)
     /// The orders of text users, by ascending position.
     @usableFromInline var userTexts = RecordLog<UserTextRecord>(chunkBits: 10)
+    /// The lines of carts with `DUE`, by ascending position.
+    @usableFromInline var dues = RecordLog<DueRecord>(chunkBits: 10)
 
     /// (pool, slice) → slot.
     @usableFromInline var slotIndex = PositionIndex()
@@ -41,6 +43,10 @@ public struct StockBook: ~Copyable {
     @usableFromInline var userIndex = PositionIndex()
     /// (slot, user, request) → order, only for users with more than one order on the slice.
     @usableFromInline var requestIndex = PositionIndex()
+    /// (group, user, request) → the first line of a cart that the log has.
+    @usableFromInline var cartIndex = PositionIndex()
+    /// By `groupID` and by `productID`: the slots of the slices that are not dropped, oldest first.
+    var siblings: [UInt64: [Int]] = [:]
     /// (order, kind, id) → ledger record.
     @usableFromInline var ledgerIndex = PositionIndex()
     /// Order → ledger record of its newest refused payment.

@@ -76,6 +76,8 @@ public struct OrderInfo: Sendable, Equatable {
     public var paidFen: Fen = 0
     /// Nil unless the order is in a cart.
     public var line: CartLine?
+    /// Nil unless that cart has `DUE`.
+    public var dueFen: Fen?
 }
 
 /// One row of a user's orders.

@@ -19,6 +19,7 @@ struct OrderRecord: BitwiseCopyable {
     @usableFromInline var payment: UInt32
     @usableFromInline var storedUserUnits: UInt16 = 0
     @usableFromInline var quantity: UInt16
+    /// The order's place in its cart, and `dueFlag`.
     @usableFromInline var lineIndex: UInt8 = 0
     /// The lines of the order's cart; 0 if it is in none.
     @usableFromInline var lineCount: UInt8 = 0
@@ -54,12 +55,24 @@ struct OrderRecord: BitwiseCopyable {
     }
 
     @usableFromInline var line: CartLine? {
-        get { lineCount == 0 ? nil : CartLine(lineIndex, of: lineCount) }
-        set { (lineIndex, lineCount) = (newValue?.index ?? 0, newValue?.count ?? 0) }
+        lineCount == 0 ? nil : CartLine(lineIndex & ~Self.dueFlag, of: lineCount)
     }
+
+    static let dueFlag: UInt8 = 0x80
+
+    /// True if the book's `dues` have an amount for this line.
+    var hasDue: Bool { lineIndex & Self.dueFlag != 0 }
 
     /// False for an order that a payment would buy. A cart's line is bought only with its cart.
     @inlinable var mayRefusePayment: Bool { state != .reserved || lineCount > 0 }
+}
+
+/// What the buyer pays for a line of a cart.
+@usableFromInline
+struct DueRecord: BitwiseCopyable {
+    var fen: Fen
+    /// The line's position in the log.
+    var order: UInt32
 }
 
 /// The kind of a ledger record.
@@ -182,6 +195,9 @@ struct SliceRecord: BitwiseCopyable {
     /// Ascends in the order in which the book's slices were opened.
     var ordinal = 0
     var drawClock = DrawClock()
+    /// As in `PoolDefinition`.
+    var groupID: UInt64 = 0
+    var productID: UInt64 = 0
 
     /// The numbers of the last allotment received and of the last return sent.
     @usableFromInline var creditNumber: UInt32 = 0

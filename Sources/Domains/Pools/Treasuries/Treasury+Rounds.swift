@@ -51,6 +51,8 @@ extension Treasury {
             return allotment(
                 asked.slice, parts[part].unallotted.front(block, most: Limits.rangesPerSlice))
         }
+        if asked.isEarly, self[slice].isAsking, !self[slice].isEarly { return nil }
+        self[slice].isEarly = asked.isEarly
         self[slice].wanted = asked.wanted
         self[slice].least = max(1, asked.least)
         if !self[slice].isAsking {
@@ -83,17 +85,20 @@ extension Treasury {
 
     /// Returns an allotment for the earliest asking slice whose minimum the part can cover. The
     /// slice gets what its waiting requests want or an even share of what is left, whichever is
-    /// more.
+    /// more. An early ask is served only while there is no other.
     public mutating func nextAllotment(_ part: Int) -> UnitTransfer? {
         skipServed(part)
         let count = parts[part].unallotted.count
         guard count > 0, !isClosed, allots else { return nil }
         var place = parts[part].firstAsk
+        let isUrgent = parts[part].asks[place...].contains {
+            self[$0].isAsking && !self[$0].isEarly
+        }
         while place < parts[part].asks.count {
             let slice = parts[part].asks[place]
             place += 1
             let link = self[slice]
-            guard link.isAsking, link.least <= count else { continue }
+            guard link.isAsking, link.least <= count, !(link.isEarly && isUrgent) else { continue }
             // During a draw, spare units would raise the chances of this slice's entrants.
             let evenShare = keepsUnitsForDraws ? 0 : count / Int64(parts[part].holders.count)
             let block = max(link.wanted, evenShare)
@@ -122,9 +127,14 @@ extension Treasury {
     public mutating func dropHopeless(_ soldOut: SoldOut) -> [UInt32] {
         let part = Int(soldOut.part)
         guard soldOut.stands else { return [] }
+        return dropAsks(part) { $0.least > soldOut.left }
+    }
+
+    @discardableResult
+    private mutating func dropAsks(_ part: Int, where isDropped: (Link) -> Bool) -> [UInt32] {
         var dropped: [UInt32] = []
         for slice in parts[part].asks[parts[part].firstAsk...]
-        where self[slice].isAsking && self[slice].least > soldOut.left {
+        where self[slice].isAsking && isDropped(self[slice]) {
             self[slice].isAsking = false
             dropped.append(slice)
         }
@@ -217,6 +227,11 @@ extension Treasury {
         // be dropped, because it will ask again.
         if links.count == 1, round.isConfirming {
             links[0].isAsking = false
+        }
+        // Otherwise each early ask would take the last units from the slice before it, round by round.
+        if round.hasMoved, parts[part].asks.contains(where: { self[$0].isEarly }) {
+            let left = parts[part].unallotted.count
+            dropAsks(part) { $0.isEarly && $0.least > left }
         }
         // A confirming round that failed is not immediately followed by another.
         parts[part].mayConfirm = !round.hasMoved && !round.isConfirming

@@ -70,6 +70,8 @@ public struct Treasury: Sendable {
         var isAsking = false
         var wanted: Int64 = 0
         var least: Int64 = 0
+        /// As in `UnitsAsked`.
+        var isEarly = false
         /// The last round that the holder has replied to.
         var sweptRound: UInt64 = 0
     }

@@ -28,6 +28,8 @@ struct Tail: Sendable {
     /// The number of the slice's last allotment when it asked, or nil if no ask is outstanding.
     var askedAfter: UInt32?
     var askedNs: UInt64 = 0
+    /// The same for its last early ask.
+    var askedEarly: (after: UInt32, atNs: UInt64)?
     /// The generation of the certificate that this slice has denied to the home because it holds
     /// units, or nil if there is none.
     var deniedGeneration: UInt32?
@@ -259,6 +261,25 @@ struct WaitQueues: ~Copyable {
         return UnitsAsked(
             pool: tails[tail].key, slice: tails[tail].slice, after: after,
             wanted: max(1, tails[tail].wanted - held), least: max(1, next.units - held))
+    }
+
+    /// The ask for a line of a cart that waits in another queue. It is never resent, and there is
+    /// none if requests wait here, or if another cart has just asked.
+    ///
+    /// It is for all of the line's units, since a round takes those that the slice holds.
+    mutating func earlyAsk(_ tail: Int, units: Int64, after: UInt32, nowNs: UInt64) -> UnitsAsked? {
+        guard tails[tail].count == 0 else { return nil }
+        if let last = tails[tail].askedEarly, last.after == after,
+            nowNs &- last.atNs < Treasury.roundNs
+        {
+            return nil
+        }
+        tails[tail].askedEarly = (after, nowNs)
+        var asked = UnitsAsked(
+            pool: tails[tail].key, slice: tails[tail].slice, after: after, wanted: units,
+            least: units)
+        asked.isEarly = true
+        return asked
     }
 
     mutating func forgetAsk(_ tail: Int) { tails[tail].askedAfter = nil }

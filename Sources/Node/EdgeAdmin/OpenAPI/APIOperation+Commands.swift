@@ -91,7 +91,7 @@ extension APIOperation {
     private static func schema(_ argument: PoolArgument) -> Schema {
         switch argument.type {
         case .pool, .order, .user, .region, .request, .refundID, .payment, .wallet, .feeWallet,
-            .seed, .cursor, .tiers, .tag, .name, .note, .items:
+            .seed, .cursor, .tiers, .tag, .name, .note, .items, .amounts, .otherCart, .tags:
             .text
         case .count, .fen, .seconds, .opens, .closes, .slices: quantity
         case .regions: .oneOf([.scalar("object"), .text])

@@ -221,13 +221,14 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         return textGrab(bytes) || otherCommand(bytes)
     }
 
-    /// Takes the plain grab of a text user.
+    /// Takes the plain grab of a text user, or a grab with tags.
     ///
     /// - Returns: false if the command is anything else.
     @inline(never)
     private func textGrab(_ bytes: RawSpan) -> Bool {
         guard takesPlainGrabs,
             RESPRequests.plainTextGrab(bytes, loop.arguments, ticket: ticket, into: &loop.batch)
+                || RESPRequests.taggedGrab(bytes, loop.arguments, ticket: ticket, into: &loop.batch)
         else { return false }
         let rain = loop.batch.requests[loop.batch.requests.count - 1].pool
         if rain != subjects.rain { noteSubject(bytes, rain: rain) }

@@ -13,6 +13,7 @@ extension MySQLTable {
         "holds": "hold", "purchases": "order_id", "trades": "id", "closing_balances": "wallet",
         "event_users": "entry_id", "draw_entries": "id", "rain_prizes": "packet",
         "draw_packs": "last_id", "request_ids": "request_key", "cart_lines": "order_id",
+        "cart_dues": "order_id",
         "inbox_messages": "recipient", "room_messages": "id", "room_events": "position",
     ]
 

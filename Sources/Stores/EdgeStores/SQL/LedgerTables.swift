@@ -20,6 +20,7 @@ package enum LedgerTables {
     static let watermarks = SQLTable(.watermarks, .replace)
     static let cursors = SQLTable(.cursors, .replace)
     private static let cartLines = SQLTable(.cartLines, .refuse)
+    private static let cartDues = SQLTable(.cartDues, .refuse)
     static let payments = SQLTable(.payments, .refuse, omitting: ["settled_fen"])
     static let refunds = SQLTable(.refunds, .refuse)
     static let movements = SQLTable(.stockMovements, .refuse)
@@ -49,8 +50,8 @@ package enum LedgerTables {
     package static let selectPools = StoreTable.pools.select
     package static let selectSlices = StoreTable.slices.select
     package static let selectOrders =
-        "SELECT \(quotedList(StoreTable.orders.storedColumns)), cart, line_count "
-        + "FROM orders LEFT JOIN cart_lines USING (order_id)"
+        "SELECT \(quotedList(StoreTable.orders.storedColumns)), cart, line_count, due "
+        + "FROM orders LEFT JOIN cart_lines USING (order_id) LEFT JOIN cart_dues USING (order_id)"
     package static let selectEvents =
         "SELECT entry_id, type, subject, time, data, `source` FROM outbox"
 
@@ -123,7 +124,8 @@ package enum LedgerTables {
             endedMs: row.integer(10), payment: payment, paidFen: row.integer(12),
             refundedFen: row.integer(13), restocked: restocked,
             requestHash: UInt64(bitPattern: row.integerOrNil(15) ?? 0),
-            userText: row.textOrNil(16), line: hasCart ? try line(of: order, row, at: 18) : nil)
+            userText: row.textOrNil(16), line: hasCart ? try line(of: order, row, at: 18) : nil,
+            dueFen: hasCart ? row.integerOrNil(20) : nil)
         return (record, sku)
     }
 
@@ -221,12 +223,17 @@ package enum LedgerTables {
     /// Writes the rows of those new orders that are in a cart.
     static func writeLines(of orders: some Sequence<OrderRecord>, to engine: any SQLEngine) throws {
         let lines = orders.compactMap { record in
-            record.cart.map { (order: record.order, cart: $0) }
+            record.cart.map { (order: record.order, cart: $0, dueFen: record.dueFen) }
         }
         try engine.write(cartLines, rows: lines.count) { index, sink in
             sink.put(OrderIDText.text(lines[index].order))
             sink.put(OrderIDText.text(lines[index].cart.id))
             sink.put(Int64(lines[index].cart.count))
+        }
+        let dues = lines.compactMap { line in line.dueFen.map { (order: line.order, fen: $0) } }
+        try engine.write(cartDues, rows: dues.count) { index, sink in
+            sink.put(OrderIDText.text(dues[index].order))
+            sink.put(dues[index].fen)
         }
     }
 

@@ -162,6 +162,7 @@ final class PoolExport {
         let refunds = try TableRows("refunds", keys, engine)
         let purchases = try TableRows("purchases", keys, engine)
         let lines = try TableRows("cart_lines", keys, engine)
+        let dues = try TableRows("cart_dues", keys, engine)
         var reasons = orders.rows.filter {
             $0.text("state") == "reserved"
                 || max($0.integer("reserved_at"), $0.integer("ended_at")) >= export.beforeMs
@@ -169,7 +170,7 @@ final class PoolExport {
         reasons += payments.rows.filter { !isOld($0) || $0.text("outcome") == "refund_due" }
         reasons += refunds.rows.filter { !isOld($0) }
         let staying = Set(reasons.map { $0.text("order_id") })
-        return [orders, payments, refunds, purchases, lines].map { table in
+        return [orders, payments, refunds, purchases, lines, dues].map { table in
             table.filter { !staying.contains($0.text("order_id")) }
         }
     }

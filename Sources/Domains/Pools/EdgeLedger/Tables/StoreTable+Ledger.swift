@@ -5,7 +5,7 @@ extension StoreTable {
     public static let ledger = [
         pools, poolSecrets, rains, stock, slices, claims, orders, payments, refunds, stockMovements,
         archivedSlices, archivedClaims, retiredRains, outbox, watermarks, cursors, logEntries,
-        cartLines,
+        cartLines, cartDues,
     ]
 
     // MARK: Pools
@@ -115,6 +115,10 @@ extension StoreTable {
     public static let cartLines = StoreTable(
         "cart_lines", schema: 21,
         [.required("order_id", .id), .required("cart", .id), .required("line_count")])
+
+    /// The lines of the carts that have `DUE`.
+    public static let cartDues = StoreTable(
+        "cart_dues", schema: 22, [.required("order_id", .id), .required("due")])
 
     /// `settled_fen` is what has been refunded of a payment that bought nothing.
     public static let payments = StoreTable(

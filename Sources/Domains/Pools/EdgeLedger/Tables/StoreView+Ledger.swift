@@ -24,14 +24,16 @@ extension StoreView {
         },
         StoreView("v1_orders", schemas: [2, 7, 19, ScaledAmounts.schema, 22]) { dialect, schema in
             guard schema < ScaledAmounts.schema else {
-                let (user, join) =
-                    schema >= 22 ? ("n.`user`", " " + numericOrders) : ("o.`user`", "")
+                let (user, cart, join) =
+                    schema >= 22
+                    ? ("n.`user`", ", l.cart", " \(numericOrders) \(linesOfOrders)")
+                    : ("o.`user`", "", "")
                 return ScaledAmounts.orders(
                     """
                     o.order_id, o.sku, \(user), o.qty, o.price, o.qty * o.price AS amount, o.state,
                     o.reserved_at, o.expires_at, o.paid_at, o.ended_at, o.payment,
                     \(ScaledAmounts.paidFen) AS paid_fen, \(ScaledAmounts.refundedFen(dialect)) AS refunded_fen,
-                    o.restocked, o.user_text, o.note
+                    o.restocked, o.user_text, o.note\(cart)
                     """) + join
             }
             return """
@@ -40,6 +42,12 @@ extension StoreView {
                     restocked\(userText(schema))\(schema >= 19 ? ", note" : "")
                 FROM orders
                 """
+        },
+        StoreView("v1_cart_lines", schemas: [22]) { _, _ in
+            """
+            SELECT l.order_id, l.cart, l.line_count, d.due
+            FROM cart_lines l LEFT JOIN cart_dues d ON d.order_id = l.order_id
+            """
         },
         StoreView("v1_stock_totals", schemas: [2, 5, 6, ScaledAmounts.schema]) { dialect, schema in
             let sums = "sku, sum(paid_fen) AS paid_fen, sum(refunded_fen) AS refunded_fen"
@@ -130,6 +138,7 @@ extension StoreView {
         "LEFT JOIN claims n ON n.grant_id = c.grant_id AND n.user_text IS NULL"
     private static let numericOrders =
         "LEFT JOIN orders n ON n.order_id = o.order_id AND n.user_text IS NULL"
+    private static let linesOfOrders = "LEFT JOIN cart_lines l ON l.order_id = o.order_id"
 
     /// As `Installation.grantKey`; null for a claim without an installation.
     ///
