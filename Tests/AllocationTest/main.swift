@@ -29,16 +29,18 @@ struct Bench: ~Copyable {
 
     init() {
         create("rain", .spread, units: 1 << 20, limit: 1)
+        create("fans", .spread, units: 1 << 20, limit: 1)
         create("small", .equal, units: 8, limit: 1)
         create("sale", .stock, units: 1 << 20, limit: 1)
     }
 
     private mutating func create(_ name: Text64, _ kind: PoolKind, units: Int64, limit: UInt32) {
-        let definition = PoolDefinition(
+        var definition = PoolDefinition(
             name: name, kind: kind, units: units, amountFen: kind == .stock ? 100 : units * 100,
             minFen: kind == .stock ? 0 : 1, maxFen: 0, holdMs: kind == .stock ? 1_800_000 : 0,
             slices: 1, regions: [], seed: Bits256(1, 2, 3, 4), seedWasGiven: true,
             commitment: .zero, durability: .journal, initial: PoolTerms(limit: limit))
+        if name == "fans" { definition.eligibility.tag = "fan" }
         batch.append(
             Request(
                 ticket: ticket, operation: .poolCreate, family: kind.family,
@@ -148,6 +150,8 @@ let texts = least(&bench) { bench, number in
     bench.grab(bench.rain, textUsers: first..<(first + 32))
 }
 report("32 grabs of text users, granted", texts, holds: texts == 0)
+let tagged = leastOfTaggedGrabs(&bench)
+report("32 grabs with tags, parsed and granted", tagged, holds: tagged == 0)
 let alone = least(&bench) { bench, number in
     let user = 2_000_000 + UInt64(number)
     bench.grab(bench.rain, users: user..<(user + 1))

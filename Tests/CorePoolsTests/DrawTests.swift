@@ -152,12 +152,22 @@ struct DrawTests {
         #expect(
             try core.pool("RAIN.GRAB r bot", tag: "risk")
                 == core.pool("RAIN.GRAB r ann", tag: "vip"))
-        try core.pool("RAIN.GRAB r bo")
+        try core.pool("RAIN.GRAB r bo TAGS -")
         try core.delivered("user.ban bo")
         try core.followBans()
         core.pass(ms: 1_000)
         #expect(core.winners("r") == ["ann"])
         #expect(try core.word("RAIN.GRAB r bot", tag: "risk") == "soldout")
+    }
+
+    @Test("a user whom a back end's tags exclude enters, and never wins")
+    func excludedByBackEnd() throws {
+        try create("STOCK.CREATE s UNITS 4 DRAW 1 EXCLUDE risk", beforeUpgrade: false)
+        #expect(try core.word("STOCK.RESERVE s ann 1 k TAGS -") == "entered")
+        #expect(try core.word("STOCK.RESERVE s bot 1 k TAGS risk") == "entered")
+        try core.followBans()
+        core.pass(ms: 1_000)
+        #expect(core.winners("s") == ["ann"])
     }
 
     @Test("a refill after an older draw with losers is drawn too, by CLOSES at the latest")

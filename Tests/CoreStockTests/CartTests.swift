@@ -10,8 +10,8 @@ import Testing
 
 @Suite("Carts")
 struct CartTests {
-    /// A node of two cores with the group `g`, and a store.
-    private func shop(_ skus: String..., group: String = "slices 1") throws -> StoredNode {
+    /// A node of two cores with the group `g`, and a store. A SKU is free unless it has a price.
+    func shop(_ skus: String..., group: String = "slices 1") throws -> StoredNode {
         let core = DomainCore(shards: 16)
         try core.delivered("group.set g \(group)")
         let journal = core.journal.map { header, entry in
@@ -23,7 +23,10 @@ struct CartTests {
             try TestNode(
                 replaying: journal, cores: 2, shards: 16, nowMs: core.now.wallMs,
                 archiveOrdersAfterMs: StoredNode.afterMs))
-        for sku in skus { try #require(try shop.word("STOCK.CREATE \(sku) GROUP g") == "ok") }
+        for sku in skus {
+            let price = sku.contains("PRICE") ? "" : "PRICE 0"
+            try #require(try shop.word("STOCK.CREATE \(sku) \(price) GROUP g") == "ok")
+        }
         return shop
     }
 
@@ -57,10 +60,11 @@ struct CartTests {
                 == [.text("repeat")] + first.dropFirst())
         let turned = try shop.say("CART.RESERVE anna r b=1,a=2").rows
         #expect(turned[1] == first[1] && turned[4].parts == first[4].parts.reversed())
-        for other in ["a=1,b=1", "a=2", "a=2,b=1,c=1", "a=2,b=1 TOTAL 9"] {
+        for other in ["a=1,b=1", "a=2", "a=2,b=1,c=1", "a=2,b=1 TOTAL 9", "c=1", "a=2,b=1 DUE 5,5"]
+        {
             #expect(try shop.word("CART.RESERVE anna r \(other)") == "mismatch")
         }
-        #expect(try shop.word("CART.CANCEL \(first[1].text)") == "cancelled")
+        #expect(try shop.word("CART.CANCEL \(first[1].spelled)") == "cancelled")
         #expect(try shop.word("CART.RESERVE anna r a=2,b=1") == "ended")
         #expect(try shop.available("a", "b", "c") == [9, 9, 9])
     }
@@ -199,51 +203,5 @@ struct CartTests {
             inside.append(batch.isInsideUnit && !batch.isFull)
         }
         #expect(split == inside && split.count { $0 } == 4)
-    }
-}
-
-extension Ask {
-    fileprivate init(_ line: String) throws {
-        let (request, payload) = try DomainCore.parse(line, isSalted: false)
-        self.init(request, payload)
-    }
-}
-
-extension Answer {
-    fileprivate var word: String {
-        failure.map { "\($0)" } ?? result?.text ?? rows.first?.text ?? "ok"
-    }
-}
-
-extension Value {
-    fileprivate var text: String { if case .text(let text) = self { text } else { "\(self)" } }
-}
-
-extension StoredNode {
-    @discardableResult
-    fileprivate func say(_ line: String) throws -> Answer { try hear(Ask(line)) }
-
-    fileprivate func word(_ line: String) throws -> String { try say(line).word }
-
-    fileprivate func cart(_ arguments: String) throws -> (id: String, lines: [String]) {
-        let reply = try say("CART.RESERVE \(arguments)")
-        try #require(reply.word == "reserved")
-        return (reply.rows[1].text, reply.rows[4].parts.map(\.text))
-    }
-
-    fileprivate func available(_ skus: String...) throws -> [Int64] {
-        try skus.map { try say("STOCK.INFO \($0)").integer("available") }
-    }
-
-    fileprivate func fold() throws -> LedgerFold {
-        try store.take(node)
-        return store.fold
-    }
-
-    fileprivate func restart(fromSnapshots: Bool) throws {
-        node =
-            try fromSnapshots
-            ? node.restartedFromSnapshots(cores: 2)
-            : TestNode(replaying: node.journal, cores: 2, shards: 16, nowMs: node.nowMs)
     }
 }

@@ -70,7 +70,7 @@ struct SaleBooksTests {
         try core.pool("STOCK.CREATE s UNITS 9 SLICES 4 REQUIRE vip")
         #expect(try core.word("STOCK.RESERVE s ann 1 r NOTE 北京", tag: "vip") == "reserved")
         #expect(try core.word("STOCK.RESERVE s ann 1 r NOTE other", tag: "vip") == "repeat")
-        #expect(try core.word("STOCK.RESERVE s 7 1 r NOTE x") == "reserved")
+        #expect(try core.word("STOCK.RESERVE s 7 1 r NOTE x TAGS vip") == "reserved")
         let notes: [String] = core.journal.compactMap {
             guard case .orderReserved(let order, let note) = $0.entry else { return nil }
             return "\(order.userText?.description ?? "\(order.user)") \(note?.text ?? "")"

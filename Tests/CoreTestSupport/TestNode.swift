@@ -113,6 +113,8 @@ final class TestNode {
     private(set) var deadlineMs: [UnixMs]
     var nowMs: UnixMs = TestNode.startMs
     var storageIsFull = false
+    /// The cluster's protocol; nil for that of a lone node.
+    var spoken: UInt16?
     /// See `RequestBatch.stalledStreams`.
     var stalledStreams: UInt64?
     /// Whether the journal holds all that the cores asked to be durable.
@@ -331,6 +333,7 @@ final class TestNode {
         batch.storageIsFull = storageIsFull
         batch.stalledStreams = stalledStreams
         batch.isCaughtUp = isCaughtUp
+        batch.spoken = spoken
         for shard in stored.keys.sorted() where Int(shard) % cores == core {
             batch.replicas.append(.stored(shard, stored[shard] ?? 0))
         }

@@ -140,14 +140,21 @@ struct BusSamples {
     }
 
     private mutating func noted() -> Payload {
+        let hasDue = random.flag()
         let items = (0..<below(3)).map { line in
             let sku = Text64("sku\(line)")
-            return CartItem(sku: sku, pool: .of(.stock, sku), quantity: random.any())
+            return CartItem(
+                sku: sku, pool: .of(.stock, sku), quantity: random.any(),
+                dueFen: hasDue ? Fen(below(900)) : nil)
         }
+        var tags = UserTags()
+        for _ in 0..<below(3) { tags.append(hash: random.any()) }
         guard
             let options = ReserveOptions(
                 note: items.count == 2 ? nil : OrderNote("北京\(string())".utf8),
-                priceFen: random.flag() ? Fen(below(900)) : nil, items: items)
+                priceFen: random.flag() ? Fen(below(900)) : nil, items: items,
+                replaces: random.flag() ? OrderID(rawValue: random.any()) : nil,
+                tags: random.flag() ? tags : nil)
         else { preconditionFailure() }
         return .options(
             options, random.flag() ? random.userText() : nil, random.flag() ? random.trace() : nil)
@@ -181,10 +188,11 @@ struct BusSamples {
         case 8: return .allotmentTaken(pool, slice: slice, number: random.any())
         case 9: return .returned(random.transfer())
         case 10:
-            return .ask(
-                UnitsAsked(
-                    pool: pool, slice: slice, after: random.any(), wanted: random.any(),
-                    least: random.any()))
+            var asked = UnitsAsked(
+                pool: pool, slice: slice, after: random.any(), wanted: random.any(),
+                least: random.any(Int64.self) & .max)
+            asked.isEarly = random.flag()
+            return .ask(asked)
         case 11:
             let slices = (0..<below(9)).map { _ in
                 SweptSlice(

@@ -107,7 +107,7 @@ struct SampleRandom: RandomNumberGenerator {
         return order
     }
 
-    static let kinds = 56
+    static let kinds = 57
 
     /// One entry of each kind for `kind` in `0 ..< kinds`.
     mutating func entry(_ kind: Int) -> Entry {
@@ -212,7 +212,8 @@ struct SampleRandom: RandomNumberGenerator {
                     family: flag() ? .rain : .stock, name: text(), units: any(), fen: any(),
                     isInTotals: flag()))
         case 54: .unit(entries: any())
-        case 55: lineReserved()
+        case 55: lineReserved(dueFen: nil)
+        case 56: lineReserved(dueFen: any(Fen.self))
         case 47: .stockWithdrawn(stampedWithdrawal())
         case 48:
             .poolControlled(
@@ -224,11 +225,11 @@ struct SampleRandom: RandomNumberGenerator {
         }
     }
 
-    private mutating func lineReserved() -> Entry {
+    private mutating func lineReserved(dueFen: Fen?) -> Entry {
         guard case .orderReserved(var order, let note) = notedReserved() else {
             preconditionFailure()
         }
-        order.line = CartLine(next() % 50, of: 50)
+        (order.line, order.dueFen) = (CartLine(next() % 50, of: 50), dueFen)
         return .orderReserved(order, note: flag() ? note : nil)
     }
 
@@ -242,6 +243,7 @@ struct SampleRandom: RandomNumberGenerator {
         var pool = definition()
         pool.recordedMaker = PoolMaker.allCases[Int(next() % 4)]
         pool.hasOptionBlock = flag()
+        if pool.hasOptionBlock { (pool.needsTags, pool.product) = (flag(), flag() ? "skirt" : "") }
         return pool
     }
 

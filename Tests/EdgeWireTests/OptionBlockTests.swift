@@ -41,7 +41,7 @@ struct OptionBlockTests {
         [200, 1, 1], [2, 1, 4, 200, 0], [0, 0],  // unknown tags
         [2, 1, 4, 1, 1, 2], [2, 1, 4, 2, 1, 4],  // out of order, and repeated
         [2], [2, 1], [2, 2, 4], [2, 2, 4, 0],  // wrong lengths
-        [2, 1, 9], [1, 1, 9], [1, 1, 0],  // values that are never written
+        [2, 1, 9], [1, 1, 9], [1, 1, 0], [6, 0], [6, 1, 0xff],  // values that are never written
     ]
 
     @Test("an unknown tag or a malformed block is rejected", arguments: badBlocks)

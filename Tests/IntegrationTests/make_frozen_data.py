@@ -86,8 +86,9 @@ def make_pools(site: Site, record: Record, prefix: str) -> None:
         rain = f"{prefix}-{kind}"
         create(site, record, f"RAIN.CREATE {rain} AMOUNT 3000 COUNT 30 {options}")
         if kind != "sibling":
+            tags = ("TAGS", "-") if protocol >= 27 else ()
             record["wins"][rain] = [
-                [user, *site.call("RAIN.GRAB", rain, user, "tap")[1:3]] for user in users
+                [user, *site.call("RAIN.GRAB", rain, user, "tap", *tags)[1:3]] for user in users
             ]
     site.call(f"RAIN.CLOSE {prefix}-closed")
     sku = f"{prefix}-sale"

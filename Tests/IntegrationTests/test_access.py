@@ -202,7 +202,10 @@ def test_a_pool_can_require_a_tag(trio, join, room, slices):
         assert over_socket(viewer, room) == DENIED
         viewer.call("refresh", token=rooms.token(f"{room}-{number}", tags=["粉丝团"]))
         assert over_socket(viewer, room) == WON
-    assert over_resp(trio[0], room, "1") == WON
+        for line in (f"RAIN.GRAB {room} 2{number}", f"STOCK.RESERVE {room} back-{number} 1 k"):
+            assert wallets.rejection(node, line) == "BADARG"
+            assert command(node, f"{line} TAGS -")[0] == "denied"
+            assert command(node, f"{line} TAGS new,粉丝团")[0] in WON
 
 
 def test_a_phone_learns_neither_the_excluded_tag_nor_the_room_of_a_pool(trio, room):
@@ -223,7 +226,7 @@ def test_a_refresh_with_another_users_token_lends_no_tag(trio, join, room):
         )
         assert viewer.close_code() == 3500
     for number in range(6):
-        assert command(trio[0], "RAIN.GRAB", room, f"{room}-{number}")[0] == "granted"
+        assert command(trio[0], f"RAIN.GRAB {room} {room}-{number} TAGS vip")[0] == "granted"
 
 
 def test_a_pool_can_require_a_subscription(trio, join, room):

@@ -60,6 +60,56 @@ def test_three_nodes_sell_whole_carts_through_a_kill(directory, make_node):
     run(second, "audit")
 
 
+def stock(nodes, group, **skus):
+    """Creates SKUs whose ids begin with their group's."""
+    command(nodes[0], f"GROUP.SET {group} WINS 4")
+    for number, (sku, options) in enumerate(skus.items()):
+        command(nodes[number % 3], f"STOCK.CREATE {group}-{sku} {options} GROUP {group}")
+    return [f"{group}-{sku}" for sku in skus]
+
+
+def test_each_line_is_refunded_what_was_due_for_it(trio, room):
+    dress, tea = stock(trio, room, dress="UNITS 9 PRICE 10000", tea="UNITS 9")
+    wish = {"user": "ann", "request": "r", "lines": f"{dress}=1,{tea}=1"}
+    for bad in ({}, {"due": "10000"}):
+        assert admin(trio[0], "POST", "/v1/carts", wish | bad).status == 400
+    cart = api(trio[1], "POST", "/v1/carts", wish | {"due": "10000,5000"})["cart"]
+    assert command(trio[2], f"ORDER.EXTEND {cart} 60 e")[0] == "extended"
+    assert rejection(trio[2], f"CART.PAY {cart} p CHARGED 20000") == "MISMATCH"
+    assert command(trio[0], f"CART.PAY {cart} p") == ["paid"]
+    assert command(trio[1], f"REFUND.CREATE {cart} dress 9000")["fen"] == 9000
+    for node in trio:
+        refund = command(node, f"REFUND.CREATE {cart} rest")
+        assert (refund["order"], refund["state"], refund["fen"]) == (cart, "recorded", 6000)
+    assert rejection(trio[0], f"REFUND.CREATE {cart} more") == "BADARG"
+    assert command(trio[0], "CART.INFO", cart)["state"] == "refunded"
+
+
+def test_a_buyer_changes_the_size_of_the_only_skirt(trio, room):
+    small, large, tea = stock(trio, room, s="UNITS 1 PRICE 900 PRODUCT skirt",
+                              l="UNITS 0 PRICE 900 PRODUCT skirt", tea="UNITS 1 PRICE 5")
+    old = command(trio[0], f"CART.RESERVE ann r {small}=1,{tea}=1")
+    assert rejection(trio[1], f"CART.RESERVE ann r {large}=1") == "MISMATCH"
+    assert command(trio[1], f"CART.RESERVE ann s {large}=1") == [
+        "limit", None, 0, 0, [old[1]], "PRODUCT skirt"]
+    change = f"CART.RESERVE ann s {large}=1,{tea}=1 REPLACES {old[1]}"
+    assert command(trio[2], change)[0] == "soldout"
+    command(trio[0], f"STOCK.REFILL {large} 1 erp")
+    new = eventually(lambda: (reply := command(trio[2], change))[1] and reply)
+    assert (new[0], new[2]) == ("reserved", old[2])
+    assert command(trio[1], f"CART.PAY {old[1]} p") == ["refund"]
+    assert command(trio[0], f"STOCK.RESERVE {large} bo 1 r")[0] == "soldout"
+
+
+def test_a_cart_has_the_tags_of_its_user(trio, room):
+    tea, cup = stock(trio, room, tea="UNITS 9 PRICE 5", cup="UNITS 9 PRICE 5 REQUIRE fan")
+    for number, node in enumerate(trio):
+        wish = {"user": f"u{number}", "request": "r", "lines": f"{tea}=1,{cup}=1"}
+        assert admin(node, "POST", "/v1/carts", wish).status == 400
+        for tags, outcome in (("-", "denied"), ("new,fan", "reserved")):
+            assert api(node, "POST", "/v1/carts", wish | {"tags": tags})["outcome"] == outcome
+
+
 def test_a_phone_reserves_only_at_the_price_that_it_has_seen(start_node, join):
     node = start_node(env=UNLIMITED)
     command(node, "STOCK.CREATE s UNITS 9 PRICE 990")
@@ -84,12 +134,13 @@ def test_the_store_answers_for_an_archived_cart(request, directory, start_node, 
         env["DOWNPOUR_STORE_URL"] = maria.url
     node = start_node("--shards", "4", env=env)
     create(node, "a", "b")
-    paid, ended = (command(node, f"CART.RESERVE {user} r a=2,b=1") for user in ("ann", "7"))
+    paid = command(node, "CART.RESERVE ann r a=2,b=1")
+    ended = command(node, "CART.RESERVE 7 r a=2,b=1 DUE 150,110")
     command(node, f"CART.PAY {paid[1]} p CHARGED 330")
     command(node, f"CART.CANCEL {ended[1]}")
     assert command(node, "CART.RESERVE ann r b=1,a=2")[1:5] == [*paid[1:4], paid[4][::-1]]
     assert "SKU 'none' does not" in str(attempt(node, "CART.RESERVE ann s a=1,none=1"))
-    assert rejection(node, "REFUND.CREATE", paid[1], "all") == "BADARG"
+    assert rejection(node, "REFUND.CREATE", paid[1], "all", "RESTOCK", 1) == "BADARG"
     before = command(node, "CART.INFO", paid[1])
     for sku in "ab":
         command(node, "STOCK.CLOSE", sku)
@@ -102,11 +153,15 @@ def test_the_store_answers_for_an_archived_cart(request, directory, start_node, 
         assert command(node, f"CART.PAY {ended[1]} q") == ["refund"]
         for order in paid[4] + ended[4]:
             assert rejection(node, "ORDER.PAY", order, "q") == "BADARG"
-    wait_for(lambda: command(node, "CART.INFO", ended[1])["due"], [{"payment": "q", "fen": 300}],
+    wait_for(lambda: command(node, "CART.INFO", ended[1])["due"], [{"payment": "q", "fen": 260}],
              "the refund")
     run(node, "audit")
     if kind == "sqlite":
         with contextlib.closing(sqlite3.connect(node.data / "store.sqlite", timeout=30)) as store:
+            assert store.execute(
+                "SELECT o.cart, l.line_count, l.due FROM v1_orders o JOIN v1_cart_lines l"
+                " USING (order_id) WHERE o.user = 7 ORDER BY order_id"
+            ).fetchall() == [(ended[1], 2, 150), (ended[1], 2, 110)]
             store.execute("UPDATE cart_lines SET line_count = 3")
             store.commit()
         audit = downpour("audit", "--admin", f"127.0.0.1:{node.port('admin')}", env=node.env)

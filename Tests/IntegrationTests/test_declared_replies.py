@@ -182,7 +182,7 @@ def pools(send):
     send("STOCK.CREATE", sku="sd", units=1, draw=1)
     for rain in ("r", "prize", "early", "later", "draw"):
         for user in ("7", "7", "ann"):
-            send("RAIN.GRAB", id=rain, user=user, request="a")
+            send("RAIN.GRAB", id=rain, user=user, request="a", tags="vip")
         send("RAIN.CLAIMS", id=rain, user="7")
         assert send("RAIN.INFO", id=rain), rain
     for request in ("a", "a", "b"):
@@ -262,6 +262,9 @@ def carts(send):
     send("STOCK.RESERVE", sku="tea", user="7", qty=1, request="a", price=1)
     paid, cancelled, _ = (send("CART.RESERVE", user=user, request="a", lines="tea=1,pot=1")["cart"]
                           for user in ("7", "8", "9"))
+    send("CART.RESERVE", user="7", request="b", lines="tea=1")
+    cancelled = send("CART.RESERVE", user="8", request="b", lines="tea=1,pot=1", due="150,100",
+                     replaces=cancelled)["cart"]
     send("CART.CANCEL", cart=cancelled)
     for cart in (paid, cancelled):
         send("CART.PAY", cart=cart, payment="p", charged=250)

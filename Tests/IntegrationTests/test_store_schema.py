@@ -18,8 +18,8 @@ from servers import ORACLE, MariaDB
 RELEASED = Path(__file__).with_name("released_schemas")
 NEWEST = 22
 # Columns at the end of released tables and views.
-ADDED_COLUMNS = {"claims": "installation", "v1_claims": "grant_key", "outbox": "source",
-                 "orders": "note", "v1_orders": "note"}
+ADDED_COLUMNS = {"claims": ["installation"], "v1_claims": ["grant_key"], "outbox": ["source"],
+                 "orders": ["note"], "v1_orders": ["note", "cart"]}
 # The one change in the query of each of these views: a pattern, and the released text in its place.
 CHANGED_VIEWS = {
     "v1_events": (r"coalesce \( (outbox \. )?source , '/downpour' \)", "'/downpour'"),
@@ -119,7 +119,7 @@ def test_sqlite_store_has_the_released_schema(directory, make_node, version):
     assert set(new) >= ADDED_INDEXES
     assert new["migrations"][:14] == released.pop("migrations")
     for name, added in ADDED_COLUMNS.items():
-        assert new[name][0].pop()[1] == added
+        assert [new[name][0].pop()[1] for _ in added] == added[::-1]
     for name in CHANGED_VIEWS:
         new[name] = (*new[name][:3], without_change(name, new[name][3]))
     for name in REWRITTEN_VIEWS:
@@ -154,7 +154,7 @@ def test_mariadb_store_has_the_released_schema(directory, make_node):
                     else [*row[:2], query(row[0], row[2])]
                     if row[0] in CHANGED_VIEWS and row[1] == "INVOKER" else row
                     for row in rows if row[0] in names and row[1] not in ADDED_INDEXES
-                    and ADDED_COLUMNS.get(row[0]) not in row[2:3]]
+                    and not set(ADDED_COLUMNS.get(row[0], ())) & set(row[2:3])]
 
         assert kept(new, without_change) == kept(released, lambda _, sql: tokens(sql))
     finally:

@@ -81,6 +81,15 @@ def sales(ask: Asker) -> None:
         cart = ask("CART.RESERVE", user="dee~", request=request, lines="tea~=2,pot~=1")["cart"]
         ask(f"CART.{verb}", cart=cart, **words)
         ask("CART.INFO", cart=cart)
+    ask("STOCK.CREATE", sku="skirt~", units=0, group="carts~", product="skirt", require="fan")
+    ask("STOCK.REFILL", sku="skirt~", n=1, request="a")
+    old = ask("CART.RESERVE", user="dee~", request="c", lines="tea~=1")["cart"]
+    cart = ask("CART.RESERVE", user="dee~", request="d", lines="tea~=1,skirt~=1", due="900,5000",
+               replaces=old, tags="fan")["cart"]
+    ask("CART.RESERVE", user="dee~", request="e", lines="skirt~=1", due="5000", tags="fan")
+    ask("ORDER.EXTEND", order=cart, seconds=60, request="a")
+    ask("CART.PAY", cart=cart, payment="due~")
+    ask("REFUND.CREATE", order=cart, request="all")
 
 
 def draws(ask: Asker) -> None:

@@ -21,7 +21,7 @@ public final class Routed {
             edge.call(rainCreate("r", 900_000, 30_000));
             edge.call(stockCreate("s", 30_000).regions("all"));
             edge.call(groupSet("g"));
-            edge.call(stockCreate("c", 30_000).group("g"));
+            edge.call(stockCreate("c", 30_000).price(1).group("g"));
             for (Scanner input = new Scanner(System.in); input.hasNextLine(); input.nextLine()) {
                 List<CompletableFuture<?>> calls = new ArrayList<>();
                 for (String user : users) {

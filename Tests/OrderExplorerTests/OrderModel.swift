@@ -13,6 +13,9 @@ struct OrderModel {
 
     private let isLine: Bool
     private let isEarlier: Bool
+    private let unpricedFen: Int64
+    /// The reply to the refund of the whole cart, once it has been made.
+    private var cartRefund: String?
     var isArchived = false
     private var state = State.reserved
     private var isPriced = false
@@ -43,9 +46,12 @@ struct OrderModel {
     private var wallets: [Wallet: Int64] = [.buyer: OrderTerms.buyersFen]
     private var events: [String] = []
 
-    init(_ scene: OrderScene) { (isLine, isEarlier) = (scene.isLine, scene.isEarlier) }
+    init(_ scene: OrderScene) {
+        (isLine, isEarlier) = (scene.isLine, scene.isEarlier)
+        unpricedFen = scene.hasDue ? OrderTerms.dueFen : OrderTerms.listedFen
+    }
 
-    private var totalFen: Int64 { isPriced ? OrderTerms.pricedFen : OrderTerms.listedFen }
+    private var totalFen: Int64 { isPriced ? OrderTerms.pricedFen : unpricedFen }
     private var leftFen: Int64 { paidFen - takenFen }
     var isPayable: Bool { state == .reserved || state == .expired }
     var isPaid: Bool { state == .paid }
@@ -74,7 +80,12 @@ struct OrderModel {
         case .cancel, .cancelCart:
             if isPayable { state = .cancelled }
             return state == .paid ? "kept" : "cancelled"
-        case .extend: return state == .reserved ? "extended" : "kept"
+        case .replaceCart:
+            guard state != .paid else { return "-mismatch" }
+            state = .cancelled
+            return "reserved"
+        case .refundCart: return refundCart()
+        case .extend, .extendCart: return state == .reserved ? "extended" : "kept"
         case .expire:
             if state == .reserved { state = .expired }
             return "ok"
@@ -228,6 +239,17 @@ struct OrderModel {
             to: source == .outside ? nil : .buyer, as: isRecorded ? "recorded" : "succeeded",
             hasEvent: !onlyRecords || (hasFee && fen > 0))
         return onlyRecords ? "refunded" : reply
+    }
+
+    /// Nothing else refunds the cart's first line.
+    private mutating func refundCart() -> String {
+        guard state == .paid else { return "-badArgument" }
+        if let cartRefund { return cartRefund }
+        let reply = "recorded \(OrderTerms.firstLineFen + leftFen)"
+        report("first line", OrderTerms.firstLineFen)
+        if leftFen > 0 { _ = begin(.init(id: "cart"), onlyRecords: false) }
+        cartRefund = reply
+        return reply
     }
 
     private mutating func end(

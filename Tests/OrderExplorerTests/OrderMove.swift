@@ -20,7 +20,9 @@ enum OrderMove: Hashable {
     case open(String, isPriced: Bool)
     /// The buyer has paid that payment, and the provider says so.
     case callback(String)
-    case cancel, cancelCart, extend, expire
+    case cancel, cancelCart, extend, extendCart, expire
+    /// `CART.RESERVE … REPLACES`, and `REFUND.CREATE` of all that is left of the cart.
+    case replaceCart, refundCart
     case complete
     case details
     /// `REFUND.CREATE`.
@@ -50,6 +52,9 @@ enum OrderTerms {
     static let shippingFen: Int64 = 150
     static let discountFen: Int64 = 50
     static let pricedFen = listedFen + shippingFen - discountFen
+    /// What a cart's first line costs, and what is due for its second if it has `DUE`.
+    static let firstLineFen: Int64 = 500
+    static let dueFen: Int64 = 940
     /// It divides none of the amounts, so every fee is rounded.
     static let feePoints: Int64 = 737
     static let buyersFen: Int64 = 5_000

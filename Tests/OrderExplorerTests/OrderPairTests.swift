@@ -27,10 +27,15 @@ extension OrderExplorer {
                 .record(.init(id: "a", fen: 600)), .record(.init(id: "f", fen: 0, restock: 2)),
             ]
         }
+        // A payment of the listed amount would be rejected for its amount, and not for the cart.
+        if scene.hasDue { moves.removeAll { $0 == .open("d", isPriced: false) } }
         if all || model.isPayable {
             moves += [.price(hasReference: false), .price(hasReference: true), .cancel, .expire]
         }
-        if scene.isLine { moves += [.payCart, .cancelCart] }
+        if scene.isLine { moves += [.payCart, .cancelCart, .refundCart] }
+        // The SKUs of an archived cart are closed.
+        if scene.isLine, !scene.isArchived { moves.append(.replaceCart) }
+        if scene.isLine, all { moves.append(.extendCart) }
         moves += ["a", "b"].filter(model.hasOpened).map { .callback($0) }
         if model.isPaid(by: "a") {
             moves += [
@@ -80,7 +85,7 @@ struct OrderPairTests {
     /// The plain run has an order of today before its payment, and after it in each way of paying.
     private static let scenes = OrderScene.all.filter {
         let isPlain = ["reserved", "paid"].contains(where: $0.description.hasSuffix)
-        return isLongRun || (isPlain && $0.name != "priced, cashier, completed, paid")
+        return isLongRun || (isPlain && !$0.hasDue && $0.name != "priced, cashier, completed, paid")
     }
 
     @Test("they end as some serial order of them does", arguments: scenes)
@@ -123,7 +128,6 @@ struct OrderPairTests {
         "order.info": "it only reads, as ORDER.DETAILS does",
         "cart.info": "it only reads", "payment.info": "it only reads",
         "payment.list": "it only reads", "payment.cases": "it only reads",
-        "cart.reserve": "it makes the order",
         "payment.check": "the nodes run it for each pending trade while a schedule settles",
         "payment.book": "it books a provider's word, as the moves callback and providerRefund do",
         "payment.close": "it changes no order, and a payment that is paid anyway is a callback",

@@ -8,6 +8,8 @@ struct OrderScene: CustomStringConvertible {
     var isEarlier = false
     var isArchived = false
 
+    var hasDue: Bool { name.hasPrefix("cart with DUE") }
+
     var description: String {
         name + (isEarlier ? ", of 0.8.0" : "") + (isArchived ? ", archived" : "")
     }
@@ -26,10 +28,10 @@ struct OrderScene: CustomStringConvertible {
             .callback("a")
         ),
         ("priced, outside", [price], .payOutside),
-        ("cart", [], .payCart),
+        ("cart", [], .payCart), ("cart with DUE", [], .payCart),
     ]
 
-    private static let unpaid: [Self] = [ways[2], ways[5], ways[7]].flatMap { way in
+    private static let unpaid: [Self] = [ways[2], ways[5], ways[7], ways[8]].flatMap { way in
         [
             ("reserved", []), ("expired", [.expire]),
             ("cancelled", [way.pay == .payCart ? .cancelCart : .cancel]),

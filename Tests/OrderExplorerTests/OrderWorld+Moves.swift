@@ -30,6 +30,9 @@ extension OrderWorld {
         case .cancel: "ORDER.CANCEL \(order)"
         case .cancelCart: "CART.CANCEL \(cart)"
         case .extend: "ORDER.EXTEND \(order) 1 longer"
+        case .extendCart: "ORDER.EXTEND \(cart) 1 longer"
+        case .replaceCart: "CART.RESERVE 1 other sku=1 REPLACES \(cart)"
+        case .refundCart: "REFUND.CREATE \(cart) whole"
         case .complete: "ORDER.COMPLETE \(order)"
         case .details: "ORDER.DETAILS \(order)"
         case .refund(let refund): "REFUND.CREATE \(order) \(Self.words(refund))"
@@ -124,8 +127,11 @@ extension OrderWorld {
             return "ok"
         case .price, .complete, .details, .expire, .decide: return "ok"
         case .cancel, .cancelCart: return word == "cancelled" ? word : "kept"
-        case .extend: return ["extended", "repeat"].contains(word) ? "extended" : "kept"
-        case .refund: return word == "failed" ? word : "\(word) \(answer?["fen"]?.number ?? 0)"
+        case .replaceCart: return ["repeat", "ended"].contains(word) ? "reserved" : word
+        case .extend, .extendCart:
+            return ["extended", "repeat"].contains(word) ? "extended" : "kept"
+        case .refund, .refundCart:
+            return word == "failed" ? word : "\(word) \(answer?["fen"]?.number ?? 0)"
         case .record: return word == "repeat" ? "refunded" : word
         case .providerRefund: return word == "repeat" ? "booked" : word
         default: return ["repeat", "late"].contains(word) ? "paid" : word

@@ -70,7 +70,8 @@ final class OrderWorld {
             for sku in ["first", "sku"] {
                 _ = try core.pool("STOCK.CREATE \(sku) \(terms) GROUP g")
             }
-            let reply = try core.pool("CART.RESERVE 1 r first=1,sku=\(OrderTerms.units)")
+            let due = scene.hasDue ? "DUE \(OrderTerms.firstLineFen),\(OrderTerms.dueFen)" : ""
+            let reply = try core.pool("CART.RESERVE 1 r first=1,sku=\(OrderTerms.units) \(due)")
             guard case .body(let value) = reply, case .text(let id) = value.parts[1],
                 case .text(let line)? = value.parts[4].parts.last
             else { throw CancellationError() }

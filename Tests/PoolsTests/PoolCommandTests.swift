@@ -232,7 +232,7 @@ struct PoolCommandTests {
     private func samples(_ argument: PoolArgument) -> [String] {
         switch argument.type {
         case .pool, .user, .region, .request, .refundID, .payment, .cursor: ["a", "b"]
-        case .order: [1, 2].map { OrderID(shard: 7, number: $0).text }
+        case .order, .otherCart: [1, 2].map { OrderID(shard: 7, number: $0).text }
         case .wallet, .feeWallet: ["merchant:1", "merchant:2"]
         case .count, .seconds, .slices: ["2", "3"]
         case .fen(.minFen, _): ["2", "3"]
@@ -242,7 +242,9 @@ struct PoolCommandTests {
         case .regions: ["a=1", "b=1"]
         case .items: ["a=1,b=2", "a=1,b=3"]
         case .tiers: ["1x10", "1x20"]
+        case .amounts: ["1,2", "1,3"]
         case .tag, .name, .note: ["a", "b"]
+        case .tags: ["a", "a,b"]
         case .choice(let choice): Array(choice.words.suffix(2))
         }
     }
@@ -272,6 +274,7 @@ struct PoolCommandTests {
                 if key == "rounds" || (key == "seed" && command == .stockCreate) {
                     words += ["draw", "5"]
                 }
+                if key == "product" { words += ["group", "g"] }
                 return parse(words.joined(separator: " "))
             }
             let texts = requests.map { String(reflecting: $0) }
@@ -283,6 +286,12 @@ struct PoolCommandTests {
             case .refused(let refusal): Issue.record("\(declared[varied].key): \(refusal.text)")
             }
         }
+    }
+
+    @Test("staff who may pay or cancel an order may do so for a cart")
+    func staffOfCarts() {
+        #expect(PoolCommand.cartPay.spec.staff == PoolCommand.orderPay.spec.staff)
+        #expect(PoolCommand.cartCancel.spec.staff == PoolCommand.orderCancel.spec.staff)
     }
 
     @Test("every command but a grab and a reserve has its own route")

@@ -23,6 +23,32 @@ import Testing
         #expect(treasury.roundDueNs(0) != nil)
     }
 
+    @Test("an early ask yields to every other, and ends with a round that has moved units")
+    func earlyAsks() throws {
+        let definition = PoolDefinition(
+            name: "s", kind: .stock, units: 1, amountFen: 1, minFen: 1, maxFen: 1, holdMs: 1_000,
+            slices: 3, regions: [], seed: .zero, seedWasGiven: false, commitment: .zero,
+            durability: .journal, initial: PoolTerms())
+        let pool = PoolKey.of(.stock, "s")
+        var treasury = Treasury(definition, pool: pool, createdMs: 1)
+        for (slice, isEarly) in [(UInt32(0), true), (1, false), (1, true), (2, true)] {
+            var asked = UnitsAsked(pool: pool, slice: slice, after: 0, wanted: 1, least: 1)
+            asked.isEarly = isEarly
+            _ = treasury.note(asked)
+        }
+        _ = treasury.beginRound(0, id: 1, nowNs: 5)
+        let next = treasury.nextAllotment(0)
+        let allotment = try #require(next)
+        #expect(allotment.slice == 1)
+        treasury.applyAllotment(allotment)
+        #expect(treasury.isAsked(0))
+        let slices = (0..<3).map {
+            SweptSlice(slice: UInt32($0), returnNumber: 0, isQuiet: false, isFinal: false)
+        }
+        _ = treasury.take(Sweep(pool: pool, part: 0, round: 1, slices: slices))
+        #expect(!treasury.isAsked(0))
+    }
+
     @Test(
         "a closing treasury takes a final return whatever a loss has done to its number and units")
     func strayReturns() {

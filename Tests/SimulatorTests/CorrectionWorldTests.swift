@@ -76,7 +76,10 @@ struct CorrectionWorldTests {
 
     @Test(
         "carts stay whole, and an oracle finds each bug in them",
-        arguments: [nil, PoolDefect.chargeIgnored, .seenPriceIgnored, .lineDropped])
+        arguments: [
+            nil, PoolDefect.chargeIgnored, .seenPriceIgnored, .lineDropped, .dueIgnored,
+            .replacedCartKept, .productIgnored, .tagsIgnored,
+        ])
     func carts(defect: PoolDefect?) {
         var scenario = Self.sale
         (scenario.isCluster, scenario.users, scenario.extras) = (true, 1, [.carts])

@@ -35,6 +35,10 @@ public enum PoolDefect: Sendable, CaseIterable {
     case usedPoolReused
     /// A reservation ignores the price that the user has seen, or a cart's last line.
     case seenPriceIgnored, lineDropped
+    /// A cart ignores `DUE` or `REPLACES`, or a SKU its `PRODUCT`.
+    case dueIgnored, replacedCartKept, productIgnored
+    /// A back end's user passes for a fan, whatever `TAGS` says.
+    case tagsIgnored
 }
 
 struct DefectivePools: PoolWrapper {
@@ -89,6 +93,19 @@ struct DefectivePools: PoolWrapper {
         case (.lineDropped, _, .options(var options, let user, let trace))
         where options.items.count > 1:
             options.items.removeLast()
+            payload = .options(options, user, trace)
+        case (.dueIgnored, .cartReserve, .options(var options, let user, let trace)):
+            for line in options.items.indices { options.items[line].dueFen = nil }
+            payload = .options(options, user, trace)
+        case (.replacedCartKept, .cartReserve, .options(var options, let user, let trace)):
+            options.replaces = nil
+            payload = .options(options, user, trace)
+        case (.productIgnored, .poolCreate, .definition(var definition, let actor)):
+            definition.product = ""
+            payload = .definition(definition, actor: actor)
+        case (.tagsIgnored, _, .options(var options, let user, let trace)) where options.tags != nil:
+            options.tags = UserTags()
+            options.tags?.append(hash: Hash64.text("fan"))
             payload = .options(options, user, trace)
         case (.pendingIgnored, .poolWithdraw, _): request.leavesPending = false
         case (.priceIgnored, .poolAlter, _): request.amountFen = -1

@@ -122,6 +122,7 @@ final class RefusalsOracle: Oracle {
                 draws?.room(of: user, in: history.live)
                 ?? CartWorkload.room(of: user, in: history.live) ?? .max
             if lines.reduce(0, { $0 + $1.quantity }) <= room,
+                CartWorkload.fitProduct(lines, in: history.live),
                 lines.allSatisfy({ isAvailable($0, history.live, world) })
             {
                 fail("its units are there, and within the user's limits")

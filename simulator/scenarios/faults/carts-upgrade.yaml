@@ -1,4 +1,4 @@
-# The buyers of carts.yaml during a rolling upgrade, for whose end carts wait.
+# The buyers of carts.yaml during a rolling upgrade, for whose end DUE, REPLACES and PRODUCT wait.
 kind: faults
 name: carts-upgrade
 nodes: 3

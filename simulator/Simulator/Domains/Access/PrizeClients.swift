@@ -49,7 +49,7 @@ final class PrizeClients {
     func grab(asBanned user: String, at node: SimulatedNode) {
         guard
             case .request(let request, let payload) = DomainCall(
-                ["RAIN.GRAB", Self.rain, user], driver.world
+                ["RAIN.GRAB", Self.rain, user, "TAGS", Self.needed.tag], driver.world
             ).work
         else { return }
         driver.after(ms: 0) { [unowned self, unowned node, boot = node.boot] in
@@ -80,7 +80,8 @@ final class PrizeClients {
         _ words: [String], _ profile: Eligibility?, _ isEligible: Bool,
         then: @escaping (Value) -> Void
     ) {
-        var call = DomainCall(words, driver.world)
+        let tags = profile == nil ? ["TAGS", "old,\(Self.needed.tag)"] : []
+        var call = DomainCall(words + tags, driver.world)
         call.profile = profile
         driver.send(call, watcher: nil) { [unowned self] result in
             driver.after(ms: 20 + driver.below(400)) { [unowned self] in

@@ -162,8 +162,10 @@ final class DrawWorkload: DomainWorkload {
             pool.family == .rain
             ? ["RAIN.GRAB", pool.id, user, request]
             : ["STOCK.RESERVE", pool.id, user, "1", request]
-        var call = DomainCall(words, driver.world)
-        let isExcluded = pool.options.contains("EXCLUDE") && number % 9 == 0
+        let hasExclusion = pool.options.contains("EXCLUDE")
+        let isExcluded = hasExclusion && number % 9 == 0
+        var call = DomainCall(
+            words + (hasExclusion && !isExcluded ? ["TAGS", "-"] : []), driver.world)
         if isExcluded { call.profile = Eligibility(tag: Self.riskTag) }
         if pool.options.contains("ROOM") {
             // Viewers come and go.
