@@ -24,7 +24,7 @@ public final class Routed {
             edge.call(rainCreate("r", 900_000, 30_000));
             edge.call(stockCreate("s", 30_000).regions("all"));
             edge.call(groupSet("g"));
-            edge.call(stockCreate("c", 30_000).group("g"));
+            edge.call(stockCreate("c", 30_000).price(1).group("g"));
             String order = edge.call(stockReserve("s", "first", 1).region("here")).order();
             for (Scanner input = new Scanner(System.in); input.hasNextLine(); input.nextLine()) {
                 List<CompletableFuture<?>> calls = new ArrayList<>();

@@ -66,6 +66,8 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
     // Since protocol 26: the reservation of a line of a cart, and `Entry.unit`.
     case lineReserved = 50
     case unit = 51
+    /// Since protocol 27: `lineReserved` with what is due for the line.
+    case dueReserved = 52
 
     // Since protocol 27: a refund and a refused payment that say who moves the money.
     case statedRefunded = 120

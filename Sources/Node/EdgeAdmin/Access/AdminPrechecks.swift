@@ -67,12 +67,13 @@ struct AdminPrechecks {
     func check(refund given: PoolArguments, of order: [String: Value]) async throws {
         // A payment that is due has an amount of its own.
         guard order["due"] == .array([]) else { return }
-        try await check(refund: given[.fen] ?? 0, on: given.order.text)
+        let id = given.order.text
+        let details = try await AdminCommands.read(OrderCommand.details.declared, id, runner)
+            .fields()
+        try Self.check(refund: given[.fen] ?? 0, leftFen: details.number("refundable"), on: id)
     }
 
-    private func check(refund fen: Fen, on order: String) async throws {
-        let leftFen = try await AdminCommands.read(OrderCommand.details.declared, order, runner)
-            .fields().number("refundable")
+    private static func check(refund fen: Fen, leftFen: Fen, on order: String) throws {
         guard fen > leftFen else { return }
         throw AdminProblem.badRequest(
             "refund of \(fen) fen exceeds the \(leftFen) fen still refundable on order \(order)")
@@ -110,7 +111,8 @@ struct AdminPrechecks {
         case .orderRefund:
             // A payment that is due has an amount of its own.
             guard given["payment"] == nil else { return }
-            try await check(refund: fen, on: given.text("order") ?? "")
+            let leftFen = try await AdminAmounts(runner).refundableFen(given)
+            try Self.check(refund: fen, leftFen: leftFen, on: given.text("order") ?? "")
         // `AdminAmounts` has looked up the subjects of these.
         case .nothing, .transfer, .gift, .trade, .receipt, .orderCharge, .orderRelease:
             break
