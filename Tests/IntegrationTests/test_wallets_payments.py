@@ -172,3 +172,17 @@ def test_a_bad_secret_stops_the_node_and_is_not_printed(directory, secrets):
                       env={"DOWNPOUR_PAYMENT_SECRETS": secrets})
     assert result.returncode == 78 and "DOWNPOUR_PAYMENT_SECRETS" in result.stderr
     assert "hunter2" not in result.stdout + result.stderr
+
+
+def test_a_callback_with_a_carts_total_pays_the_cart(bank, room):
+    command(bank[0], f"GROUP.SET {room}")
+    for sku in "ab":
+        command(bank[1], f"STOCK.CREATE {room}{sku} UNITS 9 PRICE 100 GROUP {room}")
+    old = command(bank[2], f"CART.RESERVE ann r {room}a=1")[1]
+    cart = command(bank[0], f"CART.RESERVE ann s {room}a=1,{room}b=1 DUE 90,60 REPLACES {old}")[1]
+    assert callback(bank[1], {"payment": f"{room}-old", "order": old, "fen": 100}) == "refund"
+    assert callback(bank[1], {"payment": f"{room}-less", "order": cart, "fen": 90}) == 422
+    body = {"payment": room, "order": cart, "fen": 150}
+    assert [callback(node, body) for node in bank] == ["paid", "repeat", "repeat"]
+    assert command(bank[0], f"CART.PAY {cart} {room}") == ["repeat"]
+    assert [line["charged"] for line in command(bank[2], "CART.INFO", cart)["orders"]] == [90, 60]

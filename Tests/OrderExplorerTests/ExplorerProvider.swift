@@ -29,6 +29,17 @@ struct ExplorerProvider {
         return report
     }
 
+    /// The buyer pays a payment that the back end has started itself. Returns the signed callback.
+    mutating func take(_ fen: Fen, as id: String, for order: String) -> PaymentReport {
+        var report = PaymentReport(provider: Self.name, transaction: "t" + id, fen: fen)
+        report.order = order
+        guard trades[id] == nil else { return report }
+        trades[id] = ProviderResult(.succeeded, transaction: report.transaction, fen: fen)
+        trades[id]?.note = "order:\(order) merchant:1"
+        restFen[report.transaction] = fen
+        return report
+    }
+
     /// Staff refund in the provider's console. Returns the notification.
     mutating func refund(_ fen: Fen, of payment: String) -> ProviderFact {
         var fact = ProviderFact(

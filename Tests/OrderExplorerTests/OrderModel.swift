@@ -75,6 +75,7 @@ struct OrderModel {
         case .charge(let id): return charge(id)
         case .open(let id, let isPriced): return open(id, forPriced: isPriced)
         case .callback(let id): return callback(id)
+        case .reportCart(let isExact): return reportCart(isExact: isExact)
         case .cancel where isLine && isPayable, .extend where isLine && state == .reserved:
             return "-badArgument"
         case .cancel, .cancelCart:
@@ -200,6 +201,17 @@ struct OrderModel {
             events.append("order.repaid \(fen)")
         }
         let reply = fen == totalFen ? pay(.cashier, as: id, else: "unapplied") : "unapplied"
+        reported[id] = reply
+        return reply
+    }
+
+    /// A payment that buys nothing goes back by itself.
+    private mutating func reportCart(isExact: Bool) -> String {
+        let (id, fen) = ("cart \(isExact)", OrderTerms.firstLineFen + totalFen)
+        if let known = reported[id] { return known }
+        let reply = isExact ? pay(.outside, as: id, else: "refund") : "-mismatch"
+        if !isExact { move(fen + 1, from: .provider, to: .suspense) }
+        if reply == "paid" { move(fen, from: .provider, to: .seller) }
         reported[id] = reply
         return reply
     }

@@ -20,6 +20,8 @@ enum OrderMove: Hashable {
     case open(String, isPriced: Bool)
     /// The buyer has paid that payment, and the provider says so.
     case callback(String)
+    /// A signed callback that names the cart, with its total or with a fen more.
+    case reportCart(isExact: Bool)
     case cancel, cancelCart, extend, extendCart, expire
     /// `CART.RESERVE … REPLACES`, and `REFUND.CREATE` of all that is left of the cart.
     case replaceCart, refundCart
@@ -39,7 +41,7 @@ enum OrderMove: Hashable {
     /// True for a provider's word, which no race excuses from being booked.
     var isFact: Bool {
         switch self {
-        case .callback, .providerRefund, .expire: true
+        case .callback, .reportCart, .providerRefund, .expire: true
         default: false
         }
     }

@@ -33,6 +33,7 @@ extension OrderExplorer {
             moves += [.price(hasReference: false), .price(hasReference: true), .cancel, .expire]
         }
         if scene.isLine { moves += [.payCart, .cancelCart, .refundCart] }
+        if scene.isLine { moves += [.reportCart(isExact: true), .reportCart(isExact: false)] }
         // The SKUs of an archived cart are closed.
         if scene.isLine, !scene.isArchived { moves.append(.replaceCart) }
         if scene.isLine, all { moves.append(.extendCart) }

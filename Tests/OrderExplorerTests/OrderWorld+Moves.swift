@@ -39,7 +39,7 @@ extension OrderWorld {
         case .record(let refund): "ORDER.REFUND \(order) \(Self.words(refund))"
         case .refundReceipt(let fen): "PAYMENT.REFUND \(payments["a"] ?? "") whole \(fen)"
         case .decide(let decision): "PAYMENT.DECIDE \(rejectedCase) \(Self.words(decision))"
-        case .callback, .providerRefund, .expire: nil
+        case .callback, .reportCart, .providerRefund, .expire: nil
         }
     }
 
@@ -67,6 +67,10 @@ extension OrderWorld {
         case .callback(let id):
             let report = provider.pay(payments[id] ?? "")
             host.begin { $0.run($0.cashier.notified(report), then: $1) }
+        case .reportCart(let isExact):
+            let fen = cartFen + (isExact ? 0 : 1)
+            let report = provider.take(fen, as: "cart-\(isExact)", for: cart)
+            host.begin { $0.run($0.cashier.callback(report), then: $1) }
         case .providerRefund(let fen):
             let fact = provider.refund(fen, of: payments["a"] ?? "")
             host.begin { $0.run($0.cashier.notified(fact, of: nil), then: $1) }

@@ -45,6 +45,7 @@ final class OrderWorld {
     private(set) var order = ""
     /// The id of the cart whose second line is the order; empty for a single order.
     private(set) var cart = ""
+    private(set) var cartFen: Fen = 0
     /// The length of the journal before the first move.
     private(set) var fundedEntries = 0
     /// The ids of payments, by their request ids.
@@ -76,6 +77,8 @@ final class OrderWorld {
                 case .text(let line)? = value.parts[4].parts.last
             else { throw CancellationError() }
             (cart, order) = (id, line)
+            cartFen =
+                OrderTerms.firstLineFen + (scene.hasDue ? OrderTerms.dueFen : OrderTerms.listedFen)
         } else {
             _ = try core.pool("STOCK.CREATE sku \(terms) SLICES 1")
             order = try core.order("STOCK.RESERVE sku 1 \(OrderTerms.units) r")

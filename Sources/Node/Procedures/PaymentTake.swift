@@ -10,6 +10,8 @@ public struct PaymentTake: Procedure {
     public enum Purpose: Sendable {
         case topUp(WalletName)
         case order(OrderID)
+        /// The amount is the cart's total.
+        case cart(OrderID)
     }
 
     private enum State {
@@ -88,19 +90,28 @@ public struct PaymentTake: Procedure {
         case .topUp:
             let outcome = reply.first == .text("taken") ? "credited" : "repeat"
             return .reply(.body(.map([.init("outcome", .text(outcome))])))
-        case .order(let order):
-            state = .payingOrder
-            var request = Request(
-                ticket: .unassigned, operation: .orderPay, family: .stock, order: order)
-            (request.amountFen, request.requestHash) = (fen, Hash64.text(orderPayment))
-            request.isCashiers = isCashiers
-            return .pools(request, .text(orderPayment))
+        case .order(let order): return pay(.orderPay, order, amountFen: fen)
+        case .cart(let cart): return pay(.cartPay, cart, amountFen: -1)
         }
+    }
+
+    private mutating func pay(_ operation: Operation, _ id: OrderID, amountFen: Fen)
+        -> ProcedureStep
+    {
+        state = .payingOrder
+        var request = Request(
+            ticket: .unassigned, operation: operation, family: .stock, amountFen: amountFen,
+            order: id, requestHash: Hash64.text(orderPayment))
+        request.isCashiers = isCashiers
+        return .pools(request, .text(orderPayment))
     }
 
     private var wallet: WalletName? { if case .topUp(let wallet) = purpose { wallet } else { nil } }
 
     private var orderText: String? {
-        if case .order(let order) = purpose { order.text } else { nil }
+        switch purpose {
+        case .topUp: nil
+        case .order(let id), .cart(let id): id.text
+        }
     }
 }

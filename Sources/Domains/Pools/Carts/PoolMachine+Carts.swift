@@ -22,9 +22,9 @@ extension PoolMachine {
         }
         guard let cart = found, books[local].isComplete(cart) else {
             let last = EntryID.of(shard: request.order.shard, sequence: lastChange(request, local))
-            return ask(
-                ArchivedOrders(request, text: payment, last: last), request.ticket, &log,
-                into: &effects)
+            var question = ArchivedOrders(request, text: payment, last: last)
+            question.isCashiers = request.isCashiers
+            return ask(question, request.ticket, &log, into: &effects)
         }
         switch request.operation {
         case .cartPay: pay(cart, request, payment, local, &log, into: &effects)

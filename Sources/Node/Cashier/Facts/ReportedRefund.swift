@@ -5,7 +5,7 @@ import Wallets
 struct ReportedRefund {
     /// What was recorded by hand elsewhere than on the receipt.
     struct HandRecords {
-        /// The order's total of refunds.
+        /// The total of refunds of the order, or of the cart.
         var orderFen: Fen = 0
         /// True if the wallet has transferred this amount to the provider's wallet.
         var hasTransfer = false

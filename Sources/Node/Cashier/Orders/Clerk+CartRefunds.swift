@@ -27,11 +27,10 @@ extension Clerk {
         return part.shown(forCart: id, fen: parts.reduce(0) { $0 + $1.fen })
     }
 
-    private func lineCount(of cart: OrderID) throws -> Int {
-        let query = Request(ticket: .unassigned, operation: .cartInfo, family: .stock, order: cart)
-        guard case .body(.map(let fields)) = try reading({ try perform(.pools(query, nil)) }),
+    private func lineCount(of id: OrderID) throws -> Int {
+        guard case .body(.map(let fields)) = try cart(id),
             case .array(let lines)? = fields.first(where: { $0.key == "orders" })?.value
-        else { throw Rejection.missing(order: cart.text) }
+        else { throw Rejection.missing(order: id.text) }
         return lines.count
     }
 

@@ -23,9 +23,10 @@ extension Clerk {
                 ? Rejection(.noOrder, "an order id has 13 letters and digits")
                 : .missing(order: text)
         }
-        do { try decide { try OrderRules.check(paying: fen, for: found) } } catch let problem
-            as Rejection
-        {
+        var first = found[0]
+        do {
+            try decide(&first) { try OrderRules.check(reported: fen, for: [$0] + found.dropFirst()) }
+        } catch let problem as Rejection where problem.isFinal {
             return problem
         }
         return nil

@@ -102,6 +102,13 @@ extension Clerk {
         }
         if lacks(.providers) { view.know(providers: Array(cashier.providers)) }
         if lacks(.fee) { view.know(fee: try once { try fee(of: view) }) }
+        if lacks(.cart) {
+            let info = try cart(view.order.id)
+            guard let fen = info.number("payable") ?? info.number("fen") else {
+                throw Rejection(.tryAgain, "the reply about cart \(view.order.id.text) is malformed")
+            }
+            view.know(cartFen: fen)
+        }
         guard lacks(.history) else { return view }
         let ids = view.funded?.refunds.map(\.id) ?? view.receipt?.refunds.map(\.id) ?? []
         var refunds = try ids.compactMap { try load($0) }
@@ -127,6 +134,8 @@ extension Clerk {
             return try OrderCharge(source).map { .charge(payer: $0.payer) }
                 ?? .receipt(decode(PaymentReceipt.self, source))
         }
+        // Even if a provider has reported a cart's payment, its receipt is no single line's.
+        guard view.order.cart == nil else { return .outside }
         if let found = try source(paying: view.order.id, as: view.order.payment) { return found }
         guard view.books == nil else { return .outside }
         return try run(PayeeFind(view.order.id)).text("payee").map { .purchase(payee: $0) }

@@ -21,6 +21,9 @@ extension Clerk {
                 .badArgument,
                 "receipt \(receipt.id) has paid priced orders; use REFUND.CREATE for each")
         }
+        if receipt.state == .paid, let bought = try receipt.orders.first.flatMap({ try order($0) }) {
+            try decide { try OrderRules.check(refundingReceiptOf: bought) }
+        }
         let wallet = receipt.refundingWallet
         let id = cashier.id(.refund, [receipt.id, request], payer: wallet)
         guard try (receipt.mayRefund(fen) && !wallet.isEmpty) || load(id) != nil else {

@@ -177,9 +177,9 @@ extension Clerk {
                 receipt: receipt, answer: .outcome(receipt.hasBought ? .repeat : .refund))
         }
         let payment = cashier.short(receipt.transaction)
-        if receipt.state == .pending, !receipt.orders.isEmpty,
-            case let views = try views(paidBy: receipt), try !hasPaid(views, with: receipt)
-        {
+        let isNew = receipt.state == .pending && !receipt.orders.isEmpty
+        let views = try isNew ? views(paidBy: receipt) : []
+        if isNew, try !hasPaid(views, with: receipt) {
             if let problem = try problem(paying: receipt.fen, for: receipt.orders, views) {
                 let isCounted = try isCountedAlone(receipt)
                 let ended = try change(receipt) {
@@ -214,7 +214,14 @@ extension Clerk {
         let name =
             first.provider == receipt.provider
             ? payment : cashier.short("\(receipt.provider):\(receipt.transaction)")
-        return try count(receipt, for: .order(order), as: name)
+        let paysCart = try isForCart(receipt, views.first ?? self.order(order.text))
+        return try count(receipt, for: paysCart ? .cart(order) : .order(order), as: name)
+    }
+
+    /// An earlier release has taken a cart's id for its first line, so a repeat is checked too.
+    private func isForCart(_ receipt: PaymentReceipt, _ named: OrderView?) throws -> Bool {
+        guard let named, named.namesCart else { return false }
+        return try problem(paying: receipt.fen, for: receipt.orders, [named]) == nil
     }
 
     /// True if the receipt has paid the SKU's price, so that a price that came later does not count.

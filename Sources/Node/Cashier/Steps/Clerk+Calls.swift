@@ -107,6 +107,11 @@ extension Clerk {
         } catch let rejection as Rejection where rejection.code == .noOrder { return nil }
     }
 
+    /// The reply to `CART.INFO`.
+    func cart(_ id: OrderID) throws -> CoreAnswer {
+        try reading { try perform(.pools(request(.cartInfo, id), nil)) }
+    }
+
     /// Nil if there is no such order.
     func send(_ step: @autoclosure () -> OrderStep, to id: OrderID) throws -> CoreAnswer? {
         do { return try perform(.pools(request(.orderPay, id), .orderStep(step()))) } catch let

@@ -24,6 +24,8 @@ public enum OrderRejection: Sendable {
     /// The order was priced while a provider's payment was on its way to it.
     case justPriced
     case otherAmount(orders: [String], costFen: Fen, fen: Fen)
+    case otherCartAmount(costFen: Fen, fen: Fen)
+    case reportNamesLine(cart: OrderID)
     case tooManyOrders
     case cannotShare
     case ofAnotherUser
@@ -42,6 +44,7 @@ public enum OrderRejection: Sendable {
     case otherRefund(fen: Fen, restock: Int64)
     case usedRequest
     case isCart
+    case refundedByLines
     case exceeds(Fen, refundableFen: Fen, advice: String)
     case changesNothing(hasRest: Bool, advice: String)
     case exceedsUnits(Int64, sold: Int64)
@@ -58,11 +61,11 @@ public enum OrderRejection: Sendable {
         switch self {
         case .isLine, .lacksPrice, .badTotal, .hasPayee, .notPaid, .onlyRecords, .isCart, .exceeds,
             .changesNothing, .exceedsUnits, .payerNeedsPrice, .tooManyRefunds, .noSuchPayment,
-            .returnNeedsAmount, .returnedByCashier:
+            .returnNeedsAmount, .returnedByCashier, .refundedByLines:
             .badArgument
         case .pricedOtherwise, .cannotBePriced, .notPriced, .ignoresPrice, .otherAmount,
             .tooManyOrders, .cannotShare, .needsShop, .cannotBePaid, .notInEscrow, .otherRefund,
-            .usedRequest:
+            .usedRequest, .otherCartAmount, .reportNamesLine:
             .mismatch
         case .ofAnotherUser: .noOrder
         case .justPriced, .beingPaid, .refundUnderWay: .tryAgain
@@ -86,6 +89,10 @@ public enum OrderRejection: Sendable {
         case .otherAmount(let orders, let costFen, let fen):
             (orders.count == 1 ? "\(order) costs" : "orders \(orders.joined(separator: ",")) cost")
                 + " \(costFen) fen, not \(fen)"
+        case .otherCartAmount(let costFen, let fen):
+            "cart \(id.text) costs \(costFen) fen, not \(fen)"
+        case .reportNamesLine(let cart):
+            "\(order) is a line of cart \(cart.text); a payment must name that id, with its total"
         case .tooManyOrders: "a payment covers up to \(Trade.orderLimit) different orders"
         case .cannotShare: "\(order) needs ORDER.PRICE to share a payment with others"
         case .ofAnotherUser: "there is no \(order)"
@@ -107,6 +114,9 @@ public enum OrderRejection: Sendable {
         case .otherRefund(let fen, let restock):
             "this request id has refunded \(fen) fen with RESTOCK \(restock) on \(order); use a new one"
         case .usedRequest: "\(order) has a refund with this request id already; use a new one"
+        case .refundedByLines:
+            "this payment has bought cart \(id.text); record each line's refund with "
+                + "REFUND.CREATE, and send the money at the provider yourself"
         case .isCart:
             "\(order) is a cart's id, so this would refund all its lines; give the first line's "
                 + "amount, or use a new request id without RESTOCK"

@@ -41,7 +41,7 @@ extension OrderRules {
             try checkPaid(view)
             guard case .purchase = view.source, request.fen != 0 else { return .inPools }
         }
-        if request.fen == nil, view.order.cart == view.order.id {
+        if request.fen == nil, view.namesCart {
             guard request.restock == 0, !request.namesRefund else { throw view.rejection(.isCart) }
             return .ofCart
         }
@@ -62,6 +62,11 @@ extension OrderRules {
         if view.receipt != nil { try view.require(.history) }
         part.fen = view.refundableFen
         return view.refundableFen > 0 ? part : nil
+    }
+
+    /// `PAYMENT.REFUND` of a receipt that has bought this order. A receipt knows no cart's lines.
+    public static func check(refundingReceiptOf view: OrderView) throws(OrderHalt) {
+        if view.namesCart { throw view.rejection(.refundedByLines) }
     }
 
     /// Checks a refund that has neither a record nor an entry yet, and chooses its way.

@@ -78,6 +78,18 @@ public enum OrderRules {
             .otherAmount(orders: views.map(\.order.id.text), costFen: costFen, fen: fen))
     }
 
+    /// Throws unless a provider's payment fits what it names: these orders, or a whole cart.
+    public static func check(reported fen: Fen, for views: [OrderView]) throws(OrderHalt) {
+        guard views.count == 1, case let view = views[0], let cart = view.order.cart else {
+            return try check(paying: fen, for: views)
+        }
+        guard view.namesCart else { throw view.rejection(.reportNamesLine(cart: cart)) }
+        try view.require(.cart)
+        guard fen == view.cartFen else {
+            throw view.rejection(.otherCartAmount(costFen: view.cartFen, fen: fen))
+        }
+    }
+
     /// `PAYMENT.CREATE`. Returns the payment, which ends with the first of its orders.
     ///
     /// - Parameter user: the signed-in user, if a phone asks.

@@ -18,6 +18,8 @@ public struct OrderView: Sendable {
         public static let providers = Self(rawValue: 16)
         /// The record of the refund that is being decided.
         public static let requested = Self(rawValue: 32)
+        /// What the cart with the order's id costs.
+        public static let cart = Self(rawValue: 64)
     }
 
     /// How the order was paid. It never changes once it is neither `unpaid` nor `paying`.
@@ -72,6 +74,7 @@ public struct OrderView: Sendable {
     public private(set) var fee: Fee?
     private(set) var providers: [String] = []
     public private(set) var requested: Repayment?
+    private(set) var cartFen: Fen = 0
 
     init(_ order: OrderSummary, books: Books?) { (self.order, self.books) = (order, books) }
 
@@ -116,6 +119,11 @@ public struct OrderView: Sendable {
         (self.requested, known) = (requested, known.union(.requested))
     }
 
+    /// - Parameter cartFen: the sum of the cart's `DUE`, or else of its lines' prices.
+    public mutating func know(cartFen: Fen) {
+        (self.cartFen, known) = (cartFen, known.union(.cart))
+    }
+
     /// Call it once the order's shard has accepted a payment.
     public mutating func know(payment id: String) {
         (order.state, order.payment) = (.paid, id)
@@ -130,6 +138,9 @@ public struct OrderView: Sendable {
     public var receipt: PaymentReceipt? {
         if case .receipt(let receipt) = source { receipt } else { nil }
     }
+
+    /// True for a cart's first line, whose id is the cart's.
+    public var namesCart: Bool { order.cart == order.id }
 
     /// What a payment of it must be.
     public var costFen: Fen { account?.fen ?? order.payableFen ?? order.listedFen }
