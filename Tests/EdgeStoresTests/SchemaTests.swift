@@ -120,7 +120,7 @@ struct SchemaTests {
             try tamper(path, "DROP VIEW v1_\(view)")
         }
         for table in StoreTable.ledger {
-            for index in table.indexes where index.schema == 19 {
+            for index in table.indexes where index.schema == 19 || index.schema == 22 {
                 try tamper(path, "DROP INDEX \(index.name)")
             }
             for column in StoreSchema.columns(of: table.name, after: 18) {

@@ -86,6 +86,23 @@ def test_lists_are_sorted_filtered_and_paged_without_gaps(node):
                == ["bad-request", "not-found", "ok"])
 
 
+def test_support_finds_a_cart_by_its_note_and_what_its_user_may_still_get(node):
+    command(node, "GROUP.SET show WINS 3")
+    for sku in "ab":
+        command(node, f"STOCK.CREATE {sku} UNITS 9 LIMIT 5 PRICE 1 GROUP show")
+    lines = command(node, "CART.RESERVE", "ann", "r", "a=1,b=1", "NOTE", "订单 7")[4]
+    command(node, "CART.RESERVE", "bo", "r", "a=1", "NOTE", "订单 70")
+
+    def found(note):
+        orders = admin(node, f"search/orders?note={quote(note)}").json().get("orders", [])
+        return sorted(one["order"] for one in orders)
+
+    eventually(lambda: found("订单 7") == lines and found("订单 70"))
+    assert found("订单") == [] and admin(node, "search/orders?note=").status == 400
+    assert admin(node, "stock/a/standing?user=ann").json()["limits"] == [
+        {"name": "wins", "value": 3, "left": 1}, {"name": "limit", "value": 5, "left": 4}]
+
+
 def test_a_room_is_found_once_by_its_title_or_its_id(node):
     def found(text):
         rooms = admin(node, f"search/shows?text={quote(text)}").json().get("rooms", [])

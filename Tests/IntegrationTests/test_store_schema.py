@@ -28,7 +28,7 @@ CHANGED_VIEWS = {
 REWRITTEN_VIEWS = ["v1_orders", "v1_users", "v1_payments", "v1_refunds", "v1_stock_totals",
                    "v1_claims"]
 ADDED_INDEXES = {"claims_by_pool", "rains_by_end", "orders_by_time", "payments_by_time",
-                 "refunds_by_time", "orders_by_sale",
+                 "refunds_by_time", "orders_by_sale", "orders_by_note",
                  "rains_by_age", "rains_by_amount", "stock_by_age", "stock_by_price",
                  "payments_by_id", "postings_by_transfer", "holds_by_state", "holds_by_wallet",
                  "holds_by_payee", "gifts_by_host", "provider_payments_by_wallet", "rooms_by_host",

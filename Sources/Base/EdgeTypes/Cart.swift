@@ -46,7 +46,7 @@ public struct CartItem: Hashable, Sendable {
 }
 
 /// A limit on what one user may take. A cart's reply names the one that it would exceed.
-public enum UserLimit: Sendable {
+public enum UserLimit: String, Sendable {
     /// The `LIMIT` of a SKU, and the one that the SKUs of a `PRODUCT` share.
     case limit, product
     /// The limits of a group.

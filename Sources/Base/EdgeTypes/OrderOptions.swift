@@ -39,6 +39,13 @@ extension Request {
         set { region = newValue ? 2 : 0 }
     }
 
+    /// For `claims` and `orders`: true to get what the user's limits still allow, in place of the rows.
+    /// It is stored in `quantity`, which a node of 0.9.0 ignores.
+    @inlinable public var asksLimits: Bool {
+        get { quantity == -1 }
+        set { quantity = newValue ? -1 : 0 }
+    }
+
     /// For a cancellation: true if it does not count as `UNPAID`. It is stored in `quantity`.
     @inlinable public var isExcused: Bool {
         get { quantity == 1 }

@@ -63,6 +63,8 @@ extension PoolMachine {
         switch request.operation {
         case .grab: preconditionFailure("grabs go in runs")
         case .domain: preconditionFailure("`EdgeNode` gives these to the domains")
+        case .claims where request.asksLimits, .orders where request.asksLimits:
+            limits(request, payload, &log, into: &effects)
         case .claims: claims(request, payload, &log, into: &effects)
         case .reserve:
             reserve(request, payload, isFull: batch.storageIsFull, &log, into: &effects)

@@ -163,13 +163,15 @@ extension RainSlice {
         }
         if nowMs < control.terms.opensMs { return .refuse(.early, timeMs: control.terms.opensMs) }
         if control.paused { return .refuse(.paused, timeMs: 0) }
-        if let latest, claimCount(latest) >= control.terms.limit {
-            return .refuse(.limit, timeMs: 0)
-        }
+        if let latest, isAtLimit(latest: latest) { return .refuse(.limit, timeMs: 0) }
         if headLeft == 0 { return .refuse(.soldOut, timeMs: 0) }
         if users.count >= Limits.claimsPerSlice { return .full }
         return .grant(packet: nextPacket)
     }
+
+    /// - Parameter latest: the position of a user's latest claim.
+    @inlinable @inline(__always)
+    func isAtLimit(latest: Int) -> Bool { claimCount(latest) >= control.terms.limit }
 
     /// The next packet's amount; nil if `lookAhead` has not computed it.
     @inlinable @inline(__always)

@@ -42,7 +42,7 @@ extension StockBook {
             open = orders[Int(newest)].userOpen
         }
         if let refusal = refusal(slot, nowMs) { return refusal }
-        if Int64(userUnits) + quantity - released > Int64(min(slices[slot].limit, Limits.perUser)) {
+        if exceedsLimit(Int64(userUnits) + quantity - released, slot: slot) {
             let expiresMs = open == OrderRecord.none ? 0 : orders[Int(open)].expiresMs
             return .answer(.limit, order: id(open), timeMs: expiresMs)
         }
@@ -59,6 +59,12 @@ extension StockBook {
                 slice: slices[slot].slice, user: user, quantity: UInt32(quantity),
                 priceFen: slices[slot].priceFen,
                 expiresMs: nowMs + slices[slot].holdMs, requestHash: requestHash))
+    }
+
+    /// True if one user may not have so many units of the slice.
+    @inlinable @inline(__always)
+    func exceedsLimit(_ units: Int64, slot: Int) -> Bool {
+        units > Int64(min(slices[slot].limit, Limits.perUser))
     }
 
     /// The reason why the slice rejects all reservations now; nil if it accepts them.

@@ -24,7 +24,7 @@ struct ResultRoutes: Sendable {
         for (path, family) in [("rains", PoolFamily.rain), ("stock", .stock)] {
             routes.get(
                 "/v1/\(path)/{id}/standing",
-                "A user's wins, entries and room ban, and when the pool's last unit went.",
+                "A user's wins, limits, entries and room ban, and when the pool's last unit went.",
                 query: [.required("user")]
             ) { try await standing(family, $0, $1) }
         }
@@ -71,6 +71,7 @@ struct ResultRoutes: Sendable {
         let lag = StoreLag(name, family, info: info)
         query.user = user
         let held = await held(family, query)
+        let limits = await limits(family, query)
         return try await AdminHistory.read(request, runner) { store in
             let entries = try store.entries(of: user, in: .of(family, name)).sorted {
                 $0.key < $1.key
@@ -78,21 +79,50 @@ struct ResultRoutes: Sendable {
             return try UserStanding(
                 bannedFromRoom: isBanned, entries: entries.map { .init(round: $0, outcome: $1) },
                 lastTakenAt: store.lastTakenMs(of: name, family),
-                closedAt: store.closedMs(of: .of(family, name)), held: held,
+                closedAt: store.closedMs(of: .of(family, name)), held: held, limits: limits,
                 missing: lag.missing(in: store))
         }
     }
 
-    private func held(_ family: PoolFamily, _ query: PoolArguments) async -> UserStanding.Held? {
+    /// Asks the user's slice of the pool.
+    private func ask(_ family: PoolFamily, _ query: PoolArguments, forLimits: Bool) async
+        -> CoreAnswer?
+    {
         let command: PoolCommand = family == .rain ? .rainClaims : .stockOrders
-        let answer: CoreAnswer
+        var request: EdgeTypes.Request
+        var payload: Payload?
         switch command.request(query, ticket: .unassigned, actor: "admin") {
-        case .request(let request): answer = await runner.ask(request, payload: nil)
-        case .payload(let request, let payload):
-            answer = await runner.ask(request, payload: payload)
+        case .request(let made): request = made
+        case .payload(let made, let given): (request, payload) = (made, given)
         case .create, .refused: return nil
         }
-        guard let rows = try? answer.items() else { return nil }
+        request.asksLimits = forLimits
+        return await runner.ask(request, payload: payload)
+    }
+
+    /// The user's region is not known, so each limit is given for the one where it leaves least.
+    private func limits(_ family: PoolFamily, _ query: PoolArguments) async -> [UserStanding.Limit]?
+    {
+        func read(region: UInt32) async -> UserAllowances? {
+            var query = query
+            query.region = region
+            guard case .body(let value)? = await ask(family, query, forLimits: true) else {
+                return nil
+            }
+            return UserAllowances(value)
+        }
+        guard var all = await read(region: 0) else { return nil }
+        for name in all.regions {
+            guard let more = await read(region: RegionKey.of(name)) else { return nil }
+            all.items += more.items
+        }
+        var seen: Set<UserLimit> = []
+        return all.items.sorted { $0.left < $1.left }.filter { seen.insert($0.limit).inserted }
+            .map { .init(name: $0.limit.rawValue, value: $0.value, left: $0.left) }
+    }
+
+    private func held(_ family: PoolFamily, _ query: PoolArguments) async -> UserStanding.Held? {
+        guard let rows = try? await ask(family, query, forLimits: false)?.items() else { return nil }
         let lapsed = [Value.text("cancelled"), .text("expired")]
         var held = UserStanding.Held()
         for case .array(let row) in rows where row.count >= 3 {

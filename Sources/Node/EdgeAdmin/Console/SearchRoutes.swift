@@ -39,6 +39,9 @@ struct SearchRoutes: Sendable {
             "/v1/stock/{id}/orders", "A SKU's orders, the newest first.",
             query: [.optional("state")] + page
         ) { try await orders($0, $1) }
+        routes.get(
+            "/v1/search/orders", "Up to 100 orders that have this note.", query: [.required("note")]
+        ) { request, _ in try await notedOrders(request) }
         routes.get("/v1/search/payments", "The payments that have an id.", query: [.optional("id")])
         { request, _ in try await payments(request) }
         routes.get(
@@ -113,6 +116,16 @@ struct SearchRoutes: Sendable {
         return OrderSearch(
             cursor: next(found.map(\.0), count), orders: found.prefix(count).map(\.1),
             exportedBefore: .some(exportedMs), gaps: gaps, missing: missing)
+    }
+
+    private func notedOrders(_ request: Request) async throws -> NotedOrders {
+        guard let note = OrderNote((request.query("note") ?? "").utf8) else {
+            throw AdminProblem.badRequest("note must be \(OrderNote.rule)")
+        }
+        let (orders, exportedMs, gaps) = try await AdminHistory.readNotingExports(request, runner) {
+            try $0.orders(noted: note, limit: 100).map { AdminHistory.reply($0, namesUser: true) }
+        }
+        return NotedOrders(orders: orders, exportedBefore: exportedMs, gaps: gaps)
     }
 
     private func payments(_ request: Request) async throws -> FoundPayments {

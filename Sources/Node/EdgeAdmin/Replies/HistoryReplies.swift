@@ -53,6 +53,12 @@ struct OrderSearch: ReplyRecord {
     var missing: Int64??
 }
 
+struct NotedOrders: ReplyRecord {
+    var orders: [ListedOrder] = []
+    @OrNull var exportedBefore: UnixMs?
+    var gaps: [String]?
+}
+
 struct FoundPools: ReplyRecord {
     var cursor = ""
     var ids: [String] = []
@@ -213,12 +219,22 @@ struct UserStanding: ReplyRecord {
         var prizes: [String] = []
     }
 
+    /// A limit that rejects more than `left` further units.
+    struct Limit: ReplyRecord {
+        /// `limit`, `product`, `wins`, `unpaid` or `fen`.
+        var name = ""
+        var value: Int64 = 0
+        var left: Int64 = 0
+    }
+
     var bannedFromRoom = false
     var entries: [Entry] = []
     @OrNull var lastTakenAt: UnixMs?
     @OrNull var closedAt: UnixMs?
     /// Null if the slices could not be asked.
     @OrNull var held: Held?
+    /// The same; also if the pool has left memory.
+    @OrNull var limits: [Limit]?
     var missing: Int64??
 }
 

@@ -76,9 +76,8 @@ extension MySQLMigration {
             columns: version.newColumns.map {
                 Column(table: $0.table, name: $0.column.name, definition: $0.column.mysqlDefinition)
             },
-            indexes: version.newIndexes(.mysql).map { table, name, columns in
-                let declared = version.earlierTables.first { $0.name == table }
-                return (table, name, declared?.keyParts(columns) ?? quotedList(columns))
+            indexes: version.newIndexes(.mysql).map { table, index in
+                (table.name, index.name, table.keyParts(index.columns))
             })
     }
 }

@@ -14,9 +14,9 @@ package enum StoreSchema {
         /// The views that it creates or replaces.
         let views: [StoreView]
 
-        func newIndexes(_ dialect: Dialects) -> [(table: String, name: String, columns: [String])] {
+        func newIndexes(_ dialect: Dialects) -> [(table: StoreTable, index: StoreTable.Index)] {
             earlierTables.flatMap { table in
-                table.indexes(addedIn: number, dialect).map { (table.name, $0.name, $0.columns) }
+                table.indexes(addedIn: number, dialect).map { (table, $0) }
             }
         }
 

@@ -34,9 +34,11 @@ public enum SQLiteSchema {
             statements.append(
                 "ALTER TABLE `\(table)` ADD COLUMN \(definition(column, schema: version.number))")
         }
-        for (table, name, columns) in version.newIndexes(.sqlite) {
+        for (table, index) in version.newIndexes(.sqlite) {
             statements.append(
-                "CREATE INDEX IF NOT EXISTS `\(name)` ON `\(table)` (\(quotedList(columns)))")
+                "CREATE INDEX IF NOT EXISTS `\(index.name)` ON `\(table.name)` "
+                    + "(\(quotedList(index.columns)))"
+                    + (index.omitsNulls ? " WHERE `\(index.columns[0])` IS NOT NULL" : ""))
         }
         for view in version.views {
             if view.schemas[0] < version.number { statements.append("DROP VIEW `\(view.name)`") }

@@ -41,6 +41,15 @@ extension StoreHistory {
         }
     }
 
+    /// Some of the orders that have this note, the newest first. O(log n + `limit`).
+    package func orders(noted note: OrderNote, limit: Int) throws -> [StoredOrder] {
+        let positions: [OrderPosition] = try fetch(
+            "SELECT reserved_at, order_id FROM orders\(engine.using(index: "orders_by_note")) "
+                + "WHERE note = ? LIMIT ?", [.text(note.text), .integer(Int64(limit))]
+        ) { ($0.integer(0), $0.text(1)) }
+        return try orders(at: positions)
+    }
+
     /// The payments of orders and the providers' payments that have this id. O(providers × log n).
     package func payments(withID id: String) throws -> [Value] {
         func value(_ row: any SQLRow) -> Value {

@@ -109,6 +109,7 @@ extension StoreTable {
             Index("orders_by_user", ["user"]),
             Index("orders_by_time", ["reserved_at"], schema: 19),
             Index("orders_by_sale", ["sku", "state", "reserved_at"], schema: 21),
+            Index("orders_by_note", ["note"], schema: 22, omitsNulls: true),
         ])
 
     /// The orders that are in a cart. The cart's id is that of its first order.

@@ -97,11 +97,15 @@ public struct StoreTable: Sendable {
         public let dialects: Dialects
         /// The schema version that adds the index; nil if the table is created with it.
         public let schema: Int?
+        /// True if SQLite leaves out the rows whose first column is null. MySQL cannot.
+        public let omitsNulls: Bool
 
         public init(
             _ name: String, _ columns: [String], isUnique: Bool = false,
-            in dialects: Dialects = .all, schema: Int? = nil
+            in dialects: Dialects = .all, schema: Int? = nil, omitsNulls: Bool = false
         ) {
+            precondition(schema != nil || !omitsNulls, "only a migration makes such an index")
+            self.omitsNulls = omitsNulls
             precondition(schema == nil || !isUnique, "existing rows may not be unique")
             self.schema = schema
             self.name = name

@@ -1,4 +1,4 @@
-// One search for users, orders, payments, wallets, pools and rooms.
+// One search for users, orders, carts, notes, payments, wallets, pools and rooms.
 
 import { at, getIfAny } from "./api.js";
 import { card, empty, heading, link, notice, table, userText } from "./dom.js";
@@ -19,6 +19,13 @@ async function shows(text) {
   return (found?.rooms ?? []).map(({ id, title, state }) => ({ kind: label("room"), view: "rooms", id, detail: `${title} · ${word(state)}` }));
 }
 
+const orderRow = (kind, { order, sku, qty, state }) => ({ kind, view: "orders", id: order, detail: `${sku} × ${qty} · ${word(state)}` });
+
+/** A cart has no page of its own, so each of its lines is a result. */
+const cartLines = async (text) => ((await getIfAny(at`carts/${text}`))?.orders ?? []).map((line) => orderRow(label("cart"), line));
+
+const notedOrders = async (text) => ((await getIfAny(at`search/orders?note=${text}`))?.orders ?? []).map((one) => orderRow(label("order"), one));
+
 export function searchPage(text) {
   let results;
   /** `describe` gives nothing for a reply that is no match. */
@@ -32,6 +39,7 @@ export function searchPage(text) {
     async load() {
       results = await Promise.allSettled([
         probe("order", at`orders/${text}/details`, (order) => `${order.sku} · ${totalOf(order)} · ${word(order.state)}`),
+        cartLines(text), notedOrders(text),
         probe("payment", at`search/payments?id=${text}`, ({ trades, payments }) => [...trades, ...payments].map(({ fen }) => format.yuan(fen))[0]),
         probe("wallet", at`wallets/${text}`, (wallet) => format.yuan(wallet.balance)),
         pools(RAINS, text), pools(SALES, text), shows(text),

@@ -7,11 +7,9 @@ import * as format from "./format.js";
 import { label, t, word } from "./language.js";
 import { FAMILIES, RAINS, SALES, pathOf, titlesOf } from "./pools.js";
 
-/** @typedef {{family: object, id: string, at: number, units: number, fen: number, prize?: string, isUnpaid?: boolean}} Win */
+/** @typedef {{id: string, units: number, fen: number, prize?: string}} Win */
 
 const MOST_POOLS = 6;
-/** A group's limits are checked against this many of the user's latest packets, and as many orders. */
-const MOST_WINS = 200;
 
 /** The pools with this id, or else the newest whose id or title matches. */
 async function findPools(text) {
@@ -23,33 +21,29 @@ async function findPools(text) {
   return found.filter(({ pool }) => !pool.replacedBy);
 }
 
-/** @type {(user: string, count: number, rain?: string) => Promise<Win[]>} */
-const claimsOf = async (user, count, rain) => (await get(at`users/${user}/claims?count=${count}` + (rain ? at`&rain=${rain}` : "")))
-  .claims.map(({ rain: id, fen, ms, prize }) => ({ family: RAINS, id, at: ms, units: 1, fen, prize }));
+/** @type {(user: string, count: number, rain: string) => Promise<Win[]>} */
+const claimsOf = async (user, count, rain) => (await get(at`users/${user}/claims?count=${count}&rain=${rain}`))
+  .claims.map(({ rain: id, fen, prize }) => ({ id, units: 1, fen, prize }));
 
 /** @type {(user: string, count: number) => Promise<Win[]>} */
-const ordersOf = async (user, count) => (await get(at`users/${user}/orders?count=${count}`)).orders.map(({ sku, state, qty, reservedAt }) => {
-  const isUnpaid = ["cancelled", "expired"].includes(state);
-  return { family: SALES, id: sku, at: reservedAt, units: isUnpaid ? 0 : qty, fen: 0, isUnpaid };
-});
+const ordersOf = async (user, count) => (await get(at`users/${user}/orders?count=${count}`))
+  .orders.map(({ sku, state, qty }) => ({ id: sku, units: ["cancelled", "expired"].includes(state) ? 0 : qty, fen: 0 }));
 
 const sum = (wins, key) => wins.reduce((total, win) => total + Number(win[key] ?? 0), 0);
 
 /** Money, prizes or both. @type {(fen: number, prizes: string[]) => Node} */
 export const winnings = (fen, prizes) => userText([...(fen > 0 || !prizes.length ? [format.yuan(fen)] : []), ...prizes].join(" + "));
 
-/** The limits of the pool's group that the user had reached by `endMs`. */
-async function reachedGroupLimits(user, family, pool, endMs) {
-  const group = pool.group && await getIfAny(at`groups/${pool.group}`).catch(() => null);
-  if (!group?.name) return [];
-  const day = (ms) => group.zone && new Date(ms).toLocaleDateString("en", { timeZone: group.zone });
-  const earlier = [...await claimsOf(user, MOST_WINS), ...await ordersOf(user, MOST_WINS)].filter((win) => win.at <= endMs && day(win.at) === day(endMs));
-  const paths = [...new Set(earlier.map((win) => pathOf(win.family, win.id)))];
-  const groups = new Map(await Promise.all(paths.map(async (path) => [path, (await getIfAny(path))?.group])));
-  const wins = earlier.filter((win) => groups.get(pathOf(win.family, win.id)) === pool.group);
-  const limits = [["wins", "units", format.count], family === RAINS ? ["fen", "fen", format.yuan] : ["unpaid", "isUnpaid", format.count]];
-  return limits.filter(([name, key]) => group[name] && sum(wins, key) >= group[name]).map(([name, , show]) =>
-    t("The user has reached a limit of the group {0}. {1}: {2}.", group.name, label(`group.set ${name}`, name), show(group[name])));
+/** Puts into words what the user's shard says about one limit. */
+function limitText({ name, value, left }, pool) {
+  if (left > 0) {
+    const which = name === "limit" ? t("The limit of {0} for each user", value) : name === "product" ? t("The limit of {0} for the product {1}", value, pool.product)
+      : t("The limit of {0} in the group {1}", value, pool.group);
+    return t("{0} allows {1} more. A larger order or cart is rejected.", which, left);
+  }
+  return name === "limit" ? t("The user has reached the limit of {0} for each user.", value)
+    : name === "product" ? t("The user has reached the limit of {0} for the product {1}.", value, pool.product)
+    : t("The user has reached a limit of the group {0}. {1}: {2}.", pool.group, label(`group.set ${name}`, name), name === "fen" ? format.yuan(value) : value);
 }
 
 function timeline(pool, soldOutMs, closedMs) {
@@ -70,12 +64,12 @@ async function explain(user, { family, pool }) {
   const stored = { units: sum(own, "units"), fen: sum(own, "fen"), prizes: own.map(({ prize }) => prize).filter(Boolean) };
   const { units, fen, prizes } = known.held?.units >= stored.units ? known.held : stored;
   const won = family === SALES ? format.count(units) : [t("{0} packet{s}", units), " · ", winnings(fen, prizes)];
+  const limits = known.limits ?? [];
   const reasons = [
     isBehind && !units && t("The store is behind, so a win may not show yet."),
     access.failure, access.banned && t("The user is banned now."),
     known.bannedFromRoom && t("The user is banned from the room {0} now, and only its viewers can take part.", pool.room),
-    units >= pool.limit && t("The user has reached the limit of {0} for each user.", pool.limit),
-    ...await reachedGroupLimits(user, family, pool, soldOutMs || known.closedAt || Date.now()),
+    ...limits.filter(({ left }) => !left).map((limit) => limitText(limit, pool)),
     pool.draw && !known.entries.length && t("The store has no entry of the user in this draw."),
     !pool.openedAt && t("It has not opened."),
     isSoldOut(pool) && isBehind && !units && t("It has sold out."),
@@ -85,6 +79,8 @@ async function explain(user, { family, pool }) {
   const entry = ({ round, outcome }) => [t("Round {0}", round), outcome === "entered" && isDrawn(round) ? t("entered, but not drawn") : word(outcome)];
   return () => h("div.summary", null,
     h("p", null, userText(title), " ", link(family.view, pool.id), " ", campaignState(pool)), reasons.map((reason) => notice("warn", reason)),
+    limits.filter(({ left }) => left).map((limit) => notice("info", limitText(limit, pool))),
+    !known.limits && note(t("The user's limits are not known: the campaign ended long ago, or its node did not reply.")),
     facts(
       [t("Won"), units ? won : isBehind ? t("nothing so far") : t("nothing")],
       ...known.entries.slice(-10).map(entry), ...timeline(pool, soldOutMs, known.closedAt),
