@@ -189,11 +189,11 @@ class Show:
         assert reply.startswith("won "), reply
         assert self.wins.setdefault(user, int(reply[4:])) == int(reply[4:])
 
-    def check_out(self, user, cart, name="cart-1", address="杭州市 O'Hara 路 1 号"):
+    def check_out(self, user, cart, name="cart-1", address="杭州市 O'Hara 路 1 号", **more):
         total = sum(PRICES.get(sale, 1) * qty for sale, qty in cart.items())
         reply = self.shop.post(
             self.sessions[user], "/checkout", cart=name, address=address, total=total,
-            items=",".join(f"{sale}={qty}" for sale, qty in cart.items()))
+            items=",".join(f"{sale}={qty}" for sale, qty in cart.items()), **more)
         if reply.isdigit():
             self.carts[user] = cart
             assert int(reply) == POSTAGE + total
@@ -418,6 +418,23 @@ def test_the_shops_tables_agree_with_what_users_were_told(running):
         "cups-1", "order", "payment", "rain", "tea-1", "win"]
     shop.sql("UPDATE orders SET state = 'paid' WHERE id = '10-cart-1'")
     show.assert_tables_agree()
+
+
+def test_a_changed_cart_keeps_its_units_and_its_deadline(running):
+    shop, cluster, _ = running
+    show = Show(shop)
+    show.join(10)
+    for sale in PRICES:
+        assert show.manage("sale", id=sale, sku=sale.removesuffix("-1"), units=1,
+                           price=PRICES[sale], seconds=3600) == "created"
+    assert show.check_out(10, {"cups-1": 1}, "cart-0").isdigit()
+    assert show.check_out(10, {"tea-1": 1, "cups-1": 1}, replaces="cart-0").isdigit()
+    assert len(shop.sql("SELECT DISTINCT due_at FROM deadlines")) == 1
+    assert shop.post(show.sessions[10], "/pay", cart="cart-0") == "no: the time to pay is over"
+    assert show.pay(10) == "paid"
+    [[cart]] = shop.sql("SELECT cart FROM orders WHERE id = '10-cart-1'")
+    fen = POSTAGE + PRICES["tea-1"]
+    assert operate(cluster.nodes["n2"], "ORDER.REFUND", cart, "tea", fen) == ["refunded"]
 
 
 def queue_tool(shop, *words):

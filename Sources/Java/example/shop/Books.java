@@ -1,8 +1,12 @@
 package shop;
 
+import java.math.BigInteger;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.concurrent.ConcurrentHashMap;
 import shop.Database.Row;
 
@@ -14,6 +18,7 @@ public final class Books {
     private final Database db;
     private final Deadlines deadlines;
     private final Set<String> openedRains = ConcurrentHashMap.newKeySet();
+    private final Map<String, Long> openedPrices = new ConcurrentHashMap<>();
 
     public Books(Database db, Deadlines deadlines) {
         this.db = db;
@@ -67,9 +72,42 @@ public final class Books {
         return hasFunded(rain) && post("win/" + key, user, fen, "rain/" + rain);
     }
 
-    /** Returns the order's total with postage. `items` is like tea-1=2,cups-1=1. */
-    public long addOrder(
-            String order, String user, String address, String items, String cart, long goodsFen) {
+    private long price(String sale) {
+        Long known = openedPrices.get(sale);
+        if (known != null) {
+            return known;
+        }
+        Row loan = db.require("no such sale", "SELECT fen, state FROM loans WHERE id = ?"
+                + " AND sku IS NOT NULL AND state <> 'rejected'", sale);
+        if (!loan.text("state").equals("new")) {
+            openedPrices.put(sale, loan.number("fen"));
+        }
+        return loan.number("fen");
+    }
+
+    /**
+     * What the buyer pays for each line of items like tea-1=2,cups-1=1. The first line has the
+     * postage. An operator may have changed a price, so goodsFen is divided by the shop's prices.
+     */
+    public String due(String items, long goodsFen) {
+        long[] worth = Arrays.stream(items.split(",")).map(item -> item.split("="))
+                .mapToLong(line -> price(line[0]) * Long.parseLong(line[1])).toArray();
+        long worthLeft = Arrays.stream(worth).sum(), fenLeft = goodsFen, extraFen = POSTAGE_FEN;
+        StringJoiner due = new StringJoiner(",");
+        for (long line : worth) {
+            long fen = BigInteger.valueOf(fenLeft).multiply(BigInteger.valueOf(line))
+                    .divide(BigInteger.valueOf(worthLeft)).longValue();
+            due.add(Long.toString(fen + extraFen));
+            fenLeft -= fen;
+            worthLeft -= line;
+            extraFen = 0;
+        }
+        return due.toString();
+    }
+
+    /** Returns the order's total with postage. oldCart is the one that it replaces, or null. */
+    public long addOrder(String order, String user, String address, String items, String cart,
+            long goodsFen, String oldCart) {
         db.transaction(() -> {
             if (db.insertOnce("INSERT INTO orders (id, user_id, address, cart, fen)"
                     + " VALUES (?, ?, ?, ?, ?)", order, user, address, cart,
@@ -82,6 +120,9 @@ public final class Books {
                         throw new Rejected("no such sale");
                     }
                     deadlines.begin(cart, line[0]);
+                }
+                if (oldCart != null) {
+                    deadlines.pass(oldCart, cart);
                 }
             }
         });

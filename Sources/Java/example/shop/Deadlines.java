@@ -22,6 +22,16 @@ public final class Deadlines {
                 cart, System.currentTimeMillis(), sale);
     }
 
+    /** Ends a cart's time, and gives the cart that replaces it no more than was left. */
+    void pass(String oldCart, String cart) {
+        for (Row old : db.query("SELECT due_at FROM deadlines WHERE cart = ? AND state = 'open'"
+                + " AND due_at > ? FOR UPDATE", oldCart, System.currentTimeMillis())) {
+            db.update("UPDATE deadlines SET due_at = least(due_at, ?) WHERE cart = ?",
+                    old.number("due_at"), cart);
+            end(oldCart);
+        }
+    }
+
     /** Returns false if it is too late. Otherwise the timer will never end this cart. */
     boolean charge(String cart) {
         return db.update("UPDATE deadlines SET state = 'charged' WHERE cart = ?"
@@ -35,7 +45,7 @@ public final class Deadlines {
         return db.query("SELECT cart FROM deadlines WHERE state = 'ended'");
     }
 
-    /** Has the cart cancelled, because its money has gone back. */
+    /** Has the cart cancelled, because its money has gone back or another replaces it. */
     void end(String cart) {
         db.update("UPDATE deadlines SET state = 'ended' WHERE cart = ?", cart);
     }

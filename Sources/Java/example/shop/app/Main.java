@@ -61,7 +61,7 @@ public final class Main {
         });
         web.route("/account/login", form -> login.signIn(form.id("name"), form.text("password")));
         web.route("/wallet", form -> books.balance(form.user));
-        web.route("/order", form -> books.order(order(form)).text("state"));
+        web.route("/order", form -> books.order(order(form, "cart")).text("state"));
         web.route("/staff/top-up", form -> {
             String user = Long.toString(form.number("user"));
             books.post("top-up/" + form.id("id"), user, form.number("fen"), "top-up");
@@ -74,9 +74,10 @@ public final class Main {
             }
             return edge.buyers.grab(form.id("rain"), form.user, form.id("tap"));
         });
-        web.route("/checkout", form -> edge.buyers.checkOut(order(form), form.user,
-                form.text("address"), form.items("items"), form.number("total")));
-        web.route("/pay", form -> edge.payments.report(books.charge(order(form))));
+        web.route("/checkout", form -> edge.buyers.checkOut(order(form, "cart"), form.user,
+                form.text("address"), form.items("items"), form.number("total"),
+                form.has("replaces") ? books.order(order(form, "replaces")).text("cart") : null));
+        web.route("/pay", form -> edge.payments.report(books.charge(order(form, "cart"))));
         web.route("/staff/rain", form -> edge.pools.create(loans.lend(form.id("id"), null,
                 form.number("packets"), form.number("fen"), form.number("seconds"))));
         web.route("/staff/sale", form -> edge.pools.create(loans.lend(form.id("id"), form.id("sku"),
@@ -95,7 +96,7 @@ public final class Main {
     }
 
     /** The app names each cart, and uses that name again when it retries. */
-    private static String order(Web.Form form) {
-        return form.user + "-" + form.id("cart");
+    private static String order(Web.Form form, String field) {
+        return form.user + "-" + form.id(field);
     }
 }

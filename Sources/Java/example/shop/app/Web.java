@@ -30,6 +30,10 @@ final class Web {
         private final Map<String, String> fields = new HashMap<>();
         String user;
 
+        boolean has(String name) {
+            return fields.containsKey(name);
+        }
+
         String text(String name) {
             return matching(name, "(?s).{1,200}", "1 to 200 characters");
         }

@@ -27,16 +27,21 @@ public final class Buyers {
         return hasWon ? "won " + grab.fen() : word(grab.outcome());
     }
 
-    /** Reserves all lines or none, and returns the total with postage. */
-    public long checkOut(String order, String user, String address, String items, long seenFen) {
-        CartReserveReply reply =
-                call(cartReserve(user, items).request(order).total(seenFen).note(order));
+    /** Reserves all lines or none, and returns the total with postage. oldCart may be null. */
+    public long checkOut(
+            String order, String user, String address, String items, long seenFen, String oldCart) {
+        CartReserveCall wish = cartReserve(user, items).request(order).total(seenFen).note(order)
+                .due(books.due(items, seenFen));
+        CartReserveReply reply = call(oldCart == null ? wish : wish.replaces(oldCart));
         switch (reply.outcome()) {
             case RESERVED:
             case REPEAT:
-                return books.addOrder(order, user, address, items, reply.cart(), reply.fen());
+                return books.addOrder(
+                        order, user, address, items, reply.cart(), reply.fen(), oldCart);
             case PRICE:
                 throw new Rejected("price " + reply.fen());
+            case LIMIT:
+                throw new Rejected(reply.limit() + " limit");
             default:
                 throw new Rejected(
                         (reply.sku() == null ? "" : reply.sku() + " ") + word(reply.outcome()));
@@ -51,7 +56,7 @@ public final class Buyers {
         try {
             return client.call(call);
         } catch (DownpourException error) {
-            boolean isFinal = error.code().matches("NORAIN|NOSTOCK|BADARG|MISMATCH");
+            boolean isFinal = error.code().matches("NORAIN|NOSTOCK|NOORDER|BADARG|MISMATCH");
             throw isFinal ? new Rejected(error.detail()) : error;
         }
     }
