@@ -221,7 +221,8 @@ def test_a_new_sink_starts_with_the_next_event_in_a_store_of_schema_13(start_nod
         for view in [*CHANGED_VIEWS, *REWRITTEN_VIEWS]:
             store.executescript(f"DROP VIEW {view}; {views[view]}")
         for table in ADDED_COLUMNS.keys() - {*CHANGED_VIEWS, *REWRITTEN_VIEWS}:
-            store.execute(f"ALTER TABLE {table} DROP COLUMN {ADDED_COLUMNS[table]}")
+            for column in ADDED_COLUMNS[table]:
+                store.execute(f"ALTER TABLE {table} DROP COLUMN {column}")
         store.executescript("""
             DROP TABLE sinks; DROP TABLE sink_positions; DROP TABLE sink_retries;
             DELETE FROM schema_migrations WHERE number > 13; PRAGMA user_version = 13""")
