@@ -26,6 +26,7 @@ import Testing
         try await tour.cluster(address: node.address)
         try await tour.corrections()
         try await tour.carts()
+        try await tour.cartTerms()
         try await tour.cashier()
         try await tour.cases()
         try await tour.pricedOrder()
@@ -312,6 +313,29 @@ private final class Tour {
         let info = try await run(.cartInfo(cart))
         #expect(info.state == .paid && info.fen == 10 && info.orders.map(\.order) == paid.orders)
         #expect(info.orders.allSatisfy { $0.cart == cart && $0.chargedFen == 6 })
+    }
+
+    func cartTerms() async throws {
+        var options = PoolOptions(requiredTag: "fan")
+        try await run(.rainCreate("of-fans", fen: 10, count: 1, options: options))
+        #expect(try await run(.rainGrab("of-fans", user: "x", tags: [])).outcome == .denied)
+        (options.group, options.product) = ("carts", "skirt")
+        for sku in ["skirt-s", "skirt-m"] {
+            try await run(.stockCreate(sku, units: 1, priceFen: 9, options: options))
+        }
+        #expect(
+            try await run(.stockReserve("skirt-s", user: "x", tags: ["new"])).outcome == .denied)
+        func skirt(_ size: String, replacing old: String? = nil) async throws -> CartReservation {
+            try await run(
+                .cartReserve(
+                    [("skirt-" + size, 1)], user: "x", dueFen: [7], replacing: old,
+                    tags: ["new", "fan"]))
+        }
+        let (old, second) = (try await skirt("s"), try await skirt("m"))
+        #expect(second.limit == "PRODUCT skirt" && second.sku == nil && second.orders == old.orders)
+        let cart = try #require(try await skirt("m", replacing: old.cart).cart)
+        let info = try await run(.cartInfo(cart))
+        #expect(info.payableFen == 7 && info.orders.map(\.payableFen) == [7])
     }
 
     func rooms() async throws {

@@ -4,9 +4,11 @@ import static java.util.stream.Collectors.toList;
 
 import downpour.client.Downpour;
 import downpour.client.DownpourException;
+import downpour.client.Replies.CartReserveReply;
 import downpour.client.Replies.Grab;
 import downpour.client.Replies.LockAcquireReply;
 import downpour.client.Replies.LockInfoReply;
+import downpour.client.Replies.Order;
 import downpour.client.Replies.OrderDetails;
 import downpour.client.Replies.Refund;
 import downpour.client.Replies.WalletStatementReply;
@@ -31,6 +33,7 @@ public final class WithNode {
             pools(edge);
             money(edge);
             ownBooks(edge);
+            carts(edge);
             waiting(edge);
             events(edge);
         }
@@ -121,6 +124,25 @@ public final class WithNode {
         edge.call(orderCancel(dropped).unpaid(OrderCancelCall.Unpaid.NO));
         edge.call(orderPay(kept, "wx-1").fen(990).charged(1590));
         Expect.equal(edge.call(orderInfo(kept)).charged(), 1590L);
+    }
+
+    private static void carts(Downpour edge) throws ReflectiveOperationException {
+        edge.call(groupSet("show"));
+        for (String sku : asList("skirt-s", "skirt-m")) {
+            edge.call(stockCreate(sku, 1).price(900).group("show").product("skirt").require("fan"));
+        }
+        Expect.equal(edge.call(cartReserve("ann", "skirt-s=1").tags("-")).sku(), "skirt-s");
+        String old = edge.call(cartReserve("ann", "skirt-s=1").tags("fan")).cart();
+        CartReserveReply second = edge.call(cartReserve("ann", "skirt-m=1").tags("fan"));
+        Expect.equal(asList(second.limit(), second.sku()), asList("PRODUCT skirt", null));
+        String cart = edge.call(cartReserve("ann", "skirt-m=1").tags("fan").due("850").replaces(old))
+                .cart();
+        Expect.equal(edge.call(cartInfo(cart)).payable(), 850L);
+
+        // The guide's sample has none of the fields that were added later.
+        Order sample = (Order) Class.forName("Samples").getMethod("paidOrder").invoke(null);
+        Expect.equal(asList(sample.state(), sample.qty(), sample.payable()),
+                asList(Order.State.PAID, 2L, null));
     }
 
     /** A call that waits at the node holds up no other. */

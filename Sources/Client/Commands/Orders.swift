@@ -147,6 +147,8 @@ public struct OrderInfo: Hashable, Sendable {
     public let due: [DuePayment]
     /// Nil unless the order is a line of a cart.
     public let cart: String?
+    /// What its cart's `dueFen` has given for it.
+    public let payableFen: Int64?
     /// The complete reply, for the fields that have no property.
     public let reply: Reply
 
@@ -164,6 +166,7 @@ public struct OrderInfo: Hashable, Sendable {
         restocked = try reply["restocked"].count()
         due = try reply["due"].array().map(DuePayment.init)
         cart = try reply["cart"].optional?.text()
+        payableFen = try reply["payable"].optional?.integer()
         self.reply = reply
     }
 }

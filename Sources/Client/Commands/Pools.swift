@@ -75,6 +75,8 @@ public struct PoolOptions: Sendable {
     public var draw: Draw?
     /// The group whose limits the pool shares.
     public var group: String?
+    /// Only for a SKU in a group: the SKUs of one product share their `limit`.
+    public var product: String?
     /// Nil for a back end's own pool.
     public var maker: Maker?
     /// The creation's request id; a new one by default. Only a creation with the same id succeeds
@@ -108,7 +110,11 @@ extension Request {
             .option("REQUIRE", options.requiredTag).option("ROOM", options.room)
             .option("EXCLUDE", options.excludedTag).option("GROUP", options.group)
             .option("DRAW", options.draw?.round.wholeSeconds).option("ROUNDS", options.draw?.rounds)
-            .option("MAKER", options.maker?.rawValue)
+            .option("MAKER", options.maker?.rawValue).option("PRODUCT", options.product)
+    }
+
+    consuming func tags(_ tags: [String]?) -> Request {
+        option("TAGS", tags.map { $0.isEmpty ? "-" : $0.joined(separator: ",") })
     }
 }
 

@@ -31,12 +31,15 @@ extension Command<Void> {
 
 extension Command<Grab> {
     /// `RAIN.GRAB`: grabs a packet for a user.
+    ///
+    /// - Parameter tags: the user's, which may be none. A pool with a required or an excluded tag
+    ///   needs them.
     public static func rainGrab(
         _ id: String, user: String, request: String? = nil, region: String? = nil,
-        walletRegion: String? = nil
+        walletRegion: String? = nil, tags: [String]? = nil
     ) -> Self {
         let command = Request("RAIN.GRAB", .idempotent).with(id).with(user).requestID(request)
-            .option("REGION", region).option("WALLET_REGION", walletRegion)
+            .option("REGION", region).option("WALLET_REGION", walletRegion).tags(tags)
         return Self(consume command) { try Grab($0) }
     }
 }

@@ -51,13 +51,14 @@ extension Command<Reservation> {
     /// - Parameters:
     ///   - note: up to 256 bytes for the order's row and its `order.reserved` event.
     ///   - priceFen: the price of a unit that the user has seen. At any other, the outcome is `price`.
+    ///   - tags: as for `rainGrab`.
     public static func stockReserve(
         _ sku: String, user: String, quantity: Int = 1, request: String? = nil,
-        region: String? = nil, note: String? = nil, priceFen: Int64? = nil
+        region: String? = nil, note: String? = nil, priceFen: Int64? = nil, tags: [String]? = nil
     ) -> Self {
         let command = Request("STOCK.RESERVE", .idempotent).with(sku).with(user).with(quantity)
-            .requestID(request).option("REGION", region).option("NOTE", note).option(
-                "PRICE", priceFen)
+            .requestID(request).option("REGION", region).option("NOTE", note)
+            .option("PRICE", priceFen).tags(tags)
         return Self(command) { try Reservation($0) }
     }
 }
@@ -111,7 +112,7 @@ public struct Reservation: Hashable, Sendable {
 }
 
 extension Word<Reservation> {
-    /// The user is banned.
+    /// The user is banned, or has the wrong tags.
     public static let denied = Self("denied")
     public static let reserved = Self("reserved")
     /// The request reserved earlier, perhaps in an earlier attempt of this call. This is that order.

@@ -15,7 +15,8 @@ extension PoolMachine {
             guard isElsewhere(homeOf: request.pool, log) else {
                 return effects.answer(request.ticket, .null, waits: false)
             }
-            return log.forward(request, payload, to: placement.home(of: request.pool), into: &effects)
+            return log.forward(
+                request, payload, to: placement.home(of: request.pool), into: &effects)
         }
         var found = UserAllowances(regions: pools[pool].definition.regions.map(\.name))
         if let slice = pools[pool].slice(of: request, payload) {
@@ -26,7 +27,9 @@ extension PoolMachine {
             guard log.isLeased(shard) else {
                 return log.refuseUnleased(request.ticket, into: &effects)
             }
-            let (local, slot) = (placement.localIndex(of: shard), Int(pools[pool].slots[Int(slice)]))
+            let (local, slot) = (
+                placement.localIndex(of: shard), Int(pools[pool].slots[Int(slice)])
+            )
             found.items = [
                 slot < 0 ? nil : ownAllowance(request, pool, local, slot),
                 groupAllowance(request, pool, local),

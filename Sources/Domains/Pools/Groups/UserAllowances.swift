@@ -35,7 +35,9 @@ extension UserAllowances {
         guard case .map(let fields) = value, fields.count == 2,
             case .array(let names) = fields[0].value, case .array(let rows) = fields[1].value
         else { return nil }
-        regions = names.compactMap { if case .text(let name) = $0 { Text64(name.utf8) } else { nil } }
+        regions = names.compactMap {
+            if case .text(let name) = $0 { Text64(name.utf8) } else { nil }
+        }
         for case .array(let row) in rows where row.count == 3 {
             guard case .text(let name) = row[0], let limit = UserLimit(rawValue: name),
                 case .integer(let value) = row[1], case .integer(let left) = row[2]

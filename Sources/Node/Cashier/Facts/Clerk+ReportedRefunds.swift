@@ -78,7 +78,8 @@ extension Clerk {
         var records = ReportedRefund.HandRecords()
         if known.state == .paid, known.orders.isEmpty {
             records.hasTransfer = try transfer(of: refund.fact.fen, backFrom: known) != nil
-        } else if known.state == .paid, known.shares.isEmpty, let view = try order(known.orders[0]) {
+        } else if known.state == .paid, known.shares.isEmpty, let view = try order(known.orders[0])
+        {
             records.orderFen =
                 try view.namesCart
                 ? cart(view.order.id).number("refunded") ?? 0 : view.order.refundedFen

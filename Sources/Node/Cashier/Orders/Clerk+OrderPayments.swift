@@ -25,7 +25,9 @@ extension Clerk {
         }
         var first = found[0]
         do {
-            try decide(&first) { try OrderRules.check(reported: fen, for: [$0] + found.dropFirst()) }
+            try decide(&first) {
+                try OrderRules.check(reported: fen, for: [$0] + found.dropFirst())
+            }
         } catch let problem as Rejection where problem.isFinal {
             return problem
         }

@@ -105,7 +105,8 @@ extension Clerk {
         if lacks(.cart) {
             let info = try cart(view.order.id)
             guard let fen = info.number("payable") ?? info.number("fen") else {
-                throw Rejection(.tryAgain, "the reply about cart \(view.order.id.text) is malformed")
+                throw Rejection(
+                    .tryAgain, "the reply about cart \(view.order.id.text) is malformed")
             }
             view.know(cartFen: fen)
         }

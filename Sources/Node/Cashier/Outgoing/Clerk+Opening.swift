@@ -21,7 +21,8 @@ extension Clerk {
                 .badArgument,
                 "receipt \(receipt.id) has paid priced orders; use REFUND.CREATE for each")
         }
-        if receipt.state == .paid, let bought = try receipt.orders.first.flatMap({ try order($0) }) {
+        if receipt.state == .paid, let bought = try receipt.orders.first.flatMap({ try order($0) })
+        {
             try decide { try OrderRules.check(refundingReceiptOf: bought) }
         }
         let wallet = receipt.refundingWallet

@@ -122,7 +122,9 @@ struct ResultRoutes: Sendable {
     }
 
     private func held(_ family: PoolFamily, _ query: PoolArguments) async -> UserStanding.Held? {
-        guard let rows = try? await ask(family, query, forLimits: false)?.items() else { return nil }
+        guard let rows = try? await ask(family, query, forLimits: false)?.items() else {
+            return nil
+        }
         let lapsed = [Value.text("cancelled"), .text("expired")]
         var held = UserStanding.Held()
         for case .array(let row) in rows where row.count >= 3 {

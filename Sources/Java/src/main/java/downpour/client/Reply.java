@@ -14,6 +14,11 @@ import java.util.function.Function;
 public record Reply(Object value) {
     private static final Reply NULL = new Reply(null);
 
+    /** Reads what {@code redis-cli --json} prints. Throws IllegalArgumentException for other text. */
+    public static Reply parse(String json) {
+        return new Reply(Json.parse(json));
+    }
+
     /** True for null, and for an item or a field that the reply lacks. */
     public boolean isNull() {
         return value == null;
