@@ -78,8 +78,8 @@ public final class Commands {
         }
 
         /**
-         * What the buyer really paid. It is divided among the lines by their worth. It takes a
-         * text such as ¥19.90.
+         * What the buyer really paid. Without `DUE`, it is divided among the lines by their
+         * worth. It takes a text such as ¥19.90.
          */
         public CartPayCall charged(String charged) {
             return new CartPayCall(with(2, Check.text("CART.PAY", "charged", charged)));
@@ -94,14 +94,15 @@ public final class Commands {
      */
     public static CartReserveCall cartReserve(String user, String lines) {
         return new CartReserveCall(new String[] {Check.user("CART.RESERVE", "user", user),
-                Call.newRequestId(), Check.text("CART.RESERVE", "lines", lines), null, null, null});
+                Call.newRequestId(), Check.text("CART.RESERVE", "lines", lines), null, null, null,
+                null, null, null});
     }
 
     /** A call of CART.RESERVE. */
     public static final class CartReserveCall extends Call<CartReserveReply> {
         private static final Signature<CartReserveReply> SIGNATURE = new Signature<>("CART.RESERVE",
-                Retry.SAFE, new String[] {null, null, null, "TOTAL", "NOTE", "REGION"}, 1, -1, reply
-                -> CartReserveReply.of(reply));
+                Retry.SAFE, new String[] {null, null, null, "TOTAL", "NOTE", "REGION", "DUE",
+                "REPLACES", "TAGS"}, 1, -1, reply -> CartReserveReply.of(reply));
 
         private CartReserveCall(String[] values) {
             super(SIGNATURE, values);
@@ -135,6 +136,24 @@ public final class Commands {
         public CartReserveCall region(String region) {
             return new CartReserveCall(with(5, Check.id("CART.RESERVE", "region", region)));
         }
+
+        /**
+         * What the buyer pays for each line, with its coupon and postage. A SKU without `PRICE`
+         * needs it.
+         */
+        public CartReserveCall due(String due) {
+            return new CartReserveCall(with(6, Check.text("CART.RESERVE", "due", due)));
+        }
+
+        /** The user's unpaid cart, whose units and expiry this one takes over. */
+        public CartReserveCall replaces(String replaces) {
+            return new CartReserveCall(with(7, Check.text("CART.RESERVE", "replaces", replaces)));
+        }
+
+        /** The user's tags, or `-` for none. A pool with `REQUIRE` or `EXCLUDE` needs it. */
+        public CartReserveCall tags(String tags) {
+            return new CartReserveCall(with(8, Check.text("CART.RESERVE", "tags", tags)));
+        }
     }
 
     /**
@@ -147,6 +166,18 @@ public final class Commands {
     public static EventsAckCall eventsAck(String group, List<String> id) {
         return new EventsAckCall(new String[] {Check.id("EVENTS.ACK", "group", group),
                 Check.list("EVENTS.ACK", "id", id)});
+    }
+
+    /**
+     * EVENTS.ACK: Acknowledges events, so that they are not delivered again. It needs the role
+     * events.
+     *
+     * @param group The consumer group's name.
+     * @param id Up to 1000 events' ids, separated by commas.
+     */
+    public static EventsAckCall eventsAck(String group, String id) {
+        return new EventsAckCall(new String[] {Check.id("EVENTS.ACK", "group", group),
+                Check.text("EVENTS.ACK", "id", id)});
     }
 
     /** A call of EVENTS.ACK. */
@@ -185,6 +216,18 @@ public final class Commands {
      * @param group The consumer group's name.
      * @param ids Up to 1000 events' ids, separated by commas.
      */
+    public static EventsExtendCall eventsExtend(String group, List<String> ids) {
+        return new EventsExtendCall(new String[] {Check.id("EVENTS.EXTEND", "group", group),
+                Check.list("EVENTS.EXTEND", "ids", ids), null});
+    }
+
+    /**
+     * EVENTS.EXTEND: Gives events that are taking long a new lease, counted from now. It needs
+     * the role events.
+     *
+     * @param group The consumer group's name.
+     * @param ids Up to 1000 events' ids, separated by commas.
+     */
     public static EventsExtendCall eventsExtend(String group, String ids) {
         return new EventsExtendCall(new String[] {Check.id("EVENTS.EXTEND", "group", group),
                 Check.text("EVENTS.EXTEND", "ids", ids), null});
@@ -204,6 +247,18 @@ public final class Commands {
             return new EventsExtendCall(with(2, Check.number("EVENTS.EXTEND", "lease", lease, 1,
                     3600000L)));
         }
+    }
+
+    /**
+     * EVENTS.NACK: Gives events back, to be delivered again or to become dead letters. It needs
+     * the role events.
+     *
+     * @param group The consumer group's name.
+     * @param ids Up to 1000 events' ids, separated by commas.
+     */
+    public static EventsNackCall eventsNack(String group, List<String> ids) {
+        return new EventsNackCall(new String[] {Check.id("EVENTS.NACK", "group", group),
+                Check.list("EVENTS.NACK", "ids", ids), null, null, null});
     }
 
     /**
@@ -866,7 +921,7 @@ public final class Commands {
     }
 
     /**
-     * ORDER.EXTEND: Lengthens the hold of an unpaid order. It needs the role pay.
+     * ORDER.EXTEND: Lengthens the hold of an unpaid order or cart. It needs the role pay.
      *
      * @param seconds In seconds.
      */
@@ -1889,13 +1944,13 @@ public final class Commands {
      */
     public static RainGrabCall rainGrab(String id, String user) {
         return new RainGrabCall(new String[] {Check.id("RAIN.GRAB", "id", id),
-                Check.user("RAIN.GRAB", "user", user), Call.newRequestId(), null, null});
+                Check.user("RAIN.GRAB", "user", user), Call.newRequestId(), null, null, null});
     }
 
     /** A call of RAIN.GRAB. */
     public static final class RainGrabCall extends Call<Grab> {
         private static final Signature<Grab> SIGNATURE = new Signature<>("RAIN.GRAB", Retry.SAFE,
-                new String[] {null, null, null, "REGION", "WALLET_REGION"}, 2, -1, reply ->
+                new String[] {null, null, null, "REGION", "WALLET_REGION", "TAGS"}, 2, -1, reply ->
                 Grab.of(reply));
 
         private RainGrabCall(String[] values) {
@@ -1915,6 +1970,11 @@ public final class Commands {
         /** The region of the user's wallet. */
         public RainGrabCall walletRegion(String walletRegion) {
             return new RainGrabCall(with(4, Check.id("RAIN.GRAB", "walletRegion", walletRegion)));
+        }
+
+        /** The user's tags, or `-` for none. A pool with `REQUIRE` or `EXCLUDE` needs it. */
+        public RainGrabCall tags(String tags) {
+            return new RainGrabCall(with(5, Check.text("RAIN.GRAB", "tags", tags)));
         }
     }
 
@@ -2160,7 +2220,10 @@ public final class Commands {
                     Long.MAX_VALUE)));
         }
 
-        /** The amount; by default all that is refundable. It takes a text such as ¥19.90. */
+        /**
+         * The amount; by default all that is refundable, also of a whole cart. It takes a text
+         * such as ¥19.90.
+         */
         public RefundCreateCall fen(String fen) {
             return new RefundCreateCall(with(2, Check.text("REFUND.CREATE", "fen", fen)));
         }
@@ -2805,12 +2868,12 @@ public final class Commands {
     /**
      * STOCK.CREATE: Creates a SKU. It needs the role operator.
      *
-     * @param units The number of units.
+     * @param units The number of units. With 0, it is sold out until a refill.
      */
     public static StockCreateCall stockCreate(String sku, long units) {
         return new StockCreateCall(new String[] {Check.id("STOCK.CREATE", "sku", sku),
-                Check.number("STOCK.CREATE", "units", units, 1, 1000000000L), null, null, null,
-                null, null, null, null, null, null, null, null, null, null, null, null,
+                Check.number("STOCK.CREATE", "units", units, 0, 1000000000L), null, null, null,
+                null, null, null, null, null, null, null, null, null, null, null, null, null,
                 Call.newRequestId()});
     }
 
@@ -2819,7 +2882,7 @@ public final class Commands {
         private static final Signature<Void> SIGNATURE = new Signature<>("STOCK.CREATE", Retry.SAFE,
                 new String[] {null, "UNITS", "PRICE", "HOLD", "OPENS", "CLOSES", "LIMIT", "SLICES",
                 "DURABILITY", "REGIONS", "REQUIRE", "ROOM", "EXCLUDE", "DRAW", "ROUNDS", "GROUP",
-                "MAKER", "REQUEST"}, 17, -1, reply -> null);
+                "PRODUCT", "MAKER", "REQUEST"}, 18, -1, reply -> null);
 
         private StockCreateCall(String[] values) {
             super(SIGNATURE, values);
@@ -2832,8 +2895,8 @@ public final class Commands {
         }
 
         /**
-         * The price of a unit. Without it, no wallet can pay; a free SKU says 0. It takes a
-         * text such as ¥19.90.
+         * The price of a unit. Without it, no wallet can pay, and a cart needs `DUE`; a free
+         * SKU says 0. It takes a text such as ¥19.90.
          */
         public StockCreateCall price(String price) {
             return new StockCreateCall(with(2, Check.text("STOCK.CREATE", "price", price)));
@@ -2940,17 +3003,22 @@ public final class Commands {
             return new StockCreateCall(with(15, Check.id("STOCK.CREATE", "group", group)));
         }
 
+        /** The product whose SKUs in the `GROUP` share their `LIMIT`. */
+        public StockCreateCall product(String product) {
+            return new StockCreateCall(with(16, Check.id("STOCK.CREATE", "product", product)));
+        }
+
         /** The values of MAKER. */
         public enum Maker { VIEWER, SHOP }
 
         /** `viewer` for a red packet that you send for a viewer. Our shop gives `shop`. */
         public StockCreateCall maker(StockCreateCall.Maker maker) {
-            return new StockCreateCall(with(16, Check.choice("STOCK.CREATE", "maker", maker)));
+            return new StockCreateCall(with(17, Check.choice("STOCK.CREATE", "maker", maker)));
         }
 
         /** An id by which a retry gets `OK` even if the pool has closed since. */
         public StockCreateCall request(String request) {
-            return new StockCreateCall(with(17, Check.request("STOCK.CREATE", "request", request)));
+            return new StockCreateCall(with(18, Check.request("STOCK.CREATE", "request", request)));
         }
     }
 
@@ -3162,14 +3230,14 @@ public final class Commands {
     public static StockReserveCall stockReserve(String sku, String user, long qty) {
         return new StockReserveCall(new String[] {Check.id("STOCK.RESERVE", "sku", sku),
                 Check.user("STOCK.RESERVE", "user", user), Check.number("STOCK.RESERVE", "qty", qty,
-                1, 10000L), Call.newRequestId(), null, null, null});
+                1, 10000L), Call.newRequestId(), null, null, null, null});
     }
 
     /** A call of STOCK.RESERVE. */
     public static final class StockReserveCall extends Call<Reservation> {
         private static final Signature<Reservation> SIGNATURE = new Signature<>("STOCK.RESERVE",
-                Retry.SAFE, new String[] {null, null, null, null, "REGION", "NOTE", "PRICE"}, 3, -1,
-                reply -> Reservation.of(reply));
+                Retry.SAFE, new String[] {null, null, null, null, "REGION", "NOTE", "PRICE",
+                "TAGS"}, 3, -1, reply -> Reservation.of(reply));
 
         private StockReserveCall(String[] values) {
             super(SIGNATURE, values);
@@ -3203,6 +3271,11 @@ public final class Commands {
          */
         public StockReserveCall price(String price) {
             return new StockReserveCall(with(6, Check.text("STOCK.RESERVE", "price", price)));
+        }
+
+        /** The user's tags, or `-` for none. A pool with `REQUIRE` or `EXCLUDE` needs it. */
+        public StockReserveCall tags(String tags) {
+            return new StockReserveCall(with(7, Check.text("STOCK.RESERVE", "tags", tags)));
         }
     }
 

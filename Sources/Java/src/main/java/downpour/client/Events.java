@@ -562,6 +562,11 @@ public final class Events {
         public Long lines() {
             return reply().get("lines").orNull(Reply::integer);
         }
+
+        /** Null if it is absent. */
+        public Long owedFen() {
+            return reply().get("owedFen").orNull(Reply::integer);
+        }
     }
 
     /**
@@ -1260,6 +1265,11 @@ public final class Events {
         public long fen() {
             return reply().get("fen").integer();
         }
+
+        /** Null if it is absent. */
+        public Long owedFen() {
+            return reply().get("owedFen").orNull(Reply::integer);
+        }
     }
 
     /** A rain has closed. */
@@ -1383,10 +1393,7 @@ public final class Events {
         }
     }
 
-    /**
-     * A payment bought nothing. Give it back if you have taken it; the cashier and wallets
-     * return their own.
-     */
+    /** A payment bought nothing. Give `owedFen` of it back. */
     public static final class RefundDue extends Data {
         public static final String TYPE = "refund.due";
 
@@ -1429,6 +1436,11 @@ public final class Events {
         /** Null if it is absent. */
         public Long lines() {
             return reply().get("lines").orNull(Reply::integer);
+        }
+
+        /** Null if it is absent. */
+        public Long owedFen() {
+            return reply().get("owedFen").orNull(Reply::integer);
         }
     }
 

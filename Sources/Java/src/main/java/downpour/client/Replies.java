@@ -11,10 +11,13 @@ import java.util.stream.Collectors;
 public final class Replies {
     private Replies() {}
 
-    /** Null where they do not apply: payment, charged. reply() has all that the node has sent. */
+    /**
+     * Null where they do not apply: payment, charged, payable. reply() has all that the node
+     * has sent.
+     */
     public record Cart(String cart, State state, String user, long fen, long expires, String
-            payment, long refunded, List<DuePayment> due, List<Order> orders, Long charged, Reply
-            reply) {
+            payment, long refunded, List<DuePayment> due, List<Order> orders, Long charged, Long
+            payable, Reply reply) {
         static Cart of(Reply reply) {
             return new Cart(
                     reply.get("cart").text(),
@@ -27,6 +30,7 @@ public final class Replies {
                     reply.get("due").list(r0 -> DuePayment.of(r0)),
                     reply.get("orders").list(r0 -> Order.of(r0)),
                     reply.get("charged").orNull(r0 -> r0.integer()),
+                    reply.get("payable").orNull(r0 -> r0.integer()),
                     reply);
         }
 
@@ -426,12 +430,12 @@ public final class Replies {
     }
 
     /**
-     * Null where they do not apply: payment, charged, cart. reply() has all that the node has
-     * sent.
+     * Null where they do not apply: payment, charged, cart, payable. reply() has all that the
+     * node has sent.
      */
     public record Order(String order, State state, String sku, String user, long qty, long price,
             long expires, String payment, long refunded, long restocked, List<DuePayment> due,
-            String cart, Reply reply) {
+            String cart, Long payable, Reply reply) {
         static Order of(Reply reply) {
             return new Order(
                     reply.get("order").text(),
@@ -446,6 +450,7 @@ public final class Replies {
                     reply.get("restocked").integer(),
                     reply.get("due").list(r0 -> DuePayment.of(r0)),
                     reply.get("cart").orNull(r0 -> r0.text()),
+                    reply.get("payable").orNull(r0 -> r0.integer()),
                     reply);
         }
 
@@ -677,15 +682,17 @@ public final class Replies {
      * Null where they do not apply: commitment, seed, seedChosen, draw, rounds, drawsAt, round,
      * roundState, entrants, salted, require, room, exclude, group, exportedBefore, layout,
      * regionRule, regions, openedAt, paused, pauses, replacedBy, plannedCloses, maker, proof,
-     * doubtful, soldOut, quarantinedFen, from, tiers. reply() has all that the node has sent.
+     * doubtful, pausedIn, soldOut, quarantinedFen, from, tiers. reply() has all that the node
+     * has sent.
      */
     public record Rain(String id, String kind, State state, long pending, long leased, long
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
             long archived, String durability, long created, String commitment, String seed, Long
             seedChosen, Long draw, Long rounds, Long drawsAt, String require, String room, String
-            exclude, String group, Long exportedBefore, String proof, Long doubtful, long amount,
-            long count, long granted, long grantedFen, long remaining, long returnedFen, long min,
-            long max, Long soldOut, Long quarantinedFen, String from, String tiers, Reply reply) {
+            exclude, String group, Long exportedBefore, String proof, Long doubtful, String
+            pausedIn, long amount, long count, long granted, long grantedFen, long remaining, long
+            returnedFen, long min, long max, Long soldOut, Long quarantinedFen, String from, String
+            tiers, Reply reply) {
         static Rain of(Reply reply) {
             return new Rain(
                     reply.get("id").text(),
@@ -716,6 +723,7 @@ public final class Replies {
                     reply.get("exported_before").orNull(r0 -> r0.integer()),
                     reply.get("proof").orNull(r0 -> r0.text()),
                     reply.get("doubtful").orNull(r0 -> r0.integer()),
+                    reply.get("paused_in").orNull(r0 -> r0.text()),
                     reply.get("amount").integer(),
                     reply.get("count").integer(),
                     reply.get("granted").integer(),
@@ -1007,14 +1015,15 @@ public final class Replies {
      * Null where they do not apply: commitment, seed, seedChosen, draw, rounds, drawsAt, round,
      * roundState, entrants, salted, require, room, exclude, group, exportedBefore, layout,
      * regionRule, regions, openedAt, paused, pauses, replacedBy, plannedCloses, maker, proof,
-     * doubtful, withdrawing. reply() has all that the node has sent.
+     * doubtful, pausedIn, withdrawing, product. reply() has all that the node has sent.
      */
     public record Stock(String id, String kind, State state, long pending, long leased, long
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
             long archived, String durability, long created, String commitment, String seed, Long
             seedChosen, Long draw, Long rounds, Long drawsAt, String require, String room, String
-            exclude, String group, Long exportedBefore, String proof, Long doubtful, long units,
-            long available, long sold, long price, long hold, Reply reply) {
+            exclude, String group, Long exportedBefore, String proof, Long doubtful, String
+            pausedIn, long units, long available, long sold, long price, long hold, String product,
+            Reply reply) {
         static Stock of(Reply reply) {
             return new Stock(
                     reply.get("id").text(),
@@ -1045,11 +1054,13 @@ public final class Replies {
                     reply.get("exported_before").orNull(r0 -> r0.integer()),
                     reply.get("proof").orNull(r0 -> r0.text()),
                     reply.get("doubtful").orNull(r0 -> r0.integer()),
+                    reply.get("paused_in").orNull(r0 -> r0.text()),
                     reply.get("units").integer(),
                     reply.get("available").integer(),
                     reply.get("sold").integer(),
                     reply.get("price").integer(),
                     reply.get("hold").integer(),
+                    reply.get("product").orNull(r0 -> r0.text()),
                     reply);
         }
 
