@@ -11,8 +11,8 @@ import Testing
 @Suite("A pool that a show has paused")
 struct PausedShowTests {
     private func check(_ core: DomainCore) throws -> ShowCheck? {
-        guard case .body(let value) = try core.pool("RAIN.RESUME p") else { return nil }
-        return ShowCheck(value)
+        try core.pool("RAIN.RESUME p")
+        return core.replies[core.sent].flatMap { ShowCheck($0) }
     }
 
     private func stop(for room: Text64, _ core: DomainCore) -> CoreAnswer? {

@@ -27,7 +27,7 @@ final class DomainCore {
     var isBusy = false
     /// What the next step is given: at first the layout of a node with one event loop.
     var nextLayout: ClusterLayout?
-    private var sent: UInt32 = 0
+    private(set) var sent: UInt32 = 0
 
     init(
         shards: Int = 1, domains: [Domain]? = nil,
