@@ -69,6 +69,23 @@ struct WalletLostOrderTests {
         #expect(try core.carryOut(core.plan()))
     }
 
+    /// Puts the acknowledgement that came with `chargeEnded` before it, as 0.9.0 logged them. A
+    /// log that ends between the two has a hold, and nothing left to send.
+    private func acknowledgeBeforeEnd(on payer: ShardID) throws {
+        let places = core.journal.indices.filter { core.journal[$0].header.shard == payer }
+        func record(_ place: Int) -> DomainRecord? {
+            if case .record(let record) = core.journal[place].entry { record } else { nil }
+        }
+        let end = try #require(places.last { record($0)?.type == 17 })
+        let heard = try #require(
+            places.first { $0 > end && record($0).flatMap(OutboxProgress.all(in:)) != nil })
+        for place in places where place >= end && place < heard {
+            let entry = core.journal[place].entry
+            core.journal[place].entry = core.journal[heard].entry
+            core.journal[heard].entry = entry
+        }
+    }
+
     @Test("wherever the log ends, a retry moves no money", arguments: [false, true])
     func everyCut(isRefund: Bool) throws {
         if isRefund { #expect(try pay() == .text("paid")) }
@@ -95,6 +112,7 @@ struct WalletLostOrderTests {
         let start = core.journal.count
         _ = try reply(
             to: core.send(order, .walletPayment("p", to: shop, fee: points > 0 ? fee : nil)))
+        try acknowledgeBeforeEnd(on: payer)
         let (whole, now) = (core.journal, core.now)
         var reasons: Set<Correction.Reason> = []
         func places(_ shard: ShardID) -> [Int] {

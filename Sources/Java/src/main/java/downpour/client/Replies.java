@@ -16,9 +16,10 @@ public final class Replies {
      * has sent.
      */
     public record Cart(String cart, State state, String user, long fen, long expires, String
-            payment, long refunded, List<DuePayment> due, List<Order> orders, Long charged, Long
-            payable, Reply reply) {
-        static Cart of(Reply reply) {
+            payment, long refunded, List<DuePayment> due, List<Order> orders, Long charged, Reply
+            reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Cart of(Reply reply) {
             return new Cart(
                     reply.get("cart").text(),
                     reply.get("state").word(State.byWord, State.UNRECOGNIZED),
@@ -30,7 +31,6 @@ public final class Replies {
                     reply.get("due").list(r0 -> DuePayment.of(r0)),
                     reply.get("orders").list(r0 -> Order.of(r0)),
                     reply.get("charged").orNull(r0 -> r0.integer()),
-                    reply.get("payable").orNull(r0 -> r0.integer()),
                     reply);
         }
 
@@ -40,11 +40,14 @@ public final class Replies {
 
             private static final Map<String, State> byWord = words(values());
         }
+
+        public Long payable() { return reply.get("payable").orNull(r0 -> r0.integer()); }
     }
 
     /** reply() has all that the node has sent. */
     public record CartCancelReply(Outcome outcome, Reply reply) {
-        static CartCancelReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static CartCancelReply of(Reply reply) {
             return new CartCancelReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply);
@@ -60,7 +63,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record CartPayReply(Outcome outcome, Reply reply) {
-        static CartPayReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static CartPayReply of(Reply reply) {
             return new CartPayReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply);
@@ -77,14 +81,15 @@ public final class Replies {
     /** Null where they do not apply: cart, sku. reply() has all that the node has sent. */
     public record CartReserveReply(Outcome outcome, String cart, long expires, long fen,
             List<String> orders, String sku, Reply reply) {
-        static CartReserveReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static CartReserveReply of(Reply reply) {
             return new CartReserveReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).orNull(r0 -> r0.text()),
                     reply.get(2).integer(),
                     reply.get(3).integer(),
                     reply.get(4).list(r0 -> r0.text()),
-                    reply.get(5).orNull(r0 -> r0.text()),
+                    reply.get(5).orNull(r0 -> r0.text().contains(" ") ? null : r0.text()),
                     reply);
         }
 
@@ -95,6 +100,11 @@ public final class Replies {
 
             private static final Map<String, Outcome> byWord = words(values());
         }
+
+        /** With LIMIT, which one: a SKU's id for its own, PRODUCT name, WINS n or UNPAID n. */
+        public String limit() {
+            return outcome == Outcome.LIMIT ? reply.get(5).orNull(Reply::text) : null;
+        }
     }
 
     /**
@@ -104,7 +114,8 @@ public final class Replies {
     public record Case(String id, String provider, String state, String problem, String reason,
             String action, String trade, String transaction, long fen, long created, long age, Reply
             reply) {
-        static Case of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Case of(Reply reply) {
             return new Case(
                     reply.get("id").text(),
                     reply.get("provider").orNull(r0 -> r0.text()),
@@ -129,7 +140,8 @@ public final class Replies {
      */
     public record ChatMessage(String id, String user, String text, long at, String info, String
             extra, Reply reply) {
-        static ChatMessage of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static ChatMessage of(Reply reply) {
             return new ChatMessage(
                     reply.get("id").text(),
                     reply.get("user").orNull(r0 -> r0.text()),
@@ -143,7 +155,8 @@ public final class Replies {
 
     /** Null where they do not apply: prize. reply() has all that the node has sent. */
     public record Claim(long packet, long fen, long at, String prize, Reply reply) {
-        static Claim of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Claim of(Reply reply) {
             return new Claim(
                     reply.get(0).integer(),
                     reply.get(1).integer(),
@@ -155,7 +168,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record Debtor(String wallet, String debtWallet, long fen, Reply reply) {
-        static Debtor of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Debtor of(Reply reply) {
             return new Debtor(
                     reply.get("wallet").text(),
                     reply.get("debt_wallet").text(),
@@ -166,7 +180,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record Delivery(String id, String json, Reply reply) {
-        static Delivery of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Delivery of(Reply reply) {
             return new Delivery(
                     reply.get(0).text(),
                     reply.get(1).text(),
@@ -176,7 +191,8 @@ public final class Replies {
 
     /** Null where they do not apply: salt. reply() has all that the node has sent. */
     public record DrawEntry(String user, long round, long slice, Outcome outcome, Reply reply) {
-        static DrawEntry of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static DrawEntry of(Reply reply) {
             return new DrawEntry(
                     reply.get("user").text(),
                     reply.get("round").integer(),
@@ -198,7 +214,8 @@ public final class Replies {
     /** Null where they do not apply: part, lot, salt. reply() has all that the node has sent. */
     public record DrawShare(long round, long slice, long eligible, long units, Long part, Long lot,
             String salt, Reply reply) {
-        static DrawShare of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static DrawShare of(Reply reply) {
             return new DrawShare(
                     reply.get("round").integer(),
                     reply.get("slice").integer(),
@@ -213,7 +230,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record DuePayment(String payment, long fen, Reply reply) {
-        static DuePayment of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static DuePayment of(Reply reply) {
             return new DuePayment(
                     reply.get("payment").text(),
                     reply.get("fen").integer(),
@@ -228,7 +246,8 @@ public final class Replies {
     public record FoundRequest(boolean found, String transfer, String to, Long fen, String kind,
             String memo, Long at, String actor, String hold, String reversal, Long exportedBefore,
             Reply reply) {
-        static FoundRequest of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static FoundRequest of(Reply reply) {
             return new FoundRequest(
                     reply.get("found").flag(),
                     reply.get("transfer").orNull(r0 -> r0.text()),
@@ -247,7 +266,8 @@ public final class Replies {
 
     /** Null where they do not apply: reason, actor. reply() has all that the node has sent. */
     public record FrozenWallet(String wallet, String reason, String actor, long at, Reply reply) {
-        static FrozenWallet of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static FrozenWallet of(Reply reply) {
             return new FrozenWallet(
                     reply.get("wallet").text(),
                     reply.get("reason").orNull(r0 -> r0.text()),
@@ -259,7 +279,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record Gift(String id, String name, long price, long share, Reply reply) {
-        static Gift of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Gift of(Reply reply) {
             return new Gift(
                     reply.get("id").text(),
                     reply.get("name").text(),
@@ -271,7 +292,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record GiftSendReply(Outcome outcome, long balance, Reply reply) {
-        static GiftSendReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static GiftSendReply of(Reply reply) {
             return new GiftSendReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).integer(),
@@ -288,7 +310,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record Giver(String user, long fen, Reply reply) {
-        static Giver of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Giver of(Reply reply) {
             return new Giver(
                     reply.get(0).text(),
                     reply.get(1).integer(),
@@ -298,7 +321,8 @@ public final class Replies {
 
     /** Null where they do not apply: packet, prize. reply() has all that the node has sent. */
     public record Grab(Outcome outcome, long fen, Long packet, long at, String prize, Reply reply) {
-        static Grab of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Grab of(Reply reply) {
             return new Grab(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).integer(),
@@ -323,7 +347,8 @@ public final class Replies {
      */
     public record Group(String name, Long wins, Long fen, Long unpaid, String per, String zone, long
             slices, String regions, Reply reply) {
-        static Group of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Group of(Reply reply) {
             return new Group(
                     reply.get("name").text(),
                     reply.get("wins").orNull(r0 -> r0.integer()),
@@ -342,7 +367,8 @@ public final class Replies {
     /** Null where they do not apply: captured, ended. reply() has all that the node has sent. */
     public record Hold(String from, String to, long fen, State state, Long captured, long created,
             long expires, Long ended, Reply reply) {
-        static Hold of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Hold of(Reply reply) {
             return new Hold(
                     reply.get("from").text(),
                     reply.get("to").text(),
@@ -365,7 +391,8 @@ public final class Replies {
 
     /** Null where they do not apply: token. reply() has all that the node has sent. */
     public record LockAcquireReply(Outcome outcome, Long token, long expires, Reply reply) {
-        static LockAcquireReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static LockAcquireReply of(Reply reply) {
             return new LockAcquireReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).orNull(r0 -> r0.integer()),
@@ -386,7 +413,8 @@ public final class Replies {
      * sent.
      */
     public record LockInfoReply(String owner, Long token, Long expires, long waiters, Reply reply) {
-        static LockInfoReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static LockInfoReply of(Reply reply) {
             return new LockInfoReply(
                     reply.get("owner").orNull(r0 -> r0.text()),
                     reply.get("token").orNull(r0 -> r0.integer()),
@@ -398,7 +426,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record LockReleaseReply(Outcome outcome, Reply reply) {
-        static LockReleaseReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static LockReleaseReply of(Reply reply) {
             return new LockReleaseReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply);
@@ -414,7 +443,8 @@ public final class Replies {
 
     /** Null where they do not apply: expires. reply() has all that the node has sent. */
     public record LockRenewReply(Outcome outcome, Long expires, Reply reply) {
-        static LockRenewReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static LockRenewReply of(Reply reply) {
             return new LockRenewReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).orNull(r0 -> r0.integer()),
@@ -435,8 +465,9 @@ public final class Replies {
      */
     public record Order(String order, State state, String sku, String user, long qty, long price,
             long expires, String payment, long refunded, long restocked, List<DuePayment> due,
-            String cart, Long payable, Reply reply) {
-        static Order of(Reply reply) {
+            String cart, Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Order of(Reply reply) {
             return new Order(
                     reply.get("order").text(),
                     reply.get("state").word(State.byWord, State.UNRECOGNIZED),
@@ -450,7 +481,6 @@ public final class Replies {
                     reply.get("restocked").integer(),
                     reply.get("due").list(r0 -> DuePayment.of(r0)),
                     reply.get("cart").orNull(r0 -> r0.text()),
-                    reply.get("payable").orNull(r0 -> r0.integer()),
                     reply);
         }
 
@@ -462,11 +492,14 @@ public final class Replies {
         }
 
         public Long charged() { return reply.get("charged").orNull(r0 -> r0.integer()); }
+
+        public Long payable() { return reply.get("payable").orNull(r0 -> r0.integer()); }
     }
 
     /** reply() has all that the node has sent. */
     public record OrderCancelReply(Outcome outcome, Reply reply) {
-        static OrderCancelReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static OrderCancelReply of(Reply reply) {
             return new OrderCancelReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply);
@@ -482,7 +515,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record OrderChargeReply(Outcome outcome, Reply reply) {
-        static OrderChargeReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static OrderChargeReply of(Reply reply) {
             return new OrderChargeReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply);
@@ -507,7 +541,8 @@ public final class Replies {
             String payee, long waiting, long fee, long refunded, long refunding, long recorded, long
             refundable, Long created, Long paid, Long completed, List<Refund> refunds, Reply reply)
             {
-        static OrderDetails of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static OrderDetails of(Reply reply) {
             return new OrderDetails(
                     reply.get("order").text(),
                     reply.get("reference").orNull(r0 -> r0.text()),
@@ -565,7 +600,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record OrderExtendReply(Outcome outcome, long expires, Reply reply) {
-        static OrderExtendReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static OrderExtendReply of(Reply reply) {
             return new OrderExtendReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).integer(),
@@ -582,7 +618,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record OrderPayReply(Outcome outcome, Reply reply) {
-        static OrderPayReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static OrderPayReply of(Reply reply) {
             return new OrderPayReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply);
@@ -598,7 +635,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record OrderRefundReply(Outcome outcome, Reply reply) {
-        static OrderRefundReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static OrderRefundReply of(Reply reply) {
             return new OrderRefundReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply);
@@ -614,7 +652,8 @@ public final class Replies {
 
     /** Null where they do not apply: id. reply() has all that the node has sent. */
     public record PaymentBookReply(Outcome outcome, String id, Reply reply) {
-        static PaymentBookReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static PaymentBookReply of(Reply reply) {
             return new PaymentBookReply(
                     reply.get("outcome").word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get("id").orNull(r0 -> r0.text()),
@@ -631,7 +670,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record PaymentCasesReply(String cursor, List<Case> cases, Reply reply) {
-        static PaymentCasesReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static PaymentCasesReply of(Reply reply) {
             return new PaymentCasesReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> Case.of(r0)),
@@ -641,7 +681,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record PaymentListReply(String cursor, List<Trade> trades, Reply reply) {
-        static PaymentListReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static PaymentListReply of(Reply reply) {
             return new PaymentListReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> Trade.of(r0)),
@@ -651,7 +692,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record PoolPage(String cursor, List<String> ids, Reply reply) {
-        static PoolPage of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static PoolPage of(Reply reply) {
             return new PoolPage(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> r0.text()),
@@ -665,7 +707,8 @@ public final class Replies {
      */
     public record Posting(String transfer, String peer, long fen, String kind, String memo, long at,
             Long exportedBefore, Reply reply) {
-        static Posting of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Posting of(Reply reply) {
             return new Posting(
                     reply.get("transfer").text(),
                     reply.get("peer").text(),
@@ -689,11 +732,11 @@ public final class Replies {
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
             long archived, String durability, long created, String commitment, String seed, Long
             seedChosen, Long draw, Long rounds, Long drawsAt, String require, String room, String
-            exclude, String group, Long exportedBefore, String proof, Long doubtful, String
-            pausedIn, long amount, long count, long granted, long grantedFen, long remaining, long
-            returnedFen, long min, long max, Long soldOut, Long quarantinedFen, String from, String
-            tiers, Reply reply) {
-        static Rain of(Reply reply) {
+            exclude, String group, Long exportedBefore, String proof, Long doubtful, long amount,
+            long count, long granted, long grantedFen, long remaining, long returnedFen, long min,
+            long max, Long soldOut, Long quarantinedFen, String from, String tiers, Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Rain of(Reply reply) {
             return new Rain(
                     reply.get("id").text(),
                     reply.get("kind").text(),
@@ -723,7 +766,6 @@ public final class Replies {
                     reply.get("exported_before").orNull(r0 -> r0.integer()),
                     reply.get("proof").orNull(r0 -> r0.text()),
                     reply.get("doubtful").orNull(r0 -> r0.integer()),
-                    reply.get("paused_in").orNull(r0 -> r0.text()),
                     reply.get("amount").integer(),
                     reply.get("count").integer(),
                     reply.get("granted").integer(),
@@ -773,11 +815,14 @@ public final class Replies {
         }
 
         public String maker() { return reply.get("maker").orNull(r0 -> r0.text()); }
+
+        public String pausedIn() { return reply.get("paused_in").orNull(r0 -> r0.text()); }
     }
 
     /** reply() has all that the node has sent. */
     public record RainEntriesReply(String cursor, List<DrawEntry> entries, Reply reply) {
-        static RainEntriesReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static RainEntriesReply of(Reply reply) {
             return new RainEntriesReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> DrawEntry.of(r0)),
@@ -787,7 +832,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record RainSharesReply(String cursor, List<DrawShare> shares, Reply reply) {
-        static RainSharesReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static RainSharesReply of(Reply reply) {
             return new RainSharesReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> DrawShare.of(r0)),
@@ -797,7 +843,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record RateTakeReply(Outcome outcome, long remaining, long retryAfter, Reply reply) {
-        static RateTakeReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static RateTakeReply of(Reply reply) {
             return new RateTakeReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).integer(),
@@ -819,7 +866,8 @@ public final class Replies {
      */
     public record Refund(String id, String order, State state, long fen, long restock, Way way,
             String from, String reason, String actor, long created, Long ended, Reply reply) {
-        static Refund of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Refund of(Reply reply) {
             return new Refund(
                     reply.get("id").text(),
                     reply.get("order").text(),
@@ -855,7 +903,8 @@ public final class Replies {
     /** Null where they do not apply: order, price. reply() has all that the node has sent. */
     public record Reservation(Outcome outcome, String order, long expires, Long price, Reply reply)
             {
-        static Reservation of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Reservation of(Reply reply) {
             return new Reservation(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).orNull(r0 -> r0.text()),
@@ -879,7 +928,8 @@ public final class Replies {
      */
     public record Room(long members, long users, long likes, long offset, String epoch, State state,
             String host, String title, Long opened, long slow, Reply reply) {
-        static Room of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Room of(Reply reply) {
             return new Room(
                     reply.get("members").integer(),
                     reply.get("users").integer(),
@@ -904,7 +954,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record RoomBansReply(String cursor, List<Sanction> users, Reply reply) {
-        static RoomBansReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static RoomBansReply of(Reply reply) {
             return new RoomBansReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> Sanction.of(r0)),
@@ -914,7 +965,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record RoomListReply(String cursor, List<String> rooms, Reply reply) {
-        static RoomListReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static RoomListReply of(Reply reply) {
             return new RoomListReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> r0.text()),
@@ -924,7 +976,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record RoomMembersReply(String cursor, List<String> users, Reply reply) {
-        static RoomMembersReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static RoomMembersReply of(Reply reply) {
             return new RoomMembersReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> r0.text()),
@@ -934,7 +987,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record RoomMessagesReply(String cursor, List<ChatMessage> messages, Reply reply) {
-        static RoomMessagesReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static RoomMessagesReply of(Reply reply) {
             return new RoomMessagesReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> ChatMessage.of(r0)),
@@ -944,7 +998,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record RoomMutesReply(String cursor, List<Sanction> users, Reply reply) {
-        static RoomMutesReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static RoomMutesReply of(Reply reply) {
             return new RoomMutesReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> Sanction.of(r0)),
@@ -954,7 +1009,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record RoomPublishReply(Outcome outcome, long offset, Reply reply) {
-        static RoomPublishReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static RoomPublishReply of(Reply reply) {
             return new RoomPublishReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).integer(),
@@ -971,7 +1027,8 @@ public final class Replies {
 
     /** Null where they do not apply: until. reply() has all that the node has sent. */
     public record Sanction(String user, Long until, By by, Reply reply) {
-        static Sanction of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Sanction of(Reply reply) {
             return new Sanction(
                     reply.get("user").text(),
                     reply.get("until").orNull(r0 -> r0.integer()),
@@ -994,7 +1051,8 @@ public final class Replies {
     public record StatementLine(String transfer, String peer, long fen, String kind, String memo,
             long at, Long exportedBefore, String actor, String request, long balance, String date,
             Reply reply) {
-        static StatementLine of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static StatementLine of(Reply reply) {
             return new StatementLine(
                     reply.get("transfer").text(),
                     reply.get("peer").text(),
@@ -1021,10 +1079,10 @@ public final class Replies {
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
             long archived, String durability, long created, String commitment, String seed, Long
             seedChosen, Long draw, Long rounds, Long drawsAt, String require, String room, String
-            exclude, String group, Long exportedBefore, String proof, Long doubtful, String
-            pausedIn, long units, long available, long sold, long price, long hold, String product,
-            Reply reply) {
-        static Stock of(Reply reply) {
+            exclude, String group, Long exportedBefore, String proof, Long doubtful, long units,
+            long available, long sold, long price, long hold, Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Stock of(Reply reply) {
             return new Stock(
                     reply.get("id").text(),
                     reply.get("kind").text(),
@@ -1054,13 +1112,11 @@ public final class Replies {
                     reply.get("exported_before").orNull(r0 -> r0.integer()),
                     reply.get("proof").orNull(r0 -> r0.text()),
                     reply.get("doubtful").orNull(r0 -> r0.integer()),
-                    reply.get("paused_in").orNull(r0 -> r0.text()),
                     reply.get("units").integer(),
                     reply.get("available").integer(),
                     reply.get("sold").integer(),
                     reply.get("price").integer(),
                     reply.get("hold").integer(),
-                    reply.get("product").orNull(r0 -> r0.text()),
                     reply);
         }
 
@@ -1099,12 +1155,17 @@ public final class Replies {
 
         public String maker() { return reply.get("maker").orNull(r0 -> r0.text()); }
 
+        public String pausedIn() { return reply.get("paused_in").orNull(r0 -> r0.text()); }
+
         public Long withdrawing() { return reply.get("withdrawing").orNull(r0 -> r0.integer()); }
+
+        public String product() { return reply.get("product").orNull(r0 -> r0.text()); }
     }
 
     /** reply() has all that the node has sent. */
     public record StockEntriesReply(String cursor, List<DrawEntry> entries, Reply reply) {
-        static StockEntriesReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static StockEntriesReply of(Reply reply) {
             return new StockEntriesReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> DrawEntry.of(r0)),
@@ -1114,7 +1175,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record StockSharesReply(String cursor, List<DrawShare> shares, Reply reply) {
-        static StockSharesReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static StockSharesReply of(Reply reply) {
             return new StockSharesReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> DrawShare.of(r0)),
@@ -1128,7 +1190,8 @@ public final class Replies {
      */
     public record TimerInfoReply(Long next, Long last, long fired, String cron, String zone, String
             data, Reply reply) {
-        static TimerInfoReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static TimerInfoReply of(Reply reply) {
             return new TimerInfoReply(
                     reply.get("next").orNull(r0 -> r0.integer()),
                     reply.get("last").orNull(r0 -> r0.integer()),
@@ -1142,7 +1205,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record TimerListReply(String cursor, List<String> names, Reply reply) {
-        static TimerListReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static TimerListReply of(Reply reply) {
             return new TimerListReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> r0.text()),
@@ -1152,7 +1216,8 @@ public final class Replies {
 
     /** Null where they do not apply: next. reply() has all that the node has sent. */
     public record TimerSetReply(Long next, Reply reply) {
-        static TimerSetReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static TimerSetReply of(Reply reply) {
             return new TimerSetReply(
                     reply.get(0).orNull(r0 -> r0.integer()),
                     reply);
@@ -1166,7 +1231,8 @@ public final class Replies {
     public record Trade(String id, String kind, String provider, State state, String wallet, String
             order, String transaction, String receipt, String qr, String url, String parameters,
             String reason, long fen, long refunded, Long created, Long expires, Reply reply) {
-        static Trade of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Trade of(Reply reply) {
             return new Trade(
                     reply.get("id").text(),
                     reply.get("kind").text(),
@@ -1198,7 +1264,8 @@ public final class Replies {
 
     /** Null where they do not apply: until, revoked. reply() has all that the node has sent. */
     public record UserAccessReply(boolean banned, Long until, Long revoked, Reply reply) {
-        static UserAccessReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static UserAccessReply of(Reply reply) {
             return new UserAccessReply(
                     reply.get("banned").flag(),
                     reply.get("until").orNull(r0 -> r0.integer()),
@@ -1209,7 +1276,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record UserBansReply(String cursor, List<String> users, Reply reply) {
-        static UserBansReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static UserBansReply of(Reply reply) {
             return new UserBansReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> r0.text()),
@@ -1220,7 +1288,8 @@ public final class Replies {
     /** reply() has all that the node has sent. */
     public record UserInfoReply(boolean online, long connections, long nodes, long unacknowledged,
             Reply reply) {
-        static UserInfoReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static UserInfoReply of(Reply reply) {
             return new UserInfoReply(
                     reply.get("online").flag(),
                     reply.get("connections").integer(),
@@ -1232,7 +1301,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record UserOrder(String order, State state, long qty, long expires, Reply reply) {
-        static UserOrder of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static UserOrder of(Reply reply) {
             return new UserOrder(
                     reply.get(0).text(),
                     reply.get(1).word(State.byWord, State.UNRECOGNIZED),
@@ -1251,7 +1321,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record UserSendReply(Outcome outcome, String id, Reply reply) {
-        static UserSendReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static UserSendReply of(Reply reply) {
             return new UserSendReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).text(),
@@ -1272,7 +1343,8 @@ public final class Replies {
      */
     public record Wallet(long balance, long held, Frozen frozen, Long debt, String debtWallet, Reply
             reply) {
-        static Wallet of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Wallet of(Reply reply) {
             return new Wallet(
                     reply.get("balance").integer(),
                     reply.get("held").integer(),
@@ -1292,7 +1364,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record WalletCaptureReply(Outcome outcome, Reply reply) {
-        static WalletCaptureReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static WalletCaptureReply of(Reply reply) {
             return new WalletCaptureReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply);
@@ -1308,7 +1381,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record WalletFrozenReply(String cursor, List<FrozenWallet> wallets, Reply reply) {
-        static WalletFrozenReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static WalletFrozenReply of(Reply reply) {
             return new WalletFrozenReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> FrozenWallet.of(r0)),
@@ -1318,7 +1392,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record WalletHistoryReply(String cursor, List<Posting> postings, Reply reply) {
-        static WalletHistoryReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static WalletHistoryReply of(Reply reply) {
             return new WalletHistoryReply(
                     reply.get(0).text(),
                     reply.get(1).list(r0 -> Posting.of(r0)),
@@ -1328,7 +1403,8 @@ public final class Replies {
 
     /** Null where they do not apply: hold, state. reply() has all that the node has sent. */
     public record WalletHoldReply(Outcome outcome, String hold, State state, Reply reply) {
-        static WalletHoldReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static WalletHoldReply of(Reply reply) {
             return new WalletHoldReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).orNull(r0 -> r0.text()),
@@ -1354,7 +1430,8 @@ public final class Replies {
     /** reply() has all that the node has sent. */
     public record WalletReverseReply(Outcome outcome, long fen, long debt, List<Debtor> debtors,
             String to, Reply reply) {
-        static WalletReverseReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static WalletReverseReply of(Reply reply) {
             return new WalletReverseReply(
                     reply.get("outcome").word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get("fen").integer(),
@@ -1378,7 +1455,8 @@ public final class Replies {
      */
     public record WalletStatementReply(String cursor, List<StatementLine> postings, String
             postingsText, Reply reply) {
-        static WalletStatementReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static WalletStatementReply of(Reply reply) {
             return new WalletStatementReply(
                     reply.get(0).text(),
                     reply.get(1).ifFits(r0 -> r0.list(r1 -> StatementLine.of(r1))),
@@ -1389,7 +1467,8 @@ public final class Replies {
 
     /** Null where they do not apply: transfer. reply() has all that the node has sent. */
     public record WalletTransferReply(Outcome outcome, long balance, String transfer, Reply reply) {
-        static WalletTransferReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static WalletTransferReply of(Reply reply) {
             return new WalletTransferReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply.get(1).integer(),
@@ -1407,7 +1486,8 @@ public final class Replies {
 
     /** reply() has all that the node has sent. */
     public record WalletVoidReply(Outcome outcome, Reply reply) {
-        static WalletVoidReply of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static WalletVoidReply of(Reply reply) {
             return new WalletVoidReply(
                     reply.get(0).word(Outcome.byWord, Outcome.UNRECOGNIZED),
                     reply);
@@ -1423,7 +1503,8 @@ public final class Replies {
 
     /** Null where they do not apply: info, prize. reply() has all that the node has sent. */
     public record Win(String user, long amount, long packet, long at, String info, Reply reply) {
-        static Win of(Reply reply) {
+        /** Reads a reply. Unlike the constructor, it survives new fields. */
+        public static Win of(Reply reply) {
             return new Win(
                     reply.get("user").text(),
                     reply.get("amount").integer(),
