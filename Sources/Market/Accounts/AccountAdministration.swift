@@ -2,6 +2,10 @@ import DownpourClient
 import Hummingbird
 
 /// What operators do with accounts: roles, tags, verification and bans.
+///
+/// A banned user can still see orders, notices and the wallet, change the password, and write to
+/// customer service, but cannot pay, ship or withdraw earnings. Removing the seller's role also
+/// withdraws what the account sells.
 struct AccountAdministration: Sendable {
     let platform: Platform
     let hooks: AccountHooks

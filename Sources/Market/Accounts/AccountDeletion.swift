@@ -2,6 +2,9 @@ import DownpourClient
 import Hummingbird
 
 /// Deletes an account's personal data. Its row stays, because orders and the books have its id.
+///
+/// The services delete their own rows through `AccountHooks`. Keyed digests of the mailbox, the
+/// number and the WeChat account stay for up to 48 hours; see `IdentityClaims` and `ShortCodes`.
 struct AccountDeletion: Sendable {
     private static let tables = [
         "market_codes", "market_mail", "market_viewed_tags", "market_interests", "market_coupons",

@@ -1,6 +1,8 @@
 import Foundation
 
 /// Checks the name that a new account shows to other users.
+///
+/// A name with a banned word is always rejected, even if other texts are only masked.
 struct AccountNames: Sendable {
     /// Parts of names that would pass for the shop itself, without spaces and in lower case.
     private static let reserved = [

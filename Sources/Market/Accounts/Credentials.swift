@@ -2,6 +2,8 @@ import Hummingbird
 import Logging
 
 /// Verifying an address, and changing or resetting a password.
+///
+/// A reset unlinks the phone number and WeChat, except for the one that made the account.
 struct Credentials: Sendable {
     let accounts: Accounts
     private var platform: Platform { accounts.platform }

@@ -1,6 +1,8 @@
 import DownpourClient
 
 /// Ends all tokens of an account, at the market and on the edge.
+///
+/// Signing out everywhere, a new password, a ban and a deletion all use it.
 struct Revocations: Sendable {
     let platform: Platform
 

@@ -2,6 +2,9 @@ import Hummingbird
 
 /// An operator asks for more than `OperatorLimits` allows, and another approves or rejects it. The
 /// first then carries it out, with the action's own route.
+///
+/// An approval is for one action of at most its amount. It lasts 24 hours, and does not use up the
+/// daily limit. The approver must not be a party to the order.
 struct Approvals: Sendable {
     private static let maxRequestsPerDay: Int64 = 200
 

@@ -1,6 +1,8 @@
 import Hummingbird
 
 /// Users comment on listings, and buyers on products. They rate them, and reply to each other.
+///
+/// Sellers cannot rate their own items.
 struct Comments: Sendable {
     static let migration = Migration(
         7,

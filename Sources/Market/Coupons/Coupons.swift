@@ -1,6 +1,9 @@
 import Hummingbird
 
 /// The coupon that each new account gets, and the reminder before it expires.
+///
+/// A coupon applies to the largest order of a checkout, and its unused part is lost. It comes back
+/// if that order expires or is cancelled.
 struct Coupons: Sendable {
     static let migration = Migration(
         11,

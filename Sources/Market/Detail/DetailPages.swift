@@ -3,6 +3,9 @@ import Hummingbird
 import NIOCore
 
 /// Serves detail pages, from the cache where it has a current one.
+///
+/// A change shows almost at once. Only view counts, similar cars and new prices can be as old as
+/// the cache's maximum age.
 struct DetailPages: Sendable {
     /// Requests share a fetch only if it began after the last change that they know of.
     private struct Fetch: Hashable {

@@ -1,6 +1,8 @@
 /// What a seller sends to publish or edit a product.
 ///
 /// An edit without variants or shipping keeps them.
+///
+/// Renaming a variant that is on sale ends that sale. Its open orders can still be paid.
 struct ProductDraft: Sendable {
     struct Choice: Codable, Equatable, Sendable {
         /// Nil for a new variant.

@@ -1,6 +1,9 @@
 import Hummingbird
 
 /// Sellers submit and change listings. `Reviews` has what operators do with them.
+///
+/// After an edit, a listing's orders cannot be paid until it is approved again. Withdrawing a
+/// listing cancels its test drives.
 struct Listings: Sendable {
     static let migration = Migration(
         3,

@@ -1,6 +1,9 @@
 import Hummingbird
 
 /// Operators approve, reject, grade and take down listings.
+///
+/// An operator cannot approve or inspect their own items. An inspection lasts until the listing's
+/// brand, series or model changes.
 struct Reviews: Sendable {
     let listings: Listings
     let lists: Lists

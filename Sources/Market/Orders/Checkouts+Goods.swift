@@ -1,6 +1,9 @@
 import DownpourClient
 
 /// A checkout of goods makes one order for each line, and charges one shipping fee for each seller.
+///
+/// A show's goods can be checked out from outside its room, unless the buyer is banned there or the
+/// sale draws its buyers.
 extension Checkouts {
     struct GoodsLine: Sendable {
         let sale: Int64

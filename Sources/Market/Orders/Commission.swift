@@ -1,4 +1,6 @@
 /// The platform's share of what buyers pay in the shop.
+///
+/// It applies to the shipping fee too. An order keeps the rate of its checkout.
 struct Commission: Sendable, SQLValueConvertible {
     static let range: ClosedRange<Int64> = 0...10_000
 

@@ -2,6 +2,10 @@ import Hummingbird
 
 /// A buyer asks for a refund, with or without a return. The seller accepts or objects, and an
 /// operator decides what they cannot settle. `OrderClocks` acts for a party that is silent.
+///
+/// A full refund cancels a paid order, and puts its units on sale again unless they were shipped. A
+/// partial refund completes the order, and the buyer can still ask for the rest. Operators can open
+/// a request after the buyer's time or attempts have run out, but cannot decide their own.
 struct Disputes: Sendable {
     /// How long after completion a buyer can open one. Operators can at any time.
     static let windowDays: Int64 = 30

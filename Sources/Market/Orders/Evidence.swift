@@ -3,6 +3,8 @@ import Hummingbird
 /// Photos that the parties and operators add to an order, and that only they can see.
 ///
 /// Each is stored as an ordinary photo whose random id never leaves the market.
+///
+/// A photo outlasts `lifetimeMs` while the order has an open dispute.
 struct Evidence: Sendable {
     private struct Item: Encodable, Sendable {
         let id: Int64

@@ -4,6 +4,8 @@ import Hummingbird
 /// Refunds that a seller makes unasked, before or after completion.
 ///
 /// They are not disputes, so the buyer can still ask for the rest, and the reserve never pays them.
+///
+/// A seller cannot use money that open disputes may need.
 struct SellerRefunds: Sendable {
     private enum State: String, SQLValueConvertible { case pending, done, failed }
 

@@ -2,6 +2,9 @@
 ///
 /// If that order is cancelled alone, the fee stays in its escrow. The seller gets it when another
 /// order of the parcel completes, and the buyer when all of them are cancelled.
+///
+/// A refund whose amount the seller or an operator enters is not adjusted for the fee. Free
+/// shipping stays free, even if a refund takes the parcel below the threshold.
 enum SharedShipping {
     /// The part of an order's fee that the rest of its parcel would have cost without it.
     static func neededFen(of order: Order, in db: any Connection) throws -> Int64 {

@@ -4,6 +4,9 @@ import DownpourClient
 ///
 /// The edge allows far fewer open SKUs than a market may have listings, so a SKU is created at its
 /// listing's first checkout. It has no price, because prices change and each order gets its own.
+///
+/// The SKU counts against the edge's limit of open sales until the car is sold, even if the listing
+/// is withdrawn. `downpour stock close` frees its place, but the listing can then never be sold.
 enum Stock {
     private static let prefix = "market:car:"
 

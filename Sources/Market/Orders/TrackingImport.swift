@@ -5,6 +5,9 @@ import Hummingbird
 ///
 /// Each row stands alone, because one order that was cancelled meanwhile must not hold up the rest.
 /// The same file can be sent again.
+///
+/// A row is rejected if its order has changed since the export. If the file has neither revisions
+/// nor addresses, any change since the order's first export counts.
 struct TrackingImport: Sendable {
     struct Entry: Sendable {
         let line: Int

@@ -1,6 +1,8 @@
 import Hummingbird
 
 /// Users report products to the operators. A report is deleted when an operator has decided on it.
+///
+/// Sellers never see reports.
 struct Reports: Sendable {
     enum Kind: String, CaseIterable, SQLValueConvertible {
         case counterfeit, prohibited, misleading, offensive, other

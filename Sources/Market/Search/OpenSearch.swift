@@ -6,6 +6,8 @@ import Foundation
 /// The URL names an alias. Writes require it, so a deleted index is never created again without its
 /// mappings. A removed listing keeps an empty document, whose version rejects a late, older write.
 /// The JSON is written as text: it has only numbers and `Terms`, which need no escaping.
+///
+/// Elasticsearch should work from version 7.10 on, but is not tested.
 struct OpenSearch: SearchEngine {
     private static let part = "the search engine"
     /// Changes with the mappings or with `Terms`, and is the end of the index's name.

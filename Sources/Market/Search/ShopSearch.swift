@@ -1,6 +1,8 @@
 import Hummingbird
 
 /// Finds products, hosts and shows. The engine gives their ids, and the database their current state.
+///
+/// A search by price takes a product's cheapest variant, and not the price of a sale.
 struct ShopSearch: Sendable {
     let indexer: Indexer
     private let platform: Platform

@@ -1,4 +1,7 @@
 /// One broadcast of a host. Each show has a room of its own on the edge.
+///
+/// A show also ends when its room is closed on the edge, or when its host is rejected, banned or no
+/// longer a seller. It cannot start again.
 struct Show: Sendable, Encodable {
     enum State: String, CaseIterable, Encodable, SQLValueConvertible { case scheduled, live, ended }
 

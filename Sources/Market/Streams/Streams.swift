@@ -3,6 +3,8 @@ import Hummingbird
 import NIOCore
 
 /// Gives hosts their stream keys, and decides for the streaming server who may publish.
+///
+/// Hosts publish by RTMP or RTMPS only. WebRTC uses no STUN or TURN server.
 struct Streams: Sendable {
     static let hookPath = "/v1/streams/authorization"
 

@@ -4,6 +4,9 @@ import DownpourClient
 ///
 /// Only completed sales and a host's share of gifts are earnings. Other money in a wallet, such as
 /// a top-up or a red packet, never becomes cash, whatever its source.
+///
+/// The settlement period counts from an order's completion, or from the end of a gift's day in UTC.
+/// Gifts cannot be withdrawn while the edge's store is down.
 struct Earnings: Encodable, Sendable {
     enum Source: String, CaseIterable {
         case sales, gifts

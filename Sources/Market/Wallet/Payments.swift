@@ -2,6 +2,10 @@ import DownpourClient
 import Hummingbird
 
 /// Buyers pay orders, top up and take unspent money back; sellers and hosts withdraw their earnings.
+///
+/// Inside WeChat, the WeChat account that shows the page pays, whether or not it is the linked one.
+/// A withdrawal goes to the linked account, and returns to the earnings unless the user accepts it
+/// within 24 hours. A payment for several orders ends when the first of them does.
 struct Payments: Sendable {
     private enum Method: String, CaseIterable { case qr, h5, mini, app, jsapi }
 
