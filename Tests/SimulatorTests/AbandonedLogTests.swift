@@ -7,7 +7,7 @@ struct AbandonedLogTests {
     private typealias Step = (kind: FaultKind, node: Int, seconds: ClosedRange<UInt64>)
     private static let defects: [ClusterDefect?] = [nil, .longestLogContinues]
 
-    private func check(_ steps: [Step], _ defect: ClusterDefect?) -> World {
+    private func check(_ steps: [Step], _ defect: ClusterDefect?, seed: UInt64 = 1) -> World {
         let faults = steps.enumerated().map { id, step in
             Fault(
                 kind: step.kind, startNs: step.seconds.lowerBound * 1_000_000_000,
@@ -23,7 +23,7 @@ struct AbandonedLogTests {
         scenario.crowdEndNs = scenario.faultsEndNs
         // The journals keep all their entries.
         scenario.maintenanceNs = 3_600_000_000_000
-        let world = World(scenario, seed: 1, plan: FaultPlan(faults))
+        let world = World(scenario, seed: seed, plan: FaultPlan(faults))
         world.clusterDefect = defect
         world.run()
         #expect(
@@ -48,7 +48,7 @@ struct AbandonedLogTests {
             (.storeRestored, 0, 1...22), (.storeDown, 0, 1...13), (.blackout, 0, 2...3),
             (.powerLoss, 0, 9...10), (.powerLoss, 1, 9...10),
         ]
-        let world = check(steps + stalls, defect)
+        let world = check(steps + stalls, defect, seed: 2)
         #expect(world.probes.isSuperset(of: [.reopened, .storeRestored]))
     }
 }
