@@ -9,7 +9,7 @@ struct EntryGroupWorldTests {
     {
         var scenario = Scenario()
         (scenario.nodes, scenario.isCluster, scenario.replicas) = (3, true, replicas)
-        (scenario.mostCores, scenario.shards) = (1, 6)
+        (scenario.mostCores, scenario.shards) = (1, 8)
         (scenario.users, scenario.poolsPerNode) = (400, 2)
         (scenario.crowdEndNs, scenario.faultsEndNs) = (4_000_000_000, 4_000_000_000)
         let faults = [
