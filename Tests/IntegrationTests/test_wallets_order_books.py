@@ -78,7 +78,8 @@ def test_the_team_owes_only_what_downpour_does_not_move(nodes, buy, name):
         command(node, "RAIN.GRAB", f"{name}-{rain}", "ann")
 
     def owed(has_owed_rows):
-        with (closing(sqlite3.connect(node.data / "store.sqlite")) as store,
+        path = node.env["DOWNPOUR_STORE_URL"].removeprefix("sqlite:")
+        with (closing(sqlite3.connect(path)) as store,
               closing(sqlite3.connect(":memory:")) as copy):
             store.backup(copy)
             if not has_owed_rows:
