@@ -45,7 +45,7 @@ enum EarlierOwed {
     }
 
     private static func exported(_ time: String) -> String {
-        "SELECT 1 FROM ledger_period e WHERE e.horizon > \(time)"
+        "SELECT 1 FROM ledger_period e WHERE e.id = 1 AND e.horizon > \(time)"
     }
 
     private static func none(_ queries: [String]) -> String {
