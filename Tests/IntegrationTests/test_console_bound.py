@@ -181,8 +181,8 @@ def test_a_file_of_pools_is_checked_against_dates_wallets_and_rooms(start_node, 
         return downpour("pool", "apply", file, "--admin", node.ready["admin"], timeout=120)
 
     half, small = "amount: 500000 CNY, from: 'merchant:7'", "amount: 5 CNY, attach: gala"
-    last_year = int(time.time() - 3e7) * 1000
-    for rains, words in [([small, f"{small}, opens: {last_year}"], "minute ago"),
+    earlier = int(time.time() - 3600) * 1000
+    for rains, words in [([small, f"{small}, opens: {earlier}"], "minute ago"),
                          ([half, half], "merchant:7"), ([small] * 201, "more than 200 pools")]:
         result = apply(*rains)
         assert result.returncode != 0 and words in result.stderr, result.stderr
